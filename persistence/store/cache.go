@@ -14,6 +14,7 @@ const (
 	// The cache keeps no larger value, and no scan whose rows are larger in sum.
 	cachedValueBytes = 16 << 10
 	cachedScanBytes  = 128 << 10
+	smallValueBytes  = 256 // see write
 	// cachedPartBytes is the most that one part holds. It starts again empty beyond that.
 	cachedPartBytes = 512 << 10
 	// partOverhead is what a part costs in memory besides its leaves and prefixes.
@@ -292,9 +293,10 @@ func (c *Cache) fill(e *excerpt) {
 	}
 }
 
-// write follows a Put, or a Delete if exists is false. A deleted row becomes unknown: most are
-// entries, which nobody reads again.
-func (c *Cache) write(key, value []byte, exists bool) {
+// write follows a Put (kept), a PutNew (fresh) or a Delete (dead). A small row that is Put joins its
+// part, because its writer will read it again. A deleted row becomes unknown: most are entries,
+// which nobody reads again.
+func (c *Cache) write(key, value []byte, as state) {
 	p, suffix := c.use(key)
 	if p == nil {
 		return
@@ -302,12 +304,12 @@ func (c *Cache) write(key, value []byte, exists bool) {
 	r := row{suffix, value, kept}
 	at, known := p.rows.find(suffix)
 	if known {
-		if exists && p.rows.leaves[at.leaf].overwrite(at.row, r) {
+		if as != dead && p.rows.leaves[at.leaf].overwrite(at.row, r) {
 			return
 		}
 		c.grow(p, p.rows.remove(at)+p.rows.shrink(min(at.leaf, len(p.rows.leaves)-1)))
 	}
-	if exists && (known || p.covers(suffix)) {
+	if as != dead && (known || as == kept && len(value) <= smallValueBytes || p.covers(suffix)) {
 		c.grow(p, p.rows.insert(r))
 		c.trim(p)
 	}

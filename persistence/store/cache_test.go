@@ -14,7 +14,7 @@ import (
 // start, its reads and its end.
 func TestCacheEqualsStore(t *testing.T) {
 	cfg := small(fastDir(t))
-	cfg.CacheBytes = 2500 // not enough for all four parts
+	cfg.CacheBytes = 6000 // not enough for all four parts
 	s, random := open(t, cfg), rand.New(rand.NewPCG(5, 6))
 	c := s.Cache()
 	var pending *Frozen
@@ -25,7 +25,7 @@ func TestCacheEqualsStore(t *testing.T) {
 		k := key("%c%c%d", 'p'+random.IntN(4), 'a'+random.IntN(2), random.IntN(4))
 		switch n := random.IntN(100); {
 		case n < 20:
-			s.Put(k, fmt.Appendf(nil, "%*d", random.IntN(90), step))
+			s.Put(k, fmt.Appendf(nil, "%*d", random.IntN(400), step))
 		case n < 30:
 			s.Delete(k)
 		case n < 34 && pending == nil:

@@ -172,6 +172,7 @@ func (s *Store) Put(key, value []byte) {
 		as = fresh
 	}
 	s.put(key, value, as)
+	s.cache.write(key, value, kept)
 }
 
 // PutNew stores a row whose key no earlier log entry ever put, such as one that ends in a new
@@ -185,6 +186,7 @@ func (s *Store) PutNew(key, value []byte) {
 		as = fresh
 	}
 	s.put(key, value, as)
+	s.cache.write(key, value, fresh)
 }
 
 func (s *Store) put(key, value []byte, as state) {
@@ -193,7 +195,6 @@ func (s *Store) put(key, value []byte, as state) {
 		invariant.Check(false, "store: value of %d bytes", len(value))
 	}
 	s.live.put(key, value, as)
-	s.cache.write(key, value, true)
 }
 
 // Delete removes a row, if there is one. It copies key.
@@ -206,7 +207,7 @@ func (s *Store) Delete(key []byte) {
 	if s.live.delete(key, absent) {
 		s.elided++
 	}
-	s.cache.write(key, nil, false)
+	s.cache.write(key, nil, dead)
 }
 
 // checkKey tests before it calls invariant.Check, whose arguments would be allocated.
