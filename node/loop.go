@@ -141,8 +141,11 @@ func (l *loop) round() {
 	l.due.now = time.Now()
 	l.tick()
 	l.shards.Relay().Deliver(l.port)
+	now := n.clock.LatestMillis()
 	for _, s := range l.hosts {
-		s.Flush()
+		if !s.Waits(now) {
+			s.Flush()
+		}
 	}
 	if l.replicas.Proposing() {
 		for _, s := range l.hosts {

@@ -40,6 +40,13 @@ func (s *Shard) Due() bool {
 	return (s.broadcasts.due() || p.flight == nil && !p.held.is && (p.open.eager || p.open.full())) && s.Leading()
 }
 
+// Waits reports whether Flush has nothing to do at a time that the caller has read from Config.Now.
+// Most shards have a batch that waits, and reading the clock for each took 3% of a node's CPU.
+func (s *Shard) Waits(now uint64) bool {
+	b := s.batches.open
+	return len(s.broadcasts.queue) == 0 && !b.eager && !b.full() && !elapsed(now, b.since, b.wait)
+}
+
 // Flush continues the broadcasts. Then it proposes the open batch, unless one is in
 // flight or all of it may wait.
 func (s *Shard) Flush() {

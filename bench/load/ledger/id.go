@@ -29,7 +29,7 @@ type Run struct {
 // message without a table.
 func (r Run) AppendID(dst []byte, flow uint32, number uint64) []byte {
 	var b [16]byte
-	binary.BigEndian.PutUint64(b[:8], r.Start<<16|0x7000|uint64(r.Tag&0xfff))
+	binary.BigEndian.PutUint64(b[:8], r.idTime(number))
 	binary.BigEndian.PutUint64(b[8:], 1<<63|uint64(flow)<<numberBits|number)
 	var text [IDLen]byte
 	at := 0
@@ -42,6 +42,9 @@ func (r Run) AppendID(dst []byte, flow uint32, number uint64) []byte {
 	}
 	return append(dst, text[:]...)
 }
+
+// idTime is the first half of an id. It rises with each message of a flow, as a client's clock does.
+func (r Run) idTime(number uint64) uint64 { return (r.Start+number)<<16 | 0x7000 | uint64(r.Tag&0xfff) }
 
 // ParseID returns the flow and number of an id from this run.
 func (r Run) ParseID(text []byte) (flow uint32, number uint64, ok bool) {
@@ -59,7 +62,7 @@ func (r Run) ParseID(text []byte) (flow uint32, number uint64, ok bool) {
 		return 0, 0, false
 	}
 	low := binary.BigEndian.Uint64(b[8:])
-	if binary.BigEndian.Uint64(b[:8]) != r.Start<<16|0x7000|uint64(r.Tag&0xfff) || low>>62 != 2 {
+	if binary.BigEndian.Uint64(b[:8]) != r.idTime(low&NumberMax) || low>>62 != 2 {
 		return 0, 0, false
 	}
 	return uint32(low >> numberBits & FlowMax), low & NumberMax, true
