@@ -11,6 +11,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -183,5 +184,27 @@ func TestGroupMessagesReadNothingOnTheLoop(t *testing.T) {
 	c.after(5 * time.Second)
 	if got := c.cat.receipt.GetDelivered(); got != 4 {
 		t.Errorf("delivered up to %d; Ann has %v, Bob %v", got, c.ann.shown, c.bob.shown)
+	}
+}
+
+// The timer tells the core the time, so that a worker reads a backlog that begins to expire.
+func TestExpiryReadsTheBacklogOffTheLoop(t *testing.T) {
+	for _, active := range []bool{false, true} {
+		w := newTalk(t)
+		w.level = feature.Newest
+		w.tell("bob2", &nodepb.Detach{Origin: w.bob})
+		const ttl = 5 * DefaultIdle
+		for tag := range uint32(40) {
+			w.tell("bob2", &nodepb.Send{Origin: &nodepb.Origin{User: "carol", Conn: 30, Device: 1}, Id: fmt.Appendf(nil, "%16d", tag), Ttl: uint64(ttl.Milliseconds())})
+		}
+		w.after(ttl - 5*time.Second)
+		w.coolDown()
+		if active {
+			w.sendFrom("carol", 101)
+		}
+		w.after(10 * time.Second)
+		if _, ok, _ := w.shards[2].rowsOf("bob2").Get(byte(mailbox.Entry), mailbox.U64(2)); ok {
+			t.Errorf("active %v: the first entry has not expired", active)
+		}
 	}
 }

@@ -31,10 +31,10 @@ func (t *actorTable) fireTimers(now uint64) {
 func (t *actorTable) fire(record uint32, now uint64) {
 	s := t.shard
 	t.records.at(record).timer = 0
-	a := t.of(record)
+	a, tick := t.of(record), actor.Tick{Expiry: s.cfg.Expiry()}
 	if a == nil {
 		// The step arms the next timer. If the tick is refused, it is still due.
-		if s.cfg.Expiry() == 0 || s.Tell(t.records.id(record), actor.Tick{}) != nil {
+		if tick.Expiry == 0 || s.Tell(t.records.id(record), tick) != nil {
 			t.wakeAt(record, now+retryDelay)
 		}
 		return
@@ -44,7 +44,7 @@ func (t *actorTable) fire(record uint32, now uint64) {
 	if !a.kind.Resumes { // otherwise receive has to notice it
 		a.used = min(a.used, now)
 	}
-	ticked := a.core != nil && a.state == running && (a.due(now) || setBack && a.kind.Resumes) && s.Tell(a.id, actor.Tick{}) == nil && t.slots[a.slot] == a
+	ticked := a.core != nil && a.state == running && (a.due(now) || setBack && a.kind.Resumes) && s.Tell(a.id, tick) == nil && t.slots[a.slot] == a
 	if ticked || now < a.used+a.idleTime() || !t.hibernate(a) {
 		t.armAfter(a, now)
 	}
