@@ -94,12 +94,12 @@ func (t *actorTable) run(a *activation, in actor.Input) {
 	outer := t.current
 	a.busy = true
 	for {
-		t.current, t.stepped = a, false
 		// The sender of a Relayed has called waitsForLoad, and needs the step to run now.
 		if _, relayed := in.(actor.Relayed); !relayed && a.prefetch(in) {
 			a.waiting = slices.Insert(a.waiting, 0, retain(in))
 			break
 		}
+		t.current, t.stepped = a, false
 		a.process.post(in)
 		if a.state != running || len(a.waiting) == 0 {
 			break

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -206,5 +207,30 @@ func TestExpiryReadsTheBacklogOffTheLoop(t *testing.T) {
 		if _, ok, _ := w.shards[2].rowsOf("bob2").Get(byte(mailbox.Entry), mailbox.U64(2)); ok {
 			t.Errorf("active %v: the first entry has not expired", active)
 		}
+	}
+}
+
+// echoing is a core whose gateway reacts to a relayed step.
+type echoing struct {
+	actor.Core
+	actor.Prefetcher
+	react func()
+}
+
+func (e echoing) Step(ctx actor.Context, in actor.Input) actor.Output {
+	if _, ok := in.(actor.Relayed); ok {
+		e.react()
+	}
+	return e.Core.Step(ctx, in)
+}
+
+// A step that has run counts as taken, even if an input that came meanwhile must wait for rows.
+func TestStepIsTakenThoughTheNextInputWaits(t *testing.T) {
+	w := newColdTalk(t)
+	w.send()
+	a := w.shards[2].actors.find("bob2")
+	a.core = echoing{a.core, a.core.(actor.Prefetcher), func() { w.sendFrom("carol", 101) }}
+	if err := w.shards[2].TakeStep(7, 1, copyTo("bob2", "x")); err != nil || a.state != loading {
+		t.Errorf("the actor is in state %d, and the step's error is %v", a.state, err)
 	}
 }
