@@ -15,6 +15,8 @@ type evictor struct {
 	ended func(conn uint64) bool // nil between passes
 	next  uint32                 // record
 	last  uint64                 // last batch that may hold effects for those connections
+
+	waiting []*activation // whose Detach may wait for rows
 }
 
 // EvictSessions drops the watches of the connections for which ended is true. Later
@@ -38,9 +40,12 @@ func (s *Shard) SessionsEvicted() bool {
 // advance continues the pass over the records.
 func (e *evictor) advance() {
 	t := &e.shard.actors
+	e.waiting = slices.DeleteFunc(e.waiting, func(a *activation) bool { return a.state != loading })
 	for looked, detached := 0, 0; e.ended != nil && looked < limits.EvictScan && detached < limits.EvictDetach; looked++ {
 		if e.next > t.records.list.Last() {
-			e.ended, e.last = nil, e.shard.batches.newest()
+			if len(e.waiting) == 0 {
+				e.ended, e.last = nil, e.shard.batches.newest()
+			}
 			return
 		}
 		n := e.next
@@ -75,6 +80,9 @@ func (e *evictor) detach(record uint32) bool {
 		if e.shard.Tell(id, in) != nil {
 			break // the term has ended, and every attachment with it
 		}
+	}
+	if a := t.find(id); a != nil && a.state == loading {
+		e.waiting = append(e.waiting, a)
 	}
 	return true
 }

@@ -234,3 +234,16 @@ func TestStepIsTakenThoughTheNextInputWaits(t *testing.T) {
 		t.Errorf("the actor is in state %d, and the step's error is %v", a.state, err)
 	}
 }
+
+// An actor still has its session while the Detach waits for rows.
+func TestEvictionWaitsForTheDetach(t *testing.T) {
+	w := newColdTalk(t)
+	s := w.shards[2]
+	s.EvictSessions(func(uint64) bool { return true })
+	if s.Tick(); s.SessionsEvicted() {
+		t.Error("eviction is complete before the actor has loaded")
+	}
+	if w.after(time.Second); !s.SessionsEvicted() {
+		t.Error("eviction does not end")
+	}
+}
