@@ -126,6 +126,12 @@ func TestClusterInit(t *testing.T) {
 	s.restart()
 	s.callUntil(peer, "a node outside this cluster calls", "node.rookery.internal")
 	joiner(t, s.ctlOutput("join-token")).restart()
+
+	// On loopback the same settings also describe a new cluster without TLS.
+	s.kill()
+	s.wipe()
+	s.start()
+	s.awaitLogged("has created a second cluster")
 }
 
 // Anyone can call like a member. That must not stop a cluster with an account, even of one node.

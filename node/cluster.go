@@ -22,7 +22,7 @@ func (n *Node) openCluster() error {
 	n.agent, err = agent.New(agent.Config{
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(), ReplaceAfter: c.ReplaceAfter,
 		Name: n.nodeName(), Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
-		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter, Light: n.light(),
+		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter, Light: n.light(), UnexpectedTLS: callWatcher{n: n}.calledWithTLS,
 		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry, Meter: n.meter,
 		OnView:  func(v *control.View) { n.live.observe(v); n.routing.shardCount.Store(v.Shards) },
 		OnLeave: n.drain.disconnectClients,

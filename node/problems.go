@@ -36,6 +36,12 @@ type nodeChecks struct{ n *Node }
 
 func (c nodeChecks) disk() *status.Problem {
 	n := c.n
+	if n.dir.Gone() {
+		return &status.Problem{
+			Kind: "disk", Cause: "its data directory has been deleted or moved",
+			Next: "If it was moved, move it back. Otherwise stop the node, and replace it or restore a backup.",
+		}
+	}
 	if n.light() {
 		return nil
 	}

@@ -2,6 +2,8 @@ package node
 
 import (
 	"crypto/tls"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +19,19 @@ func TestDiskProblem(t *testing.T) {
 		if p := diskProblem(c.free<<20, 256<<20, c.media<<20); (p == nil) != (c.want == "") || p != nil && !strings.Contains(p.Cause, c.want) {
 			t.Errorf("%+v: %+v", c, p)
 		}
+	}
+}
+
+// The node's open files keep working, so nothing else fails before the next checkpoint.
+func TestMissingDataDirectoryIsAProblem(t *testing.T) {
+	n := startReady(t, nil)
+	defer func() { _ = n.Drain() }()
+	identity, away := filepath.Join(n.cfg.Data, "identity"), filepath.Join(t.TempDir(), "identity")
+	if err := os.Rename(identity, away); err != nil {
+		t.Fatal(err)
+	}
+	if p := (nodeChecks{n}).disk(); p == nil || !strings.Contains(p.Cause, "deleted or moved") {
+		t.Errorf("%+v", p)
 	}
 }
 

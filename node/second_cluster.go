@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 
 // checkVacant keeps a member that has lost its data directory from creating a second cluster. It
 // runs before the directory records a start. A restored directory is not new, and a cluster
-// without TLS is on one machine, where gossip finds the mistake within seconds.
+// without TLS is on one machine, where gossip or calledWithTLS finds the mistake within seconds.
 func (c *credentials) checkVacant() error {
 	n := c.node
 	if err := enroll.In(n.cfg.Data).CheckNotSecond(); err != nil {
@@ -90,9 +91,21 @@ func (w callWatcher) judge(ctx context.Context, caller string) {
 		if err := enroll.In(w.n.cfg.Data).MarkSecond(caller); err != nil {
 			w.n.cfg.Log.Error("cannot record that this is a second cluster", "err", err)
 		}
-		w.n.agent.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and move its data directory aside. %s",
-			agent.ErrDisplaced, caller, enroll.Rejoin))
+		w.displace(caller)
 	}
+}
+
+// calledWithTLS stops a sole node without TLS that the members of a cluster with TLS call. Such a
+// node listens on loopback, so no stranger can cause this.
+func (w callWatcher) calledWithTLS(conn net.Conn) {
+	if enroll.OpensLink(context.Background(), conn) && w.n.served.Load() && w.n.agent.Displaced() == nil && w.alone() {
+		w.displace(conn.RemoteAddr().String())
+	}
+}
+
+func (w callWatcher) displace(caller string) {
+	w.n.agent.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and move its data directory aside. %s",
+		agent.ErrDisplaced, caller, enroll.Rejoin))
 }
 
 // pause reports whether the time passed before the context ended.

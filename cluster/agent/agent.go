@@ -97,6 +97,8 @@ type Config struct {
 	Post func(func()) bool
 	// Go starts a goroutine that the node waits for after Close.
 	Go func(func())
+	// UnexpectedTLS is that of peer.Config.
+	UnexpectedTLS func(net.Conn)
 	// Fail stops the node.
 	Fail func(error)
 	// OnView is called on the loop with each new view.

@@ -138,6 +138,7 @@ func (a *Agent) openLinks() bool {
 		Cluster: id, Node: a.node, Incarnation: a.dir.Incarnation(), Handler: a.cfg.Mux, Gone: a.cfg.Mux.Exited, Logger: a.log, Metrics: a.linkMetrics,
 		Supports: feature.Newest, Active: a.Level, Exempt: isControl, Tunneled: a.media.Tunneled,
 		Revoked: a.revoked, OnRevoked: func() { a.cfg.Post(a.onRevoked) }, DataOnly: isForDataNodes, // refusals repeat
+		UnexpectedTLS: a.cfg.UnexpectedTLS,
 	}
 	if a.tls != nil {
 		cfg.TLS, cfg.OtherProtocol = a.tls.Config, a.tls.OtherProtocol

@@ -71,20 +71,16 @@ func awaitLink(address string) (caller string) {
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = listener.Close() }) // it only ends Accept
 	var first sync.Once
-	config := &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if certs.IsLink(hello) {
-			first.Do(func() { caller = hello.Conn.RemoteAddr().String() })
-			cancel()
-		}
-		return nil, errors.New("this node has no certificate yet")
-	}}
 	var reading sync.WaitGroup
 	slots := make(chan struct{}, maxCallers)
 	for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 		select {
 		case slots <- struct{}{}:
 			reading.Go(func() {
-				_ = tls.Server(conn, config).HandshakeContext(ctx) // it always fails
+				if OpensLink(ctx, conn) {
+					first.Do(func() { caller = conn.RemoteAddr().String() })
+					cancel()
+				}
 				_ = conn.Close()
 				<-slots
 			})
@@ -95,6 +91,16 @@ func awaitLink(address string) (caller string) {
 	_ = listener.Close() // the node listens here next
 	reading.Wait()
 	return caller
+}
+
+// OpensLink reads a caller's TLS hello, refuses it, and reports whether the caller says it is a node.
+func OpensLink(ctx context.Context, conn net.Conn) (link bool) {
+	config := &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		link = certs.IsLink(hello)
+		return nil, errors.New("this node has no certificate")
+	}}
+	_ = tls.Server(conn, config).HandshakeContext(ctx) // it always fails
+	return link
 }
 
 // LinkAttempts receives the address of a caller that says it is a node, verified or not. It

@@ -65,6 +65,8 @@ type Config struct {
 	// OtherProtocol, if set, serves and closes each connection on which TLS has negotiated
 	// another protocol than gRPC's. It must return when its context ends.
 	OtherProtocol func(context.Context, net.Conn, tls.ConnectionState)
+	// UnexpectedTLS, if set, is given each connection that begins with TLS although TLS is nil.
+	UnexpectedTLS func(net.Conn)
 	// Revoked, if set, reports on any goroutine whether a node's certificate is revoked. Such a
 	// node is told so when it calls, and then calls its OnRevoked, which must not block. Only
 	// SetPeers ends open streams.

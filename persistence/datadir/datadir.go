@@ -192,6 +192,12 @@ func (d *Dir) Store() string { return d.part(storeName) }
 // Media returns the directory of media files, which may not exist yet.
 func (d *Dir) Media() string { return d.part("media") }
 
+// Gone reports whether the directory has been deleted or moved since it was opened.
+func (d *Dir) Gone() bool {
+	_, err := os.Stat(d.part(identityName))
+	return errors.Is(err, os.ErrNotExist)
+}
+
 func (d *Dir) part(name string) string { return filepath.Join(d.path, name) }
 
 // Close releases the lock.
