@@ -108,7 +108,8 @@ func (s *summary) isPassedBy(in actor.Input) bool {
 			!slices.ContainsFunc(s.u.devices.list, func(d *device) bool { return d.heldAck > d.cursor })
 	case *nodepb.Ask:
 		switch b := m.GetBody().(type) {
-		case *nodepb.Ask_Send, *nodepb.Ask_GetKeys, *nodepb.Ask_GetProfile, *nodepb.Ask_ReadStatuses, *nodepb.Ask_ListConversations:
+		case *nodepb.Ask_Send, *nodepb.Ask_GetKeys, *nodepb.Ask_GetProfile, *nodepb.Ask_ReadStatuses, *nodepb.Ask_ListConversations,
+			*nodepb.Ask_GetCredentials, *nodepb.Ask_GetDevices, *nodepb.Ask_GetName, *nodepb.Ask_HasAccount:
 			return true
 		case *nodepb.Ask_List, *nodepb.Ask_AckUpTo, *nodepb.Ask_Read:
 			return s.isBehind(m.GetDevice())
