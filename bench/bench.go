@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"runtime/pprof"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/hostile"
@@ -145,6 +146,9 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory in memory; the report notes it")
 	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval; its usual default is longer and writes less")
 	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
+		if name, _, _ := strings.Cut(strings.TrimLeft(s, "-"), "="); name == "listen" || name == "admin" {
+			return errors.New("--self chooses the node's addresses; start the node yourself, and give --addr and --admin")
+		}
 		o.serveFlags = append(o.serveFlags, s)
 		return nil
 	})

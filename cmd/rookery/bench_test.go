@@ -250,6 +250,14 @@ func TestBenchRefusesMemory(t *testing.T) {
 	}
 }
 
+func TestBenchChoosesItsNodesAddresses(t *testing.T) {
+	var out, problems bytes.Buffer
+	code := run(t.Context(), []string{"bench", "pairs", "--serve-flag", "--listen=127.0.0.1:0"}, streams{strings.NewReader(""), &out, &problems})
+	if code == 0 || !strings.Contains(problems.String(), "chooses the node's addresses") {
+		t.Errorf("code %d, %q", code, problems.String())
+	}
+}
+
 // Nodes without clients still report CPU and memory.
 func TestBenchEmpty(t *testing.T) {
 	t.Parallel()
