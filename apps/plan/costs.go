@@ -22,10 +22,10 @@ type costs struct {
 type delivery struct{ cpuMicros, writtenBytes float64 }
 
 // measured has each scenario's costs on one node and on three. Their ratio scales the result of a
-// one-node benchmark. Those of phones are its mixed.deliveryMicros and bytesWrittenPerDelivery.
+// one-node benchmark. Those of phones are for mixed chats near the highest rate that holds.
 var measured = map[string]struct{ one, three delivery }{
-	"phones": {one: delivery{700, 15000}, three: delivery{1400, 45000}},
-	"pairs":  {one: delivery{35, 693}, three: delivery{71, 1655}},
+	"phones": {one: delivery{488, 4900}, three: delivery{1458, 24600}},
+	"pairs":  {one: delivery{21, 748}, three: delivery{42, 2088}},
 }
 
 const maxResultBytes = 16 << 20
@@ -33,7 +33,7 @@ const maxResultBytes = 16 << 20
 func builtIn() costs {
 	d := measured["phones"].three
 	return costs{
-		cpuSeconds: d.cpuMicros / 1e6, writtenBytes: d.writtenBytes, sessionBytes: 1734 + 2987, rowBytes: 259, waitingBytes: 230,
+		cpuSeconds: d.cpuMicros / 1e6, writtenBytes: d.writtenBytes, sessionBytes: 3766 + 2987, rowBytes: 259, waitingBytes: 230,
 		sources: []string{"built in: `rookery bench` phones, idle and offline, on two virtual cores"},
 	}
 }

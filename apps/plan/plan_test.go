@@ -84,7 +84,7 @@ func TestCostsOfABenchmark(t *testing.T) {
 		fmt.Sprintf(`{"scenario":"phones","mixed":{"deliveryMicros":%g}}`, 2*phones.one.cpuMicros): math.Ceil(2 * phones.three.cpuMicros),
 
 		`{"scenario":"phones","mixed":{"deliveryMicros":300},"node":{"set":["3 nodes"]}}`: 300,
-		`{"scenario":"pairs","serverCpuPerMillion":17.5}`:                                 36,
+		`{"scenario":"pairs","serverCpuPerMillion":17.5}`:                                 35,
 		`{"scenario":"pairs","serverCpuPerMillion":20,"node":{"set":["3 nodes"]}}`:        20,
 	} {
 		if err := os.WriteFile(path, []byte(result), 0o600); err != nil {
