@@ -185,6 +185,11 @@ func New(cfg Config) (*Membership, error) {
 // one's wake-ups. No failover waits for gossip.
 const lightGossipEvery = 500 * time.Millisecond
 
+// loopbackSyncEvery is how often a data node on loopback compares its list of nodes with another's.
+// That profile passes news on only twice, so the meta group's leader can miss a new node, which
+// cannot join until such a comparison.
+const loopbackSyncEvery = 3 * time.Second
+
 func (m *Membership) configure() (*memberlist.Config, error) {
 	conf := map[Profile]func() *memberlist.Config{
 		Loopback: memberlist.DefaultLocalConfig, LAN: memberlist.DefaultLANConfig, WAN: memberlist.DefaultWANConfig,
@@ -194,6 +199,8 @@ func (m *Membership) configure() (*memberlist.Config, error) {
 	}
 	if m.cfg.Self.Light {
 		conf.GossipInterval = lightGossipEvery
+	} else if m.cfg.Profile == Loopback {
+		conf.PushPullInterval = loopbackSyncEvery
 	}
 	conf.EnableCompression = false // it allocates a 64 KiB table for every probe
 	conf.Name = m.cfg.Self.name()
