@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // userHz is the unit of times in /proc: 100 a second on every architecture
@@ -175,6 +177,30 @@ func ReadFileSystem(dir string) (FileSystem, error) {
 		}
 	}
 	return fs, nil
+}
+
+// FreeBytes returns the space that is left on the file system of a directory.
+func FreeBytes(dir string) (int64, error) {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(dir, &s); err != nil {
+		return 0, fmt.Errorf("machine: free space of %s: %w", dir, err)
+	}
+	return int64(s.Bavail) * int64(s.Frsize), nil
+}
+
+// DropCache removes the files under dir from the page cache. Pages that a process has mapped stay.
+func DropCache(dir string) error {
+	return filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		// The kernel drops only clean pages.
+		return errors.Join(dataSync(f), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
+	})
 }
 
 func dataSync(f *os.File) error { return syscall.Fdatasync(int(f.Fd())) }

@@ -27,6 +27,12 @@ func KernelMemory() int64 { return 0 }
 // ReadFileSystem needs /proc.
 func ReadFileSystem(string) (FileSystem, error) { return FileSystem{}, errLinux }
 
+// FreeBytes needs Linux.
+func FreeBytes(string) (int64, error) { return 0, errLinux }
+
+// DropCache needs Linux.
+func DropCache(string) error { return errLinux }
+
 func dataSync(f *os.File) error { return f.Sync() }
 
 func flush() {}

@@ -69,6 +69,14 @@ func figures(r *Result) []place {
 		add(name+".entries", &c.Entries, "/delivery", Lower)
 		add(name+".mutations", &c.Mutations, "/delivery", Lower)
 	}
+	for i := range r.Stores {
+		for _, f := range r.Stores[i].figures() {
+			add(storePrefix+r.Stores[i].Size+"."+f.Name, f.at, f.Unit, f.Better)
+		}
+	}
+	for _, f := range r.StoreRatios.figures() {
+		add("storeRatios."+f.Name, f.at, "times", f.Better)
+	}
 	add("highestRate", &r.HighestRate, "deliveries/s", Higher)
 	chat("direct", &r.Direct)
 	chat("groups8", &r.Groups8)

@@ -10,6 +10,8 @@ func (f Figure) Label() string {
 		return labels[f.Name]
 	case nested && labels[first] != "" && partLabels[second] != "":
 		return labels[first] + ", " + partLabels[second]
+	case nested && strings.HasPrefix(first, storePrefix):
+		return "Store of " + first[len(storePrefix):] + ", " + partLabels[second]
 	}
 	return f.Name
 }
@@ -20,12 +22,17 @@ var partLabels = map[string]string{
 	"cpuMicros": "per message", "pairs": "relative to a direct message",
 	"deliveryMicros": "CPU per delivery", "sentP99Ms": "time until accepted, 99th percentile", "deliverP99Ms": "time until delivered, 99th percentile",
 	"wokeShare": "recipients woken", "activations": "actors activated", "entries": "Raft entries", "mutations": "mutations",
+	"tableBytes": "size on disk", "messageMicros": "CPU per message", "restartSeconds": "restart after kill -9",
+	"anonymousBytes": "anonymous memory", "fillAnonymousBytes": "anonymous memory while filling",
+	"passBytes": "disk writes of an erasure pass", "passTableBytes": "tables written by an erasure pass", "passCpuSeconds": "CPU of an erasure pass",
+	"passP99Ms": "time until delivered during erasure, 99th percentile", "passP99Ratio": "slowdown during erasure",
 	"rate": "speed", "share": "relative speed", "baseline": "speed without the node",
 	"heap": "heap", "freeHeap": "free heap", "stacks": "stacks", "runtime": "Go runtime", "files": "mapped files", "offHeap": "other",
 }
 
 var labels = map[string]string{
 	"highestRate":                 "Highest rate with a 99th percentile under 100 ms",
+	"storeRatios":                 "Last store over the first",
 	"atHighest":                   "At the highest rate",
 	"direct":                      "Direct chats",
 	"groups8":                     "Groups of 8",

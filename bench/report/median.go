@@ -64,6 +64,7 @@ func numbered(i int, texts []string) (out []string) {
 
 // clone copies what medians are written into.
 func clone(r Result) Result {
+	r.Stores = slices.Clone(r.Stores)
 	copyOf(&r.SentMs)
 	copyOf(&r.DeliverMs)
 	copyOf(&r.ReceiptMs)

@@ -72,6 +72,10 @@ type Result struct {
 	Groups40    Chat    `json:"groups40,omitzero"`
 	Mixed       Chat    `json:"mixed,omitzero"`
 
+	// large
+	Stores      []Store `json:"stores,omitempty"`
+	StoreRatios Store   `json:"storeRatios,omitzero"` // the last over the first
+
 	// saturate
 	Maximum       float64 `json:"maximum,omitempty"`       // messages/s
 	AcceptedShare float64 `json:"acceptedShare,omitempty"` // accepted rate over the maximum

@@ -26,6 +26,8 @@ type PhaseSpec struct {
 	// to Most.
 	Checkpoints int
 	Most        time.Duration
+	// Warmed, if set, extends the warm-up until it returns.
+	Warmed func(ctx context.Context) error
 	// Begin, if set, runs at the start of the measured part. The phase then continues until Until,
 	// polled each second, returns true, up to Most.
 	Begin func(ctx context.Context) error
@@ -72,6 +74,11 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (report.Phase, error) 
 	}
 	if _, err := w.watch(ctx, s.Name+", warm-up", s.Warm, nil); err != nil {
 		return report.Phase{}, err
+	}
+	if s.Warmed != nil {
+		if err := s.Warmed(ctx); err != nil {
+			return report.Phase{}, err
+		}
 	}
 	if _, err := w.fleet.All(ctx, load.Order{Mark: true}); err != nil {
 		return report.Phase{}, err
@@ -198,6 +205,7 @@ func (w *World) watch(ctx context.Context, name string, during time.Duration, en
 		}
 		// The node's quantile covers its last 256 collections, so polling each second misses none.
 		seen.pause = max(seen.pause, now.metrics[metricPauseMax])
+		seen.process.Anonymous = max(seen.process.Anonymous, now.process.Anonymous)
 		second := between(last, now)
 		second.At = time.Since(begin).Seconds()
 		seen.series = append(seen.series, second)
@@ -231,7 +239,7 @@ func phase(a, b sample, seen sample) report.Phase {
 		OtherCores: max(0, ((b.system.Busy-a.system.Busy).Seconds()-server-client)/took),
 		ClientBusy: 1 - (b.load.Idle-a.load.Idle).Seconds()/(b.load.Run-a.load.Run).Seconds(),
 
-		ResidentBytes: b.process.Resident, BytesWritten: written, LogBytes: diff(metricLogBytes),
+		ResidentBytes: b.process.Resident, MaxAnonymousBytes: seen.process.Anonymous, BytesWritten: written, LogBytes: diff(metricLogBytes),
 		Syncs: diff(metricSyncs) + diff(metricFileSyncs), Checkpoints: diff(metricCheckpoints), Activations: diff(metricActivations),
 		Entries: diff(metricEntries), Mutations: diff(metricMutations), Woke: b.load.Woke - a.load.Woke,
 		Collections: diff(metricPauses), PauseMs: 1000 * diff(metricPauseSum), MaxPauseMs: 1000 * seen.pause,

@@ -36,6 +36,7 @@ const (
 // phoneWorld is the users of Phones, all in one worker, and their push service.
 type phoneWorld struct {
 	*World
+	name        func(i, all int) string // of a user, if set
 	kinds       []chatKind
 	pushService http.Server
 	serving     sync.WaitGroup
@@ -60,7 +61,10 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	if err != nil {
 		return err
 	}
-	made, err := e.Node.MakeUsers(ctx, prefix, all.All, 1, target.Tokens, func(int) {})
+	if w.name == nil {
+		w.name = func(i, _ int) string { return fmt.Sprint(prefix, i) }
+	}
+	made, err := e.Node.MakeNamedUsers(ctx, func(i int) string { return w.name(i, all.All) }, all.All)
 	if err != nil {
 		return err
 	}

@@ -179,6 +179,15 @@ const (
 
 // MakeUsers makes n users called prefix and a number, with some devices each.
 func (a *Admin) MakeUsers(ctx context.Context, prefix string, n, devices int, proof Proof, progress func(made int)) ([]User, error) {
+	return a.makeUsers(ctx, func(i int) string { return prefix + strconv.Itoa(i) }, n, devices, proof, progress)
+}
+
+// MakeNamedUsers makes n users with one device each.
+func (a *Admin) MakeNamedUsers(ctx context.Context, name func(i int) string, n int) ([]User, error) {
+	return a.makeUsers(ctx, name, n, 1, Tokens, func(int) {})
+}
+
+func (a *Admin) makeUsers(ctx context.Context, name func(int) string, n, devices int, proof Proof, progress func(made int)) ([]User, error) {
 	users := make([]User, n)
 	errs := make([]error, (n+bulkMost-1)/bulkMost)
 	places := make(chan struct{}, bulkAtOnce)
@@ -194,7 +203,7 @@ func (a *Admin) MakeUsers(ctx context.Context, prefix string, n, devices int, pr
 		running.Go(func() {
 			defer func() { <-places }()
 			from, to := k*bulkMost, min(n, (k+1)*bulkMost)
-			if errs[k] = a.makeSome(ctx, prefix, from, users[from:to], devices, proof); errs[k] != nil {
+			if errs[k] = a.makeSome(ctx, name, from, users[from:to], devices, proof); errs[k] != nil {
 				cancel() // the others'
 				return
 			}
@@ -219,8 +228,8 @@ const (
 	bulkPause = 500 * time.Millisecond
 )
 
-// makeSome makes users called prefix and a number, from one on.
-func (a *Admin) makeSome(ctx context.Context, prefix string, from int, users []User, devices int, proof Proof) error {
+// makeSome makes the users from one number on.
+func (a *Admin) makeSome(ctx context.Context, name func(int) string, from int, users []User, devices int, proof Proof) error {
 	wanted := make([]int, len(users)) // into users
 	for i := range users {
 		wanted[i] = i
@@ -228,7 +237,7 @@ func (a *Admin) makeSome(ctx context.Context, prefix string, from int, users []U
 	for try := range bulkTries {
 		names := make([]string, len(wanted))
 		for k, i := range wanted {
-			names[k] = fmt.Sprintf("%s%d", prefix, from+i)
+			names[k] = name(from + i)
 			if try > 0 { // a refused request may still have created the user
 				names[k] += fmt.Sprintf("-%d", try)
 			}

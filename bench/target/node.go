@@ -211,6 +211,25 @@ func (n *Node) AddFlags(flags ...string) {
 	n.Set = append(n.Set, flags...)
 }
 
+// SetFlag is AddFlags for one flag, whose earlier values it replaces.
+func (n *Node) SetFlag(name, value string) {
+	prefix := "--" + name + "="
+	earlier := func(flag string) bool { return strings.HasPrefix(flag, prefix) }
+	n.own.args, n.Set = slices.DeleteFunc(n.own.args, earlier), slices.DeleteFunc(n.Set, earlier)
+	n.AddFlags(prefix + value)
+}
+
+// Reset kills a node of our own, and starts it with an empty data directory.
+func (n *Node) Reset(ctx context.Context) error {
+	if err := n.Kill(); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(n.own.dir, "data")); err != nil {
+		return fmt.Errorf("target: %w", err)
+	}
+	return n.Start(ctx)
+}
+
 // errNotOwn means that the bench did not start the node.
 var errNotOwn = errors.New("target: only a node started by the bench itself may be killed: use --self")
 
