@@ -28,12 +28,7 @@ func TestManifestSyncFailsOnce(t *testing.T) {
 	s := newServerIn(t, filepath.Join(disk.dir, "data"), "--shards", "2", "--checkpoint-every", "50ms")
 	s.restart()
 	p := plant(t, s)
-	eventually(t, "the store has rows", func() error {
-		if n, err := s.measure("rookery_store_rows_written_total"); err != nil || n == 0 {
-			return errors.Join(err, errors.New("not yet"))
-		}
-		return nil
-	})
+	s.awaitRowsWritten()
 	var written, failed atomic.Bool
 	disk.SetFault(func(op faultfs.Op, name string) syscall.Errno {
 		if strings.HasPrefix(name, "MANIFEST") {
@@ -51,6 +46,16 @@ func TestManifestSyncFailsOnce(t *testing.T) {
 	p.wantKept()
 }
 
+func (s *server) awaitRowsWritten() {
+	s.t.Helper()
+	eventually(s.t, "the store has rows", func() error {
+		if n, err := s.measure("rookery_store_rows_written_total"); err != nil || n == 0 {
+			return errors.Join(err, errors.New("not yet"))
+		}
+		return nil
+	})
+}
+
 // Badger cannot create the table of a compaction. The node stops itself, and starts again with
 // everything.
 func TestCompactionCannotWrite(t *testing.T) {
@@ -61,9 +66,15 @@ func TestCompactionCannotWrite(t *testing.T) {
 	p := plant(t, s)
 	p.awaitOnDisk(s)
 	p.remove()
+	// Each stop makes a table, and so does the start after a kill. Badger compacts five.
+	for i := range 4 {
+		s.stop()
+		s.restart()
+		s.people(1, fmt.Sprint("user", i))
+		s.awaitRowsWritten()
+	}
 	s.kill()
-	s.extra = []string{"--erase-within", "2s"}
-	// An erasure first makes five tables. Directories take the next names, because a start removes stray files.
+	// Directories take the next names, because a start removes stray files.
 	taken := []string{filepath.Join(data, "store", "000006.sst"), filepath.Join(data, "store", "000007.sst")}
 	for _, path := range taken {
 		if err := os.Mkdir(path, 0o700); err != nil {
@@ -83,7 +94,6 @@ func TestCompactionCannotWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.extra = nil
 	s.restart()
 	s.awaitLogged("correcting Badger's manifest")
 	p.wantKept()

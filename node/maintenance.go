@@ -1,16 +1,12 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/rookery-im/rookery/persistence/erasure"
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
@@ -22,20 +18,18 @@ func (n *Node) startMaintenance(ctx context.Context) {
 		n.checks.Add(calls.problem)
 		n.running.Go(func() { calls.run(ctx) })
 	}
-	passes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result.",
-	}, []string{"result"})
-	n.registry.MustRegister(passes)
-	done, failed := passes.WithLabelValues("done"), passes.WithLabelValues("failed")
-	if n.light() {
-		return
+	e := newErasers(n.cfg.EraseWithin)
+	if !n.light() {
+		for i, l := range n.shardLoops {
+			e.start(ctx, l, n.dir.StoreOf(i), l.startMaintenance(ctx))
+		}
 	}
-	for _, l := range n.shardLoops {
-		l.startMaintenance(ctx, done, failed)
-	}
+	e.register(n.registry)
+	n.checks.Add(e.problem)
 }
 
-func (l *loop) startMaintenance(ctx context.Context, done, failed prometheus.Counter) {
+// startMaintenance starts to verify the store, and returns the function that purges it in between.
+func (l *loop) startMaintenance(ctx context.Context) (purge func(context.Context) error) {
 	n := l.node
 	var exclusive sync.Mutex // the store takes one such call at a time
 	maintain := func(ctx context.Context, work func(context.Context) error) error {
@@ -50,20 +44,6 @@ func (l *loop) startMaintenance(ctx context.Context, done, failed prometheus.Cou
 		return err
 	}
 	n.running.Go(func() {
-		erasure.Run(ctx, erasure.Config{
-			Within: cmp.Or(n.cfg.EraseWithin, erasure.DefaultWithin), Log: l.log, Replicas: l.replicas,
-			Purge: func(ctx context.Context) error { return maintain(ctx, l.store.Purge) },
-			Done: func(err error) {
-				if err != nil {
-					failed.Inc()
-				} else {
-					done.Inc()
-				}
-			},
-			Logger: l.logger("erasure"),
-		})
-	})
-	n.running.Go(func() {
 		t := time.NewTicker(maintenanceEvery)
 		defer t.Stop()
 		for {
@@ -75,6 +55,7 @@ func (l *loop) startMaintenance(ctx context.Context, done, failed prometheus.Cou
 			}
 		}
 	})
+	return func(ctx context.Context) error { return maintain(ctx, l.store.Purge) }
 }
 
 func (l *loop) verifyStore(ctx context.Context) error {

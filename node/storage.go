@@ -34,7 +34,7 @@ func (n *Node) openStorage() error {
 		opening.Go(func() {
 			l.store, errs[2*i+1] = store.Open(store.Config{
 				Dir: n.dir.StoreOf(i), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve, CacheBytes: int(n.cfg.RowCache) / len(n.shardLoops),
-				ReleaseSpace: n.releaseSpace, Stop: n.fail, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
+				KeyMayStay: keyMayStay, ReleaseSpace: n.releaseSpace, Stop: n.fail, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
 			})
 		})
 	}

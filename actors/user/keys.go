@@ -12,6 +12,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -23,6 +24,11 @@ const (
 	prekeyIndexRow mailbox.Kind = 'J' // device 4: PrekeyIndex
 	prekeyRow      mailbox.Kind = 'K' // device 4, number 4: Prekey
 )
+
+// IsPrekey reports whether an actor's row is a one-time prekey.
+func IsPrekey(id string, kind mailbox.Kind) bool {
+	return kind == prekeyRow && ident.CheckUser(id) == nil
+}
 
 // keyDirectory holds public keys. A claim deletes its one-time keys in the batch that its answer
 // waits for, so a key that anyone has seen is gone on a majority.

@@ -215,6 +215,14 @@ groups:
           summary: Deleted data stays on the disk of {{ $labels.instance }}.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryerasurefailing
 
+      - alert: RookeryErasureLate
+        expr: rookery_store_deleted_data_age_seconds > rookery_store_erase_within_seconds
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} holds data that was deleted up to {{ $value | humanizeDuration }} ago.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryerasurelate
+
       - alert: RookeryMediaMissing
         expr: rookery_media_missing_files > 0
         for: 1h

@@ -172,6 +172,8 @@ tests:
       - {series: 'rookery_raftlog_broken', values: 0+0x10 1+0x70}
       - {series: 'rookery_shard_checkpoint_errors_total', values: 0+0x10 1+1x70}
       - {series: 'rookery_store_damaged_total', values: 0+0x10 1+0x70}
+      - {series: 'rookery_store_deleted_data_age_seconds', values: 1800+60x80}
+      - {series: 'rookery_store_erase_within_seconds', values: 3600+0x80}
       - {series: 'rookery_store_erasures_total{result="failed"}', values: _x70 1+0x10}
       - {series: 'rookery_jobs_drops_total{queue="webhook"}', values: _x70 1+0x10}
       - {series: 'rookery_media_missing_files', values: 0+0x10 3+0x70}
@@ -187,6 +189,7 @@ tests:
           - {labels: '{alertname="RookeryDiskFailing",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryDiskFailing",severity="critical"}', value: 1}
           - {labels: '{alertname="RookeryDataDamaged",severity="critical"}', value: 1}
+          - {labels: '{alertname="RookeryErasureLate",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryErasureFailing",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryWebhooksDropped",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryMediaMissing",severity="warning"}', value: 1}

@@ -62,6 +62,7 @@ var confined = []struct {
 	{"google.golang.org/grpc", []string{"cluster/peer"}, "peer links own acknowledgement and identity; no other package opens a stream"},
 	{"go.etcd.io/raft/v3", []string{"cluster/shard", "persistence/raftlog", "node", "e2e/sim"}, "Raft's types stop at the group and its log, which node joins: a Machine gets bytes"},
 	{"github.com/dgraph-io/badger/v4", []string{"persistence/store"}, "code that reads Badger directly sees a state that may be partly ahead"},
+	{"github.com/dgraph-io/ristretto/v2/z", []string{"persistence/store"}, "it only maps a table for Badger"},
 	{"github.com/tidwall/btree", []string{"persistence"}, "it is the store's overlay"},
 	{"github.com/gobwas/ws", []string{"transport/ws"}, "frames are parsed in one place, by one set of limits"},
 	{"github.com/coder/websocket", []string{"client", "e2e"}, "servers speak WebSocket by transport/ws only; this is for clients"},

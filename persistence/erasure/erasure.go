@@ -7,10 +7,10 @@
 //  2. A pause lets lagging followers fetch the entries before that file.
 //  3. A checkpoint writes everything that was applied to the store.
 //  4. The log removes its earlier files. A follower that still needs them gets a snapshot.
-//  5. The store rewrites its tables without deleted rows.
+//  5. The store removes the deleted rows from its tables.
 //
-// Each step is safe to interrupt, and none is recorded: every start of the node leads to a
-// pass. Later passes begin every half of Config.Within, but only if something has changed.
+// Each step is safe to interrupt, and the last continues where it was. Every start of the node
+// leads to a pass. Later passes begin every half of Config.Within, but only if something has changed.
 // Every node erases on its own, so none waits for another.
 package erasure
 
@@ -28,7 +28,9 @@ const (
 	// pauseDivisor gives the pause of step 2, which is also the delay of the first pass and
 	// of a retry: five minutes by default.
 	pauseDivisor = 12
-	// minTimeout is the least time that a pass may take before it starts over.
+	// shortPause replaces it when the pass is late, so that a node erases although it often restarts.
+	shortPause = 10 * time.Second
+	// minTimeout is the least time that steps 1 to 3 may take before they start over.
 	minTimeout = 30 * time.Minute
 )
 
@@ -48,10 +50,12 @@ type Replicas interface {
 	Flush(ctx context.Context, hurryAfter time.Duration) error
 }
 
-// Config configures Run. All fields are required.
+// Config configures an Eraser. All fields are required.
 type Config struct {
 	// Within is how long deleted data may stay on disk.
-	Within   time.Duration
+	Within time.Duration
+	// File keeps the time of the last pass for the next run.
+	File     string
 	Log      Log
 	Replicas Replicas
 	// Purge removes from the store what its last checkpoint does not show.
@@ -61,46 +65,70 @@ type Config struct {
 	Logger *slog.Logger
 }
 
+// Eraser runs the passes of one log and its store.
+type Eraser struct {
+	cfg   Config
+	saved bool // File existed
+	clean cleanMark
+}
+
+// New returns an Eraser that does not run yet.
+func New(cfg Config) *Eraser {
+	e := &Eraser{cfg: cfg}
+	e.clean.at, e.saved = readMark(cfg.File)
+	return e
+}
+
 // Run erases until ctx ends.
-func Run(ctx context.Context, c Config) {
-	var (
-		erased  uint64    // Changes at the start of the last complete pass
-		checked time.Time // when a pass last began or was found needless; zero before the first
-	)
-	for wait := c.pause(); sleep(ctx, wait); {
+func (e *Eraser) Run(ctx context.Context) {
+	c, started := e.cfg, time.Now()
+	if !e.saved {
+		e.saveMark()
+	}
+	for wait := e.pause(); sleep(ctx, wait); {
 		begun, changes := time.Now(), c.Replicas.Changes()
-		if checked.IsZero() || changes != erased {
-			err := c.pass(ctx)
+		if since, current := e.cleanAt(); !current {
+			err := e.pass(ctx)
 			if ctx.Err() != nil {
 				return
 			}
-			c.Done(err)
 			if err != nil {
-				wait = max(c.pause(), time.Second)
+				c.Done(err)
+				wait = max(c.Within/pauseDivisor, time.Second)
 				c.Logger.Error("cannot erase deleted data from the disk; will retry", "err", err, "retry_in", wait)
 				continue
 			}
+			e.clean.set(begun, changes)
+			c.Done(nil)
 			c.Logger.Debug("erased deleted data from the disk", "took", time.Since(begun))
-			if age := time.Since(checked); !checked.IsZero() && age > c.Within {
+			if age := time.Since(since); since.After(started) && age > c.Within {
 				c.Logger.Warn("erasing deleted data took longer than erase-within allows; raise it, or use a faster disk", "took", age, "erase-within", c.Within)
 			}
 		}
-		erased, checked = changes, begun
+		e.saveMark()
 		wait = c.Within/2 - time.Since(begun)
 	}
 }
 
-func (c Config) pause() time.Duration { return c.Within / pauseDivisor }
+func (e *Eraser) pause() time.Duration {
+	pause := e.cfg.Within / pauseDivisor
+	if e.Age() > e.cfg.Within/2+2*pause {
+		return min(pause, shortPause)
+	}
+	return pause
+}
 
-func (c Config) pass(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, max(c.Within, minTimeout))
+// pass gives the store as long as it needs.
+func (e *Eraser) pass(ctx context.Context) error {
+	c, pause := e.cfg, e.pause()
+	limited, cancel := context.WithTimeout(ctx, max(c.Within, minTimeout))
 	defer cancel()
 	// A disk too full for a new segment must not keep the store from returning its space.
-	segment, logErr := c.Log.Rotate(ctx)
-	if !sleep(ctx, c.pause()) {
-		return context.Cause(ctx)
+	segment, logErr := c.Log.Rotate(limited)
+	if !sleep(limited, pause) {
+		return context.Cause(limited)
 	}
-	if err := c.Replicas.Flush(ctx, c.pause()); err != nil {
+	if err := c.Replicas.Flush(limited, pause); err != nil {
 		return errors.Join(logErr, err)
 	}
 	if logErr == nil {

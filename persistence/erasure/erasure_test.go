@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -47,10 +48,7 @@ func (f *fake) Changes() uint64 {
 func TestSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{start: time.Now()}
-		go Run(t.Context(), Config{
-			Within: time.Hour, Log: f, Replicas: f, Purge: func(context.Context) error { return f.note("purge") },
-			Done: func(error) {}, Logger: slog.New(slog.DiscardHandler),
-		})
+		go New(f.config(t)).Run(t.Context())
 		step := func(changes uint64, rotateErr error, minutes int, want ...string) {
 			t.Helper()
 			f.mu.Lock()
@@ -67,5 +65,50 @@ func TestSchedule(t *testing.T) {
 		step(1, nil, 60, "155 rotate", "160 flush", "160 erase 7", "160 purge")
 		step(2, errors.New("disk full"), 35, "215 rotate", "220 flush", "220 purge")
 		step(2, nil, 120, "225 rotate", "230 flush", "230 erase 7", "230 purge")
+	})
+}
+
+func (f *fake) config(t *testing.T) Config {
+	return Config{
+		Within: time.Hour, File: filepath.Join(t.TempDir(), "ERASED"), Log: f, Replicas: f,
+		Purge: func(context.Context) error { return f.note("purge") }, Done: func(error) {}, Logger: slog.New(slog.DiscardHandler),
+	}
+}
+
+// A store that needs three hours gets them, and the age shows that it is late.
+func TestALongPassEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := (&fake{}).config(t)
+		c.Purge = func(ctx context.Context) error {
+			sleep(ctx, 3*time.Hour)
+			return ctx.Err()
+		}
+		e := New(c)
+		go e.Run(t.Context())
+		for _, want := range []time.Duration{2 * time.Hour, 0} {
+			if time.Sleep(2 * time.Hour); e.Age() != want {
+				t.Errorf("the age is %v, want %v", e.Age(), want)
+			}
+		}
+	})
+}
+
+// A node that restarts every minute keeps the age, and erases within the hour.
+func TestRestartsDoNotDelayErasure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fake{start: time.Now()}
+		c := f.config(t)
+		for minute := time.Duration(0); len(f.calls) < 4; minute += time.Minute {
+			e := New(c)
+			if e.Age() != minute || minute >= c.Within {
+				t.Fatalf("after %v the age is %v, and the calls are %q", minute, e.Age(), f.calls)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			e.Run(ctx)
+			cancel()
+		}
+		if age := New(c).Age(); age > time.Minute {
+			t.Errorf("after a pass the age is %v", age)
+		}
 	})
 }

@@ -221,6 +221,7 @@ func (c *chunk) add(key, value []byte, as state) {
 }
 
 func (c *chunk) write(ts uint64) error {
+	c.s.changed = ts
 	wb := c.s.db.NewWriteBatchAt(ts)
 	defer wb.Cancel()
 	arena := make([]byte, 0, c.bytes-len(c.keys)-(rowOverhead-checksumBytes)*len(c.rows)) // values with their checksums; never grows

@@ -35,6 +35,10 @@ type Config struct {
 	// default all rows are in one bucket.
 	Split func(key []byte) int
 
+	// KeyMayStay reports whether a key tells so little that it may stay on disk after its row was
+	// deleted. Purge then only overwrites the value, instead of rewriting a table. By default none may.
+	KeyMayStay func(key []byte) bool
+
 	// ReleaseSpace, if set, is called to free disk space before a write is refused for lack of
 	// it. Open never calls it.
 	ReleaseSpace func() error
@@ -79,6 +83,9 @@ func (c *Config) setDefaults() {
 	def(&c.MemTableBytes, 32*mib)
 	if c.Split == nil {
 		c.Split = func([]byte) int { return 0 }
+	}
+	if c.KeyMayStay == nil {
+		c.KeyMayStay = func([]byte) bool { return false }
 	}
 	if c.Stop == nil {
 		c.Stop = func(error) {}

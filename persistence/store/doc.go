@@ -63,10 +63,12 @@
 //
 // # Purging
 //
-// A deleted row stays in a memtable log or a table until a compaction meets it together with
-// its tombstone, which on a quiet node is never. Purge forces that: it has the memtable
-// flushed, and compacts the whole tree into one level. For this it writes fences, tombstones
-// whose keys are longer than any row's, which no read returns.
+// A deleted or overwritten row stays in a memtable log or a table until a compaction meets it
+// together with what hides it, which on a quiet node is never. Purge has the memtable flushed,
+// and looks up the keys that were written since the last purge (obsolete.go). It overwrites their
+// old values where they are (blank.go), or replaces the table with a copy that lacks them
+// (replace.go). Badger's compactors are stopped meanwhile (tree.go). docs/adr/0017-erasure.md
+// gives the reasons.
 //
 // # No value log
 //

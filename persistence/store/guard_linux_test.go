@@ -21,13 +21,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // onMessage is a log handler that runs on the goroutine of Badger that logs, before the guard.
 type onMessage struct {
 	slog.Handler
@@ -86,7 +79,7 @@ func (a *ailing) twoLevels() {
 	a.Delete([]byte("a0"))
 	delete(a.rows, "a0")
 	a.write()
-	must(a.t, a.Purge(a.t.Context()))
+	toLastLevel(a.t, a.Store)
 	a.addTable()
 }
 
@@ -170,13 +163,13 @@ func TestManifestFails(t *testing.T) {
 			a := newAiling(t)
 			a.twoLevels()
 			a.failManifest(written)
-			if a.flatten(t.Context(), 0) == nil {
+			if a.db.Flatten(1) == nil {
 				t.Fatal("the compaction did not fail")
 			}
 			a.addTable()
 			a.expectEachTableNeeded()
 			a.expectRows(a.crashed())
-			must(t, a.flatten(t.Context(), 0))
+			must(t, a.db.Flatten(1))
 			a.expectEachTableNeeded()
 			must(t, a.Close())
 			a.expectRows(a.cfg.Dir)
@@ -277,4 +270,36 @@ func TestGuardPassesHealthyCompactions(t *testing.T) {
 	if set, differs, err := v.tables(); differs || err != nil || len(set) != len(v.present) {
 		t.Errorf("%d tables in %d files; the manifest differs: %v, %v", len(set), len(v.present), differs, err)
 	}
+}
+
+// The manifest refuses the record that drops a table. The table stays in use, and nothing is lost.
+func TestPurgeCannotDropATable(t *testing.T) {
+	t.Parallel()
+	a := newAiling(t)
+	a.write()
+	toLastLevel(t, a.Store)
+	for k := range a.rows {
+		a.Delete([]byte(k))
+	}
+	a.rows = map[string]string{"kept": "v"}
+	a.Put([]byte("kept"), []byte("v"))
+	frozen(t, a.Store)
+	must(t, a.flushMemTable(t.Context()))
+	a.sync = func(path string) error {
+		if filepath.Base(path) == manifestName {
+			return unix.EIO
+		}
+		return nil
+	}
+	p := purge{Store: a.Store, upTo: a.completed.ts, seen: map[uint64]bool{}}
+	if err := p.run(t.Context()); !errors.Is(err, unix.EIO) || a.db.Levels()[6].NumTables != 1 {
+		t.Fatalf("%v, and the levels are %v", err, a.db.Levels())
+	}
+	a.expectRows(a.crashed())
+	a.sync = syncFile
+	must(t, a.Purge(t.Context()))
+	if n := a.db.Levels()[6].NumTables; n != 0 {
+		t.Errorf("%d tables are left in the last level", n)
+	}
+	a.expectRows(a.crashed())
 }

@@ -14,9 +14,9 @@ import (
 type badgerLog struct {
 	log *slog.Logger
 	m   *Metrics
-	// beforeCompaction may hold a function that Flatten calls before each of its compactions.
-	beforeCompaction *atomic.Pointer[func()]
-	guard            *guard // may be nil
+	// whilePaused may hold a function that Flatten calls once it has stopped the compactors.
+	whilePaused *atomic.Pointer[func()]
+	guard       *guard // may be nil
 }
 
 // The messages that Badger logs at the points which the guard needs. It has no other hooks.
@@ -63,13 +63,12 @@ func (b badgerLog) Warningf(format string, args ...any) {
 	b.tellGuard(format, args)
 }
 
-// flattenStep starts the message that Flatten logs, on its caller's goroutine, before each
-// compaction.
-const flattenStep = "Attempting to compact with"
+// flattenStep starts a message that Flatten logs on its caller's goroutine, before it compacts.
+const flattenStep = "Level: %d. %8s Size."
 
 func (b badgerLog) Infof(format string, args ...any) {
-	if b.beforeCompaction != nil && strings.HasPrefix(format, flattenStep) {
-		if f := b.beforeCompaction.Load(); f != nil {
+	if b.whilePaused != nil && strings.HasPrefix(format, flattenStep) {
+		if f := b.whilePaused.Load(); f != nil {
 			(*f)()
 		}
 	}

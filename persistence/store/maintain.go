@@ -56,15 +56,6 @@ func (s *Store) brokenErr() error {
 // damagedName is a file that describes damage which Open could not find by itself.
 const damagedName = "DAMAGED"
 
-// compactionLostRows breaks the store for good, since the files that remain are consistent. It is
-// for a loss that the guard has not seen.
-func (s *Store) compactionLostRows(before, after int) error {
-	s.cfg.Metrics.Damaged.Inc()
-	text := fmt.Sprintf("a compaction turned %d rows into %d", before, after)
-	saving := recordDamage(s.cfg.Dir, text)
-	return errors.Join(s.failDamaged(fmt.Errorf("%w: %s", ErrDamaged, text)), saving)
-}
-
 func recordDamage(dir, text string) error {
 	path := filepath.Join(dir, damagedName)
 	return errors.Join(os.WriteFile(path, []byte(text), 0o600), syncFile(path), syncFile(dir))

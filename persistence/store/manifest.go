@@ -72,12 +72,16 @@ func tablesOf(records []manifestRecord) tableSet {
 
 // manifest returns a manifest that lists the tables, with the header of another.
 func (set tableSet) manifest(other []byte) ([]byte, error) {
-	var all pb.ManifestChangeSet
+	var all []*pb.ManifestChange
 	for _, id := range slices.Sorted(maps.Keys(set)) {
-		all.Changes = append(all.Changes, set[id])
+		all = append(all, set[id])
 	}
-	body, err := proto.Marshal(&all)
-	data := binary.BigEndian.AppendUint32(slices.Clone(other[:manifestHeader]), uint32(len(body)))
+	return appendRecord(slices.Clone(other[:manifestHeader]), all...)
+}
+
+func appendRecord(data []byte, changes ...*pb.ManifestChange) ([]byte, error) {
+	body, err := proto.Marshal(&pb.ManifestChangeSet{Changes: changes})
+	data = binary.BigEndian.AppendUint32(data, uint32(len(body)))
 	return append(binary.BigEndian.AppendUint32(data, crc32.Checksum(body, castagnoli)), body...), err
 }
 

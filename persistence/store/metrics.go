@@ -20,6 +20,8 @@ type Metrics struct {
 	Damaged        prometheus.Counter
 	TableBytes     prometheus.Gauge
 	CacheBytes     prometheus.Gauge
+	Purging        prometheus.Gauge
+	PurgeBytes     prometheus.Counter
 
 	loopGets, loopScans, workerGets, workerScans prometheus.Counter
 }
@@ -54,10 +56,12 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		FilesSynced:    prometheus.NewCounter(counter("files_synced_total", "Files synced by checkpoints.")),
 		BadgerLog:      prometheus.NewCounterVec(counter("badger_messages_total", "Warnings and errors that Badger logged, by level."), []string{"level"}),
 		Damaged:        prometheus.NewCounter(counter("damaged_total", "Rows, tables or files found damaged.")),
+		Purging:        gauge("erasure_running", "Stores from whose tables deleted data is being erased now."),
+		PurgeBytes:     prometheus.NewCounter(counter("erasure_written_bytes_total", "Bytes written to erase deleted data from tables.")),
 		TableBytes:     gauge("table_bytes", "Size of Badger's tables at the last maintenance run."),
 	}
 	r.MustRegister(m.OverlayBytes, m.Rows, m.Tombstones, m.Elided, m.Checkpoints, m.CheckpointTime, m.SyncTime,
-		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes, m.CacheBytes, reads)
+		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes, m.CacheBytes, m.Purging, m.PurgeBytes, reads)
 	return m
 }
 

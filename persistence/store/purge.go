@@ -2,244 +2,235 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
+	"maps"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
-	"github.com/dgraph-io/badger/v4/y"
+	"github.com/dgraph-io/badger/v4/table"
 )
 
-// Purge rewrites Badger's files without the rows that were deleted or overwritten as of the
-// last completed checkpoint. If there are none, it only reads. Reads and checkpoints go on
-// meanwhile, but it waits for Views of earlier checkpoints. Call it like Maintain, and never
-// beside it.
+// A purge sweeps the keys twice, because a tombstone may go only after all that it hides.
+// Compactions move versions between tables, but cannot undo a sweep's work on the keys behind it.
+const (
+	sweepRows = iota
+	sweepTombstones
+	sweeps
+)
+
+const (
+	// A table is rewritten when one part in wasteDivisor is obsolete.
+	wasteDivisor = 4
+	// entryOverhead is what an entry takes in a table besides its key and value.
+	entryOverhead = 19
+	// saveEvery bounds the work that a crash repeats.
+	saveEvery = 2 * time.Second
+	// viewTimeout is how long Purge waits for a View before it reports that.
+	viewTimeout = 30 * time.Minute
+	// crowdedLevel0 is the number of tables at which the compactors get a turn. Badger stops writes at 15.
+	crowdedLevel0 = 10
+)
+
+// Purge removes from Badger's files the rows that were deleted or overwritten as of the last
+// completed checkpoint. Its work depends on what was written since the last purge. After an
+// error or a restart, the next call continues it.
+//
+// Reads and checkpoints go on meanwhile, but it waits for Views of earlier checkpoints. Call it
+// like Maintain, and never beside it.
 func (s *Store) Purge(ctx context.Context) error {
-	v, ok := s.View()
+	v, ok := s.View() // so that no compaction drops a version before the purge has seen what it hides
 	if !ok {
 		return errors.New("store: purge: no checkpoint has completed")
 	}
 	defer v.Close()
-	before, err := v.count(ctx)
-	if err != nil || before.obsolete == 0 {
+	s.writer.Lock()
+	changed := s.changed
+	s.writer.Unlock()
+	if min(changed, v.ts) <= s.purged.Done && s.purged.Done == s.purged.Target {
+		return nil
+	}
+	waiting, cancel := context.WithTimeout(ctx, viewTimeout)
+	defer cancel()
+	if err := await(waiting, "an outgoing snapshot or a backup", func() (bool, error) { return s.discard() == v.ts, nil }); err != nil {
 		return err
 	}
-	// A compaction would give a damaged block a new, valid checksum.
-	if _, err := s.Maintain(ctx); err != nil {
+	s.cfg.Metrics.Purging.Inc()
+	defer s.cfg.Metrics.Purging.Dec()
+	if err := s.flushMemTable(ctx); err != nil {
 		return err
 	}
-	if err := await(ctx, "an outgoing snapshot", func() (bool, error) { return s.discard() == v.ts, nil }); err != nil {
-		return err
-	}
-	// Badger compacts a tree that has only level 0 once that has too many tables.
-	for flushed := false; !flushed || !s.compactable(); flushed = true {
-		if err := s.flushMemTable(ctx); err != nil {
-			return err
-		}
-	}
-	flattenErr := s.flatten(ctx, before.bytes)
-	if ctx.Err() != nil {
-		return flattenErr
-	}
-	after, err := v.count(ctx)
-	switch {
+	s.measureTables()
+	defer s.measureTables()
+	p := purge{Store: s, upTo: v.ts, seen: map[uint64]bool{}, saved: time.Now()}
+	switch err := errors.Join(p.run(ctx), s.saveProgress()); {
+	case errors.Is(err, ErrDamaged):
+		s.cfg.Metrics.Damaged.Inc()
+		return s.failDamaged(err)
 	case err != nil:
-		return err
-	case after.rows != before.rows:
-		return s.compactionLostRows(before.rows, after.rows)
-	case flattenErr != nil:
-		return flattenErr
-	case after.obsolete > 0:
-		return fmt.Errorf("store: purge: the compaction left %d obsolete rows", after.obsolete)
+		return fmt.Errorf("store: purge: %w", err)
 	}
 	return (&Load{s}).Sync()
 }
 
-// census is what Badger holds up to a View's version.
-type census struct {
-	rows     int
-	bytes    int64 // of these rows
-	obsolete int   // tombstones and hidden versions
+// purge is one call of Purge.
+type purge struct {
+	*Store
+	upTo  uint64
+	seen  map[uint64]bool // the tables that this sweep is done with
+	saved time.Time
 }
 
-func (v *View) count(ctx context.Context) (c census, err error) {
-	it := v.txn.NewIterator(badger.IteratorOptions{AllVersions: true})
-	defer it.Close()
-	if err := v.s.guard.check(); err != nil {
-		return c, err
-	}
-	var last []byte
-	for it.Rewind(); it.Valid(); it.Next() {
-		if ctx.Err() != nil {
-			return c, fmt.Errorf("store: purge: %w", context.Cause(ctx))
-		}
-		item := it.Item()
-		switch {
-		case len(item.Key()) > maxKey: // a fence
-		case item.IsDeletedOrExpired() || bytes.Equal(item.Key(), last):
-			c.obsolete++
-		default:
-			c.rows++
-			c.bytes += item.EstimatedSize()
-		}
-		last = append(last[:0], item.Key()...)
-	}
-	return c, nil
-}
+// errCrowded interrupts a purge for the compactors.
+var errCrowded = errors.New("level 0 has too many tables")
 
-// fence returns a key that sorts right after key, and is too long to be a row's.
-func fence(key []byte) []byte {
-	b := make([]byte, maxKey+1)
-	copy(b, key)
-	return b
-}
+func (p *purge) level0() int { return p.db.Levels()[0].NumTables }
 
-// oldestVersion is for entries that the next compaction to the last level may drop.
-const oldestVersion = 1
-
-// flushTimeout bounds how long checkpoints wait for flushMemTable. Badger retries a failed
-// flush forever.
-const flushTimeout = time.Minute
-
-// flushMemTable moves all that was written into tables, and waits until the memtable logs
-// that held it are gone.
-func (s *Store) flushMemTable(ctx context.Context) error {
-	s.writer.Lock()
-	defer s.writer.Unlock()
-	if err := s.ensureWritable(ctx); err != nil {
-		return err
-	}
-	return s.flushMemTableLocked(ctx)
-}
-
-func (s *Store) flushMemTableLocked(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
-	defer cancel()
-	if err := s.ensureReserve(s.cfg.Reserve/2, 2*s.cfg.MemTableBytes); err != nil {
-		return err
-	}
-	if err := s.writeFences(); err != nil {
-		return s.fail(err)
-	}
-	log, err := s.replaceMemTable(ctx)
-	if err != nil {
-		return err
-	}
-	// A crash would replay a log that a reader still holds, and its rows would reappear if
-	// their tombstones had been compacted away.
-	if err := await(ctx, "the removal of a memtable log", func() (bool, error) {
-		logs, err := logNumbers(s.cfg.Dir)
-		return len(logs) > 0 && logs[0] > log, err
-	}); err != nil {
-		return err
-	}
-	return s.syncAndMark()
-}
-
-// writeFences writes a tombstone into the key range of each table, because Badger rewrites a
-// table of the last level only if a higher one overlaps it. The last fence has a new version,
-// so it outlives this purge and the next one finds a last level.
-func (s *Store) writeFences() error {
-	c := chunk{s: s}
-	for _, t := range s.db.Tables() {
-		c.add(fence(y.ParseKey(t.Left)), nil, dead)
-	}
-	if err := c.write(oldestVersion); err != nil {
-		return err
-	}
-	s.ts++
-	c.add(fence(nil), nil, dead)
-	return c.write(s.ts)
-}
-
-// replaceMemTable pads the memtable until Badger starts another, and waits for its table. It
-// returns the number of its log. Badger's only call that flushes a memtable, DropPrefix,
-// blocks all reads until it has compacted the tree.
-func (s *Store) replaceMemTable(ctx context.Context) (log int, err error) {
-	// Badger truncates a log without syncing the name of the table that replaces it. An open
-	// iterator keeps the log.
-	hold := s.read.NewIterator(badger.IteratorOptions{})
-	defer hold.Close()
-	padding := make([]byte, s.cfg.maxValue()/4)
+func (p *purge) run(ctx context.Context) error {
 	for {
-		logs, err := logNumbers(s.cfg.Dir)
-		if err != nil || len(logs) == 0 {
-			return 0, errors.Join(errors.New("store: purge: cannot find the memtable log"), err)
+		// Frequent purges must not keep the compactors from ever starting.
+		if err := await(ctx, "a compaction", func() (bool, error) { return p.level0() < crowdedLevel0, p.guard.check() }); err != nil {
+			return err
 		}
-		newest := slices.Max(logs)
-		if log == 0 {
-			log = newest
-		} else if newest > log {
-			break
-		}
-		wb := s.db.NewWriteBatchAt(oldestVersion)
-		if err := errors.Join(wb.SetEntry(&badger.Entry{Key: fence(nil), Value: padding, ExpiresAt: 1}), wb.Flush()); err != nil {
-			return 0, s.fail(fmt.Errorf("pad the memtable: %w", err))
+		if err := p.withoutCompactions(func(t *tree) error { return p.advance(ctx, t) }); !errors.Is(err, errCrowded) {
+			return err
 		}
 	}
-	if err := await(ctx, "the flush of a memtable", func() (bool, error) {
-		return slices.ContainsFunc(s.db.Tables(), func(t badger.TableInfo) bool { return t.MaxVersion == s.ts }), nil
-	}); err != nil {
-		return 0, err
-	}
-	if err := s.sync(s.cfg.Dir); err != nil {
-		return 0, s.syncFailed(fmt.Errorf("sync folder: %w", err))
-	}
-	return log, nil
 }
 
-// compactable reports whether Badger's Flatten would leave level 0 empty.
-func (s *Store) compactable() bool {
-	tables := s.db.Tables()
-	return len(tables) > s.db.Opts().NumLevelZeroTables || slices.ContainsFunc(tables, func(t badger.TableInfo) bool { return t.Level > 0 })
-}
-
-// flatten compacts the tree into one level. Before each compaction it checks ctx, and that
-// the disk has space for another copy of the rows. It may use half of the reserve, because it
-// frees more than it writes.
-//
-// Badger's Flatten takes no context, and under constant writes it may never end. So it runs
-// on a goroutine of its own, which the check ends; its deferred calls restore Badger's state.
-func (s *Store) flatten(ctx context.Context, rowBytes int64) error {
-	var err error
-	check := func() {
-		if err = errors.Join(context.Cause(ctx), s.ensureReserve(s.cfg.Reserve/2, rowBytes)); err != nil {
-			runtime.Goexit()
-		}
+// advance finishes an interrupted purge, and then does this one.
+func (p *purge) advance(ctx context.Context, t *tree) error {
+	if err := p.guard.check(); err != nil {
+		return err
 	}
-	s.beforeCompaction.Store(&check)
-	defer s.beforeCompaction.Store(nil)
-	var running sync.WaitGroup
-	running.Add(1)
-	go func() {
-		defer running.Done()
-		err = s.db.Flatten(1)
-	}()
-	running.Wait()
-	s.measureTables()
-	if err != nil {
-		return fmt.Errorf("store: purge: compact: %w", err)
+	if err := errors.Join(finishBlanking(p.cfg.Dir), p.awaitUnlisted(ctx)); err != nil {
+		return err
+	}
+	at, inUse := &p.purged, keyCounts(p.db)
+	maps.DeleteFunc(at.Wasted, func(id uint64, _ int64) bool { return inUse[id] == 0 })
+	for at.Done < p.upTo {
+		if at.Done == at.Target {
+			at.Target, at.Sweep = p.upTo, sweepRows
+		}
+		if err := p.sweep(ctx, t); err != nil {
+			return err
+		}
+		clear(p.seen)
+		if at.Sweep, at.Cursor = at.Sweep+1, nil; at.Sweep == sweeps {
+			at.Done = at.Target
+		}
 	}
 	return nil
 }
 
-// awaitPause is how often await checks its condition.
-const awaitPause = 5 * time.Millisecond
+// placed is a table with its level.
+type placed struct {
+	*table.Table
+	level int
+}
 
-// await waits for something of which Badger or a View gives no notice.
-func await(ctx context.Context, what string, done func() (bool, error)) error {
-	for {
-		ok, err := done()
-		if ok && err == nil {
-			return nil
+// remaining returns the tables that the sweep still has to inspect, by their first keys.
+func (p *purge) remaining(t *tree) (tables []placed) {
+	for i, l := range t.levels {
+		for _, one := range l.list() {
+			if !p.seen[one.ID()] && bytes.Compare(lastKey(one), p.purged.Cursor) >= 0 && (p.purged.Sweep == sweepRows || p.recent(one)) {
+				tables = append(tables, placed{one, i})
+			}
 		}
-		if err = errors.Join(err, context.Cause(ctx)); err != nil {
-			return fmt.Errorf("store: purge: wait for %s: %w", what, err)
-		}
-		sleep(ctx, awaitPause, nil)
 	}
+	slices.SortFunc(tables, func(a, b placed) int {
+		return cmp.Or(bytes.Compare(firstKey(a.Table), firstKey(b.Table)), cmp.Compare(b.level, a.level))
+	})
+	return tables
+}
+
+// recent reports whether a table has versions that no purge has seen.
+func (p *purge) recent(t *table.Table) bool { return t.MaxVersion() > p.purged.Done }
+
+// sweep inspects tables, and pauses after each for as long as it took. It gives way to the
+// compactors only after the cursor has moved, so it ends under any rate of writes.
+func (p *purge) sweep(ctx context.Context, t *tree) error {
+	for _, one := range p.remaining(t) {
+		if key := firstKey(one.Table); bytes.Compare(key, p.purged.Cursor) > 0 {
+			if p.purged.Cursor = key; p.level0() >= crowdedLevel0 {
+				return errCrowded
+			}
+		}
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		begun := time.Now()
+		if begun.Sub(p.saved) > saveEvery {
+			if err := p.saveProgress(); err != nil {
+				return err
+			}
+			p.saved = begun
+		}
+		if err := p.clean(ctx, t, one); err != nil {
+			return err
+		}
+		p.seen[one.ID()] = true
+		if took := time.Since(begun); took > time.Millisecond && p.level0() < crowdedLevel0 {
+			sleep(ctx, took, nil)
+		}
+	}
+	return nil
+}
+
+// clean blanks or rewrites one table, if it needs that.
+func (p *purge) clean(ctx context.Context, t *tree, one placed) (err error) {
+	defer func() {
+		if damage := recover(); damage != nil {
+			err = fmt.Errorf("%w: while inspecting %s: %v", ErrDamaged, one.Filename(), damage)
+		}
+	}()
+	n := &inspection{table: one.Table, others: t.overlapping(one.Table), upTo: p.upTo, keyMayStay: p.cfg.KeyMayStay}
+	wasted, found := p.purged.Wasted[one.ID()], n.changedSince(p.purged.Done)
+	if p.recent(one.Table) {
+		if err := verifyTable(one.Filename()); err != nil {
+			return err
+		}
+		wasted, found = 0, n.all
+	}
+	b, rewrite := blanking{table: one.Table, blocks: map[block]blankedBlock{}}, halfReplaced(one.Table)
+	for v, verdict := range found {
+		if verdict == hiding && p.purged.Sweep == sweepTombstones && v.ts <= p.purged.Target {
+			p.purged = progress{Target: p.purged.Target, Wasted: p.purged.Wasted}
+			return errors.New("a deleted row was passed over; the next purge inspects every table")
+		}
+		if verdict < obsolete {
+			continue
+		}
+		if wasted += int64(len(v.key) + len(v.value.Value) + entryOverhead); !v.blank() {
+			b.add(v)
+		}
+		if rewrite = rewrite || verdict == deleted || max(wasted*wasteDivisor, b.bytes) >= one.Size(); rewrite {
+			break
+		}
+	}
+	j, fits := b.journal()
+	if rewrite || !fits {
+		if err := p.rewriteTable(t, one.level, n); err != nil {
+			return err
+		}
+		delete(p.purged.Wasted, one.ID())
+		return p.awaitRetired(ctx)
+	}
+	if len(j.Pages) > 0 {
+		err = p.blank(j)
+	}
+	if err == nil && wasted > 0 {
+		p.purged.Wasted[one.ID()] = wasted
+	}
+	return err
+}
+
+// interrupted lets a test end a purge halfway through a table.
+func (s *Store) interrupted() error {
+	if s.interrupt == nil {
+		return nil
+	}
+	return s.interrupt()
 }

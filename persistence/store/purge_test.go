@@ -4,12 +4,20 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/table"
+	dto "github.com/prometheus/client_model/go"
 )
 
 const marker = "planted-marker"
@@ -87,9 +95,7 @@ func TestPurgeOfTheLastLevel(t *testing.T) {
 	t.Parallel()
 	var v *View
 	s := planted(t, 1500, func(s *Store) { v, _ = s.View() })
-	if err := errors.Join(s.flushMemTable(t.Context()), s.flatten(t.Context(), 0)); err != nil {
-		t.Fatal(err)
-	}
+	toLastLevel(t, s)
 	if s.discard() != v.ts || len(holders(t, s.cfg.Dir)) < 2 {
 		t.Fatal("the View did not keep its rows in several tables")
 	}
@@ -97,48 +103,267 @@ func TestPurgeOfTheLastLevel(t *testing.T) {
 	wantPurged(t, s, 1500)
 }
 
-// A node that shuts down, or whose disk is full, stops the compaction and loses nothing.
-func TestFlattenStops(t *testing.T) {
-	t.Parallel()
-	s := planted(t, 3, func(*Store) {})
-	wantPurged(t, s, 3)
-	if err := s.flushMemTable(t.Context()); err != nil {
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := s.flatten(ctx, 0); !errors.Is(err, context.Canceled) {
-		t.Errorf("after the context ended: %v", err)
-	}
-	if err := s.flatten(t.Context(), 1<<60); !errors.Is(err, ErrNoSpace) {
-		t.Errorf("without space: %v", err)
-	}
-	s.Put(key("k0000"), nil)
-	frozen(t, s)
-	wantPurged(t, s, 3)
 }
 
-// Rows that vanish during a compaction stop this run and the next.
-func TestPurgeNoticesLostRows(t *testing.T) {
+// toLastLevel compacts everything. Badger leaves level 0 alone while it has few tables, and no other level has any.
+func toLastLevel(t *testing.T, s *Store) {
+	t.Helper()
+	for flushed := false; !flushed || s.db.Levels()[0].NumTables > 0; flushed = true {
+		must(t, errors.Join(s.flushMemTable(t.Context()), s.db.Flatten(1)))
+	}
+}
+
+// blanks is a configuration in which the keys that end in a digit may stay.
+func blanks(dir string) Config {
+	c := small(dir)
+	c.ChunkBytes = mib
+	c.KeyMayStay = func(key []byte) bool { return key[len(key)-1] <= '9' }
+	return c
+}
+
+// oldRows opens a purged store with rows of 2 kB in the last level. It then deletes ten of them, far apart.
+func oldRows(t *testing.T, rows int) *Store {
+	t.Helper()
+	s := open(t, blanks(fastDir(t)))
+	for i := range rows {
+		value := bytes.Repeat([]byte("v"), 2000)
+		if i%(rows/10) == 7 {
+			copy(value[1000:], marker)
+		}
+		s.Put(key("k%05d", i), value)
+	}
+	frozen(t, s)
+	toLastLevel(t, s)
+	frozen(t, s)
+	must(t, s.Purge(t.Context()))
+	for i := 7; i < rows; i += rows / 10 {
+		s.Delete(key("k%05d", i))
+	}
+	frozen(t, s)
+	return s
+}
+
+func TestPurgeCostsWhatWasDeleted(t *testing.T) {
 	t.Parallel()
-	s := planted(t, 3, func(*Store) {})
-	lost := false
-	s.sync = func(string) error {
-		if lost {
+	for _, rows := range []int{500, 5000} {
+		s := oldRows(t, rows)
+		wantPurged(t, s, (rows-10)/2)
+		var m dto.Metric
+		must(t, s.cfg.Metrics.PurgeBytes.Write(&m))
+		if n := m.GetCounter().GetValue(); n == 0 || n > 10*4*pageBytes {
+			t.Errorf("erasing 10 of %d rows wrote %v bytes", rows, n)
+		}
+		_, err := s.Maintain(t.Context())
+		must(t, err)
+	}
+}
+
+// Space returns although each purge finds only a little.
+func TestPurgeReturnsSpace(t *testing.T) {
+	t.Parallel()
+	s := oldRows(t, 500)
+	for round := range 3 {
+		for i := range 50 {
+			s.Delete(key("k%05d", 50*round+i))
+		}
+		frozen(t, s)
+		must(t, s.Purge(t.Context()))
+	}
+	if size := s.db.Levels()[6].Size; size > 360*2100 {
+		t.Errorf("343 rows of 2 kB take %d bytes", size)
+	}
+}
+
+var errCut = errors.New("the power is cut")
+
+// The power fails in every run, while the first table is being blanked. Each run still gets further.
+func TestPurgeResumes(t *testing.T) {
+	t.Parallel()
+	s := oldRows(t, 3000)
+	var cursor []byte
+	for run := 0; ; run++ {
+		s.interrupt = func() error { return errCut }
+		if err := s.Purge(t.Context()); err == nil && run >= 3 {
+			break
+		} else if !errors.Is(err, errCut) || run > 10 {
+			t.Fatalf("run %d: %v", run, err)
+		}
+		dir := fastDir(t)
+		must(t, snapshot(s.cfg.Dir, dir))
+		tear(t, dir)
+		c := blanks(dir)
+		c.ReadOnly = true
+		open(t, c)
+		s = open(t, blanks(dir))
+		if bytes.Compare(s.purged.Cursor, cursor) <= 0 {
+			t.Fatalf("run %d ended at %q, and the one before at %q", run, s.purged.Cursor, cursor)
+		}
+		cursor = s.purged.Cursor
+		frozen(t, s)
+	}
+	wantPurged(t, s, 2990/2)
+}
+
+// tear writes half of each page of the journal.
+func tear(t *testing.T, dir string) {
+	t.Helper()
+	var j journal
+	must(t, readRecord(filepath.Join(dir, journalName), &j))
+	for at, page := range j.Pages {
+		j.Pages[at] = page[:len(page)/2]
+	}
+	must(t, j.write(dir))
+}
+
+// Neither blanking nor rewriting gives a damaged block a valid checksum.
+func TestPurgeNoticesDamage(t *testing.T) {
+	t.Parallel()
+	for _, mayStay := range []bool{true, false} {
+		s := oldRows(t, 500)
+		s.cfg.KeyMayStay = func([]byte) bool { return mayStay }
+		path := table.NewFilename(s.db.Tables()[len(s.db.Tables())-1].ID, s.cfg.Dir)
+		data, err := os.ReadFile(path)
+		must(t, err)
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		must(t, err)
+		_, err = f.WriteAt([]byte("x"), int64(bytes.LastIndex(data, []byte(marker))-1))
+		must(t, errors.Join(err, f.Close()))
+		if err := s.Purge(t.Context()); !errors.Is(err, ErrDamaged) {
+			t.Errorf("keys may stay %v: %v, want ErrDamaged", mayStay, err)
+		}
+	}
+}
+
+// Checkpoints fill level 0 faster than the purge gets on. The compactors get turns, and the purge ends.
+func TestPurgeUnderHeavyWrites(t *testing.T) {
+	t.Parallel()
+	s := oldRows(t, 3000)
+	s.interrupt = func() (err error) {
+		for i := 0; i < 5 && err == nil; i++ {
+			err = s.flushMemTable(t.Context())
+		}
+		return err
+	}
+	wantPurged(t, s, 2990/2)
+}
+
+// Rows come and go at random, between purges, failed purges, compactions and crashes. No row is
+// lost or comes back, and after a purge the files hold no other values or private keys.
+func TestPurgeAgainstAModel(t *testing.T) {
+	t.Parallel()
+	seeds := uint64(1)
+	if os.Getenv("ROOKERY_TORTURE") != "" {
+		seeds = 40
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			m := purgeModel{t: t, rng: rand.New(rand.NewPCG(seed, 1)), rows: map[string]string{}, s: open(t, blanks(fastDir(t)))}
+			m.change(4000)
+			toLastLevel(t, m.s)
+			for range 25 {
+				m.step()
+			}
+		})
+	}
+}
+
+type purgeModel struct {
+	t      *testing.T
+	rng    *rand.Rand
+	s      *Store
+	rows   map[string]string
+	writes int
+}
+
+func (m *purgeModel) change(rows int) {
+	private, deletes, first := m.rng.IntN(2) == 0 || m.writes == 0, m.rng.IntN(4), m.rng.IntN(4000)
+	for i := range rows {
+		n := (first + i) % 4000
+		if rows < 100 {
+			n = m.rng.IntN(200) * 19
+		}
+		k := fmt.Sprintf("k%04d", n)
+		if n%5 == 0 && private {
+			k += fmt.Sprintf("<key%d>", n)
+		}
+		if m.writes++; m.writes > 4000 && m.rng.IntN(3) < deletes {
+			m.s.Delete([]byte(k))
+			delete(m.rows, k)
+		} else {
+			m.rows[k] = fmt.Sprintf("%s<value%d>", strings.Repeat("v", m.rng.IntN(2000)), m.writes)
+			m.s.Put([]byte(k), []byte(m.rows[k]))
+		}
+	}
+	frozen(m.t, m.s)
+}
+
+func (m *purgeModel) step() {
+	m.change([]int{3, 10, 30, 30, 600, 3000}[m.rng.IntN(6)])
+	switch m.rng.IntN(8) {
+	case 0:
+		toLastLevel(m.t, m.s)
+	case 1:
+		must(m.t, m.s.flushMemTable(m.t.Context()))
+	case 2, 3, 4:
+		left := m.rng.IntN(4)
+		m.s.interrupt = func() error {
+			if left--; left < 0 {
+				return errCut
+			}
 			return nil
 		}
-		lost = true
-		c := chunk{s: s}
-		c.add(key("k0001"), nil, dead)
-		return c.write(s.completed.ts)
+		if err := m.s.Purge(m.t.Context()); !errors.Is(err, errCut) {
+			must(m.t, err)
+		}
+		if m.s.interrupt = nil; m.rng.IntN(2) == 0 {
+			dir := fastDir(m.t)
+			must(m.t, errors.Join(snapshot(m.s.cfg.Dir, dir), m.s.Close(), os.RemoveAll(m.s.cfg.Dir)))
+			m.s = open(m.t, blanks(dir))
+		}
+	default:
+		ctx, stop := context.WithCancel(m.t.Context())
+		var reading sync.WaitGroup
+		reading.Go(func() {
+			for i := 0; i < 5 && ctx.Err() == nil; i++ {
+				m.wantRows()
+			}
+		})
+		err := m.s.Purge(ctx)
+		stop()
+		reading.Wait()
+		must(m.t, err)
+		m.wantNothingElse()
 	}
-	if err := s.Purge(t.Context()); !errors.Is(err, ErrDamaged) {
-		t.Fatalf("%v, want ErrDamaged", err)
+	m.wantRows()
+}
+
+func (m *purgeModel) wantRows() {
+	got := map[string]string{}
+	if err := m.s.Scan(nil, nil, func(k, v []byte) bool { got[string(k)] = string(v); return true }); err != nil || !maps.Equal(got, m.rows) {
+		m.t.Errorf("the %d rows are not the model's %d: %v", len(got), len(m.rows), err)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
+}
+
+var tags = regexp.MustCompile(`<(key|value)\d+>`)
+
+func (m *purgeModel) wantNothingElse() {
+	live := map[string]bool{}
+	for k, v := range m.rows {
+		live[k[5:]], live[v[strings.IndexByte(v, '<'):]] = true, true
 	}
-	if _, err := Open(small(s.cfg.Dir)); !errors.Is(err, ErrDamaged) {
-		t.Errorf("the next Open: %v, want ErrDamaged", err)
+	entries, err := os.ReadDir(m.s.cfg.Dir)
+	must(m.t, err)
+	for _, e := range entries {
+		data, _ := os.ReadFile(filepath.Join(m.s.cfg.Dir, e.Name()))
+		for _, tag := range tags.FindAll(data, -1) {
+			if !live[string(tag)] {
+				m.t.Fatalf("%s is still in %s", tag, e.Name())
+			}
+		}
 	}
 }

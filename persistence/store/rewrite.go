@@ -2,7 +2,6 @@ package store
 
 import (
 	"math"
-	"reflect"
 	"sync"
 
 	"github.com/dgraph-io/badger/v4"
@@ -33,19 +32,4 @@ func preventRewrites(db *badger.DB) bool {
 	defer lock.Unlock()
 	*threshold = math.MaxInt
 	return true
-}
-
-// privateField returns the field at the end of a path of names, or nil unless it has the type T.
-func privateField[T any](db *badger.DB, path ...string) *T {
-	v := reflect.ValueOf(db)
-	for _, name := range path {
-		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
-			return nil
-		}
-		v = v.FieldByName(name)
-	}
-	if !v.IsValid() || v.Type() != reflect.TypeFor[T]() {
-		return nil
-	}
-	return (*T)(v.Addr().UnsafePointer())
 }

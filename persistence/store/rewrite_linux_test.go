@@ -25,7 +25,7 @@ func TestRewriteAfterAFailedCompaction(t *testing.T) {
 	a := newAiling(t)
 	a.twoLevels()
 	a.failManifest(0)
-	if a.flatten(t.Context(), 0) == nil {
+	if a.db.Flatten(1) == nil {
 		t.Fatal("the compaction did not fail")
 	}
 	a.age()
@@ -42,7 +42,7 @@ func TestRewriteCannotFail(t *testing.T) {
 	obstacle := filepath.Join(a.cfg.Dir, "MANIFEST-REWRITE")
 	must(t, os.Mkdir(obstacle, 0o700))
 	a.age()
-	must(t, a.flatten(t.Context(), 0))
+	must(t, a.db.Flatten(1))
 	must(t, os.Remove(obstacle))
 	a.expectRows(a.crashed())
 }

@@ -57,6 +57,7 @@ type Store struct {
 	// guarded by writer, which a checkpoint holds throughout
 	writer      sync.Mutex
 	ts          uint64          // version of the last checkpoint tried
+	changed     uint64          // version of the last row or tombstone written
 	tables      map[string]bool // tables known to be synced
 	broken      error
 	needsRepair bool // a sync has failed
@@ -70,11 +71,13 @@ type Store struct {
 	pinned map[uint64]int // versions that views see
 
 	// owned by Maintain and Purge
-	beforeCompaction *atomic.Pointer[func()] // see badgerLog
-	verified         uint64                  // number of the table verified last
+	whilePaused *atomic.Pointer[func()] // see badgerLog
+	verified    uint64                  // number of the table verified last
+	purged      progress
+	retired     []retiredTable
 
 	sync      func(path string) error // immutable: syncFile, but in tests
-	interrupt func() error            // tests: called after each chunk; an error ends the Write
+	interrupt func() error            // tests: called after each chunk or purged table; an error ends the Write or Purge
 }
 
 // Open opens the database in cfg.Dir. Its tables are verified before Badger may
@@ -111,8 +114,8 @@ func openStore(cfg Config) (*Store, error) {
 }
 
 func openBadger(cfg Config) (*Store, error) {
-	options, beforeCompaction, guard := cfg.badger(), new(atomic.Pointer[func()]), newGuard(cfg)
-	options.Logger, options.ReadOnly = badgerLog{cfg.Logger, cfg.Metrics, beforeCompaction, guard}, cfg.ReadOnly
+	options, whilePaused, guard := cfg.badger(), new(atomic.Pointer[func()]), newGuard(cfg)
+	options.Logger, options.ReadOnly = badgerLog{cfg.Logger, cfg.Metrics, whilePaused, guard}, cfg.ReadOnly
 	db, err := badger.OpenManaged(options)
 	if err != nil {
 		return nil, classifyOpen(cfg.Dir, err)
@@ -121,15 +124,16 @@ func openBadger(cfg Config) (*Store, error) {
 		cfg.Logger.Warn("this version of Badger rewrites its manifest, and a disk error during that can damage the store; build with the version in Rookery's go.mod")
 	}
 	s := &Store{
-		cfg: cfg, db: db, guard: guard, beforeCompaction: beforeCompaction,
+		cfg: cfg, db: db, guard: guard, whilePaused: whilePaused,
 		read: db.NewTransactionAt(math.MaxUint64, false),
 		live: newOverlay(cfg.Split),
 		ts:   db.MaxVersion(),
 		sync: syncFile, pinned: map[uint64]int{},
 	}
 	s.cache.init(s)
+	s.empty, s.changed, s.purged = s.ts == 0, s.ts, readProgress(cfg.Dir)
+	s.ts = max(s.ts, s.purged.Target) // a purge may have removed the newest version
 	s.completed.ts = s.ts
-	s.empty = s.ts == 0
 	s.eliding = s.empty
 	db.SetDiscardTs(s.ts)
 	guard.opened(db)
@@ -155,7 +159,7 @@ func (s *Store) Close() error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
 	s.read.Discard()
-	err := s.guard.close()
+	err := errors.Join(s.releaseRetired(), s.guard.close())
 	if s.cfg.ReadOnly {
 		err = errors.Join(err, os.RemoveAll(s.cfg.Dir)) // the temporary folder
 	}

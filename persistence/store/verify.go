@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -40,6 +41,9 @@ func verifyAll(cfg Config) error {
 	if err := correctManifest(cfg); err != nil {
 		return err
 	}
+	if err := errors.Join(sweepTemporary(cfg.Dir), finishBlanking(cfg.Dir)); err != nil {
+		return fmt.Errorf("store: open: %w", err)
+	}
 	return verifyTables(cfg)
 }
 
@@ -66,6 +70,17 @@ func sweepEmpty(dir string) error {
 		}
 	}
 	return nil
+}
+
+// sweepTemporary removes what a crash has left of the files that Purge replaces. They hold rows.
+func sweepTemporary(dir string) error {
+	names, err := fs.Glob(os.DirFS(dir), ".*.*")
+	for _, name := range names {
+		if of := strings.TrimSuffix(name[1:], filepath.Ext(name)); of == journalName || of == progressName || strings.HasSuffix(of, tableSuffix) {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
+		}
+	}
+	return err
 }
 
 // verifyTables verifies the tables that the manifest names, unless they exceed
@@ -147,11 +162,30 @@ func manifestTables(cfg Config, path string) ([]string, error) {
 // verifyTable verifies the checksums of a table's index and blocks. It reads the file instead
 // of mapping it, because Badger truncates a table before removing it, which would cause a
 // SIGBUS. Badger's code panics on some kinds of damage.
-func verifyTable(path string) (err error) {
-	data, err := os.ReadFile(path)
+func verifyTable(path string) error {
+	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("store: verify: %w", err)
 	}
+	defer f.Close()
+	buf := tableBuffers.Get().(*bytes.Buffer)
+	defer tableBuffers.Put(buf)
+	buf.Reset()
+	if info, err := f.Stat(); err == nil {
+		buf.Grow(int(info.Size()) + bytes.MinRead)
+	}
+	if _, err := buf.ReadFrom(f); err != nil {
+		return fmt.Errorf("store: verify: %w", err)
+	}
+	if err = verifyContent(path, buf.Bytes()); err != nil && applyJournal(path, buf.Bytes()) {
+		return verifyContent(path, buf.Bytes())
+	}
+	return err
+}
+
+var tableBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func verifyContent(path string, data []byte) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: table %s: %v", ErrDamaged, path, p)

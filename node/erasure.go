@@ -1,0 +1,99 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/actors/user"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/persistence/erasure"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+)
+
+// erasers erase the deleted data of a node, one for each shard loop.
+type erasers struct {
+	within  time.Duration
+	started time.Time
+	passes  *prometheus.CounterVec
+	all     []*erasure.Eraser
+}
+
+func newErasers(within time.Duration) *erasers {
+	e := &erasers{within: cmp.Or(within, erasure.DefaultWithin), started: time.Now()}
+	e.passes = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result.",
+	}, []string{"result"})
+	e.passes.WithLabelValues("done")
+	e.passes.WithLabelValues("failed")
+	return e
+}
+
+// start starts the eraser of a loop, whose store is in dir.
+func (e *erasers) start(ctx context.Context, l *loop, dir string, purge func(context.Context) error) {
+	one := erasure.New(erasure.Config{
+		Within: e.within, File: filepath.Join(dir, "ERASED"), Log: l.log, Replicas: l.replicas, Purge: purge,
+		Done: e.count, Logger: l.logger("erasure"),
+	})
+	e.all = append(e.all, one)
+	l.node.running.Go(func() { one.Run(ctx) })
+}
+
+func (e *erasers) count(err error) {
+	result := "done"
+	if err != nil {
+		result = "failed"
+	}
+	e.passes.WithLabelValues(result).Inc()
+}
+
+// register follows the last start.
+func (e *erasers) register(r prometheus.Registerer) {
+	seconds := func(name, help string, read func() time.Duration) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "store", Name: name, Help: help},
+			func() float64 { return read().Seconds() })
+	}
+	r.MustRegister(e.passes,
+		seconds("deleted_data_age_seconds", "Upper bound of the age of the oldest deleted data that is still on disk.", e.age),
+		seconds("erase_within_seconds", "The setting erase-within.", func() time.Duration { return e.within }))
+}
+
+func (e *erasers) age() (oldest time.Duration) {
+	for _, one := range e.all {
+		oldest = max(oldest, one.Age())
+	}
+	return oldest
+}
+
+// erasureGrace is the time that a node has after its start, to erase what has waited while it was down.
+const erasureGrace = 15 * time.Minute
+
+func (e *erasers) problem() *status.Problem {
+	if e.age() <= e.within || time.Since(e.started) < erasureGrace {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "erasure", Cause: fmt.Sprintf("deleted data has stayed on its disk for longer than erase-within (%v)", e.within),
+		Next: "Fix the cause that its log names. If there is none, raise erase-within or use a faster disk.",
+	}
+}
+
+// keyMayStay reports whether the key of a deleted row holds only what docs/erasure.md lists as
+// staying for good: an account's name, who wrote to it, and counters.
+func keyMayStay(key []byte) bool {
+	space, id, kind, _, err := mailbox.Split(key)
+	if err != nil || space.Shard == 0 { // the meta group has other keys
+		return false
+	}
+	switch kind {
+	case mailbox.Entry, mailbox.Summary, mailbox.Result, mailbox.Sender, mailbox.Outbox:
+		return true
+	case mailbox.Job:
+		return id == ""
+	}
+	return user.IsPrekey(id, kind)
+}
