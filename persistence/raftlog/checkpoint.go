@@ -118,6 +118,7 @@ func (g *RaftGroup) own(c Checkpoint) Checkpoint {
 // dropSegments removes, oldest first, the segments that neither a restart nor a follower
 // needs. The oldest remaining segment has a durable state frame.
 func (l *Log) dropSegments(entries uint32) error {
+	holdBytes := l.holdBytes()
 	l.mu.Lock()
 	if l.failed != nil {
 		defer l.mu.Unlock()
@@ -135,8 +136,12 @@ func (l *Log) dropSegments(entries uint32) error {
 			n--
 		}
 	}
+	unneeded := n
 	for _, g := range l.order {
-		g.trim(l.segments[n].seq)
+		// Only a held group remembers where its entries in the held segments are.
+		own := g.droppable(unneeded, holdBytes)
+		g.trim(l.segments[own].seq)
+		n = min(n, own)
 	}
 	dropped := l.segments[:n]
 	l.segments = slices.Clone(l.segments[n:])

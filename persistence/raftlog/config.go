@@ -43,6 +43,9 @@ type Config struct {
 	// RetainBytes bounds the segments that are kept although no restart needs
 	// them, for followers that are behind. Negative: none.
 	RetainBytes int
+	// HoldBytes returns the current bound of the further segments that RaftGroup.Hold keeps.
+	// It is called whenever checkpoints are saved. Nil: no bound.
+	HoldBytes func() int64
 
 	Disk    Disk         // instead of Dir
 	Metrics *Metrics     // nil: not counted

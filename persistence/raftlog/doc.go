@@ -50,11 +50,14 @@
 // minutes catches up from the log and not from a snapshot. Retained entries are dropped a
 // segment at a time, for all groups at once.
 //
+// A leader that sends a snapshot holds the entries after it (RaftGroup.Hold). Their segments
+// stay, up to Config.HoldBytes, and each held frame takes 16 bytes of memory. Holds are not stored.
+//
 // # Erasure
 //
 // Old entries stay readable in the current segment, in retained ones, and in reused files
 // beyond the log's end. Rotate starts a segment in a new file and stops the reuse of earlier
-// ones. After the next checkpoints, Erase removes them all.
+// ones. After the next checkpoints, Erase removes them all, or reports a hold.
 //
 // # Damage is not a torn tail
 //
@@ -77,5 +80,5 @@
 // All methods of [Log] and [RaftGroup] may be called from any goroutine. Sync may run
 // concurrently with Append; it covers what was appended before it was called. A background
 // goroutine prepares the next segment, and Close waits for it. Lock order: saving, syncing,
-// mu.
+// mu. Only Open and Repair read the disk while they hold mu.
 package raftlog

@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -79,6 +80,7 @@ func (l *Log) rollIfPrepared() (seq uint32, preparing <-chan struct{}, err error
 
 // Erase removes the segments before one that Rotate returned, although followers may still
 // want them. Save checkpoints first: the entries after them are copied to the end of the log.
+// If RaftGroup.Hold keeps some of the segments, it removes the others and returns ErrHeld.
 func (l *Log) Erase(before uint32) error {
 	l.saving.Lock()
 	defer l.saving.Unlock()
@@ -101,7 +103,15 @@ func (l *Log) Erase(before uint32) error {
 	if entries < before {
 		return fmt.Errorf("raftlog: erase: %s holds entries that are not in a checkpoint yet", segmentName(entries))
 	}
-	return l.removeFreeBefore(before)
+	if err := l.removeFreeBefore(before); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if oldest := l.segments[0].seq; oldest < before {
+		return fmt.Errorf("%w, from %s on", ErrHeld, segmentName(oldest))
+	}
+	return nil
 }
 
 // carryLimit bounds what carryForward copies of one group, because appends wait meanwhile.
@@ -120,7 +130,10 @@ func (l *Log) carryForward(g *RaftGroup, before uint32) error {
 	if g.last < first || g.spans[g.findSpan(first)].at.seg >= before {
 		return nil
 	}
-	ents, err := g.readEntries(first, g.last+1, carryLimit)
+	ents, err := g.readEntries(first, math.MaxUint64, carryLimit)
+	if errors.Is(err, errMoved) || l.failed != nil {
+		return l.failed // Erase reports entries that stay behind
+	}
 	if err != nil || uint64(len(ents)) != g.last+1-first {
 		return err
 	}

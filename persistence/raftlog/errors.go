@@ -12,6 +12,8 @@ var (
 	ErrLost = errors.New("raftlog: the log is missing")
 	// ErrClosed is returned by every call after Close.
 	ErrClosed = errors.New("raftlog: closed")
+	// ErrHeld means that Erase had to keep files for a follower. Call it again later.
+	ErrHeld = errors.New("raftlog: log files with deleted data are kept for a replica that is catching up")
 	// ErrTooLarge refuses an Append or a checkpoint above limits.LogWrite.
 	// Nothing was written, the log stays usable.
 	ErrTooLarge = errors.New("raftlog: write too large")

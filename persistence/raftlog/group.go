@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"errors"
 	"slices"
 	"sort"
 
@@ -28,6 +29,8 @@ type RaftGroup struct {
 	tailBytes  int
 	staged     uint64 // last, including this round's staged entries
 	round      uint64
+	rewrites   uint64 // how often entries were replaced
+	hold       hold
 }
 
 var _ raft.Storage = (*RaftGroup)(nil)
@@ -68,23 +71,40 @@ func (g *RaftGroup) effectiveHardState() hardState {
 }
 
 // Entries returns entries lo to hi-1, at least one, and no more than maxSize
-// encoded bytes of them.
+// encoded bytes of them. It may wait for the disk, but no other call waits for it.
 func (g *RaftGroup) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
+	for {
+		if ents, ok, err := g.cached(lo, hi, maxSize); ok {
+			return ents, err
+		}
+		if ents, err := g.readEntries(lo, hi, maxSize); !errors.Is(err, errMoved) {
+			return ents, err
+		}
+	}
+}
+
+// Cached is like Entries, but returns false instead of reading the disk.
+func (g *RaftGroup) Cached(lo, hi, maxSize uint64) (ents []*raftpb.Entry, ok bool, err error) {
+	g.log.mu.Lock()
+	defer g.log.mu.Unlock()
+	return g.cached(lo, hi, maxSize)
+}
+
+func (g *RaftGroup) cached(lo, hi, maxSize uint64) (ents []*raftpb.Entry, ok bool, err error) {
+	first := g.tailFirst()
 	switch {
 	case lo < g.first():
-		return nil, raft.ErrCompacted
+		return nil, true, raft.ErrCompacted
 	case lo > g.last || hi > g.last+1:
-		return nil, raft.ErrUnavailable
+		return nil, true, raft.ErrUnavailable
 	case lo >= hi:
-		return nil, nil
+		return nil, true, nil
+	case lo < first:
+		return nil, false, nil
 	}
-	if first := g.tailFirst(); lo >= first {
-		ents := limitSize(g.tail[lo-first:hi-first], maxSize)
-		return ents[:len(ents):len(ents)], nil
-	}
-	return g.readEntries(lo, hi, maxSize)
+	return slices.Clip(limitSize(g.tail[lo-first:hi-first], maxSize)), true, nil
 }
 
 // Term returns the term of entry i, from the one before the first to the last.
@@ -103,6 +123,9 @@ func (g *RaftGroup) Term(i uint64) (uint64, error) {
 func (g *RaftGroup) term(i uint64) uint64 {
 	if i == g.checkpoint.Index {
 		return g.checkpoint.Term
+	}
+	if i == g.hold.index {
+		return g.hold.term
 	}
 	n := sort.Search(len(g.terms), func(n int) bool { return g.terms[n].index > i })
 	if n == 0 {
@@ -127,10 +150,13 @@ func (g *RaftGroup) FirstIndex() (uint64, error) {
 }
 
 // first returns the first readable index. Raft also asks for the term of the entry before it,
-// which must be the checkpoint or a retained entry.
+// which must be the checkpoint, the hold or a retained entry.
 func (g *RaftGroup) first() uint64 {
 	if len(g.spans) == 0 || g.spans[0].index > g.checkpoint.Index || !g.shared() {
 		return g.checkpoint.Index + 1
+	}
+	if g.held() && g.spans[0].index == g.hold.index+1 {
+		return g.spans[0].index
 	}
 	return g.spans[0].index + 1
 }
@@ -138,7 +164,7 @@ func (g *RaftGroup) first() uint64 {
 // shared reports whether the group has replicas elsewhere, which may be behind.
 func (g *RaftGroup) shared() bool {
 	c := g.checkpoint.ConfState
-	return len(c.GetVoters())+len(c.GetLearners())+len(c.GetVotersOutgoing()) > 1
+	return g.held() || len(c.GetVoters())+len(c.GetLearners())+len(c.GetVotersOutgoing()) > 1
 }
 
 // Snapshot returns the checkpoint's metadata, without data.
@@ -176,6 +202,7 @@ func (g *RaftGroup) spanEnd(i int) uint64 {
 // log held. The caller then calls addTerm for each entry.
 func (g *RaftGroup) beginEntries(first uint64, at position) {
 	if first <= g.last {
+		g.rewrites++
 		g.dropTail(first)
 		n := sort.Search(len(g.spans), func(n int) bool { return g.spans[n].index >= first })
 		g.spans = g.spans[:n]
@@ -237,6 +264,8 @@ func (g *RaftGroup) install(s savedCheckpoint) {
 	c.Reset = false
 	g.checkpoint = c
 	if s.replaces {
+		g.rewrites++
+		g.hold = hold{}
 		g.dropTail(0)
 		g.spans, g.terms, g.last = nil, nil, c.Index
 		return

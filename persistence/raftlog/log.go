@@ -284,6 +284,7 @@ func (l *Log) Stats() Stats {
 func (l *Log) Close() error {
 	var err error
 	if !l.cfg.ReadOnly {
+		l.endHolds()
 		err = l.SaveCheckpoints(nil) // drops unreadable retained segments, which would fail the next Open
 	}
 	if errors.Is(err, ErrClosed) {

@@ -1,32 +1,26 @@
 package raftlog
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// readEntries reads entries from the segments, and then from the cached tail.
+// errMoved means that the log changed during a read, which must begin again.
+var errMoved = errors.New("raftlog: the entries have moved")
+
+// readEntries reads entries from the segments, and then from the cached tail, up to hi or the
+// end of the log. The caller holds log.mu, which is released while the disk is read.
 func (g *RaftGroup) readEntries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	var ents []*raftpb.Entry
 	var size uint64
-	first := g.tailFirst()
-	for i := g.findSpan(lo); lo < min(hi, first); i++ {
-		end := g.spanEnd(i)
-		read, err := g.log.readSpan(g.spans[i], lo, min(hi, first, end))
-		if err != nil && end <= g.checkpoint.Index+1 {
-			g.log.cfg.Logger.Error("cannot read retained Raft log entries; followers will get a snapshot instead. Check the disk", "group", g.id, "error", err)
-			bad := g.spans[i].at.seg
-			g.log.unreadable = max(g.log.unreadable, bad)
-			for i < len(g.spans) && g.spans[i].at.seg == bad && g.spanEnd(i) <= g.checkpoint.Index+1 {
-				i++
-			}
-			g.forget(i)
-			return nil, raft.ErrCompacted
-		}
+	for lo < min(hi, g.last+1) {
+		read, err := g.readNext(lo, min(hi, g.last+1))
 		if err != nil {
-			return nil, g.log.fail(err)
+			return nil, err
 		}
 		for _, e := range read {
 			size += entrySize(e)
@@ -37,38 +31,73 @@ func (g *RaftGroup) readEntries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error)
 			lo++
 		}
 	}
-	for ; lo < hi; lo++ {
-		e := g.tail[lo-first]
-		if size += entrySize(e); size > maxSize {
-			break
-		}
-		ents = append(ents, e)
+	return ents, nil
+}
+
+// readNext returns the entries from lo on that are in the tail, or in one frame.
+func (g *RaftGroup) readNext(lo, hi uint64) ([]*raftpb.Entry, error) {
+	l, first := g.log, g.tailFirst()
+	if lo >= first {
+		return g.tail[lo-first : hi-first], nil
+	}
+	i := g.findSpan(lo)
+	p, frames, rewrites := g.spans[i], l.frames, g.rewrites
+	s := l.segment(p.at.seg)
+	if s == nil || l.groups[g.id] != g { // by Close or Repair
+		return nil, ErrClosed
+	}
+	hi = min(hi, first, g.spanEnd(i))
+	l.mu.Unlock()
+	l.cfg.Metrics.diskReads.Inc()
+	ents, err := s.readSpan(frames, p, lo, hi)
+	l.mu.Lock()
+	switch {
+	case g.rewrites != rewrites || lo < g.first() || l.segment(p.at.seg) != s:
+		return nil, errMoved
+	case err != nil:
+		return nil, g.readFailed(g.findSpan(lo), err)
 	}
 	return ents, nil
 }
 
-// readSpan reads the entries lo to hi-1 that the frame at p holds.
-func (l *Log) readSpan(p span, lo, hi uint64) ([]*raftpb.Entry, error) {
-	l.cfg.Metrics.diskReads.Inc()
-	i, ok := slices.BinarySearchFunc(l.segments, p.at.seg, func(s *segment, seq uint32) int {
-		return int(int64(s.seq) - int64(seq))
-	})
-	if !ok {
-		return nil, &DamagedError{File: segmentName(p.at.seg), Reason: "the segment is not open"}
+// readFailed breaks the log, unless span i is only retained for followers.
+func (g *RaftGroup) readFailed(i int, err error) error {
+	if g.spanEnd(i) > g.checkpoint.Index+1 {
+		return g.log.fail(err)
 	}
-	s := l.segments[i]
-	frame, err := s.read(l.frames, headBytes, p.at.off)
+	g.log.cfg.Logger.Error("cannot read retained Raft log entries; followers will get a snapshot instead. Check the disk", "group", g.id, "error", err)
+	bad := g.spans[i].at.seg
+	g.log.unreadable = max(g.log.unreadable, bad)
+	for i < len(g.spans) && g.spans[i].at.seg == bad && g.spanEnd(i) <= g.checkpoint.Index+1 {
+		i++
+	}
+	g.forget(i)
+	return raft.ErrCompacted
+}
+
+// segment returns the open segment of that number, or nil.
+func (l *Log) segment(seq uint32) *segment {
+	i, ok := slices.BinarySearchFunc(l.segments, seq, func(s *segment, seq uint32) int { return cmp.Compare(s.seq, seq) })
+	if !ok {
+		return nil
+	}
+	return l.segments[i]
+}
+
+// readSpan reads the entries lo to hi-1 that the frame at p holds.
+func (s *segment) readSpan(f frames, p span, lo, hi uint64) ([]*raftpb.Entry, error) {
+	frame, err := s.read(f, headBytes, p.at.off)
 	if err != nil {
 		return nil, err
 	}
-	h, ok := l.frames.readHead(frame, p.at)
+	h, ok := f.readHead(frame, p.at)
 	if !ok || uint64(p.at.off)+uint64(frameBytes(h.body)) > uint64(s.size) {
 		return nil, s.damaged(p.at.off, "checksum mismatch in a record header")
 	}
-	if frame, err = s.read(l.frames, frameBytes(h.body), p.at.off); err != nil {
+	if frame, err = s.read(f, frameBytes(h.body), p.at.off); err != nil {
 		return nil, err
 	}
-	_, body, ok := l.frames.readFrame(frame, p.at)
+	_, body, ok := f.readFrame(frame, p.at)
 	if !ok {
 		return nil, s.damaged(p.at.off, "checksum mismatch in a record")
 	}

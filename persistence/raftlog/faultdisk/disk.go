@@ -55,6 +55,9 @@ type Disk struct {
 	fault    Fault
 	capacity int64 // 0: unlimited
 	epoch    int   // counts power cuts
+
+	gate    chan struct{} // reads wait until it is closed; may be nil
+	waiting int           // reads at the gate
 }
 
 // content is what is in a file.
@@ -79,6 +82,22 @@ func (d *Disk) SetFault(f Fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fault = f
+}
+
+// HoldReads makes reads wait until release is called. Other operations go on.
+func (d *Disk) HoldReads() (release func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	gate := make(chan struct{})
+	d.gate = gate
+	return sync.OnceFunc(func() { close(gate) })
+}
+
+// HeldReads returns how many reads are waiting.
+func (d *Disk) HeldReads() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.waiting
 }
 
 // SetCapacity limits the bytes of all files together: Create beyond it fails
@@ -341,6 +360,13 @@ func (f *file) check(op Op) error {
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
+	if gate := f.disk.gate; gate != nil {
+		f.disk.waiting++
+		f.disk.mu.Unlock()
+		<-gate
+		f.disk.mu.Lock()
+		f.disk.waiting--
+	}
 	if err := f.check(Read); err != nil {
 		return 0, err
 	}
