@@ -29,7 +29,7 @@ func (n *Node) openStorage() error {
 	var opening sync.WaitGroup
 	for i, l := range n.shardLoops {
 		opening.Go(func() {
-			l.log, errs[2*i] = raftlog.Open(raftlog.Config{Dir: n.dir.LogOf(i), Missing: missing, Metrics: logMetrics.Share(), Logger: l.logger("raftlog")})
+			l.log, errs[2*i] = raftlog.Open(raftlog.Config{Dir: n.dir.LogOf(i), Missing: missing, HoldBytes: n.logHoldBytes, Metrics: logMetrics.Share(), Logger: l.logger("raftlog")})
 		})
 		opening.Go(func() {
 			l.store, errs[2*i+1] = store.Open(store.Config{
@@ -40,6 +40,16 @@ func (n *Node) openStorage() error {
 	}
 	opening.Wait()
 	return errors.Join(errs...)
+}
+
+// logHoldBytes is how much each log may keep for replicas that catch up. Together they keep no
+// more than is still free above the reserve, and so take at most half of that space.
+func (n *Node) logHoldBytes() int64 {
+	free, err := store.FreeBytes(n.dir.Log())
+	if err != nil {
+		return 0 // the store's next write reports it
+	}
+	return (free - n.cfg.DiskReserve) / int64(len(n.shardLoops))
 }
 
 // releaseSpace frees what it can of every log, since they share the disk.

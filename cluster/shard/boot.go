@@ -132,6 +132,11 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 		return nil, fmt.Errorf("shard: group %d: decode the checkpoint's replica descriptor: %w", id, err)
 	}
 	storage := bootStorage{Storage: c.Log.Storage(id), checkpoint: cp, desc: desc}
+	var log *loopStorage
+	if disk, ok := storage.Storage.(diskStorage); ok {
+		log = &loopStorage{diskStorage: disk, set: s, group: id}
+		storage.Storage = log
+	}
 	hs, _, err := storage.InitialState()
 	if err != nil {
 		return nil, fmt.Errorf("shard: group %d: %w", id, err)
@@ -175,7 +180,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 		return nil, fmt.Errorf("shard: group %d: open: %w", id, err)
 	}
 	return &RaftGroup{
-		id: id, set: s, node: node, descriptor: desc, data: cp.Data,
+		id: id, set: s, node: node, log: log, descriptor: desc, data: cp.Data,
 		term: hs.GetTerm(), applied: cp.Index, appliedTerm: cp.Term, checkpointed: cp.Index,
 		conf: cp.ConfState, reads: map[uint64][]uint64{},
 	}, nil
@@ -185,7 +190,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 // batch, so a message carries one entry or a few small ones.
 const (
 	maxMessageBytes = 1 << 20
-	maxApplyBytes   = 16 << 20
+	maxApplyBytes   = 16 << 20 // loopStorage tells its callers apart by these two sizes
 	maxInflight     = 128
 	// maxInflightBytes keeps a follower that is catching up from saturating the peer link and
 	// the loop.

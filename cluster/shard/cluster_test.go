@@ -22,6 +22,10 @@ type testCluster struct {
 	seen  map[uint64]string // entries, all replicas
 	// before, if set, is called before each delivery and each job, and may crash nodes.
 	before func(node, what string)
+	// configure, if set, changes the configuration of each node that starts.
+	configure func(*testNode, *Config)
+	// divert, if set, returns true for the envelopes that it takes off the network.
+	divert func(envelope) bool
 }
 
 type envelope struct {
@@ -42,8 +46,12 @@ type testNode struct {
 }
 
 func newTestCluster(t *testing.T, names ...string) *testCluster {
+	return newConfiguredCluster(t, nil, names...)
+}
+
+func newConfiguredCluster(t *testing.T, configure func(*testNode, *Config), names ...string) *testCluster {
 	cryptotest.SetGlobalRandom(t, 1)
-	n := &testCluster{t: t, clock: newClock(), nodes: map[string]*testNode{}, cut: map[string]bool{}, seen: map[uint64]string{}}
+	n := &testCluster{t: t, configure: configure, clock: newClock(), nodes: map[string]*testNode{}, cut: map[string]bool{}, seen: map[uint64]string{}}
 	for _, name := range names {
 		n.join(name)
 	}
@@ -93,6 +101,9 @@ func (n *testCluster) start(p *testNode) {
 	}
 	if p.name == "a" {
 		config.InitialGroups = []uint32{1}
+	}
+	if n.configure != nil {
+		n.configure(p, &config)
 	}
 	var err error
 	if p.set, err = New(config); err != nil {
@@ -184,11 +195,8 @@ func (n *testCluster) settle() {
 			}
 			moved = true
 			n.event(l.to, "envelope")
-			if l.payload != nil {
-				must(n.nodes[l.to].set.ReceiveSnapshot(l.from, l.payload))
-			} else {
-				// Messages from a removed replica are refused.
-				_ = n.nodes[l.to].set.Step(l.from, 1, l.message)
+			if n.divert == nil || !n.divert(l) {
+				n.deliver(l)
 			}
 			if len(n.queue) == 0 {
 				break
@@ -199,6 +207,15 @@ func (n *testCluster) settle() {
 		}
 	}
 	n.t.Fatal("the nodes never settle")
+}
+
+func (n *testCluster) deliver(l envelope) {
+	if l.payload != nil {
+		must(n.nodes[l.to].set.ReceiveSnapshot(l.from, l.payload))
+		return
+	}
+	// Messages from a removed replica are refused.
+	_ = n.nodes[l.to].set.Step(l.from, 1, l.message)
 }
 
 func (n *testCluster) tick(times int) {

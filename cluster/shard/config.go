@@ -56,7 +56,8 @@ type Log interface {
 	// SaveCheckpoints makes them durable, in this order. It is called on another
 	// goroutine while Append and Sync go on.
 	SaveCheckpoints([]Checkpoint) error
-	// Storage is Raft's view of a group that has a checkpoint.
+	// Storage is Raft's view of a group that has a checkpoint. One that reads a disk also
+	// needs the methods Cached and Hold of raftlog.RaftGroup.
 	Storage(group uint32) raft.Storage
 }
 
@@ -101,10 +102,11 @@ const (
 	WorkSnapshot // a chunk is read or written
 	WorkChange   // the log records an installed snapshot or a retired replica
 	WorkErase    // unused rows are deleted
+	WorkRead     // entries are read from the log
 )
 
 func (w Work) String() string {
-	return [...]string{"sync", "checkpoint", "snapshot", "change", "erase"}[w]
+	return [...]string{"sync", "checkpoint", "snapshot", "change", "erase", "read"}[w]
 }
 
 // Defaults of a Config.
@@ -170,8 +172,8 @@ type Config struct {
 	// Now times syncs and checkpoints. Raft's clock is Set.Tick.
 	Now func() time.Time
 	// Offload replaces the Set's own goroutines in simulations. It may run the work before it
-	// returns, later or never. At most one sync, one checkpoint, one change, one erasure and
-	// one chunk per transfer are outstanding at a time.
+	// returns, later or never. At most one sync, one checkpoint, one change, one erasure,
+	// one chunk per transfer and maxLogReads reads are outstanding at a time.
 	Offload func(work Work, run func())
 
 	// RunLoop runs the event loop on another goroutine while the loop's own goroutine is

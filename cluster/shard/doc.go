@@ -21,6 +21,9 @@
 // goroutine syncs while the loop continues. No group's next Ready is collected until the sync
 // has finished.
 //
+// The loop never reads the log's files. Entries that are no longer in memory, for a follower or
+// for a replay, are read by other goroutines, and only what needs them waits (logread.go).
+//
 // # States of a group
 //
 //	Follower -> Elected   Raft made this replica the leader of a term
@@ -92,6 +95,7 @@
 //
 // A replica that is too far behind for the log is sent the rows of the leader's last
 // checkpoint, in chunks (snapshot_send.go). It loads them into a new key space
-// (snapshot_receive.go) and switches to that with one log record (install.go). A removed
+// (snapshot_receive.go) and switches to that with one log record (install.go). Until it has
+// caught up, the leader's log holds the entries after the snapshot (catchup.go). A removed
 // replica deletes itself when its leader tells it to (removal.go).
 package shard

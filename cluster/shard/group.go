@@ -80,6 +80,7 @@ type RaftGroup struct {
 	machine Machine
 	set     *Set
 	node    *raft.RawNode
+	log     *loopStorage // nil if the log is all in memory
 
 	// owned by the loop
 	descriptor
@@ -98,6 +99,10 @@ type RaftGroup struct {
 	skipTicks  uint64 // see alignHeartbeats
 	dirty      bool   // in set.dirty
 	queuedWork bool   // in set.intake
+
+	campaignDue bool // the only voter campaigns once it has replayed its log
+	catchUps    []*catchUp
+	lateOffers  int // offers that were answered after their timeout, since the last that succeeded
 
 	quiescent    bool   // see quiesce.go
 	idleTicks    int    // leader: ticks while quiescent; follower: minus the silent ticks that Raft had counted
@@ -214,6 +219,7 @@ func (g *RaftGroup) tick() {
 	g.advanceTransfer()
 	g.checkRemoved()
 	g.proposeBarrier()
+	g.tickCatchUps()
 	if (g.set.ticks+uint64(g.id))%uint64(g.set.config.ElectionTicks) == 0 {
 		g.offerSnapshots()
 	}
@@ -355,6 +361,7 @@ func (g *RaftGroup) becomeFollower(reason string) {
 	}
 	g.queued, g.confirmed = nil, nil
 	clear(g.reads)
+	g.endCatchUps()
 	if was == Leading {
 		g.set.config.Metrics.Leading.Dec()
 		g.machine.Follow()

@@ -11,6 +11,9 @@ import (
 // Err.
 func (s *Set) Round() error {
 	s.collectResults()
+	if !s.closed {
+		defer s.logReads.start()
+	}
 	if s.err != nil || s.closed || s.syncing {
 		return s.err
 	}
@@ -71,10 +74,11 @@ func (s *Set) collect() bool {
 	s.dirty = s.spare[:0]
 	for _, g := range dirty {
 		g.dirty = false
-		if !g.node.HasReady() {
+		next, ok := g.nextReady()
+		if !ok {
 			continue
 		}
-		s.batch = append(s.batch, ready{g, g.node.Ready()})
+		s.batch = append(s.batch, ready{g, next})
 		rd := &s.batch[len(s.batch)-1]
 		g.observe(&rd.Ready)
 		if rd.MustSync || g.hardState != nil && slices.ContainsFunc(rd.CommittedEntries, isChange) {
@@ -180,6 +184,12 @@ func (s *Set) finish() {
 		}
 		rd.group.node.Advance(rd.Ready)
 		rd.group.markDirty()
+		if g := rd.group; g.campaignDue && !g.replaying() {
+			g.campaignDue = false
+			if g.singleton() {
+				_ = g.Campaign() // or else the election timeout starts one
+			}
+		}
 	}
 	clear(s.batch)
 	clear(s.updates)

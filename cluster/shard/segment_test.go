@@ -17,7 +17,7 @@ func TestOverSegmentLog(t *testing.T) {
 	for id := range uint32(3) {
 		machines[id] = &recorder{trace: tr, name: fmt.Sprintf("%d: ", id), store: store, seen: map[uint64]string{}, t: t}
 	}
-	posted := make(chan func(), 1)
+	posted := make(chan func(), 64)
 	replicas := map[uint32]uint64{}
 	for life := range 4 {
 		config := raftlog.Config{Dir: dir, SegmentBytes: 64 << 10}
@@ -34,6 +34,10 @@ func TestOverSegmentLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		round(t, set)
+		for len(set.logReads.started) > 0 {
+			(<-posted)()
+			round(t, set)
+		}
 		for id := range uint32(3) {
 			g := set.RaftGroup(id)
 			if !g.Leading() {
@@ -51,7 +55,9 @@ func TestOverSegmentLog(t *testing.T) {
 		if life%2 == 0 {
 			set.Checkpoint()
 			round(t, set)
-			(<-posted)()
+			for set.Checkpointing() {
+				(<-posted)()
+			}
 			if err := set.Err(); err != nil {
 				t.Fatal(err)
 			}

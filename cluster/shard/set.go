@@ -47,6 +47,7 @@ type Set struct {
 	saving   bool // changes are being saved to the log
 	garbage  []garbage
 	erasing  bool
+	logReads logReads
 
 	appliedSince bool // since the last checkpoint was begun
 	logBytes     int  // appended since the last checkpoint
@@ -115,12 +116,12 @@ func (s *Set) add(g *RaftGroup) {
 	s.order = slices.Insert(s.order, at, g)
 }
 
-// campaignSingletons starts an election in each group whose only voter is here. If Raft
-// refuses because a configuration change is still unapplied, the election timeout starts one
-// later.
+// campaignSingletons starts an election in each group whose only voter is here, or leaves
+// that to the round that ends its replay.
 func (s *Set) campaignSingletons() error {
 	for _, g := range s.order {
-		if g.singleton() {
+		g.campaignDue = g.singleton() && g.replaying()
+		if g.singleton() && !g.campaignDue {
 			if err := g.Campaign(); err != nil {
 				return err
 			}
@@ -196,7 +197,7 @@ func (s *Set) Idle() bool {
 
 // Pending reports whether Round has work now, so that the loop should not block.
 func (s *Set) Pending() bool {
-	return s.err == nil && !s.syncing && (len(s.intake) > 0 || len(s.dirty) > 0)
+	return s.err == nil && !s.syncing && (len(s.intake) > 0 || len(s.dirty) > 0 || s.logReads.startable())
 }
 
 // Proposing reports whether a proposal or read was queued since the last Round.
@@ -217,6 +218,7 @@ func (s *Set) Tick() {
 	}
 	s.tickOutgoing()
 	s.tickIncoming()
+	s.logReads.expire(s.ticks)
 }
 
 // Quiescent reports whether all groups are quiescent.
@@ -255,6 +257,9 @@ func (s *Set) fail(err error) {
 	s.config.Logger.Error("storage failed; refusing writes", "error", err)
 	for _, g := range s.order {
 		g.becomeFollower(dropBroken)
+	}
+	for len(s.outgoing) > 0 {
+		s.endTransfer(s.outgoing[0])
 	}
 }
 

@@ -12,13 +12,17 @@ import (
 const (
 	chunkBytes  = 256 << 10
 	chunkWindow = 4
-	// transferElections is how many election timeouts a transfer may be idle. It is long
-	// because the receiver waits for a running checkpoint.
-	transferElections = 30
+	// stallElections is for how many election timeouts a replica that catches up may make no
+	// progress. It lets a transfer outlast a broken link, but deleted data stays on the
+	// leader's disk meanwhile.
+	stallElections = 120
+	// slotElections is for how many election timeouts a transfer whose other end is silent may
+	// keep other transfers waiting.
+	slotElections = 30
 )
 
-// sendSnapshot sends a snapshot or removal message. Loss is tolerated: transfers time out and
-// start again.
+// sendSnapshot sends a snapshot or removal message. Loss is tolerated: offers and chunks are
+// repeated.
 func (s *Set) sendSnapshot(node string, p *shardpb.SnapshotMessage) {
 	if s.config.SendSnapshot == nil {
 		return

@@ -85,6 +85,10 @@ func (s *Set) accept(node string, p *shardpb.SnapshotMessage, o *shardpb.Offer) 
 	if old := s.loading(p.GetGroup()); old != nil {
 		s.abort(old) // its sender has given up or been deposed
 	}
+	silent := slices.IndexFunc(s.incoming, func(in *incoming) bool { return in.idleTicks > slotElections*s.config.ElectionTicks && !in.writing })
+	if silent >= 0 && len(s.incoming) >= s.config.Transfers {
+		s.abort(s.incoming[silent])
+	}
 	conf := &raftpb.ConfState{}
 	if len(s.incoming) >= s.config.Transfers || proto.Unmarshal(o.GetConfState(), conf) != nil || len(conf.GetVoters()) == 0 {
 		return false
@@ -126,7 +130,10 @@ func (s *Set) abort(in *incoming) {
 
 func (s *Set) handleChunk(node string, p *shardpb.SnapshotMessage, c *shardpb.Chunk) {
 	in := s.loading(p.GetGroup())
-	if in == nil || in.node != node || in.message.GetTransfer() != p.GetTransfer() || c.GetNumber() > in.received+1 || len(in.queue) >= 2*chunkWindow {
+	if in == nil && s.changePending(p.GetGroup()) {
+		return // the installation will be acknowledged
+	}
+	if in == nil || in.node != node || in.message.GetTransfer() != p.GetTransfer() || len(in.queue) >= 2*chunkWindow {
 		s.sendSnapshot(node, &shardpb.SnapshotMessage{Group: p.GetGroup(), Replica: p.GetReplica(), Transfer: p.GetTransfer(), Body: &shardpb.SnapshotMessage_Ack{
 			Ack: &shardpb.ChunkAck{Aborted: true},
 		}})
@@ -134,7 +141,11 @@ func (s *Set) handleChunk(node string, p *shardpb.SnapshotMessage, c *shardpb.Ch
 	}
 	in.idleTicks = 0
 	if c.GetNumber() != in.received+1 {
-		return // duplicate
+		// It is a duplicate, or follows a lost chunk. A probe learns where to continue.
+		if c.GetNumber() == 0 && !in.writing {
+			s.acknowledge(in, &shardpb.ChunkAck{Number: in.written})
+		}
+		return
 	}
 	in.received++
 	in.queue = append(in.queue, c)
@@ -193,7 +204,7 @@ func (s *Set) acknowledge(in *incoming, t *shardpb.ChunkAck) {
 
 func (s *Set) tickIncoming() {
 	for _, in := range slices.Clone(s.incoming) {
-		if in.idleTicks++; in.idleTicks > transferElections*s.config.ElectionTicks && !in.writing {
+		if in.idleTicks++; in.idleTicks > stallElections*s.config.ElectionTicks && !in.writing {
 			s.abort(in)
 		}
 	}

@@ -26,11 +26,13 @@ type outgoing struct {
 
 	// owned by the loop
 	wanted      bool
-	reading     bool   // a chunk is being read
-	ended       bool   // the last one was read, or the transfer ended meanwhile
-	from        []byte // where the next chunk begins
-	sent, acked uint64 // chunks
-	idleTicks   int    // ticks since the last response
+	reading     bool             // a chunk is being read
+	ended       bool             // the last one was read, or the transfer ended meanwhile
+	from        []byte           // where the next chunk begins
+	sent, acked uint64           // chunks
+	idleTicks   int              // ticks since the last progress
+	unacked     []*shardpb.Chunk // at most chunkWindow
+	probed      bool             // a probe was sent, and no ack has come since
 }
 
 // offerSnapshots offers a snapshot to each follower whose log is not known to reach the start
@@ -118,11 +120,15 @@ func (s *Set) endTransfer(o *outgoing) {
 func (s *Set) handleOfferResponse(node string, p *shardpb.SnapshotMessage, a *shardpb.OfferResponse) {
 	o := s.outgoingOf(node, p)
 	if o == nil {
+		if g := s.groups[p.GetGroup()]; g != nil {
+			g.lateOffers++
+		}
 		return
 	}
 	switch a.GetVerdict() {
 	case shardpb.Verdict_VERDICT_WANTED:
 		o.wanted, o.idleTicks = true, 0
+		o.group.beginCatchUp(o)
 		s.read(o)
 	case shardpb.Verdict_VERDICT_NEEDS_NOTHING:
 		s.reportProgress(o, a.GetIndex())
@@ -140,9 +146,15 @@ func (s *Set) handleChunkAck(node string, p *shardpb.SnapshotMessage, t *shardpb
 	case t.GetIndex() > 0:
 		s.config.Metrics.Snapshots.WithLabelValues("sent").Inc()
 		s.reportProgress(o, t.GetIndex())
-	default:
-		o.acked, o.idleTicks = max(o.acked, t.GetNumber()), 0
+	case t.GetNumber() > o.acked:
+		o.unacked = slices.Delete(o.unacked, 0, int(t.GetNumber()-o.acked)) //nolint:gosec // within the window
+		o.acked, o.idleTicks, o.probed = t.GetNumber(), 0, false
 		s.read(o)
+	case o.probed: // the probe has arrived, and the chunks before it have not
+		o.probed = false
+		for _, c := range o.unacked {
+			s.sendChunk(o, c)
+		}
 	}
 }
 
@@ -153,6 +165,7 @@ func (s *Set) handleChunkAck(node string, p *shardpb.SnapshotMessage, t *shardpb
 func (s *Set) reportProgress(o *outgoing, index uint64) {
 	g := o.group
 	s.endTransfer(o)
+	g.lateOffers = 0
 	index = min(index, g.applied)
 	if g.role == Follower || g.term != o.term || index == 0 {
 		return
@@ -209,22 +222,32 @@ func (s *Set) chunkRead(o *outgoing, rows, next []byte, err error) {
 	}
 	o.sent++
 	o.from, o.ended = next, next == nil
-	s.sendSnapshot(o.node, &shardpb.SnapshotMessage{Group: o.group.id, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Chunk{
-		Chunk: &shardpb.Chunk{Number: o.sent, Rows: rows, Last: o.ended},
-	}})
+	c := &shardpb.Chunk{Number: o.sent, Rows: rows, Last: o.ended}
+	o.unacked = append(o.unacked, c)
+	s.sendChunk(o, c)
 	s.read(o)
 }
 
-// tickOutgoing ends transfers that have timed out or become obsolete.
+func (s *Set) sendChunk(o *outgoing, c *shardpb.Chunk) {
+	s.sendSnapshot(o.node, &shardpb.SnapshotMessage{Group: o.group.id, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Chunk{Chunk: c}})
+}
+
+// tickOutgoing ends transfers that have timed out or become obsolete, and probes idle ones. A
+// probe is an empty chunk with the number 0, which the receiver takes for a duplicate. Repeating
+// the chunks themselves would swamp a link that is only slow.
 func (s *Set) tickOutgoing() {
 	for _, o := range slices.Clone(s.outgoing) {
 		g := o.group
-		timeout := s.config.ElectionTicks // an unanswered offer is repeated soon
+		// An unanswered offer is repeated soon, unless the link has proved to be slow.
+		timeout := min(1+g.lateOffers, slotElections) * s.config.ElectionTicks
 		if o.wanted {
-			timeout = transferElections * s.config.ElectionTicks
+			timeout = stallElections * s.config.ElectionTicks
 		}
 		if o.idleTicks++; o.idleTicks > timeout || g.role == Follower || g.term != o.term || g.replicas[o.replica] != o.node {
 			s.endTransfer(o)
+		} else if o.wanted && o.idleTicks%s.config.ElectionTicks == 0 {
+			o.probed = true
+			s.sendChunk(o, &shardpb.Chunk{})
 		}
 	}
 }
