@@ -216,7 +216,7 @@ func (r *replicas) sources(ctx context.Context, name string) []files.Source {
 }
 
 func (r *replicas) local(name string, failed func(error)) files.Source {
-	return files.Source{Failed: failed, Open: func(offset int64) (io.ReadCloser, error) {
+	return files.Source{Local: true, Failed: failed, Open: func(offset int64) (io.ReadCloser, error) {
 		f, err := r.cfg.Dir.Open(name, offset)
 		if err != nil {
 			return nil, err

@@ -180,6 +180,9 @@ func (u *resumable) write(p []byte) error {
 	if _, err := w.file.Write(p); err != nil {
 		return err
 	}
+	if err := files.WriteBack(w.file, w.size, w.size+int64(len(p))); err != nil {
+		return err
+	}
 	w.size, w.checksum = w.size+int64(len(p)), crc32.Update(w.checksum, crc32.IEEETable, p)
 	if w.size-u.record.Offset >= checkpointBytes && w.size < u.record.Length {
 		return u.checkpoint()

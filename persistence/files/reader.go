@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"sync"
+	"time"
 
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -26,6 +27,8 @@ type Source struct {
 	Open func(offset int64) (io.ReadCloser, error)
 	// Failed, if set, is told why a Reader has left this source.
 	Failed func(err error)
+	// Local means that the copy is on this node, so that loading several blocks delays none.
+	Local bool
 }
 
 // Reader reads a file from the first source that has each block intact. It never returns a
@@ -40,7 +43,8 @@ type Reader struct {
 	next    int64         // offset of the stream
 
 	buffer *[BlockSize]byte
-	block  []byte // checked bytes in buffer
+	runs   runs
+	block  []byte // checked bytes, in buffer or in that of runs
 	start  int64  // offset of block
 }
 
@@ -66,14 +70,14 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 	return offset, nil
 }
 
-// Next returns the following bytes, up to the end of their block and at most limit. They
+// Next returns the following bytes, up to the end of their run and at most limit. They
 // are valid until the next call.
 func (r *Reader) Next(limit int64) ([]byte, error) {
 	if r.offset >= r.size() {
 		return nil, io.EOF
 	}
 	if r.offset < r.start || r.offset >= r.start+int64(len(r.block)) {
-		if err := r.load(r.offset / BlockSize); err != nil {
+		if err := r.load(r.offset/BlockSize, limit/BlockSize); err != nil {
 			return nil, err
 		}
 	}
@@ -91,12 +95,12 @@ func (r *Reader) Read(p []byte) (int, error) {
 
 // load tries each source once, beginning with the one that worked last. A copy with one
 // bad block may still be the only one with the next.
-func (r *Reader) load(index int64) error {
+func (r *Reader) load(index, wanted int64) error {
 	r.block = nil
 	errs := []error{ErrNoCopy}
 	for range r.sources {
 		source := r.sources[r.current]
-		err := r.loadFrom(source, index)
+		err := r.loadFrom(source, index, wanted)
 		if err == nil {
 			return nil
 		}
@@ -110,7 +114,8 @@ func (r *Reader) load(index int64) error {
 	return errors.Join(errs...)
 }
 
-func (r *Reader) loadFrom(source Source, index int64) error {
+// loadFrom loads the block at index, and those after it that are wanted and intact.
+func (r *Reader) loadFrom(source Source, index, wanted int64) error {
 	start := index * BlockSize
 	if r.stream == nil || r.next != start {
 		r.closeStream()
@@ -120,18 +125,38 @@ func (r *Reader) loadFrom(source Source, index int64) error {
 		}
 		r.stream = stream
 	}
-	block := r.buffer[:min(BlockSize, r.size()-start)]
-	if _, err := io.ReadFull(r.stream, block); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it ends in block %d", ErrDamaged, index)
-	} else if err != nil {
+	if !source.Local {
+		wanted = 1
+	}
+	run := r.runs.next(wanted)
+	if run == nil {
+		run = r.buffer[:]
+	}
+	run = run[:min(int64(len(run)), r.size()-start)]
+	n, err := io.ReadFull(r.stream, run)
+	good := r.intact(run[:n], index)
+	switch {
+	case good > 0: // the next load meets any fault again
+		r.block, r.start, r.next, r.runs.loaded = run[:good], start, start+int64(n), time.Now()
+		return nil
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("%w: it ends in block %d", ErrDamaged, index+int64(n/BlockSize))
+	case err != nil:
 		return err
 	}
-	sums := r.file.GetChecksums()
-	if int64(len(sums)) < 4*(index+1) || crc32.Checksum(block, castagnoli) != binary.BigEndian.Uint32(sums[4*index:]) {
-		return fmt.Errorf("%w: block %d has a wrong checksum", ErrDamaged, index)
+	return fmt.Errorf("%w: block %d has a wrong checksum", ErrDamaged, index)
+}
+
+// intact returns how many leading bytes are whole blocks that match the checksums from index on.
+func (r *Reader) intact(run []byte, index int64) (n int) {
+	for sums := r.file.GetChecksums(); n < len(run) && int64(len(sums)) >= 4*(index+1); index++ {
+		end := n + int(min(BlockSize, r.size()-index*BlockSize))
+		if end > len(run) || crc32.Checksum(run[n:end], castagnoli) != binary.BigEndian.Uint32(sums[4*index:]) {
+			break
+		}
+		n = end
 	}
-	r.block, r.start, r.next = block, start, start+int64(len(block))
-	return nil
+	return n
 }
 
 func (r *Reader) closeStream() {
@@ -144,6 +169,7 @@ func (r *Reader) closeStream() {
 // Close releases the Reader.
 func (r *Reader) Close() error {
 	r.closeStream()
+	r.runs.release()
 	if r.buffer != nil {
 		blocks.Put(r.buffer)
 		r.buffer, r.block, r.sources = nil, nil, nil

@@ -58,6 +58,9 @@ func (s *Spool) Write(p []byte) (int, error) {
 		s.promise(step)
 	}
 	n, err := s.file.Write(p)
+	if err == nil {
+		err = WriteBack(s.file, s.size, s.size+int64(n))
+	}
 	s.promise(-int64(n))
 	s.sum.Write(p[:n])
 	for rest := p[:n]; len(rest) > 0; {

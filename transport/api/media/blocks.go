@@ -10,7 +10,7 @@ type blockReader interface {
 	Next(limit int64) ([]byte, error)
 }
 
-// ReadFrom writes each checked block straight to the client, which saves a copy and half of the
+// ReadFrom writes checked blocks straight to the client, which saves a copy and half of the
 // writes. http.ServeContent calls it with the content under a limit, except for several ranges.
 func (w *fileResponse) ReadFrom(r io.Reader) (int64, error) {
 	if limited, ok := r.(*io.LimitedReader); ok {
