@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math"
 	"mime"
 	"net/http"
@@ -17,6 +19,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/rookery-im/rookery/client/internal/filecrypt"
+	"github.com/rookery-im/rookery/client/internal/geotag"
 	"github.com/rookery-im/rookery/client/internal/picture"
 	contentpb "github.com/rookery-im/rookery/proto/rookery/content/v1"
 )
@@ -33,9 +36,13 @@ type Attachment struct {
 
 	// Kind is KindImage, KindVideo, KindAudio or KindDocument, and chooses the server's
 	// size limit. If it is zero, the file's content decides. An image is turned upright,
-	// reduced to 2,048 pixels a side, stripped of metadata and given a thumbnail. Other
-	// kinds are sent as they are, with any location that they record.
+	// reduced, stripped of metadata and given a thumbnail. HEIC and AVIF photos, and MP4
+	// and QuickTime videos, lose their metadata unless Kind is set to KindDocument. Other
+	// files are sent as they are, with any location that they record.
 	Kind Kind
+	// RefuseLocation returns ErrMayHoldLocation for a photo or video whose metadata cannot
+	// be removed, such as a camera's raw file. Setting Kind to KindDocument overrides it.
+	RefuseLocation bool
 	// Name and ContentType default to what the path and the content suggest.
 	Name, ContentType string
 	// Caption has at most 8 KiB.
@@ -99,11 +106,19 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 		a.Data, a.Size, a.Name = file, info.Size(), cmp.Or(a.Name, filepath.Base(a.Path))
 	}
 	a.Name = safeFileName(a.Name)
+	unchanged := a.Kind == KindDocument
 	if err := a.detect(); err != nil {
 		return nil, err
 	}
 	if a.Kind == KindImage {
-		if err := a.convertImage(); err != nil {
+		c.converting.Lock()
+		err := a.convertImage()
+		c.converting.Unlock()
+		if err != nil {
+			return nil, err
+		}
+	} else if !unchanged && a.Kind != KindAudio {
+		if err := a.removeLocation(c.log); err != nil {
 			return nil, err
 		}
 	}
@@ -189,6 +204,22 @@ func (a *Attachment) convertImage() error {
 	}
 	a.Data, a.Size, a.ContentType = bytes.NewReader(p.Data), int64(len(p.Data)), p.ContentType
 	a.Width, a.Height, a.Thumbnail = p.Width, p.Height, p.Thumbnail
+	return nil
+}
+
+// removeLocation replaces the file of a photo or video with one that lacks its metadata.
+func (a *Attachment) removeLocation(log *slog.Logger) error {
+	stripped, err := geotag.Strip(a.Data, a.Size)
+	switch {
+	case err == nil:
+		a.Data = stripped
+	case !errors.Is(err, geotag.ErrCannotStrip):
+		return fmt.Errorf("read the file: %w", err)
+	case a.RefuseLocation:
+		return ErrMayHoldLocation
+	default:
+		log.Warn("sending a file that may record where it was made; Attachment.RefuseLocation prevents that", "type", a.ContentType)
+	}
 	return nil
 }
 

@@ -44,6 +44,9 @@ type Client struct {
 
 	cipher        *cipher   // nil without encryption; its fields belong to the loop
 	cipherChanged broadcast // the server has answered the cipher, or the client went on or offline
+
+	// converting admits one image at a time, because each can take hundreds of megabytes.
+	converting sync.Mutex
 }
 
 // Open opens a client. If the store holds no device, Open logs in, which links a new

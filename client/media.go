@@ -29,6 +29,8 @@ var (
 	// ErrBadImage: an image cannot be decoded, or is too large to decode. KindDocument
 	// sends it as it is.
 	ErrBadImage = errors.New("the file cannot be sent as an image")
+	// ErrMayHoldLocation: see Attachment.RefuseLocation. Nothing was uploaded.
+	ErrMayHoldLocation = errors.New("the file may record where it was made, and that cannot be removed")
 )
 
 // Progress reports how many of a transfer's bytes are done, counted as they travel. After

@@ -87,7 +87,7 @@ func TestMedia(t *testing.T) {
 
 	t.Run("a photo is sent, saved and forwarded", func(t *testing.T) {
 		var photo bytes.Buffer
-		if err := jpeg.Encode(&photo, image.NewGray(image.Rect(0, 0, 4096, 64)), nil); err != nil {
+		if err := jpeg.Encode(&photo, image.NewGray(image.Rect(0, 0, 2200, 1210)), nil); err != nil {
 			t.Fatal(err)
 		}
 		dir := t.TempDir()
@@ -105,7 +105,7 @@ func TestMedia(t *testing.T) {
 		message := next[*client.Message](t, bob)
 		content, err := message.Content()
 		m := content.GetMedia()
-		if err != nil || message.Kind != client.KindImage || m.GetWidth() != 2048 || m.GetHeight() != 32 || m.GetCaption() != "look" || m.GetThumbnail() == nil {
+		if err != nil || message.Kind != client.KindImage || m.GetWidth() != 2048 || m.GetHeight() != 1126 || m.GetCaption() != "look" || m.GetThumbnail() == nil {
 			t.Fatalf("kind %d, content %v, error %v", message.Kind, content, err)
 		}
 		saved, err := bob.SaveMedia(ctx, m, dir, nil)
@@ -127,6 +127,23 @@ func TestMedia(t *testing.T) {
 		}
 		if _, err := bob.Forward(ctx, client.With("alice"), message.Kind, message.Payload); !errors.Is(err, client.ErrNotFound) {
 			t.Errorf("forwarding a deleted file: %v", err)
+		}
+	})
+
+	t.Run("only a document keeps its location", func(t *testing.T) {
+		for _, name := range []string{"photo.heic", "keys.mp4", "photo.tiff"} {
+			for _, kind := range []client.Kind{0, client.KindDocument} {
+				m, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/" + name, Kind: kind, RefuseLocation: true})
+				if name == "photo.tiff" && kind == 0 && errors.Is(err, client.ErrMayHoldLocation) {
+					continue
+				} else if err != nil {
+					t.Fatal(err)
+				}
+				data, err := bob.ReadMedia(ctx, m, nil)
+				if kept := bytes.Contains(data, []byte("Berlin")); err != nil || kept != (kind == client.KindDocument) {
+					t.Errorf("%s as kind %d: location kept: %t, error %v", name, kind, kept, err)
+				}
+			}
 		}
 	})
 

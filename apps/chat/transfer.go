@@ -47,7 +47,7 @@ func (d *controller) upload(c talk.Command) error {
 	if err != nil {
 		return err
 	}
-	to, a := conversation(d.model.Open), client.Attachment{Path: path, Caption: strings.ToValidUTF8(caption, "\uFFFD")}
+	to, a := conversation(d.model.Open), client.Attachment{Path: path, Caption: strings.ToValidUTF8(caption, "\uFFFD"), RefuseLocation: true}
 	if c.Name == "doc" {
 		a.Kind = client.KindDocument
 	}
@@ -154,7 +154,9 @@ func explainTransfer(err error, upload bool) string {
 	case errors.Is(err, fs.ErrExist):
 		return "that file exists; give another name, or a folder"
 	case errors.Is(err, client.ErrBadImage):
-		return "the image is damaged or too large; /doc sends it unchanged"
+		return strings.TrimPrefix(err.Error(), "client: upload: ") + "; /doc sends it unchanged, with any location that it records"
+	case errors.Is(err, client.ErrMayHoldLocation):
+		return client.ErrMayHoldLocation.Error() + "; /doc sends it anyway"
 	case errors.As(err, &server) && server.Message != "" && !errors.Is(err, client.ErrUnauthenticated):
 		// The server's text names the limit or the quota.
 		return string(list(strings.TrimPrefix(strings.TrimPrefix(server.Message, "Upload-Length: "), "Content-Length: ")))

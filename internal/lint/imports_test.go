@@ -78,7 +78,7 @@ var confined = []struct {
 	{"gonum.org/v1/plot", []string{"bench"}, "charts are the report's"},
 	{"golang.org/x/sys/unix", []string{"transport/poll", "transport/admission", "persistence", "cmd", "e2e", "internal/processor", "internal/clock", "bench/machine"}, "system calls: the time asleep in internal/clock, sockets in transport/poll and admission, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor, the page cache in bench/machine"},
 	{"golang.org/x/sys/windows", []string{"client", "internal/atomicfile"}, "file locks and durable renames on Windows"},
-	{"golang.org/x/image", []string{"client/internal/picture"}, "the SDK scales images; the server never decodes one"},
+	{"golang.org/x/image", []string{"client/internal/picture"}, "the SDK reads WebP; the server never decodes an image"},
 	{"golang.org/x/mod", []string{"internal/lint"}, "the go command's own rules for what a module may contain"},
 	{"golang.org/x/crypto/acme", []string{"transport/acme"}, "certificates are ordered in one place, under the cluster's lease"},
 	{"golang.org/x/crypto/argon2", []string{"transport/auth"}, "passwords are hashed where the number at once is bounded"},

@@ -3,13 +3,13 @@ package picture
 import (
 	"bytes"
 	"encoding/binary"
-	"hash/crc32"
 	"image"
 	"image/color"
 	"image/color/palette"
 	"image/gif"
 	"image/jpeg"
 	"image/png"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -43,15 +43,10 @@ func jpegWith(img image.Image, orientation int) []byte {
 	return slices.Concat(b.Bytes()[:2], []byte{0xff, 0xe1, 0, byte(len(body) + 2)}, body, b.Bytes()[2:], []byte(location))
 }
 
-func chunk(name string, body []byte) []byte {
-	named := append([]byte(name), body...)
-	return binary.BigEndian.AppendUint32(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), named...), crc32.ChecksumIEEE(named))
-}
-
 func pngWith(img image.Image, orientation int) []byte {
 	var b bytes.Buffer
 	_ = png.Encode(&b, img)
-	return slices.Concat(b.Bytes()[:33], chunk("eXIf", exif(binary.LittleEndian, orientation)), b.Bytes()[33:])
+	return slices.Concat(b.Bytes()[:33], pngChunk("eXIf", exif(binary.LittleEndian, orientation)), b.Bytes()[33:])
 }
 
 func animation() []byte {
@@ -70,7 +65,7 @@ func TestImagesAreUprightAndStripped(t *testing.T) {
 		}{
 			{jpegWith(quarters(64, 32), i+1), 64, 32},
 			{pngWith(quarters(64, 32), i+1), 64, 32},
-			{pngWith(quarters(3*MaxSide, 24), i+1), MaxSide, 8},
+			{pngWith(quarters(3*longestSide/2, 4), i+1), longestSide, 3},
 		} {
 			p, err := Prepare(c.file)
 			if err != nil {
@@ -106,7 +101,7 @@ func TestAnimationKeepsItsFramesOnly(t *testing.T) {
 }
 
 func TestHugeImageIsRefusedByItsHeader(t *testing.T) {
-	header := chunk("IHDR", []byte{0, 0, 0xea, 0x60, 0, 0, 0xea, 0x60, 8, 0, 0, 0, 0})
+	header := pngChunk("IHDR", []byte{0, 0, 0xea, 0x60, 0, 0, 0xea, 0x60, 8, 0, 0, 0, 0})
 	if _, err := Prepare(append([]byte("\x89PNG\r\n\x1a\n"), header...)); err == nil || !strings.Contains(err.Error(), "60000 by 60000 pixels") {
 		t.Error(err)
 	}
@@ -117,12 +112,18 @@ func FuzzMetadata(f *testing.F) {
 	f.Add(pngWith(quarters(2, 2), 8))
 	f.Add(append([]byte("RIFF\x00\x00\x00\x00WEBPEXIF\x20\x00\x00\x00"), exif(binary.BigEndian, 3)...))
 	f.Add(animation())
+	f.Add(fixture(f, "animated.webp"))
+	f.Add(fixture(f, "animated.png"))
+	f.Add(inkProfile())
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for kind := range formats {
 			if o := orientation(kind, data); o < 1 || o > 8 {
 				t.Errorf("orientation %d", o)
 			}
+			_, _ = stripAnimation(kind, data, readColours(kind, data))
 		}
+		stillWebP(data)
+		readInkTable(cleanProfile(data))
 		if stripped, _, err := stripGIF(data); err == nil && len(stripped) > len(data)+1 {
 			t.Errorf("%d bytes became %d", len(data), len(stripped))
 		}
@@ -138,4 +139,78 @@ func TestOrientationOfWebP(t *testing.T) {
 			t.Errorf("prefix %q: orientation %d", prefix, got)
 		}
 	}
+}
+
+func fixture(t testing.TB, name string) []byte {
+	t.Helper()
+	data, err := os.ReadFile("testdata/" + name)
+	if err != nil || !bytes.Contains(data, []byte(location)) {
+		t.Fatalf("%s has no location: %v", name, err)
+	}
+	return data
+}
+
+func prepared(t *testing.T, file []byte) Picture {
+	t.Helper()
+	p, err := Prepare(file)
+	if err != nil || bytes.Contains(p.Data, []byte(location)) || !IsThumbnail(p.Thumbnail) {
+		t.Fatalf("want a picture with a thumbnail and no location: %v", err)
+	}
+	return p
+}
+
+func TestAnimatedWebPAndPNGKeepTheirFrames(t *testing.T) {
+	for name, kind := range map[string]string{"animated.webp": typeWebP, "animated.png": typePNG} {
+		frames := func(file []byte) (all []byte) {
+			for name, body := range chunks(kind, file) {
+				if strings.Contains("ANIM ANMF acTL fcTL IDAT fdAT", name) {
+					all = append(all, body...)
+				}
+			}
+			return all
+		}
+		file := fixture(t, name)
+		if p := prepared(t, file); p.ContentType != kind || p.Width != 96 || !bytes.Equal(frames(p.Data), frames(file)) {
+			t.Errorf("%s became %q", name, p.Data)
+		}
+	}
+}
+
+func TestLongImagesStayLegible(t *testing.T) {
+	for from, want := range map[image.Point]image.Point{
+		{1080, 9000}: {1080, 9000}, {1440, 12000}: {1080, 9000}, {16000, 4000}: {4320, 1080},
+		{12000, 9000}: {2048, 1536}, {3840, 2160}: {2048, 1152}, {90000, 1}: {30000, 1}, {10, 10}: {10, 10},
+	} {
+		if got := sentSize(from); got != want {
+			t.Errorf("%v becomes %v, want %v", from, got, want)
+		}
+	}
+}
+
+// A scaler that skips pixels loses the thin strokes of text.
+func TestEveryPixelCounts(t *testing.T) {
+	img := image.NewGray(image.Rect(0, 0, 5, 5))
+	img.Pix[12] = 250
+	if got := fit(img, image.Pt(2, 2), 1).(*image.RGBA).Pix; !bytes.Equal(got, bytes.Repeat([]byte{10, 10, 10, 255}, 4)) {
+		t.Error(got)
+	}
+}
+
+// The limit is on memory, which depends on the coding as well as on the pixels.
+func TestLargePhotosPassTheLimit(t *testing.T) {
+	for _, c := range []struct {
+		marker byte
+		w, h   uint16
+		fits   bool
+	}{{0xc0, 12000, 9000, true}, {0xc2, 12000, 9000, true}, {0xc0, 16320, 12240, true}, {0xc2, 16320, 12240, false}} {
+		header := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16([]byte{0xff, 0xd8, 0xff, c.marker, 0, 17, 8}, c.h), c.w)
+		_, err := Prepare(append(header, 3, 1, 0x22, 0, 2, 0x11, 1, 3, 0x11, 1, 0xff, 0xda, 0, 2))
+		if err == nil || strings.Contains(err.Error(), "memory") == c.fits {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestJPEGNeedsNoEndMarker(t *testing.T) {
+	prepared(t, bytes.TrimSuffix(fixture(t, "progressive.jpg"), []byte{0xff, 0xd9}))
 }

@@ -1,0 +1,108 @@
+// Package geotag removes the metadata, and with it the location, from photos and videos that the
+// SDK cannot decode: HEIC, AVIF, MP4, 3GP and QuickTime, which all consist of boxes.
+//
+// Metadata is overwritten while the file is read. Every offset in the file therefore stays
+// valid, and a video is never held in memory.
+package geotag
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"sort"
+)
+
+// ErrCannotStrip means that a file may record a location which Strip cannot remove.
+var ErrCannotStrip = errors.New("the file's metadata cannot be removed")
+
+// otherPhotos begin TIFF and the raw formats based on it, Fujifilm's raw format, JPEG XL, JPEG 2000 and Photoshop's files.
+var otherPhotos = []string{"II*\x00", "MM\x00*", "II+\x00", "MM\x00+", "IIRO", "IIU\x00", "FUJIFILMCCD", "\x00\x00\x00\x0cJXL ", "\x00\x00\x00\x0cjP  ", "8BPS"}
+
+const (
+	matroska = "\x1a\x45\xdf\xa3" // and WebM
+	// tagBytes at either end of a Matroska file are searched for a location's tag.
+	tagBytes = 64 << 10
+)
+
+// Strip returns a file of the same size without its metadata. A file of an unknown format stays as it is.
+func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
+	f := &file{data: data, size: size}
+	head := f.read(0, min(size, 12))
+	begins := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
+	switch {
+	case len(head) < 12:
+	case slices.ContainsFunc(otherPhotos, begins), string(head[4:]) == "ftypcrx ": // Canon's raw format
+		f.check(false)
+	case begins(matroska):
+		n := min(size, tagBytes)
+		f.check(!bytes.Contains(bytes.ToUpper(append(f.read(0, n), f.read(size-n, n)...)), []byte("LOCATION")))
+	case string(head[4:8]) == "mdat", head[0] == 0 && slices.Contains([]string{"ftyp", "moov", "wide", "free", "skip"}, string(head[4:8])):
+		f.stripBoxes()
+	}
+	slices.SortFunc(f.blanks, func(a, b blank) int { return cmp.Compare(a.from, b.from) })
+	for i := 1; i < len(f.blanks); i++ { // ReadAt needs the ends in order too
+		f.check(f.blanks[i-1].to <= f.blanks[i].to)
+	}
+	return f, f.err
+}
+
+// file is a file and the parts of it that are overwritten. After an error, reads return nothing.
+type file struct {
+	data   io.ReaderAt
+	size   int64
+	blanks []blank
+	boxes  int // seen so far
+	err    error
+}
+
+// blank is a part of the file that reads as text, and then as fill.
+type blank struct {
+	from, to int64
+	text     string
+	fill     byte
+}
+
+// Bounds on the memory and time that a damaged file can take.
+const maxParts, maxTableBytes = 1 << 20, 16 << 20
+
+func (f *file) check(ok bool) bool {
+	if !ok && f.err == nil {
+		f.err = ErrCannotStrip
+	}
+	return f.err == nil
+}
+
+func (f *file) read(from, n int64) []byte {
+	if !f.check(n >= 0 && n <= maxTableBytes && from <= f.size-n) {
+		return nil
+	}
+	p := make([]byte, n)
+	if _, f.err = io.ReadFull(io.NewSectionReader(f.data, from, n), p); f.err != nil {
+		return nil
+	}
+	return p
+}
+
+func (f *file) blank(b blank) {
+	if f.check(b.from >= 0 && b.from <= b.to && b.to <= f.size && len(f.blanks) < maxParts) {
+		f.blanks = append(f.blanks, b)
+	}
+}
+
+func (f *file) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.data.ReadAt(p, offset)
+	end := offset + int64(n)
+	for _, b := range f.blanks[sort.Search(len(f.blanks), func(i int) bool { return f.blanks[i].to > offset }):] {
+		if b.from >= end {
+			break
+		}
+		for at := max(b.from, offset); at < min(b.to, end); at++ {
+			if p[at-offset] = b.fill; at-b.from < int64(len(b.text)) {
+				p[at-offset] = b.text[at-b.from]
+			}
+		}
+	}
+	return n, err
+}
