@@ -41,11 +41,10 @@ const idleTicks = shard.DefaultHeartbeatTicks
 
 // After a start, after a failover and twice a day, each shard scans its users' rows
 // for deadlines that are not in memory. One user takes up to 0.25 ms and there may
-// be a million, so the scan runs in slices that take a 20th of the loop's time.
+// be a million, so the store's readers get them in slices.
 const (
-	scanFor   = 500 * time.Microsecond
-	scanPause = 10 * time.Millisecond
-	scanRows  = 8 // rows of one shard between two clock readings
+	scanPause  = 10 * time.Millisecond
+	scanActors = 16
 )
 
 // offloadWritesFrom is the number of connections to write in one round from which a
@@ -249,18 +248,13 @@ func (l *loop) tickInterval() time.Duration {
 
 // scanDeadlines continues the deadline scan, one shard after another.
 func (l *loop) scanDeadlines() {
-	begin := time.Now()
-	for finished := 0; finished < len(l.hosts); {
-		if !l.hosts[l.scanned%len(l.hosts)].Sweep(scanRows) {
-			l.scanned++
-			finished++
-		}
-		if time.Since(begin) >= scanFor {
-			l.scanning = true
+	l.scanning = false
+	for range l.hosts {
+		if l.scanning = l.hosts[l.scanned%len(l.hosts)].Sweep(scanActors); l.scanning {
 			return
 		}
+		l.scanned++
 	}
-	l.scanning = false
 }
 
 // pollTimeout returns how long Poll may block: not at all if work is pending,

@@ -106,22 +106,43 @@ func (l *loop) visitMedia(ctx context.Context, visit func(*nodepb.MediaView)) er
 	}
 	for _, h := range hosts {
 		for after, more := "", true; more; more = after != "" {
-			var page []*nodepb.MediaView
-			err := l.call(ctx, func() (err error) {
-				after, err = h.ReadActors(ident.FilePrefix, ident.FileActorLen, after, mediaPage, func(rows actor.Rows) error {
-					ids, err := records.ConfirmedIDs(rows)
-					page = append(page, ids...)
-					return err
-				})
-				return err
-			})
+			page, last, err := l.readMedia(ctx, h, after)
 			if err != nil {
 				return err
 			}
+			after = last
 			for _, id := range page {
 				visit(id)
 			}
 		}
 	}
 	return nil
+}
+
+// readMedia returns the confirmed ids of a shard's next files, and where to continue.
+func (l *loop) readMedia(ctx context.Context, h *host.Shard, after string) ([]*nodepb.MediaView, string, error) {
+	var page []*nodepb.MediaView
+	done := make(chan error, 1)
+	err := l.call(ctx, func() error {
+		h.ReadActors(ident.FilePrefix, ident.FileActorLen, after, mediaPage, func(rows actor.Rows) error {
+			ids, err := records.ConfirmedIDs(rows)
+			page = append(page, ids...)
+			return err
+		}, func(last string, err error) {
+			after = last
+			done <- err
+		})
+		return nil
+	})
+	if err != nil {
+		return nil, "", err
+	}
+	select {
+	case err := <-done:
+		return page, after, err
+	case <-ctx.Done():
+		return nil, "", context.Cause(ctx)
+	case <-l.done:
+		return nil, "", errLoopBusy
+	}
 }

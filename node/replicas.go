@@ -81,7 +81,7 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 		s, err := host.New(host.Config{
 			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: l.system, Store: l.store, Gateway: l.port.Output(id), Router: l.shards.Relay(),
 			ShardOf: n.routing.shardOf,
-			Kinds:   kinds, Loader: l.readers, Cache: l.store.Cache(), Level: n.agent.Level,
+			Kinds:   kinds, Loader: l.readers, Cache: l.store.Cache(), OnLead: l.port.BecameLeader, Level: n.agent.Level,
 			Jobs: n.jobs, Webhooks: n.live.Load().filter, WebhookQueue: n.live.Load().Events.QueueBytes,
 			Unreachable: n.routing.hub.Suspect,
 			Now:         n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,

@@ -65,6 +65,7 @@ func (l *loop) close() error {
 	var errs []error
 	if l.readers != nil {
 		l.readers.Close()
+		l.system.Close()
 	}
 	if l.conns != nil {
 		errs = append(errs, wrap("close connections", l.conns.Stop()))

@@ -19,15 +19,17 @@ import (
 )
 
 // Core is the state and logic of one actor.
+//
+// Prepare and Step see the shard's rows as of one moment. At a read that needs the disk they
+// continue off the loop, so they must not change anything that actors share.
 type Core interface {
 	// Prepare reads rows that the input needs and that are not in memory yet. A core
 	// may also leave them to Step, which has Context.Rows.
 	// The store may lack this activation's own writes, so a core must keep in
 	// memory every row that it has written. An error means a damaged store.
-	// The first call may run off the loop, like Kind.Load.
 	Prepare(in Input, rows Rows) error
-	// Step applies one input. The output is valid until the next Step of any
-	// actor of the kind; messages in its effects stay valid.
+	// Step applies one input. The output is valid until the next Step with the
+	// same Context.Scratch; messages in its effects stay valid.
 	Step(ctx Context, in Input) Output
 	// Deadline is the time of the next Tick in Unix milliseconds, or 0.
 	Deadline() uint64
@@ -40,8 +42,8 @@ type Core interface {
 	Attachments() []Attachment
 }
 
-// Prefetcher is a Core that can tell what an input will read. If those rows are not in the host's
-// cache, the input waits while a worker reads them. No step may depend on that.
+// Prefetcher is a Core that can tell what an input will read. The host then reads the rows of many
+// waiting inputs at once. That only saves time: no step may depend on it.
 type Prefetcher interface {
 	// Reads changes nothing, and reads nothing itself.
 	Reads(in Input) Reads
@@ -50,11 +52,8 @@ type Prefetcher interface {
 // Reads stands for the reads of a step.
 type Reads struct {
 	// Run reads the rows, or is nil if there are none. It may run off the loop and more than
-	// once, so it must not touch the core. It may see rows that are out of date.
+	// once, so it must not touch the core.
 	Run func(rows Rows) error
-	// Done, if set, is for more rows than the cache keeps. Run then runs once, off the loop, on the
-	// actor's current rows. Done may follow on the loop, to hand the result to the core.
-	Done func()
 }
 
 // AckDeferrer is a Core whose acks the host may apply late.
@@ -89,6 +88,8 @@ type Context struct {
 	Unreachable func(conn uint64) bool
 	// Rows are the actor's stored rows, as in Core.Prepare. The core must not keep them.
 	Rows Rows
+	// Scratch, if not nil, is where a kind may keep memory for reuse. No other step has it meanwhile.
+	Scratch *any
 }
 
 // Input is a message from a gateway (see package nodepb), or one that the host

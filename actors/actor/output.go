@@ -43,7 +43,8 @@ type ReadRows struct {
 	Query Query
 }
 
-// Query builds a message from rows. An error means a damaged store.
+// Query builds a message from rows. It must return the error of any read. Run may be repeated off
+// the loop while the actor goes on, so it must share nothing that the core changes.
 type Query interface {
 	Run(rows Rows) (proto.Message, error)
 }

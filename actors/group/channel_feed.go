@@ -110,8 +110,8 @@ func (s span) read(rows actor.Rows) (entries []*storepb.Entry, upTo uint64, err 
 	}
 	upTo = s.upTo
 	count, size := 0, 0
-	err = readLog(rows, s.after, func(e *storepb.Entry) error {
-		if size += e.SizeVT(); e.GetSeq() > s.upTo || count > 0 && (count >= limits.PageEntries || size > limits.PageBytes) {
+	err = readRange(rows, s.after, s.upTo, func(e *storepb.Entry) error {
+		if size += e.SizeVT(); count > 0 && (count >= limits.PageEntries || size > limits.PageBytes) {
 			upTo = min(upTo, e.GetSeq()-1)
 			return actor.SkipRest
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // activation is an actor in memory. It outlives restarts; only its core is
@@ -16,27 +17,34 @@ type activation struct {
 	kind    *actor.Kind
 	record  uint32
 	slot    uint32
-	rows    *actorRows
+	base    []byte // the prefix of its rows
 	process process
 	state   activationState
 
-	core     actor.Core     // nil until it is loaded, and after a panic
-	conns    []uint64       // attached or parked before the current step
-	sessions int            // how many of conns are sessions
-	batch    uint64         // token of the last batch that a step joined
-	used     uint64         // time of the last input, in milliseconds
-	armed    uint64         // when its timer fires; 0 if not known
-	busy     bool           // a step is running
-	chatting bool           // it has had an input that is not Brief
-	input    actor.Input    // of the running step
-	waiting  []actor.Input  // arrived while it was loading, busy or suspended
-	early    []earlyReceipt // arrived while it was loading
+	core     actor.Core    // nil until it is loaded, while it is moved, and after a panic
+	conns    []uint64      // attached or parked before the current step
+	sessions int           // how many of conns are sessions
+	batch    uint64        // token of the last batch that a step joined
+	used     uint64        // time of the last input, in milliseconds
+	armed    uint64        // when its timer fires; 0 if not known
+	busy     bool          // a step is running
+	chatting bool          // it has had an input that is not Brief
+	input    actor.Input   // of the running step
+	waiting  []actor.Input // arrived while it was loading, busy or suspended
+	arrivals []arrival     // one for each Relayed among input and waiting
 	deferred *deferredAck
 	failures []uint64 // times of recent panics, in milliseconds
 
-	cached  bool   // the cache had rows of the actor at its activation
-	reads   uint8  // see readsInARow
-	awaited uint32 // counts the calls of the Loader
+	cached     bool // the cache had rows of the actor at its activation
+	prefetched int  // the number of next inputs whose rows were read ahead
+	overflow   int  // see hasRoom
+
+	// The handling of input.
+	stage    stage // the next
+	setBack  bool  // the clock was, since the previous input
+	applying *deferredAck
+	moved    *runner // it has the core, on a worker
+	panicked *corePanic
 }
 
 // activationState has its transitions in the package comment.
@@ -44,93 +52,154 @@ type activationState uint8
 
 const (
 	running   activationState = iota
-	loading                   // a Loader is reading its rows, or those for an input
+	loading                   // a worker reads its rows, or runs its step
 	suspended                 // panicked; restarts once its batches are settled
 	stopping                  // panicked too often; stops once they are
 )
 
-// receive handles one input. A deferred ack and a due tick run before it.
+// stage is a part of the handling of one input. Each is at most one task of a runner.
+type stage uint8
+
+const (
+	stageLoad stage = iota
+	stageResume
+	stageAck
+	stageTick
+	stageInput
+)
+
+// moveBack is the input that continues another one, whose task has ended on a worker.
+type moveBack struct{}
+
+func (moveBack) Traits() nodepb.Traits { return nodepb.Traits{} }
+
+// receive handles one input. A deferred ack and a due tick run before it. If a task moves to a
+// worker, receive returns, and continues at moveBack.
 func (a *activation) receive(in actor.Input) {
 	s := a.shard
 	if s.failed != nil {
 		return
 	}
-	now, traits := s.cfg.Now(), in.Traits()
-	setBack := now < a.used
-	a.used, a.input = now, in
-	a.chatting = a.chatting || !traits.Brief
-	if a.core == nil {
-		if err := a.load(); err != nil {
-			s.fail(err)
-			return
-		}
+	now := s.cfg.Now()
+	if _, back := in.(moveBack); back {
+		r := a.moved
+		in, a.moved = a.input, nil
+		a.finish(r)
+	} else {
+		a.setBack, a.used, a.input, a.stage = now < a.used, now, in, stageLoad
 	}
-	if setBack && a.kind.Resumes {
+	traits := in.Traits()
+	a.chatting = a.chatting || !traits.Brief
+	if a.reaches(stageLoad) && a.core == nil {
+		a.load()
+	}
+	if a.reaches(stageResume) && a.setBack && a.kind.Resumes {
 		a.step(actor.Resume{}, now) // its deadlines are by the earlier clock
 	}
-	if a.deferred != nil && (!traits.OvertakesAck || a.due(now)) {
-		s.acks.apply(a, now)
+	if a.reaches(stageAck) && a.deferred != nil && (!traits.OvertakesAck || a.due(now)) {
+		a.applying, a.deferred = a.deferred, nil
+		a.step(&a.applying.ack, now)
 	}
-	if a.due(now) {
+	if a.reaches(stageTick) && a.due(now) {
 		a.step(actor.Tick{Expiry: s.cfg.Expiry()}, now)
 	}
 	switch in.(type) {
 	case actor.Tick, applyAck: // done above
 	default:
-		a.step(in, now)
+		if a.reaches(stageInput) {
+			a.step(in, now)
+		}
 	}
-	a.input = nil
-	if s.failed == nil {
-		s.actors.stepped = true
+	if a.moved == nil && s.failed == nil {
+		a.input = nil
+		a.arrived(in, true)
 		s.actors.arm(a)
 	}
+}
+
+// reaches reports whether a stage is the next, and then passes it.
+func (a *activation) reaches(next stage) bool {
+	if a.stage != next || a.moved != nil || a.shard.failed != nil {
+		return false
+	}
+	a.stage++
+	return true
 }
 
 // step runs the core once and adds its output to the open batch.
 func (a *activation) step(in actor.Input, now uint64) {
 	s := a.shard
-	if s.failed != nil {
-		return
+	r := s.cfg.System.runners.take()
+	r.core, r.in, r.traits = a.core, in, in.Traits()
+	r.ctx = actor.Context{
+		Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(),
+		Unreachable: r.unreachable, Rows: &r.rows, Scratch: &r.scratch,
 	}
-	if err := a.core.Prepare(in, a.rows); err != nil {
-		a.readFailed(err)
-		return
+	if r.ctx.Level >= feature.Jobs {
+		r.ctx.Webhooks = s.cfg.Webhooks
 	}
-	traits := in.Traits()
-	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable, Rows: a.rows}
-	if ctx.Level >= feature.Jobs {
-		ctx.Webhooks = s.cfg.Webhooks
+	if r.traits.StartsSession {
+		r.ctx.Session = s.nextSession()
 	}
-	if traits.StartsSession {
-		ctx.Session = s.nextSession()
-	}
-	out := a.core.Step(ctx, in)
-	if out.Err != nil {
-		a.readFailed(out.Err)
-		return
-	}
-	s.batches.collect(a, traits, out)
-	if traits.ChangesAttachments {
-		a.noteAttachments(a.core.Attachments())
-	}
-}
-
-func (a *activation) readFailed(err error) {
-	a.shard.fail(fmt.Errorf("read the rows of %q: %w", a.id, err))
+	a.start(r)
 }
 
 // load builds the core from the store, which holds all that the actor ever wrote.
-func (a *activation) load() error {
-	s, t := a.shard, &a.shard.actors
+func (a *activation) load() {
+	s := a.shard
 	invariant.Check(a.batch <= s.batches.settled, "host: state loaded while its batch %d is not settled", a.batch)
-	t.scratch = t.records.detach(a.record, t.scratch[:0])
-	core, err := a.kind.Load(a.id, a.rows, t.scratch)
-	if err != nil {
-		return fmt.Errorf("load %s %q: %w", a.kind.Name, a.id, err)
+	r := s.cfg.System.runners.take()
+	r.attachments = s.actors.records.detach(a.record, nil)
+	a.noteAttachments(r.attachments)
+	a.start(r)
+}
+
+// start runs a task, and moves it to a worker if it needs the disk.
+func (a *activation) start(r *runner) {
+	s := a.shard
+	r.actor, r.source, r.rows.space, r.rows.base = a, s.memory(), &s.cfg.Space, a.base
+	if ended, _ := r.resume(); ended {
+		a.finish(r)
+		return
 	}
-	a.core = core
-	a.noteAttachments(t.scratch)
-	return nil
+	for _, conn := range a.conns {
+		if s.cfg.Unreachable(conn) {
+			r.silent = append(r.silent, conn)
+		}
+	}
+	a.core, a.moved, a.state = nil, r, loading
+	s.cfg.Loader.Read(s.prefix, true, r.finishOn, func() {
+		if a.state != loading {
+			s.cfg.System.runners.put(r)
+			return
+		}
+		a.state = running
+		s.actors.run(a, moveBack{})
+		s.relay.resume()
+	})
+}
+
+// finish takes the result of a task.
+func (a *activation) finish(r *runner) {
+	s := a.shard
+	defer s.cfg.System.runners.put(r)
+	a.panicked = r.panicked
+	invariant.Check(r.panicked == nil, "host: a core has panicked")
+	switch err := r.out.Err; {
+	case err != nil && r.in == nil:
+		s.fail(fmt.Errorf("load %s %q: %w", a.kind.Name, a.id, err))
+	case err != nil:
+		s.fail(fmt.Errorf("read the rows of %q: %w", a.id, err))
+	case r.in == nil:
+		a.core = r.core
+	default:
+		a.core = r.core
+		s.batches.collect(a, r.traits, r.out)
+		s.acks.applied(a)
+		if r.traits.ChangesAttachments {
+			a.noteAttachments(r.core.Attachments())
+		}
+	}
 }
 
 // due reports whether the core needs a tick. Expiry waits for a trusted clock.
@@ -167,6 +236,9 @@ func (a *activation) dropAttachments(out *notices) {
 // waitingRequests are the queued inputs whose senders wait for an answer.
 func (a *activation) waitingRequests() []request {
 	var list []request
+	if a.moved != nil {
+		list = appendRequest(list, a.id, a.input.Traits())
+	}
 	for _, in := range a.waiting {
 		list = appendRequest(list, a.id, in.Traits())
 	}
@@ -175,6 +247,6 @@ func (a *activation) waitingRequests() []request {
 
 // stop ends the activation at once, and drops its queued inputs.
 func (a *activation) stop() {
-	a.state, a.waiting = stopping, nil
+	a.state, a.waiting, a.arrivals = stopping, nil, nil
 	a.shard.engine.stop(a)
 }

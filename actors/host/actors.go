@@ -1,10 +1,7 @@
 package host
 
 import (
-	"slices"
-
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -21,7 +18,6 @@ type actorTable struct {
 
 	// State of the call under way.
 	current *activation        // whose step is running
-	stepped bool               // the last input's step ran to its end
 	scratch []actor.Attachment // for reuse
 }
 
@@ -69,18 +65,18 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 		if s.cfg.Kinds.Of(id) == nil {
 			return ErrUnknownKind
 		}
-		a = t.activate(id, in)
-	} else if a.state == loading && a.core != nil && len(a.waiting) >= limits.ActorQueue {
-		a.reads = readsInARow // reading on the loop is better than refusing the input
-		a.finishLoad()
-		return t.forward(id, in)
-	}
-	if a.busy || a.state != running {
-		if (len(a.waiting) >= limits.ActorQueue || a.state == stopping) && !in.Traits().Essential {
+		if t.mustRefuse(id, in) {
 			s.cfg.Metrics.dropBusy.Inc()
 			return ErrBusy
 		}
-		a.waiting = append(a.waiting, retain(in))
+		a = t.activate(id, in)
+	}
+	if a.busy || a.state != running {
+		if (a.state == stopping || !a.hasRoom(in)) && !in.Traits().Essential {
+			s.cfg.Metrics.dropBusy.Inc()
+			return ErrBusy
+		}
+		a.waiting = append(a.waiting, in)
 		return nil
 	}
 	if ack, ok := in.(*nodepb.Ack); !ok || !s.acks.hold(a, ack) {
@@ -94,12 +90,10 @@ func (t *actorTable) run(a *activation, in actor.Input) {
 	outer := t.current
 	a.busy = true
 	for {
-		// The sender of a Relayed has called waitsForLoad, and needs the step to run now.
-		if _, relayed := in.(actor.Relayed); !relayed && a.prefetch(in) {
-			a.waiting = slices.Insert(a.waiting, 0, retain(in))
+		if a.prefetch(in) {
 			break
 		}
-		t.current, t.stepped = a, false
+		t.current = a
 		a.process.post(in)
 		if a.state != running || len(a.waiting) == 0 {
 			break
@@ -123,7 +117,7 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 	if n == 0 {
 		n = t.records.add(id)
 	}
-	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, rows: s.cachedRowsOf(id), used: s.cfg.Now()}
+	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, base: s.cfg.Space.User(id), used: s.cfg.Now()}
 	if k := len(t.vacant); k > 0 {
 		a.slot, t.vacant = t.vacant[k-1], t.vacant[:k-1]
 		t.slots[a.slot] = a
@@ -166,7 +160,7 @@ func (t *actorTable) hibernate(a *activation) bool {
 		s.resumes.remove(a.id)
 	}
 	if s.cfg.Cache != nil && !a.cached && a.brief() {
-		s.cfg.Cache.Forget(a.rows.base) // a session that only idles costs no cache
+		s.cfg.Cache.Forget(a.base) // a session that only idles costs no cache
 	}
 	s.engine.poison(a)
 	s.cfg.Metrics.Hibernations.Inc()
@@ -185,10 +179,14 @@ func (t *actorTable) vacate(a *activation, keep []actor.Attachment, deadline uin
 }
 
 // discardAfter stops the actors that touched a batch later than settled. Those
-// batches were lost, so their state in memory is ahead of the log.
+// batches were lost, so their state in memory is ahead of the log. It also stops
+// those whose step is on a worker, since its input may have come from such a batch.
 func (t *actorTable) discardAfter(settled uint64, out *notices) {
 	for _, a := range t.slots {
-		if a != nil && a.batch > settled && (a.state == running || a.state == loading) {
+		if a == nil {
+			continue
+		}
+		if a.dropArrivals(); (a.batch > settled || a.moved != nil) && (a.state == running || a.state == loading) {
 			out.refuse(a.waitingRequests(), moved())
 			a.dropAttachments(out)
 			a.stop()

@@ -26,6 +26,7 @@ type batch struct {
 	trims    []*storepb.OutboxTrim // those in data
 	early    []earlyReceipt        // to be confirmed once the batch is durable
 	jobs     [job.Queues]bool      // the queues that it changes
+	resumes  []listChange          // those in data
 	eager    bool                  // flush as soon as possible
 	joins    bool                  // flush along with any other shard, see Shard.Join
 	since    uint64                // time of the first output, in milliseconds
@@ -56,7 +57,8 @@ type pending struct {
 	actor  string
 	effect actor.Effect
 	to     uint32 // of a Relay
-	number uint64 // of a Relay or an Enqueue
+	number uint64 // of a Relay or an Enqueue; for a ReadRows, the REST request of its step
+	wrote  bool   // the step of a ReadRows has mutations
 }
 
 // mark says that the steps of shard src up to number are taken.

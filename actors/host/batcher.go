@@ -1,7 +1,7 @@
 package host
 
 import (
-	"errors"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -113,9 +113,8 @@ func (s *Shard) Dropped(token uint64) {
 	p.lose(open.effects, &out)
 	s.relay.outbox.rollback()
 	s.relay.inbox.rollback()
-	if err := errors.Join(s.resumes.restore(), s.jobs.restore(s)); err != nil {
-		s.fail(err)
-	}
+	s.resumes.rollback(slices.Concat(flight.resumes, open.resumes))
+	s.jobs.rollback(s)
 	s.cfg.Metrics.dropBatch.Inc()
 	s.actors.revive()
 	out.send(s.cfg.Gateway)
@@ -194,6 +193,7 @@ func (p *batcher) settle(token uint64) {
 	b := p.flight
 	p.flight, p.settled = nil, token
 	p.commits.end(p.shard.cfg.Now())
+	p.shard.jobs.settle(b)
 	p.release(b)
 	p.spare = b.reset(0)
 	p.shard.actors.revive()

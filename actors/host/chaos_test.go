@@ -52,6 +52,7 @@ func TestChaos(t *testing.T) {
 		}
 		if rapid.Bool().Draw(rt, "load off the loop") {
 			w.loadOffTheLoop().limit = 3
+			w.missEvery(rapid.SampledFrom([]int{1, 3, 1000}).Draw(rt, "reads for each miss"))
 		}
 		w.lead(1)
 		shard := func(t *rapid.T) *rig { return w.shards[rapid.Uint32Range(1, 2).Draw(t, "shard")] }

@@ -88,10 +88,12 @@ type Config struct {
 	// Fail is called once if the store is damaged. The process should then end.
 	Fail func(error)
 
-	// Loader activates actors off the loop. Default: the loop reads their rows itself.
+	// Loader reads what the Cache lacks. It is required with a Cache.
 	Loader Loader
-	// Cache keeps the rows that actors read. Default: every read goes to the Store.
+	// Cache keeps the rows that actors read. Default: the loop reads the Store.
 	Cache Cache
+	// OnLead is called when the shard begins to take inputs. Optional.
+	OnLead func(shard uint32)
 	// Jobs runs the jobs of the shard's queues. Default: they stay in the store.
 	Jobs JobRunner
 	// Webhooks selects the events that actors report. Default: none.
@@ -123,6 +125,12 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	if c.Level == nil {
 		c.Level = func() feature.Level { return feature.Base }
+	}
+	if c.OnLead == nil {
+		c.OnLead = func(uint32) {}
+	}
+	if c.Unreachable == nil {
+		c.Unreachable = func(uint64) bool { return false }
 	}
 	if c.Jobs == nil {
 		c.Jobs = noRunner{}
@@ -166,6 +174,7 @@ func (c Config) Validate() error {
 	need(c.Space.Shard == c.Shard, "Space: is of shard %d, not %d", c.Space.Shard, c.Shard)
 	need(c.System != nil, "System: missing")
 	need(c.Store != nil, "Store: missing")
+	need(c.Cache == nil || c.Loader != nil, "Loader: missing, but there is a Cache")
 	need(c.Gateway != nil, "Gateway: missing")
 	need(c.Router != nil, "Router: missing")
 	need(c.ShardOf != nil, "ShardOf: missing")

@@ -19,11 +19,10 @@ import (
 // is lost, the gateway or the device repeats it. A newer ack of the same session
 // replaces it. Only inputs with the trait OvertakesAck run before it.
 type deferredAcks struct {
-	shard    *Shard
-	queue    []ackTimer      // oldest first
-	applying *deferredAck    // the ack whose step is running
-	free     []*deferredAck  // for reuse
-	steps    []*storepb.Step // for reuse
+	shard *Shard
+	queue []ackTimer      // oldest first
+	free  []*deferredAck  // for reuse
+	steps []*storepb.Step // for reuse
 }
 
 // deferredAck is the ack that one actor has yet to apply.
@@ -119,24 +118,25 @@ func sameReceipt(a, b *storepb.Step) bool {
 
 // durable reports whether a step of the ack being applied has already arrived
 // as an early receipt, so that it needs no place in the outbox.
-func (d *deferredAcks) durable(step *storepb.Step) bool {
-	if d.applying == nil {
+func (held *deferredAck) durable(step *storepb.Step) bool {
+	if held == nil {
 		return false
 	}
-	for i, was := range d.applying.steps {
-		if d.applying.confirmed&(1<<i) != 0 && sameReceipt(was, step) {
+	for i, was := range held.steps {
+		if held.confirmed&(1<<i) != 0 && sameReceipt(was, step) {
 			return true
 		}
 	}
 	return false
 }
 
-// apply runs the deferred ack of an actor that is receiving an input.
-func (d *deferredAcks) apply(a *activation, now uint64) {
-	held := a.deferred
-	a.deferred, d.applying = nil, held
-	defer func() { d.applying = nil }()
-	a.step(&held.ack, now)
+// applied frees the ack that an actor's step has applied, if any.
+func (d *deferredAcks) applied(a *activation) {
+	held := a.applying
+	if held == nil {
+		return
+	}
+	a.applying = nil
 	clear(held.steps)
 	if len(d.free) < maxFreeAcks {
 		d.free = append(d.free, held)
@@ -170,25 +170,11 @@ func (d *deferredAcks) applyOverdue(now uint64) {
 // TakePosted takes an early receipt, or the step of a Post, from another shard. If the actor
 // cannot take it now, it is dropped.
 func (s *Shard) TakePosted(src uint32, step *storepb.Step) {
-	in := actor.Relayed{Step: step}
-	admitted := s.admit(in) == nil && !s.broadcasts.full()
-	if admitted {
-		if a := s.actors.waitsForLoad(in); a != nil && len(a.early) < limits.ActorQueue {
-			a.early = append(a.early, earlyReceipt{src, step})
-			return
-		}
-	}
-	if !admitted || !s.actors.ready(step.GetTo()) {
+	if s.broadcasts.full() {
 		s.cfg.Metrics.dropBusy.Inc()
 		return
 	}
-	if step.GetBody() == nil || s.Tell(step.GetTo(), in) != nil || s.failed != nil || !s.actors.stepped {
-		return
-	}
-	if step.GetWatermark() != nil {
-		b := s.batches.begin()
-		b.early = append(b.early, earlyReceipt{src, step})
-	}
+	_ = s.actors.give(arrival{src: src, step: step})
 }
 
 // TakeEarlyConfirm notes that an early receipt from this shard is durable.

@@ -1,15 +1,10 @@
 package host
 
 import (
-	"fmt"
-
-	"google.golang.org/protobuf/proto"
-
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // collect adds the output of a step to the open batch. If any of it cannot be
@@ -28,11 +23,13 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 	for _, e := range out.Effects {
 		switch m := e.(type) {
 		case actor.Relay:
-			if err == nil && !s.acks.durable(m.Step) {
+			if err == nil && !a.applying.durable(m.Step) {
 				err = s.relay.enqueue(b, a.id, m)
 			}
 		case actor.Enqueue:
 			hasJobs = true
+		case actor.ReadRows:
+			b.effects = append(b.effects, pendingQuery(a.id, e, traits, out))
 		default:
 			if immediate(e) {
 				now = append(now, e)
@@ -133,17 +130,14 @@ func (p *batcher) perform(x *pending) {
 	switch e := x.effect.(type) {
 	case actor.ToConn:
 		if !mutantLostDeliver || !p.losePush(e.Msg) {
-			s.cfg.Gateway.Deliver(e.Conn, e.Msg)
+			s.queries.send(connActor{e.Conn, x.actor}, e.Msg)
 		}
 	case actor.ReadRows:
-		if msg := p.query(x.actor, e.Query); msg != nil {
-			s.cfg.Gateway.Deliver(e.Conn, msg)
-		}
+		s.queries.answer(*x, e)
 	case actor.Post:
 		if e.Step == nil {
-			e.Step, _ = p.query(x.actor, e.Query).(*storepb.Step)
-		}
-		if e.Step != nil {
+			s.queries.post(x.actor, e)
+		} else {
 			s.cfg.Router.Post(s.cfg.Shard, e.Shard, e.Step)
 		}
 	case actor.Ephemeral:
@@ -176,16 +170,6 @@ func (p *batcher) perform(x *pending) {
 	default:
 		invariant.Check(false, "host: effect of type %T", e)
 	}
-}
-
-// query runs a query on an actor's rows. It returns nil if the store is damaged.
-func (p *batcher) query(id string, q actor.Query) proto.Message {
-	msg, err := q.Run(p.shard.cachedRowsOf(id))
-	if err != nil {
-		p.shard.fail(fmt.Errorf("read the rows of %q: %w", id, err))
-		return nil
-	}
-	return msg
 }
 
 // lose handles the effects of a dropped batch: each session that would have had

@@ -10,7 +10,7 @@ import (
 
 // StoredRows reads the rows of a shard that is not running.
 func StoredRows(from Store, space mailbox.Space) actor.ShardRows {
-	return (&Shard{cfg: Config{Store: from, Space: space}}).rowsOf("")
+	return &actorRows{reader: from, space: &space, base: space.User("")}
 }
 
 // ReadEra reads the era from a shard's own rows.

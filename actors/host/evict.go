@@ -34,7 +34,7 @@ func (s *Shard) EvictSessions(ended func(conn uint64) bool) {
 // SessionsEvicted reports whether eviction is complete, and no batch still holds an
 // effect for an evicted connection.
 func (s *Shard) SessionsEvicted() bool {
-	return !s.Leading() || s.evictor.ended == nil && s.batches.settled >= s.evictor.last && len(s.actors.failing) == 0
+	return !s.Leading() || s.evictor.ended == nil && s.batches.settled >= s.evictor.last && s.queries.doneUpTo(s.evictor.last) && len(s.actors.failing) == 0
 }
 
 // advance continues the pass over the records.

@@ -333,6 +333,7 @@ func TestGroupChaos(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		c := newChat(t, rapid.SampledFrom([]int{4, 100}).Draw(rt, "quota"))
 		phones := c.team("alice", "bob", "bob2", "eve2")
+		c.missEvery(rapid.SampledFrom([]int{1, 3, 10, 1000}).Draw(rt, "reads for each miss"))
 		alice, others := phones[0], phones[1:]
 		phone, shard := rapid.SampledFrom(others), rapid.Uint32Range(1, 2)
 		rt.Repeat(map[string]func(*rapid.T){

@@ -75,6 +75,7 @@ func (c *chat) jump(d time.Duration) {
 	c.now += uint64(d.Milliseconds())
 	for _, r := range c.each() {
 		for r.Sweep(100) {
+			c.loader.finish(0)
 		}
 	}
 	c.rest()
@@ -86,6 +87,9 @@ func (c *chat) crash(shard uint32) {
 	c.shards[shard].Follow()
 	c.shards[shard].crash(c.term)
 	c.shards[shard].log = c.log()
+	if !c.shards[shard].Leading() {
+		c.loader.finish(len(c.loader.reads) - 1)
+	}
 }
 
 // start sends a request, and returns its id.

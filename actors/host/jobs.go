@@ -56,7 +56,10 @@ type jobQueue struct {
 	committed uint64 // the last number that is durable
 	started   uint64 // each job up to here is in the window or deleted
 	window    []startedJob
-	held      uint64 // size of the window
+	held      uint64   // size of the window
+	reading   *jobSpan // for the window, or nil
+
+	stored, proposed *storepb.JobQueueRow
 
 	reportedJobs, reportedSize uint64
 }
@@ -79,19 +82,46 @@ func (qs *jobQueues) reset(s *Shard) {
 	push.capacity, push.windowJobs, push.windowSize = limits.PushQueue, math.MaxUint64, math.MaxUint64
 }
 
-// restore reads the counters. The next ticks read the jobs, which then run without delay.
-func (qs *jobQueues) restore(s *Shard) error {
-	qs.reset(s)
-	for i := range qs {
-		var row storepb.JobQueueRow
-		value, _, err := s.rowsOf("").Get(byte(mailbox.JobQueue), []byte{byte(i)})
-		if err = cmp.Or(err, row.UnmarshalVT(value)); err != nil {
-			return fmt.Errorf("read the %v queue: %w", job.Queue(i), err)
+// jobCounters has the stored row of each queue.
+type jobCounters [job.Queues]*storepb.JobQueueRow
+
+func readJobCounters(rows actor.Rows) (all jobCounters, err error) {
+	for i := range all {
+		all[i] = &storepb.JobQueueRow{}
+		value, _, err := rows.Get(byte(mailbox.JobQueue), []byte{byte(i)})
+		if err = cmp.Or(err, all[i].UnmarshalVT(value)); err != nil {
+			return all, fmt.Errorf("read the %v queue: %w", job.Queue(i), err)
 		}
+	}
+	return all, nil
+}
+
+// restore sets the counters. The next ticks read the jobs, which then run without delay.
+func (qs *jobQueues) restore(s *Shard, stored jobCounters) {
+	qs.reset(s)
+	for i, row := range stored {
 		q := &qs[i]
+		q.stored = row
 		q.last, q.committed, q.started, q.jobs, q.size = row.GetLast(), row.GetLast(), row.GetDeleted(), row.GetJobs(), row.GetSize()
 	}
-	return nil
+}
+
+// settle notes that the counters in a batch are stored.
+func (qs *jobQueues) settle(b *batch) {
+	for i, changed := range b.jobs {
+		if changed {
+			qs[i].stored = qs[i].proposed
+		}
+	}
+}
+
+// rollback forgets what lost batches have changed.
+func (qs *jobQueues) rollback(s *Shard) {
+	var stored jobCounters
+	for i := range qs {
+		stored[i] = qs[i].stored
+	}
+	qs.restore(s, stored)
 }
 
 // enqueue adds a job to batch b, unless the queue is full.
@@ -136,6 +166,7 @@ func (qs *jobQueues) piggyback(b *batch) {
 		if len(q.window) > 0 {
 			row.Deleted = q.window[0].number - 1
 		}
+		q.proposed = row
 		m, err := mailbox.RowOf("", mailbox.JobQueue, []byte{byte(i)}, row)
 		invariant.Check(err == nil, "host: %v", err)
 		q.shard.relay.addOwn(b, m)
@@ -168,10 +199,8 @@ func (qs *jobQueues) tick() {
 		if len(q.window) > 0 && !q.shard.batches.open.halfFull() {
 			q.deleteFinished()
 		}
-		if q.started < q.committed && q.hasSpace() {
-			if err := q.refill(); err != nil {
-				q.shard.fail(fmt.Errorf("read the %v queue: %w", q.id, err))
-			}
+		if q.started < q.committed && q.hasSpace() && q.reading == nil {
+			q.refill()
 		}
 	}
 }
@@ -194,30 +223,56 @@ func (q *jobQueue) deleteFinished() {
 	q.window = slices.DeleteFunc(q.window, func(j startedJob) bool { return j.size == 0 })
 }
 
-// refill starts the next stored jobs.
-func (q *jobQueue) refill() error {
-	prefix := []byte{byte(q.id)}
-	left, more := limits.JobsPerTick, false
-	err := q.shard.rowsOf("").Scan(byte(mailbox.Job), prefix, slices.Concat(prefix, mailbox.U64(q.started+1)), func(suffix, value []byte) error {
+// refill starts the next stored jobs, once they are read.
+func (q *jobQueue) refill() {
+	span := &jobSpan{q.id, q.started, q.committed, min(limits.JobsPerTick, q.windowJobs-uint64(len(q.window))), q.windowSize - q.held}
+	q.reading = span
+	fetch(q.shard, span.read, func(page jobPage) {
+		if q.reading != span {
+			return // a batch was lost meanwhile
+		}
+		for _, j := range page.jobs {
+			q.start(j.Number, j.Job)
+		}
+		q.started, q.reading = page.upTo, nil
+	})
+}
+
+// jobSpan selects the stored jobs in (after, upTo], until they reach a number or a size.
+type jobSpan struct {
+	queue       job.Queue
+	after, upTo uint64
+	jobs, size  uint64
+}
+
+// jobPage has all of a span's jobs up to a number.
+type jobPage struct {
+	jobs []job.Job
+	upTo uint64
+}
+
+func (s *jobSpan) read(rows *actorRows) (jobPage, error) {
+	prefix, page, size := []byte{byte(s.queue)}, jobPage{upTo: s.upTo}, uint64(0)
+	err := rows.Scan(byte(mailbox.Job), prefix, slices.Concat(prefix, mailbox.U64(s.after+1)), func(suffix, value []byte) error {
 		number := binary.BigEndian.Uint64(suffix[len(prefix):])
-		if number > q.committed {
+		if number > s.upTo {
 			return actor.SkipRest
 		}
 		j := &storepb.Job{}
 		if err := j.UnmarshalVT(value); err != nil {
 			return err
 		}
-		q.start(number, j)
-		left--
-		if more = left == 0 || !q.hasSpace(); more {
+		page.jobs, size = append(page.jobs, job.Job{Ref: job.Ref{Number: number}, Job: j}), size+jobSize(j)
+		if uint64(len(page.jobs)) == s.jobs || size >= s.size {
+			page.upTo = number
 			return actor.SkipRest
 		}
 		return nil
 	})
-	if err == nil && !more {
-		q.started = q.committed
+	if err != nil {
+		return page, fmt.Errorf("read the %v queue: %w", s.queue, err)
 	}
-	return err
+	return page, nil
 }
 
 // report updates the node's gauges.

@@ -1,38 +1,56 @@
 package host
 
 import (
-	"google.golang.org/protobuf/proto"
+	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Loader reads rows off the loop, and leaves them in the Cache.
+// Loader reads rows off the loop.
 type Loader interface {
-	// Read runs work on another goroutine, and afterwards runs done on the loop. Work sees
-	// the current rows under prefix, which may be nil, and other rows as of some earlier time.
-	// Read returns false if it is too busy.
-	Read(prefix []byte, work func(Reader), done func()) bool
+	// Read runs work on another goroutine, and afterwards runs done on the loop. Work sees the rows
+	// under prefix as they are at this call. If keep is set, the Cache keeps what it reads.
+	Read(prefix []byte, keep bool, work func(Reader), done func())
+	// Busy reports that so many reads wait that the host should refuse what needs another.
+	Busy() bool
 }
 
-// Cache reads the Store, and keeps a bounded number of the results in memory.
+// Cache has some of the Store's rows in memory. Reading any other is an error, which a Scan returns
+// before its first row.
 type Cache interface {
 	Reader
-	// Memory returns a reader that fails instead of reading the disk.
-	Memory() Reader
 	// Has reports whether any row under an actor's prefix is kept.
 	Has(prefix []byte) bool
 	// Forget drops the rows under the prefix of an actor or a shard.
 	Forget(prefix []byte)
 }
 
-// readsInARow is how often an actor waits for the Loader without becoming ready in between.
-// Then it reads on the loop, so that neither rows which the cache does not keep nor a steady
-// stream of new senders can hold it up.
-const readsInARow = 4
+// mustRefuse reports whether an input may not activate its actor, because the Loader is busy.
+// An active actor waits for one read at most, so this bounds their reads.
+func (t *actorTable) mustRefuse(id string, in actor.Input) bool {
+	cfg := &t.shard.cfg
+	return cfg.Loader != nil && cfg.Loader.Busy() && !in.Traits().Essential && (cfg.Cache == nil || !cfg.Cache.Has(cfg.Space.User(id)))
+}
+
+// hasRoom reports whether one more input may wait. A popular actor gets more than
+// limits.ActorQueue in the round that the fastest read takes, so it may queue a batch's worth more.
+func (a *activation) hasRoom(in actor.Input) bool {
+	if len(a.waiting) < limits.ActorQueue {
+		a.overflow = 0
+		return true
+	}
+	a.overflow += limits.BatchBytes / limits.BatchMutations
+	if m, ok := in.(interface{ SizeVT() int }); ok {
+		a.overflow += m.SizeVT()
+	} else if m, ok := in.(actor.Relayed); ok {
+		a.overflow += m.Step.SizeVT()
+	}
+	return a.state == loading && a.overflow <= limits.BatchBytes
+}
 
 // startLoad loads a new activation's core, and the rows for its first input: from the cache,
-// or else with the Loader. Inputs wait for the Loader. If there is none, or it is too busy, the
-// first step loads the core on the loop.
+// or else with the Loader. Inputs wait for the Loader. If there is none, the first input loads the core.
 //
 // The worker sees current rows: only an actor's own steps write them, and an actor
 // leaves memory only when its batches are settled.
@@ -42,26 +60,24 @@ func (a *activation) startLoad(first actor.Input) {
 		return
 	}
 	attachments := s.actors.records.attached(a.record, nil)
-	if a.cached = s.cfg.Cache != nil && s.cfg.Cache.Has(a.rows.base); a.cached {
-		if a.adopt(a.tryLoad(s.cfg.Cache.Memory(), attachments, first)); a.core != nil {
+	if a.cached = s.cfg.Cache != nil && s.cfg.Cache.Has(a.base); a.cached {
+		if a.adopt(a.tryLoad(s.cfg.Cache, attachments, first)); a.core != nil {
 			return
 		}
 	}
 	var core actor.Core
-	first = retain(first)
-	work := func(r Reader) {
+	a.await(func(r Reader) {
 		if core = a.tryLoad(r, attachments, first); core != nil {
 			a.tryRead(r, readsOf(core, first))
 		}
-	}
-	a.await(a.rows.base, work, func() { a.adopt(core) })
+	}, func() { a.adopt(core) })
 }
 
-// tryLoad returns nil after an error or a panic. In the end the first step repeats the load on
-// the loop, which reports the one and supervises the other.
+// tryLoad returns nil after an error or a panic. In the end the first input repeats the load,
+// which reports the one and supervises the other.
 func (a *activation) tryLoad(r Reader, attachments []actor.Attachment, first actor.Input) actor.Core {
 	defer func() { _ = recover() }()
-	rows := &actorRows{reader: r, base: a.rows.base}
+	rows := &actorRows{reader: r, base: a.base}
 	if core, err := a.kind.Load(a.id, rows, attachments); err == nil && core.Prepare(first, rows) == nil {
 		return core
 	}
@@ -87,95 +103,64 @@ func readsOf(core actor.Core, in actor.Input) actor.Reads {
 // tryRead reports whether the reads succeed.
 func (a *activation) tryRead(r Reader, reads actor.Reads) bool {
 	defer func() { _ = recover() }()
-	return reads.Run == nil || reads.Run(&actorRows{reader: r, space: a.rows.space, base: a.rows.base}) == nil
+	return reads.Run == nil || reads.Run(&actorRows{reader: r, space: &a.shard.cfg.Space, base: a.base}) == nil
 }
 
-// prefetch has the Loader read what an input needs, if that is not in memory, and with it what
-// the waiting inputs need. It reports whether the input must wait.
+// prefetch has the Loader read at once what an input and those behind it need, if the cache lacks
+// the rows of the first. Otherwise each would wait for a worker in turn. It reports whether it has
+// put the input back into the queue.
 func (a *activation) prefetch(in actor.Input) bool {
-	cfg := &a.shard.cfg
-	if cfg.Cache == nil || cfg.Loader == nil || a.reads >= readsInARow {
+	if a.moved != nil {
 		return false
 	}
-	first := readsOf(a.core, in)
-	if first.Run == nil || first.Done == nil && a.tryRead(cfg.Cache.Memory(), first) {
+	if a.prefetched > 0 {
+		a.prefetched--
 		return false
 	}
-	all := []actor.Reads{first}
-	for _, later := range a.waiting {
-		if reads := readsOf(a.core, later); reads.Run != nil && reads.Done == nil {
-			all = append(all, reads)
-		}
+	if cache := a.shard.cfg.Cache; len(a.waiting) == 0 || cache == nil || a.tryRead(cache, readsOf(a.core, in)) {
+		return false
 	}
-	var exact []byte
-	if first.Done != nil {
-		exact = a.rows.base
+	a.waiting = slices.Insert(a.waiting, 0, in)
+	a.prefetched = len(a.waiting)
+	all := make([]actor.Reads, len(a.waiting))
+	for i, in := range a.waiting {
+		all[i] = readsOf(a.core, in)
 	}
-	return a.await(exact, func(r Reader) {
+	a.await(func(r Reader) {
 		for _, reads := range all {
 			a.tryRead(r, reads)
 		}
-	}, first.Done)
+	}, func() {})
+	return true
 }
 
-// await makes inputs wait until the Loader has run work, and the loop has run then, which may be nil.
-func (a *activation) await(prefix []byte, work func(Reader), then func()) bool {
-	a.awaited++
-	s, number := a.shard, a.awaited
-	started := s.cfg.Loader.Read(prefix, work, func() {
-		if a.state == loading && a.awaited == number {
-			if then != nil {
-				then()
-			}
-			a.finishLoad()
+// await makes inputs wait until the Loader has run work, and the loop has run then.
+func (a *activation) await(work func(Reader), then func()) {
+	s := a.shard
+	a.state = loading
+	s.cfg.Loader.Read(s.prefix, true, work, func() {
+		if a.state != loading {
+			return
+		}
+		then()
+		if a.state = running; len(a.waiting) > 0 {
+			s.actors.run(a, shift(&a.waiting))
+		} else {
+			s.actors.arm(a)
 		}
 		s.relay.resume()
-		if a.state == running {
-			a.reads = 0
-		}
 	})
-	if started {
-		a.state = loading
-		a.reads++
-	}
-	return started
 }
 
-// finishLoad runs the inputs that waited for the Loader.
-func (a *activation) finishLoad() {
-	s, t := a.shard, &a.shard.actors
-	a.state = running
-	if len(a.waiting) > 0 {
-		t.run(a, shift(&a.waiting))
-	} else {
-		t.arm(a)
-	}
-	early := a.early
-	a.early = nil
-	for _, r := range early {
-		s.TakePosted(r.src, r.step)
-	}
-}
-
-// waitsForLoad starts loading the actor that a step is for, or the step's rows, if that is
-// necessary. It returns the activation while it is loading, and otherwise nil.
-func (t *actorTable) waitsForLoad(in actor.Relayed) *activation {
+// readAhead starts loading the actor or the rows for a step that waits behind another.
+func (t *actorTable) readAhead(in actor.Relayed) {
 	id, cfg := in.Step.GetTo(), &t.shard.cfg
-	a := t.find(id)
-	if a == nil && cfg.Loader != nil && validID(id) && cfg.Kinds.Of(id) != nil {
-		a = t.activate(id, in)
+	if cfg.Loader == nil || cfg.Loader.Busy() || !validID(id) || cfg.Kinds.Of(id) == nil {
+		return
 	}
-	if a != nil && (a.state == loading || a.state == running && !a.busy && a.prefetch(in)) {
-		return a
+	if a := t.find(id); a == nil {
+		t.activate(id, in)
+	} else if reads := readsOf(a.core, in); cfg.Cache != nil && !a.tryRead(cfg.Cache, reads) {
+		cfg.Loader.Read(t.shard.prefix, true, func(r Reader) { a.tryRead(r, reads) }, func() {})
 	}
-	return nil
-}
-
-// retain returns an input that stays valid after Tell returns, when its sender may
-// reuse the original.
-func retain(in actor.Input) actor.Input {
-	if m, ok := in.(proto.Message); ok {
-		return proto.Clone(m).(actor.Input)
-	}
-	return in
 }

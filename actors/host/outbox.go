@@ -26,6 +26,7 @@ type outPair struct {
 	window    []*storepb.Step
 	moved     uint64 // when the window was last sent or confirmed, milliseconds
 	over      bool
+	reading   bool // a worker reads further steps
 }
 
 const outboxWindow = 1024
@@ -194,7 +195,8 @@ type inbox struct {
 type inPair struct {
 	taken     uint64          // last number taken, in whatever batch
 	committed uint64          // last number whose taking is durable
-	queue     []*storepb.Step // those after taken, while the first one's actor is loading
+	given     bool            // the step after taken waits at its actor
+	queue     []*storepb.Step // those after it
 	asked     uint64          // number last asked for again, and when
 	askedAt   uint64
 	broken    uint64 // number of a step that failed, and how often
@@ -226,7 +228,15 @@ const (
 func (v verdict) String() string { return [...]string{"next", "known", "queued", "gap"}[v] }
 
 // next is the number of the step that should arrive next.
-func (p *inPair) next() uint64 { return p.taken + uint64(len(p.queue)) + 1 }
+func (p *inPair) next() uint64 {
+	if p.given {
+		return p.taken + uint64(len(p.queue)) + 2
+	}
+	return p.taken + uint64(len(p.queue)) + 1
+}
+
+// abandon forgets the steps that are not taken. The source repeats them.
+func (p *inPair) abandon() { p.given, p.queue = false, nil }
 
 func (p *inPair) classify(number uint64) verdict {
 	switch {
@@ -263,6 +273,7 @@ func (p *inPair) failed(number uint64, limit int) bool {
 
 func (i inbox) rollback() {
 	for _, p := range i.pairs {
-		p.taken, p.queue = p.committed, nil
+		p.taken = p.committed
+		p.abandon()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,64 +17,82 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// coldDisk is the Cache and the Loader of a shard whose rows were all on disk at one moment.
-type coldDisk struct {
-	*rig
-	stored map[string][]byte
-	known  map[string]bool
-	miss   func(read string) error
+// unreadable is a Store that fails the test if the loop reads it.
+type unreadable struct {
+	mailbox.Writer
+	Reader
 }
 
-// coolDown empties the caches, and makes each read of the disk on the loop an error.
+// gate is a Cache that asks before each read.
+type gate struct {
+	rows  Reader
+	allow func(key []byte, scan bool) bool
+}
+
+var errUncached = errors.New("not in the cache")
+
+func (gate) Has([]byte) bool { return true }
+func (gate) Forget([]byte)   {}
+
+func (g gate) Get(key []byte) ([]byte, bool, error) {
+	if !g.allow(key, false) {
+		return nil, false, errUncached
+	}
+	return g.rows.Get(key)
+}
+
+func (g gate) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	if !g.allow(slices.Concat(prefix, from), true) {
+		return errUncached
+	}
+	return g.rows.Scan(prefix, from, fn)
+}
+
+// useCache gives a shard a cache, and makes any other read on the loop an error.
+func (w *world) useCache(cfg *Config, has func(key []byte, scan bool) bool) {
+	store := w.shards[cfg.Shard].store
+	cfg.Cache = gate{store, has}
+	cfg.Store = unreadable{store, gate{store, func(key []byte, _ bool) bool {
+		w.t.Errorf("the loop reads the store at %q", key)
+		return true
+	}}}
+}
+
+// missEvery gives all shards, also after a crash, a cache that lacks every nth row.
+func (w *world) missEvery(n int) {
+	before, reads := w.adjust, 0
+	w.adjust = func(cfg *Config) {
+		if before != nil {
+			before(cfg)
+		}
+		w.useCache(cfg, func([]byte, bool) bool { reads++; return reads%n != 0 })
+	}
+	for _, r := range w.each() {
+		w.adjust(&r.cfg)
+	}
+}
+
+// fillingLoader notes what its workers read.
+type fillingLoader struct {
+	shardLoader
+	known map[string]bool
+}
+
+func (l fillingLoader) Read(prefix []byte, keep bool, work func(Reader), done func()) {
+	note := func(key []byte, scan bool) bool { l.known[fmt.Sprint(key, scan)] = keep; return true }
+	l.shardLoader.Read(prefix, keep, func(r Reader) { work(gate{r, note}) }, done)
+}
+
+// coolDown gives the shards empty caches, which keep what is read or written from now on.
 func (w *world) coolDown() {
 	w.loadOffTheLoop()
 	for _, r := range w.each() {
-		d := coldDisk{r, maps.Clone(r.store.rows), map[string]bool{}, func(read string) error {
-			w.t.Errorf("shard %d read the disk on the loop: %s", r.cfg.Shard, read)
-			return nil
-		}}
-		r.cfg.Cache, r.cfg.Loader = d, d
+		stored, known := maps.Clone(r.store.rows), map[string]bool{}
+		r.cfg.Loader = fillingLoader{shardLoader{w.loader, r.store}, known}
+		w.useCache(&r.cfg, func(key []byte, scan bool) bool {
+			return known[fmt.Sprint(key, scan)] || !scan && !bytes.Equal(stored[string(key)], r.store.rows[string(key)])
+		})
 	}
-}
-
-func (d coldDisk) need(read string) error {
-	if d.known[read] {
-		return nil
-	}
-	return d.miss(read)
-}
-
-func (d coldDisk) Get(key []byte) ([]byte, bool, error) {
-	if bytes.Equal(d.stored[string(key)], d.store.rows[string(key)]) {
-		if err := d.need(fmt.Sprintf("get %q", key)); err != nil {
-			return nil, false, err
-		}
-	}
-	return d.store.Get(key)
-}
-
-func (d coldDisk) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
-	if err := d.need(fmt.Sprintf("scan %q from %q", prefix, from)); err != nil {
-		return err
-	}
-	return d.store.Scan(prefix, from, fn)
-}
-
-func (d coldDisk) Memory() Reader {
-	d.miss = errors.New
-	return d
-}
-
-func (coldDisk) Has([]byte) bool { return true }
-func (coldDisk) Forget([]byte)   {}
-
-func (d coldDisk) Read(_ []byte, work func(Reader), done func()) bool {
-	d.miss = func(read string) error {
-		d.known[read] = strings.HasPrefix(read, "get") || strings.HasSuffix(read, `from ""`)
-		return nil
-	}
-	d.world.loader.reads = append(d.world.loader.reads, func() { work(d); done() })
-	return true
 }
 
 func newColdTalk(t *testing.T) *talk {
@@ -119,16 +138,26 @@ func TestMessagesReadNothingOnTheLoop(t *testing.T) {
 	}
 }
 
-// A slow disk must not make a busy user refuse messages.
-func TestFullQueueEndsTheWaitForRows(t *testing.T) {
+// A popular user takes many senders while it waits for rows, and reads theirs together. But the
+// queue has a bound.
+func TestQueueOfAnActorThatWaitsForRows(t *testing.T) {
 	w := newColdTalk(t)
 	w.send()
-	w.shards[2].actors.find("bob2").rows.reader = w.shards[2].store
-	for tag := range uint32(limits.ActorQueue + 1) {
-		w.sendFrom("carol", 1+tag)
+	for tag := range uint32(2 * limits.ActorQueue) {
+		w.sendFrom(fmt.Sprint("sender", tag%20), 1+tag)
 	}
-	w.settle()
-	w.mustTrace("30 < sent 1 order 1", fmt.Sprintf("30 < sent %d order %[1]d", limits.ActorQueue+1))
+	large := &nodepb.Send{Origin: w.bob, Payload: make([]byte, limits.BatchBytes)}
+	if err := w.shards[2].Tell("bob2", large); !errors.Is(err, ErrBusy) {
+		t.Errorf("a send beyond the bound: %v", err)
+	}
+	reads := 0
+	for w.loader.finish(0) {
+		reads++
+	}
+	if w.settle(); reads != 2 {
+		t.Errorf("%d reads, want one for the first sender and one for the rest", reads)
+	}
+	w.mustTrace("30 < sent 1 ", fmt.Sprintf("30 < sent %d ", 2*limits.ActorQueue))
 }
 
 // An actor that waits for rows may be ahead of a batch that is dropped meanwhile.

@@ -25,11 +25,12 @@ type System struct {
 	ended   int // activations, since shrinkRegistry last looked
 
 	sources sources
+	runners runners
 }
 
 // NewSystem returns a running system.
 func NewSystem() *System {
-	y := &System{shards: make(map[string]protoactor.Process), buffers: &bufferPool{}}
+	y := &System{shards: make(map[string]protoactor.Process), buffers: &bufferPool{}, runners: runners{all: map[*runner]bool{}}}
 	y.system = protoactor.NewActorSystem(protoactor.WithLoggerFactory(func(*protoactor.ActorSystem) *slog.Logger {
 		return slog.New(slog.DiscardHandler)
 	}))
@@ -77,8 +78,11 @@ func (y *System) shrinkRegistry() {
 	*bucket = fresh
 }
 
-// Close ends the system. Its shards must not be leading.
-func (y *System) Close() { y.system.Shutdown() }
+// Close ends the system. Neither its shards nor their Loader may run any more.
+func (y *System) Close() {
+	y.runners.close()
+	y.system.Shutdown()
+}
 
 // Remove forgets a shard that no longer leads, so that another with its number can be made.
 func (y *System) Remove(s *Shard) {

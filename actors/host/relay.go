@@ -26,6 +26,10 @@ type relay struct {
 	trimmedAt uint64
 }
 
+func newRelay(s *Shard) relay {
+	return relay{shard: s, outbox: newOutbox(limits.OutboxSteps), inbox: newInbox()}
+}
+
 // TakeStep takes a step from a shard. The source learns the result by Confirm or
 // Resend, and otherwise repeats the step.
 func (s *Shard) TakeStep(src uint32, number uint64, step *storepb.Step) error {
@@ -47,8 +51,7 @@ func (s *Shard) TakeStep(src uint32, number uint64, step *storepb.Step) error {
 		}
 		return nil
 	}
-	// Steps are taken in order, but their actors load side by side.
-	if s.actors.waitsForLoad(actor.Relayed{Step: step}) == nil && len(p.queue) == 0 {
+	if !p.given && len(p.queue) == 0 {
 		return s.relay.take(p, src, step)
 	}
 	if len(p.queue) >= outboxWindow {
@@ -58,31 +61,66 @@ func (s *Shard) TakeStep(src uint32, number uint64, step *storepb.Step) error {
 		s.relay.queued = append(s.relay.queued, src)
 	}
 	p.queue = append(p.queue, step)
+	s.actors.readAhead(actor.Relayed{Step: step}) // steps are taken in order, but their actors load side by side
 	return nil
 }
 
-// take applies the next step of a shard as part of the open batch.
+// errRepeat means that a step was not taken, and that its source will repeat it.
+var errRepeat = errors.New("host: the actor panicked on the step")
+
+// take gives the next step of a shard to its actor. A step from a newer version blocks all later
+// ones: its source keeps it until a leader understands it.
 func (r *relay) take(p *inPair, src uint32, step *storepb.Step) error {
-	if err := r.deliver(p, src, p.taken+1, step); err != nil {
+	s, x, number := r.shard, arrival{src, step, p}, p.taken+1
+	p.given = true
+	switch err := s.actors.give(x); {
+	case errors.Is(err, ErrID):
+		r.drop(x)
+	case err != nil:
+		if (errors.Is(err, ErrUnknownStep) || errors.Is(err, ErrUnknownKind)) && p.unknown != number {
+			p.unknown = number
+			s.log.Error("a step from a newer version is waiting; upgrade this node", "from", src, "number", number)
+		}
+		p.abandon()
 		return err
-	}
-	p.taken++
-	r.shard.batches.ride().mark(src, p.taken)
-	if p.taken-p.committed >= outboxWindow/16 {
-		r.shard.batches.begin() // the source may soon wait for the confirmation
+	case s.failed != nil:
+		return s.admit(actor.Relayed{Step: step})
+	case !p.given && p.taken < number:
+		return errRepeat
 	}
 	return nil
 }
 
-// resume takes the queued steps whose actors have loaded. If one is refused, the
+// ended counts a step as taken, as part of the open batch, unless it has panicked. A step that
+// keeps panicking is dropped, because it would block all later steps from its shard.
+func (r *relay) ended(x arrival, stepped bool) {
+	switch p := x.pair; {
+	case stepped:
+		p.taken, p.given = p.taken+1, false
+		r.shard.batches.ride().mark(x.src, p.taken)
+		if p.taken-p.committed >= outboxWindow/16 {
+			r.shard.batches.begin() // the source may soon wait for the confirmation
+		}
+	case p.failed(p.taken+1, restartsAllowed):
+		r.drop(x)
+	default:
+		p.abandon()
+	}
+}
+
+func (r *relay) drop(x arrival) {
+	r.shard.cfg.Metrics.dropStep.Inc()
+	r.shard.log.Error("dropping a step that its actor cannot take", "from", x.src, "number", x.pair.taken+1, "user", x.step.GetTo())
+	r.ended(x, true)
+}
+
+// resume takes the queued steps whose turn has come. If one is refused, the
 // queue behind it is dropped, and the source repeats them all.
 func (r *relay) resume() {
 	r.queued = slices.DeleteFunc(r.queued, func(src uint32) bool {
 		p := r.inbox.pair(src)
-		for len(p.queue) > 0 && r.shard.actors.waitsForLoad(actor.Relayed{Step: p.queue[0]}) == nil {
-			if r.take(p, src, shift(&p.queue)) != nil {
-				p.queue = nil
-			}
+		for len(p.queue) > 0 && !p.given {
+			_ = r.take(p, src, shift(&p.queue))
 		}
 		return len(p.queue) == 0
 	})
@@ -103,44 +141,6 @@ func (s *Shard) TakeResend(dst uint32, from uint64) {
 	if p := s.relay.outbox.pair(dst); from > p.confirmed {
 		s.relay.resend(p, from)
 	}
-}
-
-// errRepeat means that a step was not taken, and that its source will repeat it.
-var errRepeat = errors.New("host: the actor panicked on the step")
-
-// deliver gives a step to its actor. A step that keeps panicking is dropped,
-// because it would block all later steps from its shard. A step from a newer
-// version does block them: its source keeps it until a leader understands it.
-func (r *relay) deliver(p *inPair, src uint32, number uint64, step *storepb.Step) error {
-	s, to, in := r.shard, step.GetTo(), actor.Relayed{Step: step}
-	if !s.actors.ready(to) {
-		s.cfg.Metrics.dropBusy.Inc()
-		return ErrBusy
-	}
-	err := ErrUnknownStep
-	if step.GetBody() != nil {
-		err = s.Tell(to, in)
-	}
-	switch {
-	case errors.Is(err, ErrUnknownStep), errors.Is(err, ErrUnknownKind):
-		if p.unknown != number {
-			p.unknown = number
-			s.log.Error("a step from a newer version is waiting; upgrade this node", "from", src, "number", number)
-		}
-		return err
-	case errors.Is(err, ErrID):
-	case err != nil:
-		return err
-	case s.failed != nil:
-		return s.admit(in)
-	case s.actors.stepped:
-		return nil
-	case !p.failed(number, restartsAllowed):
-		return errRepeat
-	}
-	s.cfg.Metrics.dropStep.Inc()
-	s.log.Error("dropping a step that its actor cannot take", "from", src, "number", number, "user", to)
-	return nil
 }
 
 // enqueue numbers a step and adds it to the outbox, as part of batch b.
@@ -181,23 +181,26 @@ func (r *relay) resend(p *outPair, from uint64) {
 // refill reads further steps from the store into the window, and sends them.
 func (r *relay) refill(p *outPair) {
 	from, n := p.missing()
-	if n == 0 {
+	if n == 0 || p.reading {
 		return
 	}
-	steps, err := r.stepsOf(p.to, from, n)
-	if err != nil {
-		r.shard.fail(err)
-		return
-	}
-	p.fill(steps, r.shard.cfg.Now())
-	r.resend(p, from)
+	p.reading = true
+	fetch(r.shard, func(rows *actorRows) ([]*storepb.Step, error) { return stepsOf(rows, p.to, from, n) }, func(steps []*storepb.Step) {
+		p.reading = false
+		next := p.confirmed + uint64(len(p.window)) + 1 // a confirmation may have passed some of them
+		if next-from < uint64(len(steps)) {
+			p.fill(steps[next-from:], r.shard.cfg.Now())
+			r.resend(p, next)
+		}
+		r.refill(p)
+	})
 }
 
-func (r *relay) stepsOf(to uint32, from uint64, n int) ([]*storepb.Step, error) {
+func stepsOf(rows *actorRows, to uint32, from uint64, n int) ([]*storepb.Step, error) {
 	steps := make([]*storepb.Step, 0, n)
 	var failed error
-	prefix := r.shard.cfg.Space.Key("", mailbox.Outbox, mailbox.U32(to)...)
-	err := r.shard.cfg.Store.Scan(prefix, mailbox.OutboxKey(r.shard.cfg.Space, to, from), func(key, value []byte) bool {
+	prefix := rows.space.Key("", mailbox.Outbox, mailbox.U32(to)...)
+	err := rows.reader.Scan(prefix, mailbox.OutboxKey(*rows.space, to, from), func(key, value []byte) bool {
 		number := binary.BigEndian.Uint64(key[len(prefix):])
 		if want := from + uint64(len(steps)); number != want {
 			failed = fmt.Errorf("outbox to shard %d: row %d where %d should be", to, number, want)
@@ -252,10 +255,10 @@ func (r *relay) addOwn(b *batch, m *storepb.Mutation) {
 	invariant.Check(err == nil, "host: encode %T: %v", m.GetOp(), err)
 }
 
-// restore reads the state of outbox and inbox from the store.
-func (r *relay) restore() error {
+// restore reads the state of outbox and inbox from the store. It may run off the loop.
+func (r *relay) restore(rows *actorRows) error {
 	read := func(kind mailbox.Kind) (marks []mark, err error) {
-		err = r.shard.rowsOf("").Scan(byte(kind), nil, nil, func(_, value []byte) error {
+		err = rows.Scan(byte(kind), nil, nil, func(_, value []byte) error {
 			var m storepb.InboxMark
 			err := m.UnmarshalVT(value)
 			marks = append(marks, mark{m.GetShard(), m.GetNumber()})
@@ -276,17 +279,17 @@ func (r *relay) restore() error {
 		return fmt.Errorf("read the outbox: %w", err)
 	}
 	for _, m := range given {
-		if err := r.restorePair(m.src, m.number); err != nil {
+		if err := r.restorePair(rows, m.src, m.number); err != nil {
 			return fmt.Errorf("read the outbox: %w", err)
 		}
 	}
 	return nil
 }
 
-func (r *relay) restorePair(to uint32, given uint64) error {
+func (r *relay) restorePair(rows *actorRows, to uint32, given uint64) error {
 	var first uint64
 	prefix := mailbox.U32(to)
-	err := r.shard.rowsOf("").Scan(byte(mailbox.Outbox), prefix, nil, func(suffix, _ []byte) error {
+	err := rows.Scan(byte(mailbox.Outbox), prefix, nil, func(suffix, _ []byte) error {
 		first = binary.BigEndian.Uint64(suffix[len(prefix):])
 		return actor.SkipRest
 	})
@@ -299,7 +302,7 @@ func (r *relay) restorePair(to uint32, given uint64) error {
 	if n == 0 {
 		return nil
 	}
-	steps, err := r.stepsOf(to, from, n)
+	steps, err := stepsOf(rows, to, from, n)
 	p.fill(steps, 0) // time 0 makes Lead send them at once
 	return err
 }

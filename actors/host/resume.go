@@ -2,6 +2,8 @@ package host
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -17,20 +19,40 @@ type resumeList struct {
 	listed map[string]uint64
 }
 
-// restore reads the list, and gives each actor in it a Resume.
-func (l *resumeList) restore() error {
-	l.listed = map[string]uint64{}
-	var ids []string
-	err := l.shard.rowsOf("").Scan(byte(mailbox.Resume), nil, nil, func(id, _ []byte) error {
+// listChange says that a batch lists an actor, or takes it off the list.
+type listChange struct {
+	id     string
+	listed bool
+}
+
+func readResumes(rows actor.Rows) (ids []string, err error) {
+	err = rows.Scan(byte(mailbox.Resume), nil, nil, func(id, _ []byte) error {
 		ids = append(ids, string(id))
-		l.listed[string(id)] = 0
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("read the actors to resume: %w", err)
+		return nil, fmt.Errorf("read the actors to resume: %w", err)
+	}
+	return ids, nil
+}
+
+// restore sets the list, and gives each actor in it a Resume.
+func (l *resumeList) restore(ids []string) {
+	l.listed = map[string]uint64{}
+	for _, id := range ids {
+		l.listed[id] = 0
 	}
 	l.shard.broadcasts.add(broadcast{to: ids, input: actor.Resume{}, wake: true})
-	return nil
+}
+
+// rollback restores the list as it was before the changes of lost batches.
+func (l *resumeList) rollback(lost []listChange) {
+	for _, change := range slices.Backward(lost) {
+		if l.listed[change.id] = 0; change.listed {
+			delete(l.listed, change.id)
+		}
+	}
+	l.restore(slices.Sorted(maps.Keys(l.listed)))
 }
 
 // add lists an actor as part of the open batch.
@@ -55,5 +77,7 @@ func (l *resumeList) remove(id string) {
 
 func (l *resumeList) write(id string, value []byte) {
 	row := &storepb.Row{Key: append([]byte{byte(mailbox.Resume)}, id...), Value: value}
-	l.shard.relay.addOwn(l.shard.batches.ride(), &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
+	b := l.shard.batches.ride()
+	b.resumes = append(b.resumes, listChange{id, value != nil})
+	l.shard.relay.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
 }

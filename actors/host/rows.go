@@ -21,21 +21,40 @@ type actorRows struct {
 	space  *mailbox.Space // nil if the rows of other actors may not be read
 	base   []byte
 	last   []byte // the key of the last Get, for reuse
-	read   int    // rows scanned
 }
 
-// rowsOf returns an actor's rows for a single use, which bypasses the cache.
-func (s *Shard) rowsOf(id string) *actorRows {
-	return &actorRows{reader: s.cfg.Store, space: &s.cfg.Space, base: s.cfg.Space.User(id)}
+func (s *Shard) rowsIn(r Reader, id string) *actorRows {
+	return &actorRows{reader: r, space: &s.cfg.Space, base: s.cfg.Space.User(id)}
 }
 
-// cachedRowsOf returns an actor's rows for its own use. Only the leader may read them.
-func (s *Shard) cachedRowsOf(id string) *actorRows {
-	r := s.rowsOf(id)
+// memory returns the rows that the loop may read. Only the leader may use them.
+func (s *Shard) memory() Reader {
 	if s.cfg.Cache != nil {
-		r.reader = s.cfg.Cache
+		return s.cfg.Cache
 	}
-	return r
+	return s.cfg.Store
+}
+
+// fetch runs read on the shard's own rows as they are now, and gives the result to then. That
+// happens at once if the rows are in memory. Otherwise a worker runs read again, and then follows
+// unless the term has ended. An error stops the shard.
+func fetch[T any](s *Shard, read func(*actorRows) (T, error), then func(T)) {
+	result, err := read(s.rowsIn(s.memory(), ""))
+	epoch := s.epoch
+	done := func() {
+		switch {
+		case s.epoch != epoch || s.failed != nil:
+		case err != nil:
+			s.fail(err)
+		default:
+			then(result)
+		}
+	}
+	if err == nil || s.cfg.Cache == nil {
+		done()
+		return
+	}
+	s.cfg.Loader.Read(s.prefix, false, func(r Reader) { result, err = read(s.rowsIn(r, "")) }, done)
 }
 
 func (r *actorRows) key(kind byte, suffix []byte) []byte {
@@ -50,7 +69,6 @@ func (r *actorRows) Local(id string) actor.Rows {
 }
 
 func (r *actorRows) Get(kind byte, suffix []byte) (value []byte, ok bool, err error) {
-	r.read++
 	if r.last == nil {
 		r.last = make([]byte, 0, len(r.base)+48)
 	}
@@ -69,7 +87,6 @@ func (r *actorRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value [
 	}
 	var failed error
 	err := r.reader.Scan(r.key(kind, prefix), from, func(k, v []byte) bool {
-		r.read++
 		failed = fn(k[len(r.base)+1:], v)
 		return failed == nil
 	})

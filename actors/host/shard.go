@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -19,11 +21,13 @@ type Shard struct {
 	engine   engine
 	raft     Raft
 	expander *mailbox.Expander
+	prefix   []byte // of its rows
 
 	// State of the replica.
 	failed  error // the store is damaged; the shard does nothing more
 	term    uint64
 	leading bool
+	epoch   uint64 // changes when a term begins or ends, and voids the reads under way
 	era     actor.Era
 
 	// Parts whose state ends with the term.
@@ -38,6 +42,7 @@ type Shard struct {
 	broadcasts broadcasts
 	resumes    resumeList
 	jobs       jobQueues
+	queries    queries
 
 	reported reported
 	checked  uint64 // when Tick last did its less urgent work
@@ -49,7 +54,7 @@ func New(cfg Config) (*Shard, error) {
 		return nil, err
 	}
 	cfg = cfg.withDefaults()
-	s := &Shard{cfg: cfg, log: cfg.Log.With("shard", cfg.Shard), expander: mailbox.NewExpander(cfg.Space)}
+	s := &Shard{cfg: cfg, log: cfg.Log.With("shard", cfg.Shard), expander: mailbox.NewExpander(cfg.Space), prefix: cfg.Space.Prefix()}
 	s.actors.shard, s.batches.shard = s, s
 	s.batches.open = s.batches.fresh(1)
 	s.reset()
@@ -65,12 +70,13 @@ func (s *Shard) Bind(r Raft) { s.raft = r }
 // reset discards everything that ends with the term.
 func (s *Shard) reset() {
 	if s.cfg.Cache != nil {
-		s.cfg.Cache.Forget(s.cfg.Space.Prefix())
+		s.cfg.Cache.Forget(s.prefix)
 	}
-	s.sessions = 0
+	s.sessions, s.epoch = 0, s.epoch+1
+	s.queries = queries{shard: s, lines: map[connActor]*line{}}
 	s.actors.reset()
 	s.acks.shard, s.acks.queue = s, nil
-	s.relay = relay{shard: s, outbox: newOutbox(limits.OutboxSteps), inbox: newInbox()}
+	s.relay = newRelay(s)
 	s.presence = presence{shard: s, watchers: map[string][]watcher{}}
 	s.broadcasts, s.resumes = broadcasts{shard: s}, resumeList{shard: s}
 	s.sweeper, s.evictor = sweeper{shard: s}, evictor{shard: s}
@@ -84,7 +90,7 @@ func (s *Shard) Leading() bool { return s.leading && s.failed == nil }
 func (s *Shard) Term() uint64 { return s.term }
 
 // Tell gives an actor an input. The step runs before Tell returns, unless the
-// actor is loading, is in a step already, or waits for a restart. An error means
+// actor needs the disk, is in a step already, or waits for a restart. An error means
 // that the input was not taken and changed nothing.
 func (s *Shard) Tell(id string, in actor.Input) error {
 	if err := s.admit(in); err != nil {
@@ -92,6 +98,9 @@ func (s *Shard) Tell(id string, in actor.Input) error {
 	}
 	if !validID(id) {
 		return ErrID
+	}
+	if m, ok := in.(proto.Message); ok && !in.Traits().Immutable {
+		in = proto.Clone(m).(actor.Input) // the sender may change it while it waits, or while a worker has it
 	}
 	return s.engine.send(id, in)
 }
@@ -142,7 +151,8 @@ func (s *Shard) readBatch(term uint64, data []byte) (mailbox.Batch, error) {
 	return mailbox.ReadBatch(data)
 }
 
-// Lead begins a term in which this node runs the actors.
+// Lead begins a term in which this node runs the actors. The shard is Leading once it has read its
+// own rows, and then calls Config.OnLead.
 func (s *Shard) Lead(term uint64) {
 	if s.leading {
 		s.Follow()
@@ -151,24 +161,43 @@ func (s *Shard) Lead(term uint64) {
 		return
 	}
 	s.reset()
-	era, err := ReadEra(s.rowsOf(""))
-	if err := errors.Join(err, s.relay.restore(), s.resumes.restore(), s.jobs.restore(s)); err != nil {
-		s.fail(err)
-		return
-	}
-	s.term, s.era, s.leading = term, era, true
-	s.log.Debug("leading", "term", term)
-	s.relay.repeat(s.cfg.Now())
+	fetch(s, s.readState, func(stored storedState) {
+		s.term, s.era, s.relay, s.leading = term, stored.era, stored.relay, true
+		s.resumes.restore(stored.resumes)
+		s.jobs.restore(s, stored.jobs)
+		s.log.Debug("leading", "term", term)
+		s.relay.repeat(s.cfg.Now())
+		s.cfg.OnLead(s.cfg.Shard)
+	})
+}
+
+// storedState is what a new leader needs of the shard's own rows.
+type storedState struct {
+	era     actor.Era
+	relay   relay
+	resumes []string
+	jobs    jobCounters
+}
+
+func (s *Shard) readState(rows *actorRows) (storedState, error) {
+	stored := storedState{relay: newRelay(s)}
+	var errs [4]error
+	stored.era, errs[0] = ReadEra(rows)
+	errs[1] = stored.relay.restore(rows)
+	stored.resumes, errs[2] = readResumes(rows)
+	stored.jobs, errs[3] = readJobCounters(rows)
+	return stored, errors.Join(errs[:]...)
 }
 
 // Follow ends the term. The outcome of the batch in flight is unknown.
 func (s *Shard) Follow() {
-	if !s.leading {
+	if s.epoch++; !s.leading {
 		return
 	}
 	s.leading = false
 	flight, open := s.batches.abandon()
 	var out notices
+	s.queries.abandon(&out)
 	if flight != nil {
 		if flight.count > 0 {
 			out.unknown(flight.requests)

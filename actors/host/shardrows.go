@@ -6,7 +6,7 @@ import (
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
-// NextActor implements actor.ShardRows. It runs on the loop only.
+// NextActor implements actor.ShardRows.
 func (r *actorRows) NextActor(after string) (id string, err error) {
 	space := r.space
 	var malformed error

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -22,7 +23,8 @@ const (
 func (t *actorTable) panicked(reason any) {
 	s, a := t.shard, t.current
 	now := s.cfg.Now()
-	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.input), "reason", loggable(reason), "stack", string(debug.Stack()))
+	p := cmp.Or(a.panicked, &corePanic{reason, debug.Stack()})
+	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.input), "reason", loggable(p.reason), "stack", string(p.stack))
 	s.cfg.Metrics.dropInput.Inc()
 	s.cfg.Metrics.Restarts.Inc()
 	a.failures = append(slices.DeleteFunc(a.failures, func(at uint64) bool { return at+restartWindow <= now }), now)
@@ -33,9 +35,11 @@ func (t *actorTable) panicked(reason any) {
 	var out notices
 	if a.input != nil {
 		out.refuse(appendRequest(nil, a.id, a.input.Traits()), internalError())
+		a.arrived(a.input, false)
 	}
 	a.dropAttachments(&out)
-	a.core, a.input, a.deferred = nil, nil, nil
+	a.core, a.input, a.deferred, a.applying, a.panicked = nil, nil, nil, nil, nil
+	a.dropArrivals()
 	t.failing = append(t.failing, a)
 	out.send(s.cfg.Gateway)
 }

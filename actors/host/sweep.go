@@ -10,90 +10,113 @@ import (
 // sweeper scans the store for the deadlines of actors that have no timer. After
 // a change of leader no actor has one.
 type sweeper struct {
-	shard *Shard
-	busy  bool   // a pass is under way
-	after string // the last actor that it visited
-	began uint64
+	shard   *Shard
+	busy    bool   // a pass is under way
+	after   string // the last actor that it visited
+	began   uint64
+	reading bool // a worker has its next actors
 }
 
-// Sweep continues the search for deadlines by about budget rows. It reports
-// whether the pass has more to read.
-func (s *Shard) Sweep(budget int) (more bool) {
+// swept is an actor whose deadline is looked up.
+type swept struct {
+	id          string
+	attachments []actor.Attachment
+	deadline    uint64
+}
+
+// Sweep continues the search for deadlines by some actors, unless the last ones are still being
+// read. It reports whether the pass has more to read.
+func (s *Shard) Sweep(actors int) (more bool) {
+	w, now := &s.sweeper, s.cfg.Now()
 	if !s.Leading() {
 		return false
 	}
-	more, err := s.sweeper.advance(budget)
-	if err != nil {
-		s.fail(err)
-	}
-	return more
-}
-
-func (w *sweeper) advance(budget int) (more bool, err error) {
-	cfg := &w.shard.cfg
-	now := cfg.Now()
 	w.began = min(w.began, now) // the clock may have been set back
-	if !w.busy {
-		if w.began != 0 && now < w.began+uint64(cfg.SweepEvery.Milliseconds()) {
-			return false, nil
-		}
+	if !w.busy && (w.began == 0 || now >= w.began+uint64(s.cfg.SweepEvery.Milliseconds())) {
 		w.busy, w.after, w.began = true, "", now
 	}
-	for budget > 0 {
-		id, err := w.shard.rowsOf("").NextActor(w.after)
-		if err != nil || id == "" {
-			w.busy = false
-			return false, err
-		}
-		w.after = id
-		read, err := w.visit(id)
-		if err != nil {
-			return false, err
-		}
-		budget -= 1 + read
+	if after := w.after; w.busy && !w.reading {
+		w.reading = true
+		fetch(s, func(rows *actorRows) ([]string, error) { return nextActors(rows, after, actors) }, func(ids []string) {
+			w.visit(ids, len(ids) == actors)
+		})
 	}
-	return true, nil
+	return w.busy
 }
 
-// visit sets a timer for an actor's deadline, and returns how many rows it read.
-func (w *sweeper) visit(id string) (read int, err error) {
+func nextActors(rows *actorRows, after string, limit int) (ids []string, err error) {
+	for range limit {
+		if after, err = rows.NextActor(after); err != nil || after == "" {
+			break
+		}
+		ids = append(ids, after)
+	}
+	return ids, err
+}
+
+// visit sets timers for the deadlines of actors. One that runs meanwhile sets its own.
+func (w *sweeper) visit(ids []string, more bool) {
 	s, t := w.shard, &w.shard.actors
-	n, kind := t.records.find(id), s.cfg.Kinds.Of(id)
-	if kind == nil || n != 0 && (t.records.at(n).slot != 0 || t.records.at(n).timer != 0) {
-		return 0, nil
-	}
-	t.scratch = t.scratch[:0]
-	if n != 0 {
-		t.scratch = t.records.attached(n, t.scratch)
-	}
-	rows := s.rowsOf(id)
-	core, err := kind.Load(id, rows, t.scratch)
-	if err != nil {
-		return 0, fmt.Errorf("load %s %q: %w", kind.Name, id, err)
-	}
-	if d := core.Deadline(); d != 0 && d < t.horizon() {
-		if n == 0 {
-			n = t.records.add(id)
+	var list []swept
+	for _, id := range ids {
+		w.after = id
+		if n := t.records.find(id); n == 0 {
+			list = append(list, swept{id: id})
+		} else if w.lacksTimer(n) {
+			list = append(list, swept{id: id, attachments: t.records.attached(n, nil)})
 		}
-		t.wakeAt(n, d)
 	}
-	return rows.read, nil
+	fetch(s, func(rows *actorRows) ([]swept, error) { return list, readDeadlines(rows, s.cfg.Kinds, list) }, func(list []swept) {
+		w.busy, w.reading = more, false
+		for _, x := range list {
+			switch n := t.records.find(x.id); {
+			case x.deadline == 0 || x.deadline >= t.horizon():
+			case n == 0:
+				t.wakeAt(t.records.add(x.id), x.deadline)
+			case w.lacksTimer(n):
+				t.wakeAt(n, x.deadline)
+			}
+		}
+	})
 }
 
-// ReadActors calls fn with the rows of up to limit actors whose ids have a prefix and a length,
-// in ascending order after the id after. It returns the id to continue after, or "" at the end.
-// It works on any replica, and a follower's rows may be behind.
-func (s *Shard) ReadActors(prefix string, length int, after string, limit int, fn func(actor.Rows) error) (last string, err error) {
+func (w *sweeper) lacksTimer(record uint32) bool {
+	r := w.shard.actors.records.at(record)
+	return r.slot == 0 && r.timer == 0
+}
+
+func readDeadlines(rows actor.Rows, kinds actor.Kinds, list []swept) error {
+	for i, x := range list {
+		if kind := kinds.Of(x.id); kind != nil {
+			core, err := kind.Load(x.id, rows.Local(x.id), x.attachments)
+			if err != nil {
+				return fmt.Errorf("load %s %q: %w", kind.Name, x.id, err)
+			}
+			list[i].deadline = core.Deadline()
+		}
+	}
+	return nil
+}
+
+// ReadActors has the Loader call fn with the rows of up to limit actors whose ids have a prefix and a
+// length, in ascending order after the id after. The loop then gives done the id to continue after,
+// or "" at the end. It works on any replica, and a follower's rows may be behind.
+func (s *Shard) ReadActors(prefix string, length int, after string, limit int, fn func(actor.Rows) error, done func(last string, err error)) {
 	if after == "" {
 		after = prefix + strings.Repeat("\x00", length-len(prefix)) // keys sort by the length of the id first
 	}
-	for range limit {
-		if after, err = s.rowsOf("").NextActor(after); err != nil || len(after) != length || !strings.HasPrefix(after, prefix) {
-			return "", err
+	var err error
+	s.cfg.Loader.Read(s.prefix, false, func(r Reader) {
+		rows := s.rowsIn(r, "")
+		for range limit {
+			if after, err = rows.NextActor(after); err != nil || len(after) != length || !strings.HasPrefix(after, prefix) {
+				after = ""
+				return
+			}
+			if err = fn(rows.Local(after)); err != nil {
+				err = fmt.Errorf("read actor %q: %w", after, err)
+				return
+			}
 		}
-		if err := fn(s.rowsOf(after)); err != nil {
-			return "", fmt.Errorf("read actor %q: %w", after, err)
-		}
-	}
-	return after, nil
+	}, func() { done(after, err) })
 }

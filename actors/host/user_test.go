@@ -102,10 +102,16 @@ func TestReadingBeginsAtTheHead(t *testing.T) {
 	for seq := uint64(1); seq <= 300; seq++ {
 		put(mailbox.Entry, mailbox.U64(seq), &storepb.Entry{Seq: seq})
 	}
-	rows := s.rowsOf("alice")
+	gets := 0
+	rows := s.rowsIn(gate{s.cfg.Store, func(key []byte, _ bool) bool {
+		if _, _, kind, _, _ := mailbox.Split(key); kind == mailbox.Entry {
+			gets++
+		}
+		return true
+	}}, "alice")
 	state, err := user.Kind(user.DefaultSettings()).Load("alice", rows, nil)
-	if err != nil || rows.read != 6+2 {
-		t.Fatalf("%d rows were read, want six and the last two entries: %v", rows.read, err)
+	if err != nil || gets != 2 {
+		t.Fatalf("%d entries were read, want the last two: %v", gets, err)
 	}
 	w.load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return state, nil }
 	w.lead(1)

@@ -97,6 +97,8 @@ func (r *rig) open(id uint32) {
 	s.Bind(r)
 }
 
+func (r *rig) rowsOf(id string) *actorRows { return r.rowsIn(r.store, id) }
+
 func shardOf(id string) uint32 {
 	if _, number, ok := strings.Cut(id, "-in-"); ok {
 		n, _ := strconv.ParseUint(number, 10, 32)
@@ -459,6 +461,7 @@ func (f *fake) Deadline() uint64 {
 }
 
 func (f *fake) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
+	_, _, _ = ctx.Rows.Get(byte(mailbox.Mailbox), nil) // so that any step may move to a worker
 	switch m := in.(type) {
 	case *nodepb.Send:
 		f.send(ctx, m, &out)

@@ -20,8 +20,8 @@
 // row, and Step returns the error in place of all mutations and effects. So does
 // every later step, and the host stops the shard.
 //
-// These reads run on the loop. For the inputs on a message's path, prefetch.go has the host
-// bring the rows into its cache first. An answer that needs many rows and changes nothing
+// If a read needs the disk, the step continues on a worker and the user's later inputs wait. For
+// those on a message's path, prefetch.go lets the host read ahead. An answer that needs many rows and changes nothing
 // should use the effect actor.ReadRows, which keeps none of them in the actor.
 //
 // # The mailbox

@@ -70,7 +70,7 @@ type kind struct {
 	current  func() Settings // if set, it replaces settings before each step
 	tables   []tableSpec
 	handlers map[reflect.Type]handler[*State]
-	scratch  scratch
+	scratch  scratch // for steps whose context has none
 
 	// The hooks of all features; see spec.
 	ignores  []func(*State, string) bool
@@ -80,8 +80,7 @@ type kind struct {
 	deleted  []func(*State)
 }
 
-// Kind returns the actor kind of users. Their ids have no prefix. All users of
-// one Kind must run on the same goroutine.
+// Kind returns the actor kind of users. Their ids have no prefix.
 func Kind(set Settings) actor.Kind { return newKind(set, features()).actorKind() }
 
 // LiveKind is Kind with settings that may change between steps. Users are loaded off their

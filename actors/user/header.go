@@ -20,7 +20,7 @@ type header struct {
 
 // fill sets a row to the current state. It is valid until the next step.
 func (h *header) fill(row *storepb.MailboxRow) *storepb.MailboxRow {
-	ix, scratch := &h.u.index, &h.u.kind.scratch
+	ix, scratch := &h.u.index, h.u.scratch
 	row.LastSeq, row.LastTime = ix.lastSeq, ix.lastTime
 	if h.extended {
 		from := len(scratch.cursors)

@@ -158,7 +158,7 @@ func (ix *index) store(e *storepb.Entry, replaces uint64) {
 	if replaces != 0 && !ix.remove(replaces) && !ix.u.summary.replace(replaces) {
 		replaces = 0
 	}
-	m := ix.u.kind.scratch.appendRows()
+	m := ix.u.scratch.appendRows()
 	m.mutation.Op, m.op.Append = &m.op, &m.append
 	m.append.Entry, m.append.Replaces, m.append.Mailbox = e, replaces, &m.mailbox
 	if r := e.GetReceipt(); r != nil {
@@ -292,7 +292,7 @@ type progressRows struct {
 
 // progress records a cursor, deletions and the watermarks of peers.
 func (ix *index) progress(gone []uint64, cursor *device, peers ...string) {
-	m := ix.u.kind.scratch.progressRows()
+	m := ix.u.scratch.progressRows()
 	m.mutation.Op, m.op.Progress = &m.op, &m.progress
 	p := &m.progress
 	p.Deleted, p.Cursors, p.Watermarks = gone, m.cursors[:0], m.marks[:0]

@@ -7,7 +7,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -25,9 +24,6 @@ type wanted struct {
 
 // Reads implements actor.Prefetcher for the inputs on a message's path.
 func (u *State) Reads(in actor.Input) actor.Reads {
-	if s := &u.summary; s.unread != nil && !s.isPassedBy(in) {
-		return s.fetch()
-	}
 	if u.noRows && u.Empty() {
 		return actor.Reads{}
 	}
@@ -47,7 +43,6 @@ func (u *State) Reads(in actor.Input) actor.Reads {
 			w.other = append(w.other, readSender(l))
 		}
 	}
-	w.addFetches(u, in)
 	if len(w.convs)+len(w.rows)+len(w.other) == 0 {
 		return actor.Reads{}
 	}
@@ -70,60 +65,6 @@ func (w wanted) read(rows actor.Rows) (err error) {
 
 func readSender(l dedup.Lookup) func(actor.Rows) error {
 	return func(rows actor.Rows) error { return new(dedup.Sender).Read(rows, l) }
-}
-
-// addFetches adds what is read for a device that was away: its badge, what waits in its groups'
-// branches, and its page. The cache keeps no long run of entries, so those are left out.
-func (w *wanted) addFetches(u *State, in actor.Input) {
-	switch m := in.(type) {
-	case *nodepb.Attach:
-		w.addBranches(u)
-	case *nodepb.Pull:
-		w.addPage(u, m.GetOrigin().GetDevice(), m.GetAfter())
-	case *nodepb.Ask:
-		if list := m.GetList(); list != nil {
-			w.addBranches(u)
-			w.addPage(u, m.GetDevice(), list.GetAfter())
-		} else if m.GetGetPush() != nil {
-			w.addQuery(badgeQuery{owner: convListOf(u).owner(0)})
-		}
-	}
-}
-
-func (w *wanted) addQuery(q actor.Query) {
-	w.other = append(w.other, func(rows actor.Rows) error {
-		_, err := q.Run(rows)
-		return err
-	})
-}
-
-func (w *wanted) addPage(u *State, device uint32, after uint64) {
-	if d := u.devices.get(device); d != nil {
-		if after = max(after, d.acked(), u.index.head-1); after < u.index.lastSeq && u.index.lastSeq-after <= entryGets {
-			w.addQuery(pageQuery{Device: device, After: after, UpTo: u.index.lastSeq})
-		}
-	}
-}
-
-func (w *wanted) addBranches(u *State) {
-	if !slices.Contains(u.header.tables, byte(membershipRow)) || u.inbox.synced && len(u.inbox.behind) == 0 {
-		return
-	}
-	owner, reader := convListOf(u).owner(0), w.reader
-	w.other = append(w.other, func(rows actor.Rows) error {
-		var ids []string
-		err := rows.Scan(byte(membershipRow), nil, nil, func(id, _ []byte) error {
-			ids = append(ids, string(id))
-			return nil
-		})
-		for _, id := range ids[:min(len(ids), prefetchedPeers)] {
-			c, budget := newConv(id), group.Budget{Entries: group.PointReads - 1, Bytes: limits.PageBytes}
-			if err = cmp.Or(err, c.readRows(rows, reader)); err == nil {
-				_, err = group.ReadBacklog(rows.Local(group.BranchID(id)), owner.id, owner.created, max(c.delivered, owner.lastRefs[id]), &budget)
-			}
-		}
-		return err
-	})
 }
 
 func sendOf(in actor.Input) *nodepb.Send {

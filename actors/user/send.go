@@ -142,7 +142,7 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 	}
 	presenceOf(in.u).noteContact(o.GetUser(), knew)
 	order, time := c.lastOrder, in.u.index.nextTime(m.GetAfter())
-	x, out := in.u.kind.scratch.acceptRows(), &delivery{}
+	x, out := in.u.scratch.acceptRows(), &delivery{}
 	snd.Accept(m, order, time, in.u.ctx.Level, x)
 	in.u.convs.listSenders(c)
 	a, msg := &x.Accept, &out.message

@@ -16,9 +16,10 @@ import (
 
 // step is the context and the output of the step in progress.
 type step struct {
-	user string
-	ctx  actor.Context
-	out  actor.Output
+	user    string
+	ctx     actor.Context
+	out     actor.Output
+	scratch *scratch
 	// untold are the groups that must hear of this step's change of devices; see tellGroups.
 	untold []string
 
@@ -39,8 +40,20 @@ type scratch struct {
 	progressed, appended bool // by the current step
 }
 
+func (k *kind) scratchFor(ctx actor.Context) *scratch {
+	if ctx.Scratch == nil {
+		return &k.scratch
+	}
+	s, ok := (*ctx.Scratch).(*scratch)
+	if !ok {
+		s = &scratch{}
+		*ctx.Scratch = s
+	}
+	return s
+}
+
 func (s *scratch) begin(user string, ctx actor.Context) *step {
-	s.current, s.progressed, s.appended = step{user: user, ctx: ctx}, false, false
+	s.current, s.progressed, s.appended = step{user: user, ctx: ctx, scratch: s}, false, false
 	s.cursors = s.cursors[:0]
 	st := &s.current
 	st.out.Mutations, st.out.Effects = st.mutations[:0], st.effects[:0]
@@ -95,7 +108,7 @@ func (u *State) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 }
 
 func (u *State) begin(ctx actor.Context) {
-	u.step = u.kind.scratch.begin(u.id, ctx)
+	u.step = u.kind.scratchFor(ctx).begin(u.id, ctx)
 	u.rows.store, u.stepped, u.quota.keepsAll = ctx.Rows, true, ctx.Level < feature.Accounts
 	u.refreshSettings()
 }

@@ -126,34 +126,17 @@ func (s *summary) open() {
 	s.read()
 }
 
-// fetch reads the unread entries off the loop.
-func (s *summary) fetch() actor.Reads {
-	user, first, last := s.u.id, s.u.index.head, s.unread.GetUpTo()
-	var entries storedEntries
-	var ok bool
-	return actor.Reads{
-		Run: func(rows actor.Rows) (err error) {
-			entries, err = readEntries(rows, user, first, last)
-			ok = err == nil
-			return err
-		},
-		Done: func() {
-			if ok {
-				s.take(entries)
-			}
-		},
-	}
-}
-
-// read reads the unread entries now.
+// read reads the unread entries.
 func (s *summary) read() {
-	if s.unread != nil && s.u.rows.readable() {
-		reads := s.fetch()
-		if err := reads.Run(s.u.rows.store); err != nil {
-			s.u.rows.err = fmt.Errorf("user: read the summarized entries: %w", err)
-		}
-		reads.Done()
+	if s.unread == nil || !s.u.rows.readable() {
+		return
 	}
+	entries, err := readEntries(s.u.rows.store, s.u.id, s.u.index.head, s.unread.GetUpTo())
+	if err != nil {
+		s.u.rows.err = fmt.Errorf("user: read the summarized entries: %w", err)
+		return
+	}
+	s.take(entries)
 }
 
 // take puts the unread entries into the index.

@@ -28,11 +28,7 @@ type twin struct {
 func (w *twin) take(in actor.Input) (effects []string) {
 	s, rows := w.state("bob"), &lazyRows{load: func() userRows { return w.rowsOf("bob") }}
 	s.summary.closed = s.summary.closed || w.plain
-	if w.counter++; w.counter%2 == 0 {
-		if reads := s.Reads(in); reads.Done != nil && reads.Run(rows) == nil {
-			reads.Done()
-		}
-	}
+	w.counter++
 	out := s.Step(actor.Context{Now: w.now, Expiry: w.now, Session: w.counter, Level: feature.Newest, OutboxFull: w.outboxFull, Rows: rows}, in)
 	if s.Check(); out.Err != nil {
 		w.fail("step: %v", out.Err)

@@ -68,7 +68,7 @@ func (f *fence) check() {
 			a.top = max(a.top, r.group.Applied())
 			f.learn(r, r.group.Applied())
 			f.conforms(r)
-			if term, leads := r.leads(); leads != (r.term != 0) || r.term != 0 && (term != r.term || a.leaders[r.term] != n.number) {
+			if term, leads := r.leads(); leads != (r.term != 0 && !r.starting) || leads && (term != r.term || a.leaders[r.term] != n.number) {
 				f.world.fault("n%d: machine of shard %d runs in term %d, leading %v, though its group leads term %d", n.number, r.shard, term, leads, r.term)
 			}
 		}
@@ -191,7 +191,7 @@ func (r *replica) Lead(term uint64) {
 		w.fault("n%d and n%d both lead term %d of shard %d", other, r.node.number, term, r.shard)
 	}
 	a.leaders[term] = r.node.number
-	r.term = term
+	r.term, r.starting = term, r.host != nil
 	w.bounds.next = 0
 	r.node.lately.elected(r.shard, w.now)
 	r.node.note("leads shard %d, term %d", r.shard, term)

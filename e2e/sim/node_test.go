@@ -114,6 +114,9 @@ func (n *node) open() (err error) {
 			r.frozenAt = r.group.Applied()
 		}
 	}
+	if n.system != nil {
+		n.system.Close()
+	}
 	n.system = host.NewSystem()
 	var found []uint32
 	for group, members := range w.places {
@@ -382,6 +385,7 @@ type replica struct {
 	space   shard.KeySpace // of its rows
 
 	term      uint64 // that it leads; 0 while it does not
+	starting  bool   // its host reads the rows that it needs to lead
 	releasing bool   // a commit or a confirmation is being told
 	frozenAt  uint64 // applied index when the last checkpoint was begun
 	token     uint64 // in flight; 0: nothing
@@ -404,9 +408,9 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	}
 	var err error
 	r.host, err = host.New(host.Config{
-		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.routing},
+		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: unreadable{n.rows, w}, Gateway: shardGateway{r}, Router: router{n.routing},
 		ShardOf: w.shardOf,
-		Loader:  loader{n}, Cache: cache{n.rows, w}, Kinds: w.kinds(), Level: n.level,
+		Loader:  loader{r}, OnLead: r.started, Cache: cache{n.rows, w}, Kinds: w.kinds(), Level: n.level,
 		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: w.idleTime(),
 		Metrics: w.fence.metrics.host,
 	})
@@ -417,52 +421,72 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	return r, err
 }
 
-// cache lacks rows at random, so that active actors wait for the loader too.
-type cache struct {
-	host.Reader
+func (r *replica) started(id uint32) {
+	r.starting = false
+	r.node.routing.port(id).BecameLeader(id)
+}
+
+// unreadable is the store as a host has it, which must leave all reads to its cache and its loader.
+type unreadable struct {
+	*rows
 	world *world
 }
+
+func (u unreadable) Scan(prefix, _ []byte, _ func(_, _ []byte) bool) error {
+	u.world.fault("the loop scans the store at %q", prefix)
+	return nil
+}
+
+func (u unreadable) Get(key []byte) ([]byte, bool, error) {
+	u.world.fault("the loop reads %q from the store", key)
+	return u.rows.Get(key)
+}
+
+// cache lacks rows at random, so that steps and queries move to the loader at any of their reads.
+type cache struct {
+	rows  *rows
+	world *world
+}
+
+var errUncached = errors.New("not in the cache")
 
 func (c cache) Has([]byte) bool { return c.world.chance(2) }
 func (cache) Forget([]byte)     {}
 
-func (c cache) Memory() host.Reader {
-	if c.world.chance(2) {
-		return uncached{}
+func (c cache) Get(key []byte) ([]byte, bool, error) {
+	if c.world.chance(8) {
+		return nil, false, errUncached
 	}
-	return c.Reader
+	return c.rows.Get(key)
 }
 
-type uncached struct{}
+func (c cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	if c.world.chance(4) {
+		return errUncached
+	}
+	return c.rows.Scan(prefix, from, fn)
+}
 
-var errUncached = errors.New("not in the cache")
+// loader ends its reads after a delay, in any order.
+type loader struct{ *replica }
 
-func (uncached) Get([]byte) ([]byte, bool, error)                 { return nil, false, errUncached }
-func (uncached) Scan(_, _ []byte, _ func(_, _ []byte) bool) error { return errUncached }
-
-// loader activates actors after a delay, in any order. It reads at the start or at
-// the end of that delay, since a worker may do either.
-type loader struct{ node *node }
+// Busy implements host.Loader.
+func (l loader) Busy() bool { return !l.node.world.healed && l.node.world.chance(16) }
 
 // Read implements host.Loader.
-func (l loader) Read(_ []byte, work func(host.Reader), done func()) bool {
+func (l loader) Read(_ []byte, _ bool, work func(host.Reader), done func()) {
 	n, w := l.node, l.node.world
-	if w.chance(8) {
-		return false
-	}
-	incarnation, early := n.incarnation, w.chance(2)
-	if early {
-		work(n.rows)
-	}
+	incarnation, released := n.incarnation, l.releasing
+	work(n.rows)
 	w.after(n.slow+w.between(10*microsecond, 20*millisecond), func() {
 		if n.up && n.incarnation == incarnation {
-			if !early {
-				work(n.rows)
-			}
-			n.post(done)
+			n.post(func() {
+				l.releasing = released // the answer of a query follows its commit late
+				done()
+				l.releasing = false
+			})
 		}
 	})
-	return true
 }
 
 // leads says whether its machine leads, and in which term.

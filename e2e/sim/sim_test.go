@@ -45,6 +45,11 @@ func (w *world) guarded() {
 		}
 	}()
 	w.run()
+	for _, n := range w.nodes[1:] {
+		if n.system != nil {
+			n.system.Close()
+		}
+	}
 }
 
 // shrink leaves out every fault without which the seed fails as well. Without it

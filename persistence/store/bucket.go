@@ -13,11 +13,13 @@ type bucket struct {
 	leaves []leaf // in order; only a single one may be empty
 	name   [32]byte
 	first  [1]leaf
+
+	generation uint64 // of its overlay, at the last change; see sharing
 }
 
 // leafOverhead is the memory that each additional leaf adds to its bucket, including spare
 // capacity.
-const leafOverhead = 80
+const leafOverhead = 88
 
 func newBucket(prefix []byte) *bucket {
 	b := &bucket{}

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ErrNotCached is the error of Cache.Memory for a read that would need the disk.
+// ErrNotCached is the error of the Cache for a read that would need the disk.
 var ErrNotCached = errors.New("store: the row is not in memory")
 
 const (
@@ -52,47 +52,8 @@ func (c *Cache) init(s *Store) {
 	c.ring.older, c.ring.newer = &c.ring, &c.ring
 }
 
-// Get is like Store.Get. The value is valid until the next read. Get and Scan add no part, so that
-// a pass over all mailboxes does not displace the cache.
+// Get is like Store.Get, but never reads the disk. The value is valid until the next read.
 func (c *Cache) Get(key []byte) (value []byte, ok bool, err error) {
-	p, suffix := c.use(key)
-	value, ok, known := p.get(suffix)
-	if known {
-		return value, ok, nil
-	}
-	if value, ok, known = c.s.getRecent(key); !known {
-		c.s.cfg.Metrics.loopGets.Inc()
-		value, ok, err = c.s.getStored(key)
-	}
-	if err == nil && p != nil {
-		c.keep(key, value, ok)
-	}
-	return value, ok, err
-}
-
-// Scan is like Store.Scan. The cache keeps a scan that has no from and runs to its end.
-func (c *Cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
-	if c.Memory().Scan(prefix, from, fn) == nil {
-		return nil
-	}
-	if !c.s.empty {
-		c.s.cfg.Metrics.loopScans.Inc()
-	}
-	result := scanResult{prefix: prefix, partial: from != nil || !c.Has(prefix[:c.s.cfg.Split(prefix)])}
-	err := c.s.Scan(prefix, from, func(key, value []byte) bool { return result.add(key, value, fn(key, value)) })
-	if err == nil {
-		c.keepScan(result)
-	}
-	return err
-}
-
-// Memory returns a reader that answers ErrNotCached instead of reading the disk.
-func (c *Cache) Memory() Reader { return (*memoryOnly)(c) }
-
-type memoryOnly Cache
-
-func (m *memoryOnly) Get(key []byte) (value []byte, ok bool, err error) {
-	c := (*Cache)(m)
 	p, suffix := c.use(key)
 	value, ok, known := p.get(suffix)
 	if known {
@@ -101,13 +62,20 @@ func (m *memoryOnly) Get(key []byte) (value []byte, ok bool, err error) {
 	if value, ok, known = c.s.getRecent(key); !known {
 		return nil, false, ErrNotCached
 	}
-	c.keep(key, value, ok)
+	if p != nil { // only workers add parts
+		c.keep(key, value, ok)
+	}
 	return value, ok, nil
 }
 
-func (m *memoryOnly) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
-	p, suffix := (*Cache)(m).use(prefix)
+// Scan is like Store.Scan, but never reads the disk. It returns ErrNotCached before any call of fn.
+// The cache keeps a worker's scan that has no from and runs to its end.
+func (c *Cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	p, suffix := c.use(prefix)
 	if p == nil || !p.covers(suffix) {
+		if c.s.empty {
+			return c.s.Scan(prefix, from, fn)
+		}
 		return ErrNotCached
 	}
 	if bytes.Compare(from, prefix) < 0 {
@@ -241,10 +209,16 @@ type scanResult struct {
 	partial bool
 }
 
-// add copies a row. more says whether the scan goes on, and is returned.
-func (r *scanResult) add(key, value []byte, more bool) bool {
+// count notes a row's size. more says whether the scan goes on, and is returned.
+func (r *scanResult) count(key, value []byte, more bool) bool {
 	r.bytes += len(key) + len(value)
-	if r.partial = r.partial || !more || r.bytes > cachedScanBytes || len(value) > cachedValueBytes; !r.partial {
+	r.partial = r.partial || !more || r.bytes > cachedScanBytes || len(value) > cachedValueBytes
+	return more
+}
+
+// add is like count, and copies the row.
+func (r *scanResult) add(key, value []byte, more bool) bool {
+	if r.count(key, value, more); !r.partial {
 		both := slices.Concat(key, value)
 		r.rows = append(r.rows, Row{both[:len(key)], both[len(key):]})
 	}
@@ -253,9 +227,6 @@ func (r *scanResult) add(key, value []byte, more bool) bool {
 
 // keepScan notes all rows under a prefix: those of the overlays, and below them those of the result.
 func (c *Cache) keepScan(result scanResult) {
-	if result.partial {
-		return
-	}
 	p, suffix := c.useOrAdd(result.prefix)
 	if p == nil || p.covers(suffix) {
 		return
@@ -278,14 +249,14 @@ func (c *Cache) keepScan(result scanResult) {
 
 // fill keeps what a worker has read.
 func (c *Cache) fill(e *excerpt) {
-	if e.epoch != c.epoch {
+	if !e.keep || e.epoch != c.epoch {
 		return
 	}
 	for _, r := range e.gets {
 		if value, ok, recent := c.s.getRecent(r.key); recent {
 			c.keep(r.key, value, ok)
 		} else if r.stored {
-			c.keep(r.key, r.value, !r.deleted)
+			c.keep(r.key, r.value, r.exists)
 		}
 	}
 	for _, result := range e.scans {

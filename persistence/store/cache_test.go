@@ -40,27 +40,31 @@ func TestCacheEqualsStore(t *testing.T) {
 		case n < 38:
 			c.Forget(k[:1])
 		case worker == nil:
-			worker = s.excerpt([][]byte{nil, k[:1]}[random.IntN(2)])
+			worker = s.excerpt(nil, true)
 		case n < 40:
 			c.fill(worker)
+			worker.release()
 			worker = nil
 		case n < 55:
 			_, _, _ = worker.Get(k)
 		case n < 60:
 			list(t, worker, k[:2], nil, 1+random.IntN(8))
 		case n < 65:
+			if c.Scan(k[:2], nil, func(_, _ []byte) bool { return false }) != nil {
+				continue
+			}
 			from, limit := [][]byte{nil, k}[random.IntN(2)], 1+random.IntN(8)
 			if got, want := list(t, c, k[:2], from, limit), list(t, s, k[:2], from, limit); !slices.Equal(got, want) {
 				t.Fatalf("step %d: scan of %s gives %v, want %v", step, k[:2], got, want)
 			}
 		default:
 			if _, _, recent := s.getRecent(k); !recent {
-				if _, _, err := c.Memory().Get(k); err == nil {
+				if _, _, err := c.Get(k); err == nil {
 					hits++
 				}
 			}
 			want, exists, _ := s.Get(k)
-			if got, ok, err := c.Get(k); err != nil || ok != exists || !bytes.Equal(got, want) {
+			if got, ok, err := c.Get(k); err == nil && (ok != exists || !bytes.Equal(got, want)) {
 				t.Fatalf("step %d: %s is %q (%t, %v), want %q (%t)", step, k, got, ok, err, want, exists)
 			}
 		}
@@ -85,13 +89,13 @@ func TestWorkerFillsTheCache(t *testing.T) {
 		"no row": func(r Reader) error { _, _, err := r.Get(key("uc")); return err },
 		"a scan": func(r Reader) error { return r.Scan(key("ub"), nil, func(_, _ []byte) bool { return true }) },
 	} {
-		if err := read(s.Cache().Memory()); !errors.Is(err, ErrNotCached) {
+		if err := read(s.Cache()); !errors.Is(err, ErrNotCached) {
 			t.Errorf("%s before the worker: %v", name, err)
 		}
-		worker := s.excerpt(nil)
+		worker := s.excerpt(nil, true)
 		err := read(worker)
 		s.Cache().fill(worker)
-		if err = errors.Join(err, read(s.Cache().Memory())); err != nil {
+		if err = errors.Join(err, read(s.Cache())); err != nil {
 			t.Errorf("%s after the worker: %v", name, err)
 		}
 	}

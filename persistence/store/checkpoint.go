@@ -224,6 +224,7 @@ func (c *chunk) write(ts uint64) error {
 	c.s.changed = ts
 	wb := c.s.db.NewWriteBatchAt(ts)
 	defer wb.Cancel()
+	c.s.newest.Store(max(ts, c.s.newest.Load()))
 	arena := make([]byte, 0, c.bytes-len(c.keys)-(rowOverhead-checksumBytes)*len(c.rows)) // values with their checksums; never grows
 	tombstones, from := 0, 0
 	for _, r := range c.rows {

@@ -2,8 +2,8 @@ package store
 
 import (
 	"bytes"
-	"math"
-	"slices"
+	"errors"
+	"strings"
 
 	"github.com/dgraph-io/badger/v4"
 )
@@ -11,117 +11,119 @@ import (
 // excerptGets is the most point reads of one excerpt that the cache is given.
 const excerptGets = 4096
 
-// excerpt reads rows off the loop, and notes them for the cache.
-//
-// It shows a row under its prefix correctly if the loop does not write that row meanwhile.
-// That needs no lock and no retry: it has its own copy of the overlays' rows, and
-// a checkpoint can change in Badger only the rows that this copy hides. Of other
-// rows it shows what Badger has, which may be out of date.
+var errOutside = errors.New("store: a worker reads outside its prefix")
+
+// excerpt shows a worker the rows under a prefix as they were at one moment, and notes what it
+// reads for the cache. It consists of shared overlays and a version of Badger. A checkpoint that is
+// under way may still add to that version, but only rows that the frozen overlay hides.
 type excerpt struct {
-	s      *Store
-	memory []excerptRow // of both overlays, ascending
-	noDisk bool         // Badger was empty
+	s        *Store
+	prefix   string
+	overlays [2]*overlay // the live one, and the frozen one or nil
+	origins  [2]*overlay // which they are shared from
+	disk     *View       // nil if Badger was empty
 
 	// For Cache.fill.
+	keep  bool
 	epoch uint64
 	gets  []excerptRow
-	scans []scanResult // Badger's rows only
+	scans []scanResult
 }
 
 type excerptRow struct {
 	key, value []byte
-	deleted    bool
+	exists     bool
 	stored     bool // read from Badger
 }
 
-// excerpt copies what the overlays hold under a prefix, unless that is nil. Call it on the loop.
-func (s *Store) excerpt(prefix []byte) *excerpt {
-	e := &excerpt{s: s, noDisk: s.empty, epoch: s.cache.epoch, gets: make([]excerptRow, 0, 12)}
-	if prefix != nil {
-		s.eachRecent(prefix, func(r row, key []byte) {
-			both := slices.Concat(key, r.value)
-			e.memory = append(e.memory, excerptRow{key: both[:len(key)], value: both[len(key):], deleted: r.state == dead})
-		})
+// excerpt must be called on the loop, and so must the result's release.
+func (s *Store) excerpt(prefix []byte, keep bool) *excerpt {
+	e := &excerpt{s: s, prefix: string(prefix), keep: keep, epoch: s.cache.epoch}
+	e.origins[0], e.overlays[0] = s.live, s.live.share(e.prefix)
+	if s.frozen != nil {
+		e.origins[1], e.overlays[1] = s.frozen.rows, s.frozen.rows.share(e.prefix)
+	}
+	if !s.empty {
+		s.pins.Lock()
+		defer s.pins.Unlock()
+		ts := s.completed.ts
+		s.pinned[ts]++ // which keeps the later versions too, such as those of a Load
+		e.disk = &View{s: s, ts: ts, txn: s.db.NewTransactionAt(max(ts, s.newest.Load()), false)}
 	}
 	return e
 }
 
+func (e *excerpt) release() {
+	for _, o := range e.origins {
+		if o != nil {
+			o.unshare(e.prefix)
+		}
+	}
+	if e.disk != nil {
+		e.disk.Close()
+	}
+}
+
+func (e *excerpt) recent(key []byte) (r row, found bool) {
+	if r, found = e.overlays[0].get(key); !found && e.overlays[1] != nil {
+		return e.overlays[1].get(key)
+	}
+	return r, found
+}
+
 // Get is like Store.Get.
 func (e *excerpt) Get(key []byte) (value []byte, ok bool, err error) {
-	r := excerptRow{deleted: true}
-	if i, found := searchRows(e.memory, key); found {
-		r = e.memory[i]
-	} else if r.key = bytes.Clone(key); !e.noDisk {
+	if !strings.HasPrefix(view(key), e.prefix) {
+		return nil, false, errOutside
+	}
+	r, found := e.recent(key)
+	value, ok = r.value, found && r.state != dead
+	if !found && e.disk != nil {
 		e.s.cfg.Metrics.workerGets.Inc()
-		if r.value, ok, err = e.s.getStored(key); err != nil {
+		if value, ok, err = e.s.getStored(e.disk.txn, key); err != nil {
 			return nil, false, err
 		}
-		r.deleted, r.stored = !ok, true
 	}
-	if len(e.gets) < excerptGets && len(r.value) <= cachedValueBytes {
-		e.gets = append(e.gets, r)
+	if e.keep && len(e.gets) < excerptGets && len(value) <= cachedValueBytes {
+		e.gets = append(e.gets, excerptRow{bytes.Clone(key), value, ok, !found && e.disk != nil})
 	}
-	return r.value, !r.deleted, nil
+	return value, ok, nil
 }
 
 // Scan is like Store.Scan.
 func (e *excerpt) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
-	result := scanResult{prefix: bytes.Clone(prefix), partial: from != nil}
+	if !strings.HasPrefix(view(prefix), e.prefix) {
+		return errOutside
+	}
+	e.keep = e.keep && e.s.cfg.Split(prefix) > 0 // a pass over many mailboxes must not displace the cache
+	result := scanResult{prefix: bytes.Clone(prefix), partial: from != nil || !e.keep}
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
 	}
-	memory, more := rowsIn(e.memory, prefix, from), true
-	emit := func(r excerptRow) { more = r.deleted || fn(r.key, r.value) }
-	err := e.scanDisk(prefix, from, func(key, value []byte) bool {
-		hidden := false
-		for ; more && len(memory) > 0 && bytes.Compare(memory[0].key, key) <= 0; memory = memory[1:] {
-			hidden = bytes.Equal(memory[0].key, key)
-			emit(memory[0])
+	var m merge
+	if m.upper.seek(e.overlays[0], prefix, from); e.overlays[1] != nil {
+		m.lower.seek(e.overlays[1], prefix, from)
+	}
+	if e.disk != nil {
+		e.s.cfg.Metrics.workerScans.Inc()
+		m.below = e.disk.txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
+		defer m.below.Close()
+		if err := e.s.guard.check(); err != nil {
+			return err
 		}
-		if more && !hidden {
-			more = fn(key, value)
+		m.below.Seek(from)
+	}
+	err := e.s.scanMerged(&m, func(key, value []byte) bool {
+		more := fn(key, value)
+		if more && !result.partial {
+			if _, recent := e.recent(key); recent {
+				return result.count(key, value, more) // the cache takes these from the overlays
+			}
 		}
 		return result.add(key, value, more)
 	})
-	if err != nil {
-		return err
-	}
-	for ; more && len(memory) > 0; memory = memory[1:] {
-		emit(memory[0])
-	}
-	if more && !result.partial {
+	if err == nil && !result.partial {
 		e.scans = append(e.scans, result)
 	}
-	return nil
-}
-
-func searchRows(rows []excerptRow, key []byte) (i int, found bool) {
-	return slices.BinarySearchFunc(rows, key, func(r excerptRow, key []byte) int { return bytes.Compare(r.key, key) })
-}
-
-// rowsIn returns the rows that have the prefix, from the key from on.
-func rowsIn(rows []excerptRow, prefix, from []byte) []excerptRow {
-	first, _ := searchRows(rows, from)
-	end := first
-	for end < len(rows) && bytes.HasPrefix(rows[end].key, prefix) {
-		end++
-	}
-	return rows[first:end]
-}
-
-// scanDisk yields Badger's rows that have the prefix, from the key from on.
-func (e *excerpt) scanDisk(prefix, from []byte, yield func(key, value []byte) bool) error {
-	if e.noDisk {
-		return nil
-	}
-	e.s.cfg.Metrics.workerScans.Inc()
-	txn := e.s.db.NewTransactionAt(math.MaxUint64, false)
-	defer txn.Discard()
-	it := txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
-	defer it.Close()
-	if err := e.s.guard.check(); err != nil {
-		return err
-	}
-	it.Seek(from)
-	return e.s.scanMerged(&merge{below: it}, yield)
+	return err
 }

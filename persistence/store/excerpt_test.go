@@ -24,9 +24,8 @@ func list(t *testing.T, r Reader, prefix, from []byte, limit int) (rows []string
 	return rows
 }
 
-// An excerpt must show what the store shows, wherever a row lies (either overlay,
-// or Badger), and whatever checkpoints begin, fail or
-// complete while it is in use.
+// An excerpt must show what the store showed at its start, wherever a row lies (either overlay, or
+// Badger), whatever is written, and whatever checkpoints begin, fail or complete while it is in use.
 func TestExcerptEqualsScan(t *testing.T) {
 	s := open(t, small(fastDir(t)))
 	random := rand.New(rand.NewPCG(3, 4))
@@ -45,6 +44,7 @@ func TestExcerptEqualsScan(t *testing.T) {
 	}
 	sizes := map[string]int{"few": 4, "many": 60, "large": 12}
 	users := slices.Sorted(maps.Keys(sizes))
+	var checks []func()
 	for round := range 40 {
 		for range 80 {
 			user := users[random.IntN(len(users))]
@@ -59,21 +59,28 @@ func TestExcerptEqualsScan(t *testing.T) {
 			}
 		}
 		for _, user := range users {
-			e := s.excerpt(key("%s/", user))
-			for range 12 {
-				if random.IntN(15) == 0 {
-					checkpointStep()
-				}
-				prefix := key("%s/%s", user, []string{"", "a", "b", "c", "d"}[random.IntN(5)])
-				var from []byte
-				if random.IntN(2) == 0 {
-					from = key("%s/%c%02d", user, 'a'+random.IntN(3), random.IntN(sizes[user]))
-				}
-				limit := []int{1, 5, 1000}[random.IntN(3)]
-				if got, want := list(t, e, prefix, from, limit), list(t, s, prefix, from, limit); !slices.Equal(got, want) {
+			if random.IntN(2) == 0 {
+				checkpointStep()
+			}
+			prefix := key("%s/%s", user, []string{"", "a", "b", "c", "d"}[random.IntN(5)])
+			k := key("%s/%c%02d", user, 'a'+random.IntN(3), random.IntN(sizes[user]))
+			from, limit := [][]byte{nil, k}[random.IntN(2)], []int{1, 5, 1000}[random.IntN(3)]
+			look := func(r Reader) []string {
+				value, ok, err := r.Get(k)
+				return slices.Concat(list(t, r, prefix, from, limit), list(t, r, k[:1], nil, 1000), []string{fmt.Sprintf("%.12s %t %v", value, ok, err)})
+			}
+			e, want := s.excerpt(k[:1], false), look(s)
+			checks = append(checks, func() {
+				if got := look(e); !slices.Equal(got, want) {
 					t.Fatalf("round %d, %s from %s:\n got %v\nwant %v", round, prefix, from, got, want)
 				}
-			}
+				e.release()
+			})
+		}
+		for open := random.IntN(12); len(checks) > open; {
+			i := random.IntN(len(checks))
+			checks[i]()
+			checks = slices.Delete(checks, i, i+1)
 		}
 	}
 }
@@ -89,10 +96,14 @@ func TestReaders(t *testing.T) {
 	var results []string
 	read := func() bool {
 		var value string
-		return r.Read(key("u/"), func(rows Reader) {
+		if r.Busy() {
+			return false
+		}
+		r.Read(key("u/"), true, func(rows Reader) {
 			<-release
 			_ = rows.Scan(key("u/"), nil, func(_, v []byte) bool { value = string(v); return true })
 		}, func() { results = append(results, value) })
+		return true
 	}
 	if taken := []bool{read(), read(), read()}; !slices.Equal(taken, []bool{true, true, false}) {
 		t.Errorf("with a limit of 2, reads accepted: %v", taken)

@@ -34,10 +34,11 @@ type row struct {
 //  2. The records of all slots fill data; used counts the bytes of live records.
 //  3. used is at most about leafBytes, unless there is only one row.
 type leaf struct {
-	slots []slot
-	data  []byte
-	rows  int32
-	used  int32
+	slots  []slot
+	data   []byte
+	rows   int32
+	used   int32
+	shared bool // a worker may be reading slots and data
 }
 
 // slot locates a record, and holds enough of its key to skip most others without reading them.
@@ -135,6 +136,7 @@ func (l *leaf) fits(space int) bool {
 
 // insert inserts a row that fits and whose suffix is new.
 func (l *leaf) insert(r row) {
+	l.own()
 	at := l.reserve(recordSize(r.suffix, r.value))
 	record := l.data[at:]
 	binary.LittleEndian.PutUint32(record[4:], uint32(len(r.value)))
@@ -146,6 +148,7 @@ func (l *leaf) insert(r row) {
 
 // overwrite replaces a value in place, if it fits the record without wasting most of it.
 func (l *leaf) overwrite(i int, r row) bool {
+	l.own()
 	s := &l.slots[i]
 	if !suits(l.capacity(*s), recordSize(r.suffix, r.value)) {
 		return false
@@ -160,6 +163,7 @@ func suits(space, need int) bool { return need <= space && space <= 2*need+4*rec
 
 // remove removes a row. The leaf is repacked once three quarters of it are holes.
 func (l *leaf) remove(i int) {
+	l.own()
 	s := l.slots[i]
 	space := l.capacity(s)
 	l.rows--

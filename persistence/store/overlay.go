@@ -11,7 +11,7 @@ import (
 )
 
 // bucketOverhead is what a bucket costs in memory besides its leaves' own.
-const bucketOverhead = 240
+const bucketOverhead = 256
 
 // overlay is one generation of rows. Rows are found through a map of buckets,
 // by the part of the key that Config.Split gives (a mailbox's rows), and ordered
@@ -25,6 +25,7 @@ type overlay struct {
 	last    *bucket // the last one changed: a mutation changes several rows of one bucket
 	bytes   int
 	rows    int // tombstones included
+	sharing
 }
 
 func newOverlay(split func([]byte) int) *overlay {
@@ -33,7 +34,7 @@ func newOverlay(split func([]byte) int) *overlay {
 
 // bucketFor returns the bucket of a prefix, creating it if necessary.
 func (o *overlay) bucketFor(prefix []byte) *bucket {
-	if o.last != nil && o.last.prefix == view(prefix) {
+	if o.last != nil && o.last.generation == o.generation && o.last.prefix == view(prefix) {
 		return o.last
 	}
 	b := o.buckets[view(prefix)]
@@ -41,9 +42,12 @@ func (o *overlay) bucketFor(prefix []byte) *bucket {
 		invariant.Check(len(o.buckets) == 0 || len(prefix) > 0 && o.buckets[""] == nil,
 			"store: Split gives nothing for some keys, such as %x", prefix)
 		b = newBucket(prefix)
+		b.generation = o.generation
 		o.buckets[b.prefix] = b
 		o.index.Set(b.prefix, b)
 		o.bytes += bucketOverhead
+	} else if b.generation != o.generation {
+		b = o.own(b)
 	}
 	o.last = b
 	return b
@@ -52,7 +56,7 @@ func (o *overlay) bucketFor(prefix []byte) *bucket {
 // get returns the row of a key.
 func (o *overlay) get(key []byte) (row, bool) {
 	n := o.split(key)
-	if b := o.buckets[view(key[:n])]; b != nil {
+	if b := o.find(key[:n]); b != nil {
 		if p, ok := b.find(key[n:]); ok {
 			return b.at(p)
 		}
@@ -166,6 +170,7 @@ func (o *overlay) putUnder(key []byte, under row) {
 	case b.state(p) == dead && under.state == fresh:
 		o.remove(b, p)
 	default:
+		b.leaves[p.leaf].own()
 		b.leaves[p.leaf].slots[p.row].state = joined(under.state, b.state(p))
 	}
 }
@@ -186,7 +191,10 @@ func joined(older, newer state) state {
 // clearFresh marks all fresh rows as kept, because some may be in Badger by now.
 func (o *overlay) clearFresh() {
 	for _, b := range o.buckets {
-		for _, l := range b.leaves {
+		b = o.own(b)
+		for n := range b.leaves {
+			l := &b.leaves[n]
+			l.own()
 			for i, s := range l.slots[:l.rows] {
 				if s.state == fresh {
 					l.slots[i].state = kept
@@ -215,7 +223,7 @@ func (c *cursor) seek(o *overlay, prefix, from []byte) {
 	n := o.split(prefix)
 	if n > 0 && n <= len(prefix) {
 		c.single = true
-		if b := o.buckets[view(prefix[:n])]; b != nil {
+		if b := o.find(prefix[:n]); b != nil {
 			c.enter(b, from)
 		}
 		return
@@ -232,6 +240,10 @@ func (c *cursor) seek(o *overlay, prefix, from []byte) {
 
 // enter moves to the bucket's first row at or after from.
 func (c *cursor) enter(b *bucket, from []byte) {
+	if n := min(len(b.prefix), len(c.prefix)); b.prefix[:n] != view(c.prefix[:n]) {
+		c.ok, c.within = false, b.prefix > view(c.prefix) // a worker must not look into this bucket
+		return
+	}
 	c.bucket, c.pos = b, position{len(b.leaves), 0}
 	switch {
 	case strings.HasPrefix(view(from), b.prefix):

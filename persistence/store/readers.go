@@ -17,16 +17,19 @@ type Reader = interface {
 // disk or spends its time on them.
 type Readers struct {
 	// Immutable.
-	s       *Store
-	wake    func()
-	todo    chan read
-	workers sync.WaitGroup
+	s           *Store
+	wake        func()
+	most, limit int
+	workers     sync.WaitGroup
 
 	// Owned by the loop.
 	started []time.Time // of the reads whose done has not run, which end roughly in order
 
 	mu       sync.Mutex
+	queued   *sync.Cond
+	todo     []read
 	finished []read
+	closed   bool
 }
 
 type read struct {
@@ -35,28 +38,33 @@ type read struct {
 	done func()
 }
 
-// NewReaders starts workers that take up to limit reads at a time. A worker calls
+// NewReaders starts workers, which are busy with limit unfinished reads. A worker calls
 // wake when the loop should call Finish.
 func (s *Store) NewReaders(workers, limit int, wake func()) *Readers {
-	r := &Readers{s: s, wake: wake, todo: make(chan read, limit)}
+	r := &Readers{s: s, wake: wake, most: workers, limit: limit}
+	r.queued = sync.NewCond(&r.mu)
 	for range workers {
 		r.workers.Go(r.run)
 	}
 	return r
 }
 
-// Read runs work on a worker. It sees the current value of each row under prefix that the
-// caller does not write meanwhile. Other rows, or all if prefix is nil, may be out of date.
-// A later Finish gives the Cache the current values of what work has read, and then runs done.
-// Read returns false, and does nothing, if the limit is reached. Call it on the loop.
-func (r *Readers) Read(prefix []byte, work func(Reader), done func()) bool {
-	if len(r.started) == cap(r.todo) {
-		return false
-	}
+// Read runs work on a worker, which sees the rows under prefix as they are now. All prefixes must
+// have the same length. A later Finish runs done. If keep is set, it first gives the Cache the
+// current values of what work has read. Call Read on the loop.
+//
+// Read drops nothing, so the caller must refuse new work while the readers are Busy.
+func (r *Readers) Read(prefix []byte, keep bool, work func(Reader), done func()) {
 	r.started = append(r.started, time.Now())
-	r.todo <- read{r.s.excerpt(prefix), work, done}
-	return true
+	job := read{r.s.excerpt(prefix, keep), work, done}
+	r.mu.Lock()
+	r.todo = append(r.todo, job)
+	r.mu.Unlock()
+	r.queued.Signal()
 }
+
+// Busy reports whether the limit of unfinished reads is reached. Call it on the loop.
+func (r *Readers) Busy() bool { return len(r.started) >= r.limit }
 
 // Finish runs done for the reads that have ended. Call it on the loop.
 func (r *Readers) Finish() {
@@ -70,6 +78,7 @@ func (r *Readers) Finish() {
 	r.started = r.started[len(finished):]
 	for _, job := range finished {
 		r.s.cache.fill(job.rows)
+		job.rows.release()
 		job.done()
 	}
 }
@@ -82,15 +91,18 @@ func (r *Readers) Backlog() overload.Backlog {
 	return overload.Backlog{Items: len(r.started), Wait: time.Since(r.started[0])}
 }
 
-// Close waits for the reads under way. Call it after the loop has ended, and before
-// the Store's Close.
+// Close waits for the reads under way, and drops the others. Call it after the loop has ended, and
+// before the Store's Close.
 func (r *Readers) Close() {
-	close(r.todo)
+	r.mu.Lock()
+	r.closed = true
+	r.mu.Unlock()
+	r.queued.Broadcast()
 	r.workers.Wait()
 }
 
 func (r *Readers) run() {
-	for job := range r.todo {
+	for job, ok := r.next(); ok; job, ok = r.next() {
 		job.work(job.rows)
 		r.mu.Lock()
 		r.finished = append(r.finished, job)
@@ -100,4 +112,18 @@ func (r *Readers) run() {
 			r.wake()
 		}
 	}
+}
+
+func (r *Readers) next() (job read, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for len(r.todo) == 0 && !r.closed {
+		r.queued.Wait()
+	}
+	if r.closed {
+		return job, false
+	}
+	job, r.todo[0] = r.todo[0], read{}
+	r.todo = r.todo[1:]
+	return job, true
 }

@@ -21,6 +21,9 @@ func (s *Store) Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 		m.lower.seek(s.frozen.rows, prefix, from)
 	}
 	if !s.empty {
+		if s.replayed {
+			s.cfg.Metrics.loopScans.Inc()
+		}
 		o := badger.IteratorOptions{Prefix: prefix}
 		m.below = s.read.NewIterator(o)
 		defer m.below.Close()

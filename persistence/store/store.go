@@ -45,6 +45,8 @@ type Store struct {
 	// hides the rows of a half-written checkpoint.
 	read *badger.Txn
 
+	newest atomic.Uint64 // the highest version whose writing has begun since Open
+
 	// owned by the loop
 	cache    Cache
 	live     *overlay
@@ -227,7 +229,10 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 	if value, ok, known := s.getRecent(key); known {
 		return value, ok, nil
 	}
-	return s.getStored(key)
+	if s.replayed {
+		s.cfg.Metrics.loopGets.Inc()
+	}
+	return s.getStored(s.read, key)
 }
 
 // getRecent is Get without Badger. known is false if only Badger can tell.
@@ -240,8 +245,8 @@ func (s *Store) getRecent(key []byte) (value []byte, ok, known bool) {
 }
 
 // getStored is Get without the overlays. Any goroutine may call it.
-func (s *Store) getStored(key []byte) (value []byte, ok bool, err error) {
-	item, err := s.read.Get(key)
+func (s *Store) getStored(txn *badger.Txn, key []byte) (value []byte, ok bool, err error) {
+	item, err := txn.Get(key)
 	err = cmp.Or(s.guard.check(), err)
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, false, nil

@@ -1,0 +1,74 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// arrival is a step from a shard that an actor has been given. The batch that gets the actor's
+// output must also note that the step is taken, however long the actor waits for rows.
+type arrival struct {
+	src  uint32
+	step *storepb.Step
+	pair *inPair // nil for a step that was posted
+}
+
+// give passes a step to its actor. Unless it fails, arrived or dropArrivals follows.
+func (t *actorTable) give(x arrival) error {
+	s, id, in := t.shard, x.step.GetTo(), actor.Relayed{Step: x.step}
+	if err := s.admit(in); err != nil {
+		return err
+	}
+	a := t.find(id)
+	switch {
+	case x.step.GetBody() == nil:
+		return ErrUnknownStep
+	case !validID(id):
+		return ErrID
+	case a == nil && s.cfg.Kinds.Of(id) == nil:
+		return ErrUnknownKind
+	case a == nil && !t.mustRefuse(id, in):
+		a = t.activate(id, in)
+	case a == nil || a.busy || a.state != running && a.state != loading:
+		s.cfg.Metrics.dropBusy.Inc()
+		return ErrBusy
+	}
+	a.arrivals = append(a.arrivals, x)
+	err := s.engine.send(id, in)
+	if n := len(a.arrivals); err != nil {
+		a.arrivals = slices.Delete(a.arrivals, n-1, n)
+	}
+	return err
+}
+
+// arrived notes that an input's step has run to its end, or has panicked.
+func (a *activation) arrived(in actor.Input, stepped bool) {
+	if m, ok := in.(actor.Relayed); !ok || len(a.arrivals) == 0 || a.arrivals[0].step != m.Step {
+		return
+	}
+	x := a.arrivals[0]
+	a.arrivals = slices.Delete(a.arrivals, 0, 1)
+	switch s := a.shard; {
+	case x.pair != nil:
+		s.relay.ended(x, stepped)
+	case stepped && x.step.GetWatermark() != nil:
+		b := s.batches.begin()
+		b.early = append(b.early, earlyReceipt{x.src, x.step})
+	}
+}
+
+// dropArrivals takes back the steps that wait for the actor. Their sources repeat them.
+func (a *activation) dropArrivals() {
+	for _, x := range a.arrivals {
+		if x.pair != nil {
+			x.pair.abandon()
+		}
+	}
+	a.arrivals = nil
+	a.waiting = slices.DeleteFunc(a.waiting, func(in actor.Input) bool {
+		_, relayed := in.(actor.Relayed)
+		return relayed
+	})
+}

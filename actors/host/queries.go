@@ -1,0 +1,176 @@
+package host
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// queries carries out the effects that read rows. A query runs on the cache first, and again on a
+// worker if that lacks a row. Its actor goes on meanwhile.
+type queries struct {
+	shard   *Shard
+	running []*query // on workers, oldest first
+	lines   map[connActor]*line
+}
+
+type query struct {
+	pending
+	batch uint64
+}
+
+// line keeps the order of an actor's messages to a session, behind one that a worker has yet to
+// build. If it overflows it is dropped, and the session attaches again.
+type line struct {
+	messages []proto.Message // nil for those of unfinished queries
+	sent     int             // how many have left it
+}
+
+func pendingQuery(id string, e actor.Effect, traits nodepb.Traits, out actor.Output) pending {
+	x := pending{actor: id, effect: e, wrote: len(out.Mutations) > 0}
+	if traits.Refusal == nodepb.RefuseRequest {
+		x.number = traits.Conn
+	}
+	return x
+}
+
+// refuse tells the REST request of a query that no answer will come.
+func (x *pending) refuse(out *notices, f *nodepb.Fault) {
+	switch asked := []request{{refusal: nodepb.RefuseRequest, conn: x.number, actor: x.actor}}; {
+	case x.number == 0:
+	case x.wrote:
+		out.unknown(asked)
+	default:
+		out.refuse(asked, f)
+	}
+}
+
+// send delivers a message, unless it must wait in a line.
+func (q *queries) send(to connActor, msg proto.Message) {
+	var l *line
+	switch msg.(type) {
+	case *nodepb.Sent, *nodepb.Refused, *nodepb.Answer: // these must not be dropped with a line
+	default:
+		l = q.lines[to]
+	}
+	switch {
+	case l == nil:
+		q.shard.cfg.Gateway.Deliver(to.conn, msg)
+	case len(l.messages) < limits.BehindPage:
+		l.messages = append(l.messages, msg)
+	default:
+		q.drop(to)
+	}
+}
+
+func (q *queries) drop(to connActor) {
+	delete(q.lines, to)
+	q.shard.cfg.Metrics.dropBusy.Inc()
+	q.shard.cfg.Gateway.Lost(to.conn, to.actor)
+}
+
+// answer carries out a ReadRows. While the Loader is busy, a REST request is refused, and a
+// session may wait for one query of each actor.
+func (q *queries) answer(x pending, e actor.ReadRows) {
+	s, to := q.shard, connActor{e.Conn, x.actor}
+	switch msg, ok := q.try(x.actor, e.Query); {
+	case s.failed != nil:
+	case ok:
+		q.send(to, msg)
+	case e.Conn == 0 && x.number != 0 && s.cfg.Loader.Busy():
+		var out notices
+		x.refuse(&out, fault.New(fault.Unavailable, "", "too many requests wait for the disk; try again"))
+		s.cfg.Metrics.dropBusy.Inc()
+		out.send(s.cfg.Gateway)
+	case e.Conn == 0:
+		q.start(x, e.Query, func(msg proto.Message) { q.send(to, msg) })
+	case q.lines[to] != nil && s.cfg.Loader.Busy():
+		q.drop(to)
+	default:
+		q.start(x, e.Query, q.reserve(to))
+	}
+}
+
+// reserve takes the next place in a line, and returns the function that fills it.
+func (q *queries) reserve(to connActor) func(proto.Message) {
+	l := cmp.Or(q.lines[to], &line{})
+	place := l.sent + len(l.messages)
+	q.lines[to], l.messages = l, append(l.messages, nil)
+	return func(msg proto.Message) {
+		l.messages[place-l.sent] = msg
+		for q.lines[to] == l && l.messages[0] != nil {
+			next := shift(&l.messages)
+			if l.sent++; len(l.messages) == 0 {
+				delete(q.lines, to)
+			}
+			q.shard.cfg.Gateway.Deliver(to.conn, next)
+		}
+	}
+}
+
+// post carries out a Post with a query. It is lost if it needs a busy Loader.
+func (q *queries) post(id string, e actor.Post) {
+	s := q.shard
+	post := func(msg proto.Message) {
+		if step, _ := msg.(*storepb.Step); step != nil {
+			s.cfg.Router.Post(s.cfg.Shard, e.Shard, step)
+		}
+	}
+	switch msg, ok := q.try(id, e.Query); {
+	case s.failed != nil:
+	case ok:
+		post(msg)
+	case s.cfg.Loader.Busy():
+		s.cfg.Metrics.dropBusy.Inc()
+	default:
+		q.start(pending{actor: id}, e.Query, post)
+	}
+}
+
+// try runs a query on the loop, and reports whether its rows were in memory.
+func (q *queries) try(id string, what actor.Query) (proto.Message, bool) {
+	s := q.shard
+	msg, err := what.Run(s.rowsIn(s.memory(), id))
+	if err != nil && s.cfg.Cache == nil {
+		s.fail(fmt.Errorf("read the rows of %q: %w", id, err))
+	}
+	return msg, err == nil
+}
+
+// start runs a query on a worker. Its result is dropped if the term ends first.
+func (q *queries) start(x pending, what actor.Query, then func(proto.Message)) {
+	s, started := q.shard, &query{x, q.shard.batches.settled}
+	q.running = append(q.running, started)
+	var msg proto.Message
+	var err error
+	s.cfg.Loader.Read(s.prefix, true, func(r Reader) { msg, err = what.Run(s.rowsIn(r, x.actor)) }, func() {
+		switch i := slices.Index(q.running, started); {
+		case i < 0 || s.failed != nil:
+		case err != nil:
+			s.fail(fmt.Errorf("read the rows of %q: %w", x.actor, err))
+		default:
+			q.running = slices.Delete(q.running, i, i+1)
+			then(msg)
+		}
+	})
+}
+
+// doneUpTo reports whether the queries of all batches up to a token have ended.
+func (q *queries) doneUpTo(token uint64) bool {
+	return len(q.running) == 0 || q.running[0].batch > token
+}
+
+// abandon answers the REST requests that still wait at the end of the term.
+func (q *queries) abandon(out *notices) {
+	for _, x := range q.running {
+		x.refuse(out, moved())
+	}
+}
