@@ -33,5 +33,5 @@ func (l *loop) storage() (shard.Log, shard.Store, shard.Rows) {
 	if l.store == nil {
 		return shard.NoStorage{}, shard.NoStorage{}, nil
 	}
-	return shard.SegmentLog{Log: l.log}, storeAdapter{l.store}, rowsAdapter{l.store}
+	return shard.SegmentLog{Log: l.log}, storeAdapter{l.store}, metaKeeper{rowsAdapter{l.store}, &l.arrivedMeta}
 }

@@ -75,6 +75,8 @@ type loop struct {
 	rebalancer *rebalance.Rebalancer
 	repairer   *logrepair.Repairer
 
+	arrivedMeta atomic.Pointer[metaRows] // see openMetaRows
+
 	// Owned by the loop.
 	hosts       []*host.Shard // the same as shards, but quick to iterate
 	due         timers

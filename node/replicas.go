@@ -113,8 +113,12 @@ func (l *loop) retire(group uint32, m shard.Machine) {
 
 // openControl builds the state machine of the meta group.
 func (n *Node) openControl(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
+	rows, err := n.first.openMetaRows(version)
+	if err != nil {
+		return nil, err
+	}
 	m, err := control.New(control.Config{
-		Store: n.first.store, Space: version, Shards: n.routing.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
+		Store: rows, Space: version, Shards: n.routing.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
 		Level: n.dir.Level(), Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),
 	})
 	if err != nil {
