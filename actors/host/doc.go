@@ -4,7 +4,8 @@
 // finds the actor for an input, loads it from the store if necessary, collects
 // the mutations of its steps into batches for the shard's Raft group, and carries
 // out their effects once the batch is durable. The event loop owns every shard:
-// the package has no lock and no goroutine.
+// the package has no lock. The loop never reads the disk: what misses the cache goes on
+// with the Loader (runner.go for steps, queries.go for effects, fetch for the shard's own rows).
 //
 // # One input
 //
@@ -24,7 +25,7 @@
 //
 //	none        input          -> loading     a worker reads its rows; inputs wait
 //	                           -> running     if the cache has them
-//	running     input          -> loading     if the cache lacks the input's rows
+//	running     input          -> loading     a worker continues a step that misses the cache
 //	loading     rows read      -> running
 //	running     idle           -> hibernated  a record without pointers keeps its
 //	                                          attachments and deadline

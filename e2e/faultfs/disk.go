@@ -53,6 +53,8 @@ type Disk struct {
 	mounts   int        // mounts from before the last power cut return EIO
 	fault    Fault
 	capacity int64 // bytes; 0 is none
+
+	evict func(suffix string) // of the last mount
 }
 
 type page [pageSize]byte

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -34,6 +35,9 @@ func (d *Disk) Mount(dir string) (unmount func() error, err error) {
 		return nil, fmt.Errorf("faultfs: mount %s: %w", dir, err)
 	}
 	closeOnExec()
+	d.mu.Lock()
+	d.evict = func(suffix string) { evict(&root.Inode, suffix) }
+	d.mu.Unlock()
 	return func() error {
 		if err := server.Unmount(); err != nil {
 			return fmt.Errorf("faultfs: unmount %s: %w", dir, err)
@@ -41,6 +45,25 @@ func (d *Disk) Mount(dir string) (unmount func() error, err error) {
 		server.Wait()
 		return nil
 	}, nil
+}
+
+// Evict drops the files whose names have a suffix from the kernel's page cache, even if they are
+// mapped. The disk must be mounted.
+func (d *Disk) Evict(suffix string) {
+	d.mu.Lock()
+	evict := d.evict
+	d.mu.Unlock()
+	evict(suffix)
+}
+
+func evict(folder *fs.Inode, suffix string) {
+	for name, child := range folder.Children() {
+		if child.IsDir() {
+			evict(child, suffix)
+		} else if strings.HasSuffix(name, suffix) {
+			_ = child.NotifyContent(0, 0) // it fails for a file that the kernel has forgotten
+		}
+	}
 }
 
 // closeOnExec keeps child processes from inheriting /dev/fuse. Otherwise the mount outlives

@@ -13,7 +13,8 @@
 //	Badger   what earlier checkpoints wrote, and perhaps a part of this one
 //
 // The highest layer that has a key decides its value. A tombstone hides the layers below.
-// The [Cache] is no layer: it repeats what they say of the rows that were read lately.
+// The [Cache] is no layer: it repeats what they say of the rows that were read lately. [Readers]
+// show all layers to workers, as of one moment.
 //
 // # A checkpoint
 //

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"strings"
-
-	"github.com/dgraph-io/badger/v4"
 )
 
 // excerptGets is the most point reads of one excerpt that the cache is given.
@@ -22,6 +20,7 @@ type excerpt struct {
 	overlays [2]*overlay // the live one, and the frozen one or nil
 	origins  [2]*overlay // which they are shared from
 	disk     *View       // nil if Badger was empty
+	pager    pager
 
 	// For Cache.fill.
 	keep  bool
@@ -38,7 +37,7 @@ type excerptRow struct {
 
 // excerpt must be called on the loop, and so must the result's release.
 func (s *Store) excerpt(prefix []byte, keep bool) *excerpt {
-	e := &excerpt{s: s, prefix: string(prefix), keep: keep, epoch: s.cache.epoch}
+	e := &excerpt{s: s, prefix: string(prefix), pager: pager{levels: s.levels}, keep: keep, epoch: s.cache.epoch}
 	e.origins[0], e.overlays[0] = s.live, s.live.share(e.prefix)
 	if s.frozen != nil {
 		e.origins[1], e.overlays[1] = s.frozen.rows, s.frozen.rows.share(e.prefix)
@@ -80,6 +79,7 @@ func (e *excerpt) Get(key []byte) (value []byte, ok bool, err error) {
 	value, ok = r.value, found && r.state != dead
 	if !found && e.disk != nil {
 		e.s.cfg.Metrics.workerGets.Inc()
+		e.pager.beforeGet(key, e.disk.txn.ReadTs())
 		if value, ok, err = e.s.getStored(e.disk.txn, key); err != nil {
 			return nil, false, err
 		}
@@ -106,12 +106,11 @@ func (e *excerpt) Scan(prefix, from []byte, fn func(key, value []byte) bool) err
 	}
 	if e.disk != nil {
 		e.s.cfg.Metrics.workerScans.Inc()
-		m.below = e.disk.txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
-		defer m.below.Close()
-		if err := e.s.guard.check(); err != nil {
+		var err error
+		if m.below, err = e.s.iterate(&e.pager, e.disk.txn.ReadTs(), prefix, from); err != nil {
 			return err
 		}
-		m.below.Seek(from)
+		defer m.below.Close()
 	}
 	err := e.s.scanMerged(&m, func(key, value []byte) bool {
 		more := fn(key, value)

@@ -30,6 +30,7 @@ type Readers struct {
 	todo     []read
 	finished []read
 	closed   bool
+	working  int // workers that have a read and do not wait for the disk
 }
 
 type read struct {
@@ -38,12 +39,15 @@ type read struct {
 	done func()
 }
 
-// NewReaders starts workers, which are busy with limit unfinished reads. A worker calls
-// wake when the loop should call Finish.
+// diskWaits is how many further workers take over from those that wait for the disk.
+const diskWaits = 30
+
+// NewReaders starts readers that keep so many workers on the processors, and are busy with limit
+// unfinished reads. A worker calls wake when the loop should call Finish.
 func (s *Store) NewReaders(workers, limit int, wake func()) *Readers {
 	r := &Readers{s: s, wake: wake, most: workers, limit: limit}
 	r.queued = sync.NewCond(&r.mu)
-	for range workers {
+	for range workers + diskWaits {
 		r.workers.Go(r.run)
 	}
 	return r
@@ -57,10 +61,21 @@ func (s *Store) NewReaders(workers, limit int, wake func()) *Readers {
 func (r *Readers) Read(prefix []byte, keep bool, work func(Reader), done func()) {
 	r.started = append(r.started, time.Now())
 	job := read{r.s.excerpt(prefix, keep), work, done}
+	job.rows.pager.waiting = r.waiting
 	r.mu.Lock()
-	r.todo = append(r.todo, job)
-	r.mu.Unlock()
-	r.queued.Signal()
+	defer r.mu.Unlock()
+	if r.todo = append(r.todo, job); r.working+len(r.todo) <= r.most {
+		r.queued.Signal()
+	}
+}
+
+// waiting counts the workers that wait for the disk.
+func (r *Readers) waiting(change int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.working -= change; r.working < r.most && len(r.todo) > 0 {
+		r.queued.Signal()
+	}
 }
 
 // Busy reports whether the limit of unfinished reads is reached. Call it on the loop.
@@ -106,6 +121,7 @@ func (r *Readers) run() {
 		job.work(job.rows)
 		r.mu.Lock()
 		r.finished = append(r.finished, job)
+		r.working--
 		first := len(r.finished) == 1
 		r.mu.Unlock()
 		if first {
@@ -117,13 +133,13 @@ func (r *Readers) run() {
 func (r *Readers) next() (job read, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for len(r.todo) == 0 && !r.closed {
+	for (len(r.todo) == 0 || r.working >= r.most) && !r.closed {
 		r.queued.Wait()
 	}
 	if r.closed {
 		return job, false
 	}
 	job, r.todo[0] = r.todo[0], read{}
-	r.todo = r.todo[1:]
+	r.todo, r.working = r.todo[1:], r.working+1
 	return job, true
 }

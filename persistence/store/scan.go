@@ -3,8 +3,7 @@ package store
 import (
 	"bytes"
 	"fmt"
-
-	"github.com/dgraph-io/badger/v4"
+	"math"
 )
 
 // Scan calls fn for each row whose key begins with prefix, ascending, from the
@@ -24,13 +23,11 @@ func (s *Store) Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 		if s.replayed {
 			s.cfg.Metrics.loopScans.Inc()
 		}
-		o := badger.IteratorOptions{Prefix: prefix}
-		m.below = s.read.NewIterator(o)
-		defer m.below.Close()
-		if err := s.guard.check(); err != nil {
+		var err error
+		if m.below, err = s.iterate(&pager{}, math.MaxUint64, prefix, from); err != nil {
 			return err
 		}
-		m.below.Seek(from)
+		defer m.below.Close()
 	}
 	return s.scanMerged(&m, fn)
 }
@@ -51,7 +48,7 @@ func (s *Store) eachRecent(prefix []byte, fn func(r row, key []byte)) {
 // merge walks the layers side by side.
 type merge struct {
 	upper, lower cursor
-	below        *badger.Iterator // nil: nothing is there
+	below        *pagedIterator // nil: nothing is there
 }
 
 // first returns the overlay cursor with the lower key, the live one if both are equal.

@@ -43,7 +43,8 @@ type Store struct {
 	// In managed mode a read transaction holds no snapshot and never waits for a commit, so a
 	// single one serves every read and sees the newest version of each row. The frozen overlay
 	// hides the rows of a half-written checkpoint.
-	read *badger.Txn
+	read   *badger.Txn
+	levels []level // for pagers; nil with another version of Badger
 
 	newest atomic.Uint64 // the highest version whose writing has begun since Open
 
@@ -139,6 +140,9 @@ func openBadger(cfg Config) (*Store, error) {
 	s.eliding = s.empty
 	db.SetDiscardTs(s.ts)
 	guard.opened(db)
+	if t, err := treeOf(db); err == nil {
+		s.levels = t.levels
+	}
 	return s, nil
 }
 

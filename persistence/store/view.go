@@ -44,15 +44,14 @@ func (v *View) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
 	}
-	it := v.txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
-	defer it.Close()
-	if err := v.s.guard.check(); err != nil {
+	it, err := v.s.iterate(&pager{levels: v.s.levels}, v.ts, prefix, from)
+	if err != nil {
 		return err
 	}
+	defer it.Close()
 	var buf []byte
-	for it.Seek(from); it.Valid(); it.Next() {
+	for ; it.Valid(); it.Next() {
 		item := it.Item()
-		var err error
 		if buf, err = item.ValueCopy(buf[:0]); err != nil {
 			return fmt.Errorf("store: view: %w", err)
 		}
