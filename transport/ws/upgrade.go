@@ -99,6 +99,9 @@ func Upgrade(w http.ResponseWriter, r *http.Request, timeout time.Duration) (*Ha
 	if err != nil {
 		return nil, err
 	}
+	// gobwas checks these again, and reads only their first lines.
+	r.Header.Set("Connection", "Upgrade")
+	r.Header.Set("Upgrade", "websocket")
 	u := gobwas.HTTPUpgrader{Timeout: timeout}
 	if name != "" {
 		// gobwas would parse the offers again, and report a malformed one as our error.
@@ -140,11 +143,11 @@ func checkRequest(w http.ResponseWriter, r *http.Request) (string, error) {
 	}
 	versions, keys := r.Header.Values("Sec-WebSocket-Version"), r.Header.Values("Sec-WebSocket-Key")
 	switch {
-	case !strings.EqualFold(r.Header.Get("Upgrade"), "websocket"):
+	case !lists(r.Header, "Upgrade", "websocket"):
 		return refuse(http.StatusUpgradeRequired, "Upgrade: this is a WebSocket endpoint")
 	case r.Method != http.MethodGet || !r.ProtoAtLeast(1, 1):
 		return refuse(http.StatusBadRequest, "Upgrade: a WebSocket begins with GET, in HTTP/1.1")
-	case !slices.ContainsFunc(r.Header.Values("Connection"), asksForUpgrade):
+	case !lists(r.Header, "Connection", "upgrade"):
 		return refuse(http.StatusBadRequest, "Connection: must name Upgrade")
 	case len(versions) != 1:
 		return refuse(http.StatusBadRequest, "Sec-WebSocket-Version: must be given once")
@@ -163,9 +166,10 @@ func checkRequest(w http.ResponseWriter, r *http.Request) (string, error) {
 	return name, err
 }
 
-func asksForUpgrade(value string) bool {
-	for token := range strings.SplitSeq(value, ",") {
-		if strings.EqualFold(strings.TrimSpace(token), "upgrade") {
+// lists reports whether any line of a header has the token.
+func lists(h http.Header, name, token string) bool {
+	for item := range strings.SplitSeq(strings.Join(h.Values(name), ","), ",") {
+		if strings.EqualFold(strings.TrimSpace(item), token) {
 			return true
 		}
 	}

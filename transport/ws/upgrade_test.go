@@ -98,6 +98,15 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
+// Clients and proxies may spread a list over several lines.
+func TestUpgradeWithListsOnSeveralLines(t *testing.T) {
+	for _, first := range []string{"Connection: keep-alive", "Upgrade: h2c"} {
+		if res, got := dial(t, first+"\r\n"+wanted, nil); <-got == nil || res.StatusCode != http.StatusSwitchingProtocols {
+			t.Errorf("after %s: %s", first, res.Status)
+		}
+	}
+}
+
 func TestUpgradeNamesTheSubprotocol(t *testing.T) {
 	res, got := dial(t, wanted+"Sec-WebSocket-Protocol: mqtt, rookery.v1.protobuf\r\n", nil)
 	if hs := <-got; hs == nil || hs.Subprotocol != Protobuf || res.Header.Get("Sec-WebSocket-Protocol") != NameProtobuf {
