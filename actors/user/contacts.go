@@ -1,11 +1,10 @@
 package user
 
 import (
-	"time"
-
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -15,9 +14,7 @@ import (
 // contactRow has the id of a contact as its key, and a ContactRow as its value.
 const contactRow mailbox.Kind = 'p'
 
-const dayMillis = uint64(24 * time.Hour / time.Millisecond)
-
-// contacts is a user's contact list, and its daily limit of looked-up ids.
+// contacts is a user's contact list.
 type contacts struct {
 	u    *State
 	rows table[storepb.ContactRow]
@@ -32,7 +29,6 @@ func contactFeature() userFeature {
 		handlers: []handler[contacts]{
 			{body: (*nodepb.Ask_SetContact)(nil), level: feature.Media, run: contacts.set},
 			{body: (*nodepb.Ask_ListContacts)(nil), level: feature.Media, run: contacts.list},
-			{body: (*nodepb.Ask_ChargeLookup)(nil), level: feature.Media, run: contacts.chargeLookup},
 		},
 		newOwner: contacts.newOwner,
 	}
@@ -51,6 +47,11 @@ func (f contacts) set(ask *nodepb.Ask) {
 	user := m.GetUser()
 	was, shown := f.has(user), presenceOf(f.u).visibleTo(user)
 	switch {
+	case !m.GetListed() && !was:
+		if refusal := f.refuseOtherCase("user", user); refusal != nil {
+			f.u.fail(ask, refusal)
+			return
+		}
 	case m.GetListed() == was && m.GetGeneration() <= f.rows.get(user).GetGeneration():
 	case !m.GetListed():
 		f.rows.delete(user)
@@ -95,19 +96,24 @@ func (f contacts) list(ask *nodepb.Ask) {
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Contacts{Contacts: list}})
 }
 
-func (f contacts) chargeLookup(ask *nodepb.Ask) {
-	day, used := f.u.account.GetLookupDay(), f.u.account.GetLookedUp()
-	if today := f.u.ctx.Now / dayMillis; today != day && today+1 != day { // a new leader's clock may be just behind midnight
-		day, used = today, 0
+// refuseOtherCase refuses an id that is not on the list, while another spelling of it is.
+func (f contacts) refuseOtherCase(field string, users ...string) *nodepb.Fault {
+	if len(users) > 1 {
+		f.rows.count() // one scan, instead of a read for each
 	}
-	ids := ask.GetChargeLookup().GetIds()
-	if left := limits.LookupIDs - used; ids > left {
-		refusal := fault.New(fault.RateLimited, "", "users: you may look up %d ids a day, and have %d left", limits.LookupIDs, left)
-		refusal.RetryAfterMs = uint32((day+1)*dayMillis - f.u.ctx.Now)
-		f.u.fail(ask, refusal)
-		return
+	missing := map[string]string{}
+	for _, user := range users {
+		if !f.has(user) {
+			missing[ident.FoldUser(user)] = user
+		}
 	}
-	f.u.account.LookupDay, f.u.account.LookedUp = day, used+ids
-	f.u.putAccount()
-	f.u.done(ask)
+	if len(missing) == 0 {
+		return nil
+	}
+	for _, contact := range f.rows.keys() {
+		if user, ok := missing[ident.FoldUser(contact)]; ok {
+			return fault.OtherCase(field, user, contact)
+		}
+	}
+	return nil
 }

@@ -117,11 +117,31 @@ func TestLookupLimitIsPerDay(t *testing.T) {
 	expect(1, dayMillis+1)
 }
 
+// A second device repeats the first one's lookup. The row that allows it must not exist below its
+// level, and must not outlive the next day.
+func TestOnlyNewIDsCount(t *testing.T) {
+	for level, want := range map[feature.Level]uint32{feature.Keys: 4, feature.Recovery: 3} {
+		w := contactWorld(t)
+		w.level = level
+		for _, users := range [][]string{{"a", "b"}, {"b", "c"}} {
+			w.cold("bob", 0, &nodepb.Ask{Body: &nodepb.Ask_ChargeLookup{ChargeLookup: &nodepb.ChargeLookup{Ids: 2, Users: users}}})
+		}
+		w.done()
+		if got := w.state("bob").account.GetLookedUp(); got != want || slices.Contains(w.featureKeys(), "L") != (level == feature.Recovery) {
+			t.Errorf("level %d counts %d ids, with the rows %q", level, got, w.featureKeys())
+		}
+		w.clock(48 * time.Hour)
+		if w.done(); len(w.featureKeys()) > 0 {
+			t.Errorf("level %d keeps %q", level, w.featureKeys())
+		}
+	}
+}
+
 func TestStatusAudience(t *testing.T) {
 	w := contactWorld(t, "alice", "carol", "dave")
 	w.postStatus(&storepb.StatusRow{}, "all")
 	w.postStatus(&storepb.StatusRow{Only: []*storepb.Contact{{User: "alice"}, {User: "eve"}}}, "only")
-	w.postStatus(&storepb.StatusRow{Except: []string{"alice"}}, "except")
+	w.postStatus(&storepb.StatusRow{Except: []string{"aLice"}}, "except")
 	w.request(1, &nodepb.Ask{Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: "dave", Blocked: true}}})
 	w.expectStatuses("bob", 0, "all", "only", "except")
 	w.expectStatuses("alice", 0, "all", "only")

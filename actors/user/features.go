@@ -17,6 +17,7 @@ func features() []userFeature {
 	return []userFeature{
 		accountFeature(), deviceFeature(), skipFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(),
 		operatorFeature(), contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(), vaultFeature(),
+		lookupFeature(),
 	}
 }
 

@@ -36,6 +36,9 @@ func (f names) info(ask *nodepb.Ask) {
 	for _, s := range f.u.account.GetSpellings() {
 		info.Spellings = append(info.Spellings, s.GetUser())
 	}
+	if ask.GetGetName().GetGroups() {
+		info.Groups = membershipsOf(f.u).ids()
+	}
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_NameInfo{NameInfo: info}})
 }
 

@@ -62,6 +62,10 @@ func (u *State) readForRequest(ask *nodepb.Ask) {
 	case *nodepb.Ask_ReserveGroup:
 		u.readPeerRows(ask.GetAsker())
 		u.rows.all(membershipRow)
+	case *nodepb.Ask_GetName:
+		if b.GetName.GetGroups() {
+			u.rows.all(membershipRow)
+		}
 	case *nodepb.Ask_LinkDevice:
 		if b.LinkDevice.GetReplaceOldest() {
 			u.readForUnlink(false)

@@ -71,7 +71,9 @@ func (f statuses) visible(ask *nodepb.Ask, at uint64) *storepb.StatusRow {
 	chosen := len(head.GetOnly()) == 0 || slices.ContainsFunc(head.GetOnly(), func(c *storepb.Contact) bool {
 		return c.GetUser() == user && c.GetGeneration() >= ask.GetGeneration()
 	})
-	if user != f.u.id && (!chosen || slices.Contains(head.GetExcept(), user)) {
+	// Any spelling excludes, because showing a post by mistake cannot be undone.
+	excluded := slices.ContainsFunc(head.GetExcept(), func(id string) bool { return strings.EqualFold(id, user) })
+	if user != f.u.id && (!chosen || excluded) {
 		return nil
 	}
 	return head
@@ -81,6 +83,14 @@ func (f statuses) post(ask *nodepb.Ask) {
 	m, times := ask.GetPostStatus(), f.u.account.GetStatuses()
 	if len(times) >= limits.Statuses {
 		f.u.fail(ask, fault.New(fault.FailedPrecondition, "", "you have reached the limit of %d status posts: delete one, or wait until one expires", limits.Statuses))
+		return
+	}
+	var only []string
+	for _, c := range m.GetRow().GetOnly() {
+		only = append(only, c.GetUser())
+	}
+	if refusal := contactsOf(f.u).refuseOtherCase("only", only...); refusal != nil {
+		f.u.fail(ask, refusal)
 		return
 	}
 	at := f.u.ctx.Now << 16

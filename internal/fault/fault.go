@@ -49,6 +49,8 @@ const (
 	ReasonMemberLimit       = "too_many_members"       // failed_precondition
 	ReasonGroupLimit        = "too_many_groups"        // failed_precondition
 	ReasonSubscriptionLimit = "too_many_subscriptions" // failed_precondition
+	ReasonLookupLimit       = "too_many_lookups"       // rate_limited: the user's daily limit of looked-up ids
+	ReasonUploadLimit       = "too_many_uploads"       // rate_limited: the user's unfinished uploads
 	ReasonMediaQuota        = "media_quota"            // rate_limited, payload_too_large: the user's daily upload quota
 	ReasonDiskFull          = "disk_full"              // unavailable: the space that is left is kept for messages
 	ReasonOverloaded        = "overloaded"             // unavailable: the cluster has no capacity for this send now

@@ -203,8 +203,10 @@ func (x *ContactList) GetEnd() bool {
 // ChargeLookup counts ids against the user's daily limit: all of them, or none.
 // Answered by Done.
 type ChargeLookup struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Ids           uint32                 `protobuf:"varint,1,opt,name=ids,proto3" json:"ids,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Ids   uint32                 `protobuf:"varint,1,opt,name=ids,proto3" json:"ids,omitempty"`
+	// users, from feature level Recovery on, are the ids. Each counts once a day.
+	Users         []string `protobuf:"bytes,2,rep,name=users,proto3" json:"users,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +248,59 @@ func (x *ChargeLookup) GetIds() uint32 {
 	return 0
 }
 
+func (x *ChargeLookup) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+// FindStrangers, from feature level Recovery on, selects the users who are not contacts, have sent
+// no message or receipt, and were not looked up today. Answered by a ContactList.
+type FindStrangers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Users         []string               `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindStrangers) Reset() {
+	*x = FindStrangers{}
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindStrangers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindStrangers) ProtoMessage() {}
+
+func (x *FindStrangers) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindStrangers.ProtoReflect.Descriptor instead.
+func (*FindStrangers) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *FindStrangers) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
 // PostStatus is answered by a StatusList with the new post's time.
 type PostStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -257,7 +312,7 @@ type PostStatus struct {
 
 func (x *PostStatus) Reset() {
 	*x = PostStatus{}
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[4]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -269,7 +324,7 @@ func (x *PostStatus) String() string {
 func (*PostStatus) ProtoMessage() {}
 
 func (x *PostStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[4]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -282,7 +337,7 @@ func (x *PostStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostStatus.ProtoReflect.Descriptor instead.
 func (*PostStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{4}
+	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PostStatus) GetRow() *v1.StatusRow {
@@ -314,7 +369,7 @@ type ReadStatuses struct {
 
 func (x *ReadStatuses) Reset() {
 	*x = ReadStatuses{}
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[5]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -326,7 +381,7 @@ func (x *ReadStatuses) String() string {
 func (*ReadStatuses) ProtoMessage() {}
 
 func (x *ReadStatuses) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[5]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -339,7 +394,7 @@ func (x *ReadStatuses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStatuses.ProtoReflect.Descriptor instead.
 func (*ReadStatuses) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{5}
+	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReadStatuses) GetGeneration() uint32 {
@@ -372,7 +427,7 @@ type StatusList struct {
 
 func (x *StatusList) Reset() {
 	*x = StatusList{}
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[6]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -384,7 +439,7 @@ func (x *StatusList) String() string {
 func (*StatusList) ProtoMessage() {}
 
 func (x *StatusList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[6]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -397,7 +452,7 @@ func (x *StatusList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusList.ProtoReflect.Descriptor instead.
 func (*StatusList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{6}
+	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StatusList) GetPosts() []*StatusPost {
@@ -420,7 +475,7 @@ type StatusPost struct {
 
 func (x *StatusPost) Reset() {
 	*x = StatusPost{}
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[7]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -432,7 +487,7 @@ func (x *StatusPost) String() string {
 func (*StatusPost) ProtoMessage() {}
 
 func (x *StatusPost) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[7]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -445,7 +500,7 @@ func (x *StatusPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusPost.ProtoReflect.Descriptor instead.
 func (*StatusPost) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{7}
+	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StatusPost) GetTime() uint64 {
@@ -486,7 +541,7 @@ type ViewStatus struct {
 
 func (x *ViewStatus) Reset() {
 	*x = ViewStatus{}
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[8]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -498,7 +553,7 @@ func (x *ViewStatus) String() string {
 func (*ViewStatus) ProtoMessage() {}
 
 func (x *ViewStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[8]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -511,7 +566,7 @@ func (x *ViewStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewStatus.ProtoReflect.Descriptor instead.
 func (*ViewStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{8}
+	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ViewStatus) GetTime() uint64 {
@@ -533,7 +588,7 @@ type ManageStatus struct {
 
 func (x *ManageStatus) Reset() {
 	*x = ManageStatus{}
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[9]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -545,7 +600,7 @@ func (x *ManageStatus) String() string {
 func (*ManageStatus) ProtoMessage() {}
 
 func (x *ManageStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_contacts_proto_msgTypes[9]
+	mi := &file_rookery_node_v1_contacts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -558,7 +613,7 @@ func (x *ManageStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageStatus.ProtoReflect.Descriptor instead.
 func (*ManageStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{9}
+	return file_rookery_node_v1_contacts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ManageStatus) GetTime() uint64 {
@@ -593,9 +648,12 @@ const file_rookery_node_v1_contacts_proto_rawDesc = "" +
 	"\tunblocked\x18\x03 \x01(\bR\tunblocked\"V\n" +
 	"\vContactList\x125\n" +
 	"\bcontacts\x18\x01 \x03(\v2\x19.rookery.store.v1.ContactR\bcontacts\x12\x10\n" +
-	"\x03end\x18\x02 \x01(\bR\x03end\" \n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\"6\n" +
 	"\fChargeLookup\x12\x10\n" +
-	"\x03ids\x18\x01 \x01(\rR\x03ids\"U\n" +
+	"\x03ids\x18\x01 \x01(\rR\x03ids\x12\x14\n" +
+	"\x05users\x18\x02 \x03(\tR\x05users\"%\n" +
+	"\rFindStrangers\x12\x14\n" +
+	"\x05users\x18\x01 \x03(\tR\x05users\"U\n" +
 	"\n" +
 	"PostStatus\x12-\n" +
 	"\x03row\x18\x01 \x01(\v2\x1b.rookery.store.v1.StatusRowR\x03row\x12\x18\n" +
@@ -634,25 +692,26 @@ func file_rookery_node_v1_contacts_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_contacts_proto_rawDescData
 }
 
-var file_rookery_node_v1_contacts_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_rookery_node_v1_contacts_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_rookery_node_v1_contacts_proto_goTypes = []any{
-	(*SetContact)(nil),   // 0: rookery.node.v1.SetContact
-	(*ListContacts)(nil), // 1: rookery.node.v1.ListContacts
-	(*ContactList)(nil),  // 2: rookery.node.v1.ContactList
-	(*ChargeLookup)(nil), // 3: rookery.node.v1.ChargeLookup
-	(*PostStatus)(nil),   // 4: rookery.node.v1.PostStatus
-	(*ReadStatuses)(nil), // 5: rookery.node.v1.ReadStatuses
-	(*StatusList)(nil),   // 6: rookery.node.v1.StatusList
-	(*StatusPost)(nil),   // 7: rookery.node.v1.StatusPost
-	(*ViewStatus)(nil),   // 8: rookery.node.v1.ViewStatus
-	(*ManageStatus)(nil), // 9: rookery.node.v1.ManageStatus
-	(*v1.Contact)(nil),   // 10: rookery.store.v1.Contact
-	(*v1.StatusRow)(nil), // 11: rookery.store.v1.StatusRow
+	(*SetContact)(nil),    // 0: rookery.node.v1.SetContact
+	(*ListContacts)(nil),  // 1: rookery.node.v1.ListContacts
+	(*ContactList)(nil),   // 2: rookery.node.v1.ContactList
+	(*ChargeLookup)(nil),  // 3: rookery.node.v1.ChargeLookup
+	(*FindStrangers)(nil), // 4: rookery.node.v1.FindStrangers
+	(*PostStatus)(nil),    // 5: rookery.node.v1.PostStatus
+	(*ReadStatuses)(nil),  // 6: rookery.node.v1.ReadStatuses
+	(*StatusList)(nil),    // 7: rookery.node.v1.StatusList
+	(*StatusPost)(nil),    // 8: rookery.node.v1.StatusPost
+	(*ViewStatus)(nil),    // 9: rookery.node.v1.ViewStatus
+	(*ManageStatus)(nil),  // 10: rookery.node.v1.ManageStatus
+	(*v1.Contact)(nil),    // 11: rookery.store.v1.Contact
+	(*v1.StatusRow)(nil),  // 12: rookery.store.v1.StatusRow
 }
 var file_rookery_node_v1_contacts_proto_depIdxs = []int32{
-	10, // 0: rookery.node.v1.ContactList.contacts:type_name -> rookery.store.v1.Contact
-	11, // 1: rookery.node.v1.PostStatus.row:type_name -> rookery.store.v1.StatusRow
-	7,  // 2: rookery.node.v1.StatusList.posts:type_name -> rookery.node.v1.StatusPost
+	11, // 0: rookery.node.v1.ContactList.contacts:type_name -> rookery.store.v1.Contact
+	12, // 1: rookery.node.v1.PostStatus.row:type_name -> rookery.store.v1.StatusRow
+	8,  // 2: rookery.node.v1.StatusList.posts:type_name -> rookery.node.v1.StatusPost
 	3,  // [3:3] is the sub-list for method output_type
 	3,  // [3:3] is the sub-list for method input_type
 	3,  // [3:3] is the sub-list for extension type_name
@@ -671,7 +730,7 @@ func file_rookery_node_v1_contacts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_contacts_proto_rawDesc), len(file_rookery_node_v1_contacts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1064,6 +1064,7 @@ type Ask struct {
 	//	*Ask_SetContact
 	//	*Ask_ListContacts
 	//	*Ask_ChargeLookup
+	//	*Ask_FindStrangers
 	//	*Ask_PostStatus
 	//	*Ask_ReadStatuses
 	//	*Ask_ViewStatus
@@ -1443,6 +1444,15 @@ func (x *Ask) GetChargeLookup() *ChargeLookup {
 	return nil
 }
 
+func (x *Ask) GetFindStrangers() *FindStrangers {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_FindStrangers); ok {
+			return x.FindStrangers
+		}
+	}
+	return nil
+}
+
 func (x *Ask) GetPostStatus() *PostStatus {
 	if x != nil {
 		if x, ok := x.Body.(*Ask_PostStatus); ok {
@@ -1719,6 +1729,10 @@ type Ask_ChargeLookup struct {
 	ChargeLookup *ChargeLookup `protobuf:"bytes,65,opt,name=charge_lookup,json=chargeLookup,proto3,oneof"`
 }
 
+type Ask_FindStrangers struct {
+	FindStrangers *FindStrangers `protobuf:"bytes,75,opt,name=find_strangers,json=findStrangers,proto3,oneof"`
+}
+
 type Ask_PostStatus struct {
 	PostStatus *PostStatus `protobuf:"bytes,66,opt,name=post_status,json=postStatus,proto3,oneof"`
 }
@@ -1847,6 +1861,8 @@ func (*Ask_SetContact) isAsk_Body() {}
 func (*Ask_ListContacts) isAsk_Body() {}
 
 func (*Ask_ChargeLookup) isAsk_Body() {}
+
+func (*Ask_FindStrangers) isAsk_Body() {}
 
 func (*Ask_PostStatus) isAsk_Body() {}
 
@@ -6326,7 +6342,9 @@ func (x *ChannelUpdate) GetRecheck() bool {
 
 // GetName is answered by NameInfo, also for an id without an account.
 type GetName struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// groups, from feature level Recovery on, asks for the ids of the user's groups.
+	Groups        bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6361,6 +6379,13 @@ func (*GetName) Descriptor() ([]byte, []int) {
 	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
+func (x *GetName) GetGroups() bool {
+	if x != nil {
+		return x.Groups
+	}
+	return false
+}
+
 type NameInfo struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Exists bool                   `protobuf:"varint,1,opt,name=exists,proto3" json:"exists,omitempty"`
@@ -6368,6 +6393,7 @@ type NameInfo struct {
 	Generation uint32 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	// spellings are the other ids in use, see rookery.store.v1.AccountRow.
 	Spellings     []string `protobuf:"bytes,3,rep,name=spellings,proto3" json:"spellings,omitempty"`
+	Groups        []string `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6419,6 +6445,13 @@ func (x *NameInfo) GetGeneration() uint32 {
 func (x *NameInfo) GetSpellings() []string {
 	if x != nil {
 		return x.Spellings
+	}
+	return nil
+}
+
+func (x *NameInfo) GetGroups() []string {
+	if x != nil {
+		return x.Groups
 	}
 	return nil
 }
@@ -7161,7 +7194,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xb5\x18\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xfe\x18\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -7214,7 +7247,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\vset_contact\x18? \x01(\v2\x1b.rookery.node.v1.SetContactH\x00R\n" +
 	"setContact\x12D\n" +
 	"\rlist_contacts\x18@ \x01(\v2\x1d.rookery.node.v1.ListContactsH\x00R\flistContacts\x12D\n" +
-	"\rcharge_lookup\x18A \x01(\v2\x1d.rookery.node.v1.ChargeLookupH\x00R\fchargeLookup\x12>\n" +
+	"\rcharge_lookup\x18A \x01(\v2\x1d.rookery.node.v1.ChargeLookupH\x00R\fchargeLookup\x12G\n" +
+	"\x0efind_strangers\x18K \x01(\v2\x1e.rookery.node.v1.FindStrangersH\x00R\rfindStrangers\x12>\n" +
 	"\vpost_status\x18B \x01(\v2\x1b.rookery.node.v1.PostStatusH\x00R\n" +
 	"postStatus\x12D\n" +
 	"\rread_statuses\x18C \x01(\v2\x1d.rookery.node.v1.ReadStatusesH\x00R\freadStatuses\x12>\n" +
@@ -7549,14 +7583,16 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aentries\x18\x04 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x13\n" +
 	"\x05up_to\x18\x05 \x01(\x04R\x04upTo\x12\x18\n" +
 	"\aremoved\x18\x06 \x03(\tR\aremoved\x12\x18\n" +
-	"\arecheck\x18\a \x01(\bR\arecheck\"\t\n" +
-	"\aGetName\"`\n" +
+	"\arecheck\x18\a \x01(\bR\arecheck\"!\n" +
+	"\aGetName\x12\x16\n" +
+	"\x06groups\x18\x01 \x01(\bR\x06groups\"x\n" +
 	"\bNameInfo\x12\x16\n" +
 	"\x06exists\x18\x01 \x01(\bR\x06exists\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\rR\n" +
 	"generation\x12\x1c\n" +
-	"\tspellings\x18\x03 \x03(\tR\tspellings\"\f\n" +
+	"\tspellings\x18\x03 \x03(\tR\tspellings\x12\x16\n" +
+	"\x06groups\x18\x04 \x03(\tR\x06groups\"\f\n" +
 	"\n" +
 	"ReportName\"8\n" +
 	"\n" +
@@ -7710,38 +7746,39 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*SetContact)(nil),        // 92: rookery.node.v1.SetContact
 	(*ListContacts)(nil),      // 93: rookery.node.v1.ListContacts
 	(*ChargeLookup)(nil),      // 94: rookery.node.v1.ChargeLookup
-	(*PostStatus)(nil),        // 95: rookery.node.v1.PostStatus
-	(*ReadStatuses)(nil),      // 96: rookery.node.v1.ReadStatuses
-	(*ViewStatus)(nil),        // 97: rookery.node.v1.ViewStatus
-	(*ManageStatus)(nil),      // 98: rookery.node.v1.ManageStatus
-	(*SetPushTarget)(nil),     // 99: rookery.node.v1.SetPushTarget
-	(*DropPushTarget)(nil),    // 100: rookery.node.v1.DropPushTarget
-	(*GetPush)(nil),           // 101: rookery.node.v1.GetPush
-	(*ListConversations)(nil), // 102: rookery.node.v1.ListConversations
-	(*SetMute)(nil),           // 103: rookery.node.v1.SetMute
-	(*PutKeys)(nil),           // 104: rookery.node.v1.PutKeys
-	(*GetKeys)(nil),           // 105: rookery.node.v1.GetKeys
-	(*GetVault)(nil),          // 106: rookery.node.v1.GetVault
-	(*PutVault)(nil),          // 107: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),       // 108: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),        // 109: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),        // 110: rookery.node.v1.HasAccount
-	(v1.Profile_Privacy)(0),   // 111: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 112: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 113: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 114: rookery.node.v1.UploadsView
-	(*ContactList)(nil),       // 115: rookery.node.v1.ContactList
-	(*StatusList)(nil),        // 116: rookery.node.v1.StatusList
-	(*PushView)(nil),          // 117: rookery.node.v1.PushView
-	(*ConversationList)(nil),  // 118: rookery.node.v1.ConversationList
-	(*Keys)(nil),              // 119: rookery.node.v1.Keys
-	(*Vault)(nil),             // 120: rookery.node.v1.Vault
-	(*v1.DeviceRow)(nil),      // 121: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 122: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 123: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 124: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 125: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 126: rookery.store.v1.GroupMember.Role
+	(*FindStrangers)(nil),     // 95: rookery.node.v1.FindStrangers
+	(*PostStatus)(nil),        // 96: rookery.node.v1.PostStatus
+	(*ReadStatuses)(nil),      // 97: rookery.node.v1.ReadStatuses
+	(*ViewStatus)(nil),        // 98: rookery.node.v1.ViewStatus
+	(*ManageStatus)(nil),      // 99: rookery.node.v1.ManageStatus
+	(*SetPushTarget)(nil),     // 100: rookery.node.v1.SetPushTarget
+	(*DropPushTarget)(nil),    // 101: rookery.node.v1.DropPushTarget
+	(*GetPush)(nil),           // 102: rookery.node.v1.GetPush
+	(*ListConversations)(nil), // 103: rookery.node.v1.ListConversations
+	(*SetMute)(nil),           // 104: rookery.node.v1.SetMute
+	(*PutKeys)(nil),           // 105: rookery.node.v1.PutKeys
+	(*GetKeys)(nil),           // 106: rookery.node.v1.GetKeys
+	(*GetVault)(nil),          // 107: rookery.node.v1.GetVault
+	(*PutVault)(nil),          // 108: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),       // 109: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),        // 110: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),        // 111: rookery.node.v1.HasAccount
+	(v1.Profile_Privacy)(0),   // 112: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 113: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 114: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 115: rookery.node.v1.UploadsView
+	(*ContactList)(nil),       // 116: rookery.node.v1.ContactList
+	(*StatusList)(nil),        // 117: rookery.node.v1.StatusList
+	(*PushView)(nil),          // 118: rookery.node.v1.PushView
+	(*ConversationList)(nil),  // 119: rookery.node.v1.ConversationList
+	(*Keys)(nil),              // 120: rookery.node.v1.Keys
+	(*Vault)(nil),             // 121: rookery.node.v1.Vault
+	(*v1.DeviceRow)(nil),      // 122: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 123: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 124: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 125: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 126: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 127: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -7787,101 +7824,102 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	92,  // 40: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
 	93,  // 41: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
 	94,  // 42: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
-	95,  // 43: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
-	96,  // 44: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
-	97,  // 45: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
-	98,  // 46: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
-	99,  // 47: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
-	100, // 48: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
-	101, // 49: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
-	102, // 50: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
-	103, // 51: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
-	104, // 52: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
-	105, // 53: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
-	106, // 54: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	107, // 55: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	108, // 56: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	109, // 57: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	110, // 58: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
-	111, // 59: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 60: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 61: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 62: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	112, // 63: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 64: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 65: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 66: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	112, // 67: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	36,  // 68: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 69: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 70: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 71: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 72: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 73: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 74: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 75: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 76: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 77: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 78: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 79: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 80: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 81: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 82: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 83: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 84: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	70,  // 85: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	71,  // 86: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	72,  // 87: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	69,  // 88: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	78,  // 89: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	81,  // 90: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	84,  // 91: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	87,  // 92: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	88,  // 93: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	113, // 94: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	114, // 95: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	115, // 96: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	116, // 97: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	117, // 98: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	118, // 99: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	119, // 100: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	120, // 101: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	121, // 102: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	122, // 103: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 104: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	58,  // 105: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	59,  // 106: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	60,  // 107: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	61,  // 108: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	62,  // 109: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	63,  // 110: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	64,  // 111: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	65,  // 112: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	66,  // 113: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	67,  // 114: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	68,  // 115: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	123, // 116: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	124, // 117: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	125, // 118: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	125, // 119: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	126, // 120: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	123, // 121: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	126, // 122: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	124, // 123: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 124: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 125: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	112, // 126: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	112, // 127: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 128: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	83,  // 129: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	85,  // 130: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	121, // 131: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	83,  // 132: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	133, // [133:133] is the sub-list for method output_type
-	133, // [133:133] is the sub-list for method input_type
-	133, // [133:133] is the sub-list for extension type_name
-	133, // [133:133] is the sub-list for extension extendee
-	0,   // [0:133] is the sub-list for field type_name
+	95,  // 43: rookery.node.v1.Ask.find_strangers:type_name -> rookery.node.v1.FindStrangers
+	96,  // 44: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
+	97,  // 45: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
+	98,  // 46: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
+	99,  // 47: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
+	100, // 48: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
+	101, // 49: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
+	102, // 50: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
+	103, // 51: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
+	104, // 52: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
+	105, // 53: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
+	106, // 54: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
+	107, // 55: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	108, // 56: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	109, // 57: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	110, // 58: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	111, // 59: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	112, // 60: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 61: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 62: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 63: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	113, // 64: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 65: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 66: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 67: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	113, // 68: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	36,  // 69: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 70: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 71: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 72: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 73: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 74: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 75: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 76: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 77: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 78: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 79: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 80: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 81: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 82: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 83: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 84: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 85: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	70,  // 86: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	71,  // 87: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	72,  // 88: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	69,  // 89: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	78,  // 90: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	81,  // 91: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	84,  // 92: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	87,  // 93: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	88,  // 94: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	114, // 95: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	115, // 96: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	116, // 97: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	117, // 98: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	118, // 99: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	119, // 100: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	120, // 101: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	121, // 102: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	122, // 103: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	123, // 104: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 105: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	58,  // 106: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	59,  // 107: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	60,  // 108: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	61,  // 109: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	62,  // 110: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	63,  // 111: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	64,  // 112: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	65,  // 113: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	66,  // 114: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	67,  // 115: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	68,  // 116: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	124, // 117: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	125, // 118: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	126, // 119: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	126, // 120: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	127, // 121: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	124, // 122: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	127, // 123: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	125, // 124: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 125: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 126: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	113, // 127: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	113, // 128: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 129: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	83,  // 130: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	85,  // 131: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	122, // 132: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	83,  // 133: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	134, // [134:134] is the sub-list for method output_type
+	134, // [134:134] is the sub-list for method input_type
+	134, // [134:134] is the sub-list for extension type_name
+	134, // [134:134] is the sub-list for extension extendee
+	0,   // [0:134] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -7927,6 +7965,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_SetContact)(nil),
 		(*Ask_ListContacts)(nil),
 		(*Ask_ChargeLookup)(nil),
+		(*Ask_FindStrangers)(nil),
 		(*Ask_PostStatus)(nil),
 		(*Ask_ReadStatuses)(nil),
 		(*Ask_ViewStatus)(nil),

@@ -122,6 +122,52 @@ func (x *Contact) GetGeneration() uint32 {
 	return 0
 }
 
+// LookupRow, from feature level Recovery on, stands for the ids that were looked up on the
+// account's lookup_day.
+type LookupRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digests       []uint64               `protobuf:"fixed64,1,rep,packed,name=digests,proto3" json:"digests,omitempty"` // sorted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookupRow) Reset() {
+	*x = LookupRow{}
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookupRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookupRow) ProtoMessage() {}
+
+func (x *LookupRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookupRow.ProtoReflect.Descriptor instead.
+func (*LookupRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *LookupRow) GetDigests() []uint64 {
+	if x != nil {
+		return x.Digests
+	}
+	return nil
+}
+
 // StatusRow describes a status post. Its payload and its viewers have rows of their own.
 type StatusRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -136,7 +182,7 @@ type StatusRow struct {
 
 func (x *StatusRow) Reset() {
 	*x = StatusRow{}
-	mi := &file_rookery_store_v1_contacts_proto_msgTypes[2]
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -148,7 +194,7 @@ func (x *StatusRow) String() string {
 func (*StatusRow) ProtoMessage() {}
 
 func (x *StatusRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_contacts_proto_msgTypes[2]
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -161,7 +207,7 @@ func (x *StatusRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRow.ProtoReflect.Descriptor instead.
 func (*StatusRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{2}
+	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *StatusRow) GetKind() uint32 {
@@ -201,7 +247,7 @@ type StatusPayloadRow struct {
 
 func (x *StatusPayloadRow) Reset() {
 	*x = StatusPayloadRow{}
-	mi := &file_rookery_store_v1_contacts_proto_msgTypes[3]
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -213,7 +259,7 @@ func (x *StatusPayloadRow) String() string {
 func (*StatusPayloadRow) ProtoMessage() {}
 
 func (x *StatusPayloadRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_contacts_proto_msgTypes[3]
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -226,7 +272,7 @@ func (x *StatusPayloadRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusPayloadRow.ProtoReflect.Descriptor instead.
 func (*StatusPayloadRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{3}
+	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StatusPayloadRow) GetPayload() []byte {
@@ -245,7 +291,7 @@ type StatusViewersRow struct {
 
 func (x *StatusViewersRow) Reset() {
 	*x = StatusViewersRow{}
-	mi := &file_rookery_store_v1_contacts_proto_msgTypes[4]
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -257,7 +303,7 @@ func (x *StatusViewersRow) String() string {
 func (*StatusViewersRow) ProtoMessage() {}
 
 func (x *StatusViewersRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_contacts_proto_msgTypes[4]
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -270,7 +316,7 @@ func (x *StatusViewersRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusViewersRow.ProtoReflect.Descriptor instead.
 func (*StatusViewersRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{4}
+	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StatusViewersRow) GetViewers() []*Contact {
@@ -294,7 +340,9 @@ const file_rookery_store_v1_contacts_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\rR\n" +
-	"generation\"z\n" +
+	"generation\"%\n" +
+	"\tLookupRow\x12\x18\n" +
+	"\adigests\x18\x01 \x03(\x06R\adigests\"z\n" +
 	"\tStatusRow\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\rR\x04size\x12-\n" +
@@ -317,13 +365,14 @@ func file_rookery_store_v1_contacts_proto_rawDescGZIP() []byte {
 	return file_rookery_store_v1_contacts_proto_rawDescData
 }
 
-var file_rookery_store_v1_contacts_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_rookery_store_v1_contacts_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_rookery_store_v1_contacts_proto_goTypes = []any{
 	(*ContactRow)(nil),       // 0: rookery.store.v1.ContactRow
 	(*Contact)(nil),          // 1: rookery.store.v1.Contact
-	(*StatusRow)(nil),        // 2: rookery.store.v1.StatusRow
-	(*StatusPayloadRow)(nil), // 3: rookery.store.v1.StatusPayloadRow
-	(*StatusViewersRow)(nil), // 4: rookery.store.v1.StatusViewersRow
+	(*LookupRow)(nil),        // 2: rookery.store.v1.LookupRow
+	(*StatusRow)(nil),        // 3: rookery.store.v1.StatusRow
+	(*StatusPayloadRow)(nil), // 4: rookery.store.v1.StatusPayloadRow
+	(*StatusViewersRow)(nil), // 5: rookery.store.v1.StatusViewersRow
 }
 var file_rookery_store_v1_contacts_proto_depIdxs = []int32{
 	1, // 0: rookery.store.v1.StatusRow.only:type_name -> rookery.store.v1.Contact
@@ -346,7 +395,7 @@ func file_rookery_store_v1_contacts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_contacts_proto_rawDesc), len(file_rookery_store_v1_contacts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
