@@ -92,7 +92,7 @@ func (c *Client) tryCipherCall(call e2ee.Call, in any) (status int, body []byte,
 	case err == nil:
 		return http.StatusOK, answer, 0
 	case !errors.As(err, &refusal): // no answer, or a proxy's
-	case refusal.Retryable || refusal.Code == ErrUnavailable || refusal.Code == ErrUnauthenticated || refusal.Code == ErrInternal:
+	case refusal.Retryable && !isLookupLimit(call.Path, refusal) || refusal.Code == ErrUnavailable || refusal.Code == ErrUnauthenticated || refusal.Code == ErrInternal:
 		wait = refusal.RetryAfter
 	default:
 		body, _ = json.Marshal(map[string]string{"code": string(refusal.Code), "detail": refusal.Message})
@@ -172,4 +172,10 @@ func (b *broadcast) notify() {
 		close(b.waiting)
 		b.waiting = nil
 	}
+}
+
+// isLookupLimit reports whether identities were refused for the rest of the day. Waiting for that
+// would hold back the messages to all users in the call.
+func isLookupLimit(path string, refusal *Error) bool {
+	return path == "/v1/identities" && refusal.Reason == "too_many_lookups"
 }

@@ -37,8 +37,8 @@ func (c *Client) contactCall(ctx context.Context, what, method, user string) err
 	return err
 }
 
-// LookupUsers returns those of the ids that are registered. A user may look up 1,000 ids a
-// day. A call that would exceed that returns ErrRateLimited and counts none of its ids.
+// LookupUsers returns those of the ids that are registered. A user may look up 1,000 different
+// ids a day. A call that would exceed that returns ErrRateLimited and counts none of its ids.
 func (c *Client) LookupUsers(ctx context.Context, users ...string) ([]string, error) {
 	var out struct {
 		Users []string `json:"users"`

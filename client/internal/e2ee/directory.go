@@ -208,7 +208,7 @@ func (dr *directory) lookUp(users []string) {
 		HadKeys []string
 	}
 	dr.env.call("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
-		if f != nil && f.Code == "invalid_argument" && len(users) > 1 { // one bad id must not fail the others
+		if f != nil && (f.Code == "invalid_argument" || f.Code == "rate_limited") && len(users) > 1 { // one bad id or stranger must not fail the others
 			dr.lookUp(users[:len(users)/2])
 			dr.lookUp(users[len(users)/2:])
 			return

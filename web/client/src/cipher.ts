@@ -178,7 +178,9 @@ export class Cipher {
         return this.tell({ op: "answer", call: id, status: 200, body: answer });
       } catch (e) {
         const { code, retryable, retryAfterMs, message } = problemOf(e);
-        if (e instanceof RookeryError && !retryable && !hasCode(e, "unavailable", "unauthenticated", "internal", "protocol", "store")) {
+        // Waiting for the next day's lookups would hold back the messages to all users in the call.
+        const overLimit = path === "/v1/identities" && e instanceof RookeryError && e.reason === "too_many_lookups";
+        if (e instanceof RookeryError && (!retryable || overLimit) && !hasCode(e, "unavailable", "unauthenticated", "internal", "protocol", "store")) {
           return this.tell({ op: "answer", call: id, status: 400, body: JSON.stringify({ code, detail: message }) });
         }
         await sleep(Math.max(retryAfterMs, backoff(failures)), pause);

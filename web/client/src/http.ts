@@ -15,6 +15,7 @@ const codeByStatus: Record<number, string | undefined> = {
   409: "failed_precondition",
   410: "not_found",
   413: "payload_too_large",
+  423: "unavailable",
   429: "rate_limited",
 };
 
@@ -148,7 +149,7 @@ async function refusalOf(response: Response): Promise<RookeryError> {
   const said = (await response.json().catch(() => null)) as (Partial<RookeryError> & { detail?: string; title?: string }) | null;
   if (typeof said?.code === "string") return new RookeryError(said.code, said.detail ?? said.title ?? said.code, said);
   return new RookeryError(codeByStatus[status] ?? (status >= 500 ? "unavailable" : "protocol"), `the server answered with HTTP status ${status}`, {
-    retryable: status === 429 || status >= 500,
+    retryable: status === 423 || status === 429 || status >= 500,
     retryAfterMs: Number(response.headers.get("Retry-After")) * 1000 || 0,
   });
 }
