@@ -553,6 +553,12 @@ paths:
             last ack, whichever is higher; the header acks nothing. `displaced`, the id of the last event
             of a displaced stream, gets 204: do not reconnect.
           schema: { type: string, pattern: "^([0-9]+|displaced)?$", format: uint64-or-displaced }
+        - name: lastEventId
+          in: query
+          allowEmptyValue: true
+          description: The same as `Last-Event-ID`, for polyfills of EventSource. If both are given, the later one counts.
+          schema: { type: string, pattern: "^([0-9]+|displaced)?$", format: uint64-or-displaced }
+        - { name: padding, in: query, allowEmptyValue: true, description: Ignored. Polyfills send it., schema: { type: string } }
         - name: heartbeat
           in: query
           description: The requested interval between comments; `welcome` has the one in force.
@@ -737,7 +743,7 @@ paths:
         required: true
         description: The id of a user or a group.
         example: bob
-        schema: { type: string, pattern: "^[A-Za-z0-9+_.@-]{1,64}$" }
+        schema: { type: string, pattern: "^(user:)?[A-Za-z0-9+_.@-]{1,64}$" }
     put:
       tags: [conversations]
       operationId: mute
@@ -933,7 +939,7 @@ paths:
       tags: [contacts]
       operationId: lookupUsers
       summary: Find out which ids are registered
-      description: A user may look up 1000 ids on one day (UTC). A call that does not fit gets 429, and counts none of its ids.
+      description: A user may look up 1000 different ids on one day (UTC). A call that does not fit gets 429, and counts none of its ids.
       requestBody:
         required: false
         content:
@@ -942,7 +948,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                users: { type: array, maxItems: 1000, items: { $ref: "#/components/schemas/UserId" } }
+                users: { type: array, maxItems: 1000, items: { type: string } }
             example: { users: ["+4915112345678", bob] }
       responses:
         "200":
@@ -954,6 +960,7 @@ paths:
                 required: [users]
                 properties:
                   users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+                  invalid: { type: array, items: { type: string }, description: "The entries that cannot be user ids, if any. They are not counted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "409": { $ref: "#/components/responses/Conflict" }
@@ -1191,6 +1198,7 @@ paths:
       tags: [keys]
       operationId: lookupIdentities
       summary: List the devices and identities of several users
+      description: Strangers count towards the daily limit of lookups (`too_many_lookups`). See docs/prekeys.md.
       requestBody:
         required: false
         content:
@@ -1974,6 +1982,7 @@ paths:
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
+        "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
         "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2000,6 +2009,7 @@ paths:
         "404": { description: "You have no such upload; start again.", $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
+        "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
         "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2026,6 +2036,7 @@ paths:
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "413": { description: "The body goes beyond `Upload-Length`.", $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
+        "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
         "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2039,6 +2050,7 @@ paths:
         "404": { description: "You have no such upload; start again.", $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
+        "423": { $ref: "#/components/responses/Locked" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2894,6 +2906,12 @@ components:
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 426 }, code: { const: invalid_argument } } }
+    Locked:
+      description: Retry later, and keep the upload. It stands for a 429 or 503, after which tus clients would not resume.
+      headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
+      content:
+        application/problem+json:
+          schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 423 }, code: { enum: [rate_limited, unavailable] } } }
     RateLimited:
       description: Too many requests; retry after `retryAfterMs`.
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
@@ -2921,7 +2939,7 @@ components:
       description: The Bearer challenge.
       required: true
       schema: { type: string, pattern: "^Bearer " }
-    Location: { description: The path of what was created., required: true, schema: { type: string, pattern: "^/v1/" } }
+    Location: { description: "The path of what was created. Behind a path prefix it may be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/)(media|uploads)/" } }
     ETag: { description: "The file's SHA-256, in quotes.", required: true, schema: { type: string, pattern: '^"[0-9a-f]{64}"$' } }
     CacheControl: { description: "`private` with a token, and `public` until a link expires.", required: true, schema: { type: string, pattern: "immutable$" } }
     ContentDisposition: { description: "`inline` for raster images, audio and video; with the file's name.", required: true, schema: { type: string } }
@@ -3335,7 +3353,7 @@ components:
     MediaId: { type: string, pattern: "^m_[a-z2-7]{48}$" }
     VaultVersion: { type: string, pattern: "^[1-9][0-9]{0,19}$", format: uint64, description: "Never repeats for an account, even after a deletion or a restore." }
     MediaType: { type: string, enum: [image, video, audio, document], default: document }
-    FileName: { type: string, maxLength: 255, format: max-255-bytes, pattern: '^[^\x00-\x1f\x7f-\x9f]*$', description: Without control characters. }
+    FileName: { type: string, pattern: '^[^\x00-\x1f\x7f-\x9f]*$', description: Without control characters. It is shortened to 255 bytes and keeps its extension. }
     Sha256: { type: string, pattern: "^[0-9A-Fa-f]{64}$" }
     Media:
       type: object
@@ -3364,7 +3382,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, media_quota, disk_full, overloaded, vault_changed, vault_full]
+          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, overloaded, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

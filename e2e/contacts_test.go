@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // createUser returns the token of a new user's only device.
@@ -62,13 +63,13 @@ func TestContactsAndStatusSurviveACrash(t *testing.T) {
 	one.expectStatus(404, "POST "+gone+"/views", bob, "")
 	one.expectStatus(404, "POST "+kept+"/views", carol, "")
 
-	known := two.expectStatus(429, "POST /v1/contacts/lookup", carol, lookupBody(0, 1, "alice", "bob"))
-	unknown := three.expectStatus(429, "POST /v1/contacts/lookup", carol, lookupBody(0, 3))
+	known := two.expectStatus(429, "POST /v1/contacts/lookup", carol, lookupBody(1000, 1001, "alice", "carol"))
+	unknown := three.expectStatus(429, "POST /v1/contacts/lookup", carol, lookupBody(1000, 1003))
 	if known["detail"] != unknown["detail"] || known["users"] != nil {
 		t.Errorf("refusals differ: %v, %v", known, unknown)
 	}
-	expect(three, "POST /v1/contacts/lookup", carol, lookupBody(0, 1, "alice"), "users", "[alice]")
-	one.expectStatus(429, "POST /v1/contacts/lookup", carol, lookupBody(0, 1))
+	expect(three, "POST /v1/contacts/lookup", carol, lookupBody(0, 997, "alice"), "users", "[alice]")
+	one.expectStatus(429, "POST /v1/contacts/lookup", carol, lookupBody(1000, 1001))
 }
 
 // A watcher follows the list at once, and the next owner of a contact's name sees nothing.
@@ -97,4 +98,66 @@ func TestContactListDecidesPresence(t *testing.T) {
 	watcher = watch(bob, false)
 	s.expectStatus(204, "PUT /v1/contacts/bob", alice, "")
 	watcher.expectPresence(true)
+}
+
+// Beyond the daily limit, keys show nothing about strangers, and stay available for everyone else.
+func TestKeysOfStrangersCountAsLookups(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "4", "--rate-requests", "100000/100000")
+	members := strings.Fields("m1 m2 m3 m4 m5 m6 m7 m8 m9 alice")
+	tokens := s.people(1, append(strings.Fields("owner writer friend subscriber early stranger"), members...)...)
+	alice := tokens["alice/1"]
+	s.expectStatus(201, "POST /v1/groups", tokens["owner/1"], compact(map[string]any{"members": members}))
+	s.expectStatus(201, "POST /v1/groups", tokens["owner/1"], `{"type":"CHANNEL","members":["alice","subscriber"]}`)
+	s.expectStatus(204, "PUT /v1/contacts/friend", alice, "")
+	if status, out := s.rest("POST /v1/messages", tokens["writer/1"], fmt.Sprintf(`{"id":%q,"to":{"user":"alice"},"payload":"aGk="}`, newID())); status >= 300 {
+		t.Fatal(out)
+	}
+	skipNearMidnight(t)
+	s.expectStatus(200, "POST /v1/identities", alice, `{"users":["early"]}`)
+	for range 2 {
+		if got := compact(s.expectStatus(200, "POST /v1/contacts/lookup", alice, lookupBody(0, 999, "*100#"))); got != `{"invalid":["*100#"],"users":[]}` {
+			t.Errorf("the address book gives %s", got)
+		}
+	}
+	for _, call := range []string{"POST /v1/identities", "POST /v1/prekeys/claim"} {
+		for _, known := range [][]string{members, {"owner"}, append([]string{"writer", "friend", "early"}, members...)} {
+			s.expectStatus(200, call, alice, lookupBody(0, 0, known...))
+		}
+		for _, user := range []string{"stranger", "nobody", "subscriber"} {
+			// Released SDKs send plaintext after a refusal that is not retryable.
+			if got := s.expectStatus(429, call, alice, lookupBody(0, 0, "m1", user)); got["reason"] != "too_many_lookups" || got["retryable"] != true {
+				t.Errorf("%s for %s: %v", call, user, got)
+			}
+		}
+	}
+}
+
+// skipNearMidnight skips the rest of a test that a new day's limits would spoil.
+func skipNearMidnight(t *testing.T) {
+	if now := time.Now().UTC(); now.Add(2*time.Minute).Day() != now.Day() {
+		t.Skip("the day is about to end")
+	}
+}
+
+// A call that protects against a user must not succeed without effect because of an id's case.
+func TestOtherCaseDoesNotFailSilently(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "4")
+	alice := s.createUser("alice")
+	register(t, s, "Chief", "correct horse")
+	group := fmt.Sprint(s.expectStatus(201, "POST /v1/groups", alice, `{"members":["Chief"]}`)["group"])
+	s.expectStatus(204, "PUT /v1/contacts/Chief", alice, "")
+	s.expectStatus(400, "POST /v1/statuses", alice, `{"payload":"aGk=","only":["chief"]}`)
+	for _, call := range []string{"PUT /v1/users/alice/blocks/%s", "PUT /v1/conversations/%s/mute", "DELETE /v1/contacts/%s", "DELETE /v1/groups/" + group + "/members/%s"} {
+		for _, user := range []string{"chief", "CHIEF"} {
+			if got := s.expectStatus(400, fmt.Sprintf(call, user), alice, ""); !strings.Contains(fmt.Sprint(got["detail"]), "did you mean Chief?") {
+				t.Errorf("%s: %v", call, got)
+			}
+		}
+		for _, user := range []string{"nobody", "Chief"} {
+			s.expectStatus(204, fmt.Sprintf(call, user), alice, "")
+		}
+	}
+	s.expectStatus(204, "DELETE /v1/conversations/user:Chief/mute", alice, "")
 }

@@ -37,6 +37,7 @@ func TestMediaUploadAndDownload(t *testing.T) {
 	if !bytes.Equal(got, photo) || header.Get("Content-Type") != "image/jpeg" || named["filename"] != "café.jpg" || !strings.Contains(header.Get("Cache-Control"), "immutable") {
 		t.Errorf("got %d bytes with %v", len(got), header)
 	}
+	bob.exchange(304, "GET", path, "", "If-None-Match: \"other\"\n"+header.Get("Etag")) // on two lines
 	bob.exchange(304, "GET", path, "", "If-None-Match: "+header.Get("Etag"))
 	if _, part := bob.exchange(206, "GET", path, "", "Range: bytes=65530-131080"); !bytes.Equal(part, photo[65530:131081]) {
 		t.Error("the range has wrong bytes")

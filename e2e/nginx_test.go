@@ -120,8 +120,10 @@ func TestBehindNginx(t *testing.T) {
 		t.Error(err)
 	}
 
-	// While the node is down, nginx tells streams to retry.
+	// While the node is down, nginx tells uploads and streams to retry.
 	s.kill()
+	files.exchange(423, "HEAD", "/v1/uploads/u", "", tusVersion)
+	files.exchange(502, "HEAD", "/v1/uploads/u", "", tusVersion, "Pragma: no-cache")
 	var last event
 	if err := bob.events(t.Context(), "", func(e event) error { last = e; return nil }); last.retry == "" {
 		t.Errorf("%+v, %v", last, err)

@@ -167,6 +167,10 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	s := startServer(t)
 	for _, user := range []string{"olga", "nina", "otto", "nick"} {
 		register(t, s, user, "correct horse")
+		// Members of a group need none of the day's lookups.
+		token := linkDevice(t, s, user, "correct horse")
+		s.expectStatus(200, "POST /v1/contacts/lookup", token, lookupBody(0, 1000))
+		s.expectStatus(204, "DELETE /v1/devices/1", token, "")
 	}
 	olga, nina := newTalker(t, s, "olga", older), newTalker(t, s, "nina", current)
 	otto, nick := newTalker(t, s, "otto", older), newTalker(t, s, "nick", current)

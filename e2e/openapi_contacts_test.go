@@ -18,7 +18,7 @@ func (w *walk) contacts(t *testing.T) {
 	w.ask(t, 204, "PUT /v1/contacts/alice", w.bob, "")
 	w.ask(t, 204, "DELETE /v1/contacts/lookup", w.alice, "") // a user of that name
 	w.ask(t, 200, "GET /v1/contacts?after=a&limit=1", w.alice, "")
-	w.ask(t, 200, "POST /v1/contacts/lookup", w.alice, `{"users":["bob","nobody"]}`)
+	w.ask(t, 200, "POST /v1/contacts/lookup", w.alice, `{"users":["bob","nobody","*100#"]}`)
 	id := w.postStatus(t, w.alice, `{"kind":"TEXT","payload":"aGk","only":["bob"]}`)
 	post := "/v1/statuses/" + id
 	w.ask(t, 200, "GET /v1/statuses?limit=1", w.bob, "")

@@ -92,7 +92,7 @@ func newFuzz(t *testing.T) *fuzz {
 		"login.password": {password, "not the password"}, "renewToken.password": {password, "not the password"},
 		"setPassword.old": {"not the password"}, "deleteAccount.password": {"not the password"},
 		"listMessages.conversation": {"bob", "user:bob", "nobody"}, "after": {"0", "1"}, "seq": {"1", "2", "99999"},
-		"!wait": {"0s", "0.01s", "20ms"}, "Last-Event-ID": {"0", "1", "displaced"},
+		"!wait": {"0s", "0.01s", "20ms"}, "Last-Event-ID": {"0", "1", "displaced"}, "lastEventId": {"0", "1", "displaced"},
 		"!ttl":    {"3600s", "86400.5s"}, // nothing may expire meanwhile
 		"members": {"alice", "bob", "nobody"}, "order": {"1", "2", "99"}, "listGroups.after": {"g_m"}, "listMembers.after": {"alice"},
 		"!Idempotency-Key": {"one", `"two"`, newID()}, // HTTP would trim the white space of a drawn one

@@ -341,6 +341,9 @@ func (w *walk) often(t *testing.T) {
 				t.Fatalf("%s is not limited", c.Name)
 			}
 		}
+		if c.Op.Responses.Status(423) != nil {
+			w.ask(t, 423, w.line(c), token, "", tusVersion)
+		}
 	}
 	// Of several that compete for the only place, one gets it each second, and the rest give up.
 	w.server = startServer(t, "--unauthenticated-per-address", "1")

@@ -104,7 +104,7 @@ func (c *rest) request(ctx context.Context, method, path, body string, headers .
 	}
 	for _, h := range headers {
 		name, value, _ := strings.Cut(h, ": ")
-		r.Header.Set(name, value)
+		r.Header[http.CanonicalHeaderKey(name)] = strings.Split(value, "\n")
 	}
 	return c.http.Do(r)
 }

@@ -108,7 +108,7 @@ func (s *Service) CreateResumable(ctx context.Context, row *storepb.MediaRow, le
 // admitBacklog refuses unfinished uploads that are too many, or could not all be finished today.
 func (s *Service) admitBacklog(ctx context.Context, row *storepb.MediaRow, b backlog) *nodepb.Fault {
 	if b.uploads > limits.MediaUnfinished {
-		return fault.New(fault.RateLimited, "", "you already have %d unfinished uploads; finish or delete one", limits.MediaUnfinished)
+		return fault.New(fault.RateLimited, fault.ReasonUploadLimit, "you already have %d unfinished uploads; finish or delete one", limits.MediaUnfinished)
 	}
 	if b.uploads == 1 {
 		return nil // Admit has checked it

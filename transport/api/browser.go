@@ -13,13 +13,16 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/transport/api/media"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// ForBrowsers adds CORS and the retries of event streams to a handler. The caller puts it in
-// front of everything that can refuse a request, since both apply to refusals too.
-func (a *API) ForBrowsers(next http.Handler) http.Handler { return a.withCORS(retryStreams(next)) }
+// ForBrowsers adds CORS and the retries of event streams and tus to a handler. The caller puts it in
+// front of everything that can refuse a request, since they apply to refusals too.
+func (a *API) ForBrowsers(next http.Handler) http.Handler {
+	return a.withCORS(retryStreams(media.RetryTus(next)))
+}
 
 // preflightLogEvery limits the warnings about refused preflights, which any client can cause.
 const preflightLogEvery = time.Minute
@@ -31,6 +34,7 @@ func (a *API) withCORS(next http.Handler) http.Handler {
 		"Authorization", "Cache-Control", "Content-Encoding", "Content-Type", "Idempotency-Key", "Last-Event-ID",
 		"If-Match", "If-None-Match", "If-Range", "Range",
 		"Tus-Resumable", "Upload-Length", "Upload-Metadata", "Upload-Offset", "X-HTTP-Method-Override", "X-Request-ID", "X-Requested-With",
+		"Upload-Concat", "Upload-Defer-Length", // so that a page can read why they are refused
 	}
 	exposed := []string{
 		"Retry-After", "Accept-Ranges", "Content-Disposition", "Content-Range", "ETag", "Location", "Rookery-Media-Id",

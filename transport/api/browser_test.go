@@ -62,3 +62,30 @@ func TestRetryableRefusalOfAStream(t *testing.T) {
 		}
 	}
 }
+
+// Whichever layer refuses a tus call for the moment, each client gets the status at which it resumes.
+func TestRetryableRefusalOfAnUpload(t *testing.T) {
+	w := newWorld(t, func(*Config) {})
+	for _, c := range []struct {
+		method string
+		header http.Header
+		code   fault.Code
+		want   int
+	}{
+		{"HEAD", http.Header{}, fault.Unavailable, 423},
+		{"POST", http.Header{"X-Http-Method-Override": {"head"}}, fault.Unavailable, 423},
+		{"PATCH", http.Header{}, fault.RateLimited, 423},
+		{"PATCH", http.Header{}, fault.Unavailable, 503},
+		{"HEAD", http.Header{}, fault.NotFound, 404},
+		{"HEAD", http.Header{"Pragma": {"no-cache"}}, fault.Unavailable, 503},
+		{"HEAD", http.Header{"Accept-Encoding": {"identity"}, "User-Agent": {"Go-http-client/1.1"}}, fault.Unavailable, 503},
+	} {
+		r, out := httptest.NewRequest(c.method, "/v1/uploads/u", nil), httptest.NewRecorder()
+		r.Header = c.header
+		r.Header.Set("Tus-Resumable", "1.0.0")
+		w.api.ForBrowsers(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { ws.Refuse(w, 0, c.code, "why") })).ServeHTTP(out, r)
+		if out.Code != c.want || !strings.Contains(out.Body.String(), string(c.code)) {
+			t.Errorf("%v: %d %s", c, out.Code, out.Body)
+		}
+	}
+}

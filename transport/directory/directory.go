@@ -74,6 +74,23 @@ func (d *Directory) Generation(ctx context.Context, user string) (uint32, *nodep
 	return info.GetGeneration(), f
 }
 
+// Target is Generation for a call that protects against a user. It refuses an id that is registered
+// only in another case, because the call would succeed and protect against nobody.
+func (d *Directory) Target(ctx context.Context, field, user string) (uint32, *nodepb.Fault) {
+	if d.exact() {
+		return 0, nil
+	}
+	info, f := d.nameInfo(ctx, user)
+	if f != nil || info.GetExists() {
+		return info.GetGeneration(), f
+	}
+	twins, f := d.Twins(ctx, user)
+	if len(twins) > 0 {
+		f = fault.OtherCase(field, user, twins[0])
+	}
+	return info.GetGeneration(), f
+}
+
 // Twins returns the other ids in use that differ from user only in case.
 func (d *Directory) Twins(ctx context.Context, user string) ([]string, *nodepb.Fault) {
 	if d.exact() {

@@ -28,7 +28,7 @@ func setBlock(blocked bool) rest.Handler {
 		}
 		m := &nodepb.SetBlock{User: user, Blocked: blocked}
 		if blocked {
-			if m.Generation, f = c.Directory.Generation(c.Context(), user); f != nil {
+			if m.Generation, f = c.Directory.Target(c.Context(), "user", user); f != nil {
 				return rest.Reply{}, f
 			}
 		}

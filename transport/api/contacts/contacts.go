@@ -2,6 +2,7 @@
 package contacts
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -106,16 +107,25 @@ func lookup(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f := c.Read(rest.Fields{"users": &given}); f != nil {
 		return rest.Reply{}, f
 	}
-	users, f := rest.DistinctUsers("users", given, limits.LookupIDs)
+	if len(given) > limits.LookupIDs {
+		return rest.Reply{}, rest.Invalid("users", fmt.Sprintf("has %d ids, and may have at most %d", len(given), limits.LookupIDs))
+	}
+	var valid, invalid []string // an address book also holds service codes, and numbers as people write them
+	for _, id := range given {
+		if ident.CheckUser(id) == nil {
+			valid = append(valid, id)
+		} else {
+			invalid = append(invalid, id)
+		}
+	}
+	users, f := rest.DistinctUsers("users", valid, limits.LookupIDs)
 	if f != nil {
 		return rest.Reply{}, f
 	}
 	if f := c.Charge(len(users) / rest.AsksPerToken); f != nil {
 		return rest.Reply{}, f
 	}
-	q := c.OwnRequest()
-	q.Body = &nodepb.Ask_ChargeLookup{ChargeLookup: &nodepb.ChargeLookup{Ids: uint32(len(users))}}
-	if _, f := c.Confirm(q); f != nil {
+	if f := c.ChargeLookup(users); f != nil {
 		return rest.Reply{}, f
 	}
 	if f := c.InParallel(len(users), func(i int) *nodepb.Fault {
@@ -127,7 +137,10 @@ func lookup(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	}); f != nil {
 		return rest.Reply{}, f
 	}
-	return rest.Object(http.StatusOK, map[string]any{"users": withoutEmpty(users)})
+	return rest.Object(http.StatusOK, struct {
+		Users   []string `json:"users"`
+		Invalid []string `json:"invalid,omitempty"`
+	}{withoutEmpty(users), invalid})
 }
 
 // owners returns the present owners of names, or else the next ones.

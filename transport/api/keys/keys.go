@@ -168,11 +168,17 @@ func keysOfUsers(claim bool) rest.Handler {
 		if f == nil {
 			_, f = c.Linked()
 		}
+		if f == nil {
+			f = c.Charge(len(users) / rest.AsksPerToken)
+		}
+		if f == nil {
+			f = chargeStrangers(c, users)
+		}
 		if f != nil {
 			return rest.Reply{}, f
 		}
 		found, answers := make([][]deviceKeys, len(users)), make([]*nodepb.Keys, len(users))
-		if f := c.ForEach(len(users), func(i int) (f *nodepb.Fault) {
+		if f := c.InParallel(len(users), func(i int) (f *nodepb.Fault) {
 			found[i], answers[i], f = keysOf(c, users[i], &nodepb.GetKeys{Claim: claim, Devices: only[users[i]]}, !claim)
 			return f
 		}); f != nil {

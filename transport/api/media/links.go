@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"net/http"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -59,6 +60,23 @@ func (a *API) linkBase(r *http.Request) string {
 		return ""
 	}
 	return strings.Replace(socket.Scheme, "ws", "http", 1) + "://" + socket.Host + strings.TrimSuffix(socket.EscapedPath(), "/v1/ws")
+}
+
+// location is the Location of what a POST has created under its path. A client that has asked another
+// host than the public one may not have passed the proxy, so it gets a relative reference.
+func (a *API) location(r *http.Request, id string) string {
+	socket, err := url.Parse(a.ownURL(r))
+	if err != nil { // the Host header is no host
+		return r.URL.Path + "/" + id
+	}
+	prefix, known := strings.CutSuffix(socket.EscapedPath(), "/v1/ws")
+	switch {
+	case known && prefix != "" && strings.EqualFold(socket.Host, r.Host):
+		return prefix + r.URL.Path + "/" + id
+	case known && prefix != "", r.Header.Get("X-Forwarded-Prefix") != "":
+		return path.Base(r.URL.Path) + "/" + id
+	}
+	return r.URL.Path + "/" + id
 }
 
 func signLink(key auth.Key, id, expires string) string {

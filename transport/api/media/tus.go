@@ -2,14 +2,13 @@ package media
 
 import (
 	"cmp"
-	"encoding/base64"
-	"mime"
 	"net/http"
 	"strconv"
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/tus"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -49,7 +48,7 @@ func OverrideMethod(r *http.Request) *http.Request {
 		return r
 	}
 	changed := *r
-	changed.Method = cmp.Or(r.Header.Get("X-Http-Method-Override"), r.Method)
+	changed.Method = cmp.Or(strings.ToUpper(r.Header.Get("X-Http-Method-Override")), r.Method)
 	return &changed
 }
 
@@ -85,7 +84,7 @@ func (a *API) createUpload(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 	row := &storepb.MediaRow{Owner: m.Caller.User, Account: m.account}
 	metadata := strings.Join(m.R.Header.Values("Upload-Metadata"), ",")
 	length, f := byteCount(m.R.Header, "Upload-Length")
-	if f = cmp.Or(f, readMetadata(metadata, row)); f != nil {
+	if f = cmp.Or(refuseExtensions(m.R.Header), f, readMetadata(metadata, row)); f != nil {
 		return rest.Reply{}, f
 	}
 	switch most := a.live().maxBytes(row.GetType()); {
@@ -111,8 +110,19 @@ func (a *API) createUpload(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 			return rest.Reply{}, f
 		}
 	}
-	m.W.Header().Set("Location", uploadsPath+"/"+m.id)
+	m.W.Header().Set("Location", a.location(m.R, m.id))
 	return a.reportUpload(m, http.StatusCreated, state)
+}
+
+// refuseExtensions names the extensions of tus that clients use without asking, and that the server lacks.
+func refuseExtensions(h http.Header) *nodepb.Fault {
+	switch {
+	case h.Get("Upload-Concat") != "": // each part would become a file of its own
+		return rest.Invalid("Upload-Concat", "is not supported; turn off parallel uploads")
+	case h.Get("Upload-Defer-Length") != "" && h.Get("Upload-Length") == "":
+		return rest.Invalid("Upload-Length", "must be given at once; Upload-Defer-Length is not supported")
+	}
+	return nil
 }
 
 // appendToUpload: PATCH /v1/uploads/{upload}.
@@ -195,7 +205,7 @@ func (a *API) reportUpload(m *mediaCall, status int, state tus.State) (rest.Repl
 }
 
 func hasTusBody(r *http.Request) bool {
-	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // a type that cannot be read is no type
+	kind, _ := parseHeader(r.Header.Get("Content-Type"))
 	return kind == tusBody
 }
 
@@ -223,8 +233,8 @@ func readMetadata(header string, row *storepb.MediaRow) *nodepb.Fault {
 	values := map[string]string{}
 	for pair := range strings.SplitSeq(header, ",") {
 		key, encoded, _ := strings.Cut(strings.TrimSpace(pair), " ")
-		value, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
-		if _, twice := values[key]; twice || err != nil {
+		value, err := plaintext.Base64(encoded)
+		if _, twice := values[key]; twice && key != "" || err != nil {
 			return rest.Invalid(field, "must list different keys, each with a space and its value in base64, separated by commas")
 		}
 		values[key] = string(value)
@@ -233,7 +243,6 @@ func readMetadata(header string, row *storepb.MediaRow) *nodepb.Fault {
 	if strings.Contains(kind, "/") {
 		contentType = kind
 	}
-	contentType, _, _ = mime.ParseMediaType(contentType) // a type that cannot be read is no type
 	row.ContentType = storedType(contentType)
 	return cmp.Or(
 		mediaTypeParameter(&row.Type)(field+": type", typeOfWidget(kind)),

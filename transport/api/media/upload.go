@@ -1,20 +1,17 @@
 package media
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
-	"mime"
 	"mime/multipart"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
-
-	"golang.org/x/text/unicode/norm"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -72,7 +69,7 @@ func (a *API) upload(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, cmp.Or(body.fault, limited.fault, f)
 	}
 	a.metrics.uploaded.Add(float64(view.GetFile().GetSize()))
-	m.W.Header().Set("Location", mediaPath+"/"+view.GetId())
+	m.W.Header().Set("Location", a.location(m.R, view.GetId()))
 	return rest.Object(http.StatusCreated, viewMedia(view))
 }
 
@@ -109,41 +106,41 @@ func typeOfWidget(value string) string {
 	return family
 }
 
-// fileNameParameter reads a file name. It composes the name, because macOS decomposes accents,
-// and a lookup from another system should find it.
-func fileNameParameter(to *string) rest.Parameter {
-	return func(name, value string) *nodepb.Fault {
-		switch {
-		case !utf8.ValidString(value):
-			return rest.Invalid(name, "must be UTF-8")
-		case strings.ContainsFunc(value, unicode.IsControl):
-			return rest.Invalid(name, "must not hold control characters")
-		}
-		*to = norm.NFC.String(value)
-		return rest.AtMost(name, *to, limits.MediaName)
-	}
-}
-
 // openFile finds the file in a body, and completes the row from what comes with it. The size
 // is a lower bound.
 func openFile(contentType string, body *uploadBody, row *storepb.MediaRow) (file io.Reader, size int64, f *nodepb.Fault) {
-	kind, params, _ := mime.ParseMediaType(contentType) // a type that cannot be read is no type
-	if kind != "multipart/form-data" {
+	kind, params := parseHeader(contentType)
+	var from io.Reader = body
+	isForm := kind == "multipart/form-data"
+	if kind == "multipart/mixed" { // OkHttp's default for a form, but also the type of a mail that is the file itself
+		buffered, field := bufio.NewReader(body), "--"+params["boundary"]+"\r\nContent-Disposition: form-data"
+		start, _ := buffered.Peek(len(field))
+		if body.fault != nil {
+			return nil, 0, body.fault
+		}
+		from, isForm = buffered, strings.EqualFold(string(start), field)
+	}
+	if !isForm {
 		row.ContentType = storedType(kind)
-		return body, max(0, body.declared), nil
+		return from, max(0, body.declared), nil
 	}
 	if params["boundary"] == "" {
 		return nil, 0, rest.Invalid("Content-Type", "multipart/form-data needs a well-formed boundary; let the HTTP library set this header")
 	}
-	head := &io.LimitedReader{R: body, N: formBytes}
+	head := &io.LimitedReader{R: from, N: formBytes}
 	form := multipart.NewReader(head, params["boundary"])
+	hint := " in its first 64 KiB"
 	for {
 		part, err := form.NextPart()
 		if err != nil {
-			return nil, 0, rest.Invalid("body", `the form has no field "file" in its first 64 KiB`)
+			return nil, 0, rest.Invalid("body", `the form has no field "file"`+hint)
 		}
-		if part.FormName() != "file" {
-			if f := readFormField(part, row); f != nil {
+		field, name := partNames(part)
+		if field != "file" {
+			if name != "" {
+				hint = fmt.Sprintf("; rename its field %.64q", field)
+			}
+			if f := readFormField(field, part, row); f != nil {
 				return nil, 0, f
 			}
 			continue
@@ -152,32 +149,20 @@ func openFile(contentType string, body *uploadBody, row *storepb.MediaRow) (file
 			return nil, 0, rest.Invalid("Content-Transfer-Encoding", "base64 is not supported; send the file as it is")
 		}
 		if row.GetName() == "" {
-			if f := fileNameParameter(&row.Name)("filename", partFileName(part)); f != nil {
+			if f := fileNameParameter(&row.Name)("filename", name); f != nil {
 				return nil, 0, f
 			}
 		}
-		kind, _, _ = mime.ParseMediaType(part.Header.Get("Content-Type"))
-		row.ContentType, head.N = storedType(kind), limits.MediaBytesMax+formBytes
+		row.ContentType, head.N = storedType(part.Header.Get("Content-Type")), limits.MediaBytesMax+formBytes
 		return &formFile{part: part, form: form, rest: head, body: body, row: row}, max(0, body.declared-2*formBytes), nil
 	}
 }
 
-// partFileName is the name of a form's file, without a Windows path. .NET encodes names that are
-// not ASCII as in mail headers (RFC 2047).
-func partFileName(part *multipart.Part) string {
-	name := part.FileName()
-	_, params, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FileName would cut base64 at a slash
-	if decoded, err := new(mime.WordDecoder).Decode(params["filename"]); err == nil {
-		name = decoded
-	}
-	return name[strings.LastIndexAny(name, `/\`)+1:]
-}
-
 // readFormField reads "type" or "name", unless the query has given it. Upload widgets add
 // fields of their own, which are ignored.
-func readFormField(part *multipart.Part, row *storepb.MediaRow) *nodepb.Fault {
+func readFormField(name string, part io.Reader, row *storepb.MediaRow) *nodepb.Fault {
 	var read rest.Parameter
-	switch name := part.FormName(); {
+	switch {
 	case name == "type" && row.GetType() == "":
 		read = func(name, value string) *nodepb.Fault {
 			return mediaTypeParameter(&row.Type)(name, typeOfWidget(value))
@@ -194,15 +179,7 @@ func readFormField(part *multipart.Part, row *storepb.MediaRow) *nodepb.Fault {
 	if len(value) == 0 { // browsers send the fields that were left blank
 		return nil
 	}
-	return read(part.FormName(), string(value))
-}
-
-// storedType is the content type to keep for an upload. curl labels any body as a form.
-func storedType(kind string) string {
-	if !strings.Contains(kind, "/") || len(kind) > limits.MediaName || kind == "application/x-www-form-urlencoded" {
-		return octetStream
-	}
-	return kind
+	return read(name, string(value))
 }
 
 // formFile is the file of a form. It ends only once the whole form has arrived, and had no second file.
@@ -236,14 +213,16 @@ func (f *formFile) finish() error {
 			return io.EOF
 		case err != nil:
 			return f.body.fail(rest.Invalid("body", "the form is not well-formed after its file"))
-		case part.FormName() == "file":
+		}
+		switch field, _ := partNames(part); field {
+		case "file":
 			return f.body.fail(rest.Invalid("file", "is given twice; upload one file at a time"))
-		case part.FormName() == "type":
+		case "type":
 			if kind, _ := io.ReadAll(part); len(kind) > 0 && typeOfWidget(string(kind)) != f.row.GetType() {
 				return f.body.fail(rest.Invalid("type", "must come before the file in the form, or in the query"))
 			}
 		default:
-			if refusal := readFormField(part, f.row); refusal != nil {
+			if refusal := readFormField(field, part, f.row); refusal != nil {
 				return f.body.fail(refusal)
 			}
 		}

@@ -122,17 +122,21 @@ func checkPeer(id string) error {
 	return ident.CheckUser(id)
 }
 
-// setMute answers alike whether or not a user exists.
+// setMute also accepts an id without an account.
 func setMute(muted bool) rest.Handler {
 	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-		m := &nodepb.SetMute{Peer: c.R.PathValue("conversation"), Muted: muted}
+		peer := c.R.PathValue("conversation")
+		if user, f := c.PathUser("conversation"); f == nil {
+			peer = user
+		}
+		m := &nodepb.SetMute{Peer: peer, Muted: muted}
 		if err := checkPeer(m.GetPeer()); err != nil {
 			return rest.Reply{}, rest.Invalid("conversation", err.Error())
 		}
 		var f *nodepb.Fault
 		if muted {
 			if m.Until, f = muteEnd(c); f == nil && !frames.IsGroup(m.GetPeer()) {
-				m.Generation, f = c.Directory.Generation(c.Context(), m.GetPeer())
+				m.Generation, f = c.Directory.Target(c.Context(), "conversation", m.GetPeer())
 			}
 		}
 		if f != nil {
@@ -151,9 +155,6 @@ func muteEnd(c *rest.Call) (uint64, *nodepb.Fault) {
 	if f := c.Read(rest.Fields{"until": &text}); f != nil || text == nil {
 		return 0, f
 	}
-	until, err := time.Parse(time.RFC3339, strings.ToUpper(*text))
-	if err != nil || until.UTC().Year() > 9999 {
-		return 0, rest.Invalid("until", `must be a time with a zone, such as "2031-05-04T08:00:00Z"`)
-	}
-	return uint64(max(1, until.UnixMilli())), nil
+	until, f := rest.Time("until", *text)
+	return uint64(max(1, until.UnixMilli())), f
 }

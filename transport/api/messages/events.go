@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/events"
@@ -24,14 +24,14 @@ type Streams interface {
 // events: GET /v1/events. The request is validated first, because an error after
 // the stream has begun can only be its last event.
 func (a *API) events(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	heartbeat, f := heartbeatQuery(c.R.URL)
+	heartbeat, inQuery, f := eventsQuery(c.R.URL)
 	if f != nil {
 		return rest.Reply{}, f
 	}
 	if !rest.Accepts(c.R.Header, frames.MediaEventStream) {
 		return rest.Reply{}, rest.Invalid("Accept", "must allow "+frames.MediaEventStream)
 	}
-	after, displaced, f := lastEventID(c.R.Header)
+	after, displaced, f := lastEventID(c.R.Header, inQuery)
 	switch {
 	case f != nil:
 		return rest.Reply{}, f
@@ -51,41 +51,42 @@ func (a *API) events(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	return rest.Reply{}, f
 }
 
-// lastEventID returns the seq after which the client resumes.
-func lastEventID(h http.Header) (after uint64, displaced bool, f *nodepb.Fault) {
-	values := h.Values(frames.LastEventID)
-	switch {
-	case len(values) == 0 || len(values) == 1 && values[0] == "":
-		return 0, false, nil
-	case len(values) > 1:
+// lastEventParameter is where polyfills of EventSource put the Last-Event-ID.
+const lastEventParameter = "lastEventId"
+
+// lastEventID returns the seq after which the client resumes. A client keeps only one of the header
+// and the parameter current, and repeats the other as it began, so the later one counts.
+func lastEventID(h http.Header, inQuery string) (after uint64, displaced bool, f *nodepb.Fault) {
+	if len(h.Values(frames.LastEventID)) > 1 {
 		return 0, false, rest.Invalid(frames.LastEventID, "is given twice")
-	case values[0] == frames.Displaced:
-		return 0, true, nil
 	}
-	after, err := strconv.ParseUint(values[0], 10, 64)
-	if err != nil {
-		return 0, false, rest.Invalid(frames.LastEventID, "must be the id of an event, which is a seq")
+	for _, given := range []struct{ field, id string }{{frames.LastEventID, h.Get(frames.LastEventID)}, {lastEventParameter, inQuery}} {
+		switch seq, err := strconv.ParseUint(cmp.Or(given.id, "0"), 10, 64); {
+		case given.id == frames.Displaced:
+			displaced = true
+		case err != nil:
+			return 0, false, rest.Invalid(given.field, "must be the id of an event, which is a seq")
+		default:
+			after = max(after, seq)
+		}
 	}
-	return after, false, nil
+	return after, displaced, nil
 }
 
-func heartbeatQuery(u *url.URL) (time.Duration, *nodepb.Fault) {
-	query, err := url.ParseQuery(u.RawQuery)
-	if err != nil {
-		return 0, rest.Invalid("query", "is not well-formed")
-	}
-	heartbeat := time.Duration(0)
-	for name, values := range query {
-		switch {
-		case name != "heartbeat":
-			return 0, fault.New(fault.InvalidArgument, fault.ReasonUnknownField, "%q: unknown parameter", name[:min(len(name), limits.UserID)])
-		case len(values) != 1:
-			return 0, rest.Invalid(name, "is given twice")
-		}
-		var ok bool
-		if heartbeat, ok = rest.Duration(values[0]); !ok {
-			return 0, rest.Invalid(name, "must be a duration, such as 30s")
-		}
-	}
-	return heartbeat, nil
+func eventsQuery(u *url.URL) (heartbeat time.Duration, lastEvent string, f *nodepb.Fault) {
+	f = rest.ReadQuery(u, rest.Parameters{
+		"heartbeat": func(name, value string) *nodepb.Fault {
+			var ok bool
+			if heartbeat, ok = rest.Duration(value); !ok {
+				return rest.Invalid(name, "must be a duration, such as 30s")
+			}
+			return nil
+		},
+		lastEventParameter: func(_, value string) *nodepb.Fault {
+			lastEvent = value
+			return nil
+		},
+		"padding": func(_, _ string) *nodepb.Fault { return nil }, // event-source-polyfill adds it on some XMLHttpRequests
+	})
+	return heartbeat, lastEvent, f
 }

@@ -213,7 +213,8 @@ func ReadValue(value json.RawMessage, to any, path string) *nodepb.Fault {
 	if inner, ok := to.(Fields); ok { // which names the field that is wrong in it
 		return inner.parse(value, path+".")
 	}
-	if _, list := to.(*[]string); !list && !utf8.Valid(value) { // a list names the item that is wrong
+	_, array := to.(Array)
+	if _, list := to.(*[]string); !list && !array && !utf8.Valid(value) { // a list names the item that is wrong
 		return Invalid(path, "is not valid UTF-8")
 	}
 	switch to := to.(type) {
@@ -255,7 +256,7 @@ func ReadValue(value json.RawMessage, to any, path string) *nodepb.Fault {
 		}
 	case *[]byte:
 		var v wrapperspb.BytesValue
-		if protojson.Unmarshal(value, &v) != nil {
+		if protojson.Unmarshal(withoutLineBreaks(value), &v) != nil {
 			return Invalid(path, "must be base64")
 		}
 		*to = v.GetValue()
@@ -277,6 +278,12 @@ func ReadValue(value json.RawMessage, to any, path string) *nodepb.Fault {
 		*to = v.GetValue()
 	}
 	return nil
+}
+
+// withoutLineBreaks joins the lines of a JSON string. The base64 encoders of Android, Ruby and
+// coreutils break lines by default.
+func withoutLineBreaks(value []byte) []byte {
+	return bytes.ReplaceAll(bytes.ReplaceAll(value, []byte(`\n`), nil), []byte(`\r`), nil)
 }
 
 // AtMost limits the length of a field in bytes.

@@ -54,3 +54,13 @@ func Accepts(h http.Header, media string) bool {
 	}
 	return len(values) == 0
 }
+
+// joinLists puts each of the headers that hold a list on one line (RFC 9110, section 5.3), because
+// Header.Get and http.ServeContent read only the first.
+func joinLists(h http.Header) {
+	for _, name := range [...]string{"Content-Encoding", "If-Match", "If-None-Match"} {
+		if len(h[name]) > 1 {
+			h.Set(name, strings.Join(h[name], ", "))
+		}
+	}
+}

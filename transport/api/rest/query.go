@@ -26,8 +26,9 @@ type Parameters map[string]Parameter
 func ReadQuery(u *url.URL, into Parameters) *nodepb.Fault {
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return Invalid("query", "is not well-formed")
+		return Invalid("query", "is not well-formed: write a semicolon as %3B, and a percent sign as %25")
 	}
+	delete(query, "_") // jQuery and polyfills of fetch add it to bypass caches
 	for name, values := range query {
 		shown := name[:min(len(name), limits.UserID)]
 		if len(values) != 1 {

@@ -64,6 +64,7 @@ func NewServer(cfg Config) *Server {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
+	joinLists(r.Header)
 	h, pattern := s.mux.Handler(r)
 	if pattern != "" && !redirected(r) {
 		s.mux.ServeHTTP(w, r)

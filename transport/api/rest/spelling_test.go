@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
 )
@@ -47,6 +48,32 @@ func TestBodySpellings(t *testing.T) {
 		f := (&Call{server: s, R: r, W: httptest.NewRecorder()}).Read(Fields{"user": &user, "deviceName": &name, "device": &device})
 		if f.GetMessage() != c.refusal || f == nil && (name != "a/é" || device != 5) {
 			t.Errorf("%.60q: %q, %d, %v", c.body, name, device, f)
+		}
+	}
+}
+
+// Date libraries print the same moment in many ways. Only one without a zone is ambiguous.
+func TestTimeSpellings(t *testing.T) {
+	for _, text := range []string{
+		"2031-05-04t08:00:00.0000000z", "2031-05-04 10:00:00+02:00", "2031-05-04T13:30:00+0530", "2031-05-04 05:00:00-03", "2031-05-04T08:00Z",
+		"2031-05-04T10:00+02:00[Europe/Berlin]", "2031-05-04 08:00:00 +0000", "2031-05-04 10:00:00 +0200 CEST", "2031-05-04 08:00:00 UTC",
+	} {
+		if at, f := Time("until", text); !at.Equal(time.Date(2031, 5, 4, 8, 0, 0, 0, time.UTC)) {
+			t.Errorf("%s: %v, %v", text, at, f)
+		}
+	}
+	for _, text := range []string{"2031-05-04T08:00:00", "2031-05-04", "2031-05-04 08:00:00 CST", "2031-02-30T08:00Z", "9999-12-31T23:00-05"} {
+		if at, f := Time("until", text); f == nil {
+			t.Errorf("%s is read as %v", text, at)
+		}
+	}
+}
+
+func TestBase64InLines(t *testing.T) {
+	for _, text := range []string{`"aGk=\n"`, `"aG\r\nk="`, `"aGk\n"`} {
+		var got []byte
+		if f := ReadValue([]byte(text), &got, "key"); string(got) != "hi" {
+			t.Errorf("%s: %q, %v", text, got, f)
 		}
 	}
 }
