@@ -2,6 +2,7 @@ package control
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -90,6 +91,11 @@ func (l *largeCluster) check(v *View) (fullest int) {
 	if slices.Max(leaders)-slices.Min(leaders) > 1 {
 		l.t.Fatalf("nodes lead %d to %d groups", slices.Min(leaders), slices.Max(leaders))
 	}
+	capacity := (2*Replicas*len(v.Replicas) + len(leaders) - 1) / len(leaders)
+	if slices.Max(holds) > capacity {
+		l.t.Fatalf("a node holds %d replicas, and twice the mean is %d", slices.Max(holds), capacity)
+	}
+	maps.DeleteFunc(byZone, func(_ string, loads []int) bool { return slices.Min(loads) == capacity })
 	for g, replicas := range v.Replicas {
 		zones := map[string]bool{}
 		for _, n := range replicas {
@@ -98,8 +104,8 @@ func (l *largeCluster) check(v *View) (fullest int) {
 				l.t.Fatalf("group %d is on node %d, which is %v", g, n, m.State)
 			}
 		}
-		if len(replicas) != Replicas || len(zones) != min(Replicas, len(byZone)) {
-			l.t.Fatalf("group %d is on %v, in %d of %d zones", g, replicas, len(zones), len(byZone))
+		if len(replicas) != Replicas || len(zones) < min(Replicas, len(byZone)) {
+			l.t.Fatalf("group %d is on %v, in %d of %d zones with room", g, replicas, len(zones), len(byZone))
 		}
 	}
 	return slices.Max(holds)

@@ -23,6 +23,10 @@ type Node struct {
 // node is the preferred leader.
 type Map [][]uint64
 
+// maxShares is how many times the mean a node is taken to have room for. With up to six nodes and
+// three replicas that is every shard, so such a cluster always uses all its zones.
+const maxShares = 2
+
 // Errors of Plan.
 var (
 	ErrNoNodes  = errors.New("placement: no nodes")
@@ -38,7 +42,9 @@ var (
 //
 //  1. Every shard has as many replicas as asked for, on different nodes; if there
 //     are too few nodes, one on each.
-//  2. The replicas of a shard are in as many zones as possible.
+//  2. The replicas of a shard are in as many zones as possible. But that gives no node
+//     more than maxShares times the mean: a zone with too few nodes holds only some
+//     shards. A node that has more already may keep them.
 //  3. No node holds two replicas more than another, and none leads two shards
 //     more than another, unless the zones leave no choice.
 //  4. As little as possible moves: a replica stays unless a rule
@@ -61,6 +67,9 @@ func Plan(shards uint32, replicas int, nodes []Node, now Map) (Map, error) {
 	}
 	p.spread()
 	p.balance()
+	for p.spread() { // balancing may have made room in a zone
+		p.balance()
+	}
 	p.lead(now)
 	return p.result(), nil
 }
@@ -93,6 +102,8 @@ type plan struct {
 	zones    []int // of the nodes, by number
 	want     int   // replicas of each shard
 	most     int   // zones that a shard can span
+	capacity int   // replicas at which a node is full
+	open     []int // nodes of each zone that are not full
 	replicas [][]int
 	holds    [][]int // shards of each node, unordered
 	leads    []int   // shards that each node leads
@@ -112,6 +123,11 @@ func newPlan(shards uint32, replicas int, nodes []Node) *plan {
 		p.zones = append(p.zones, z)
 	}
 	p.most = min(p.want, len(names))
+	p.capacity = (maxShares*int(shards)*p.want + len(nodes) - 1) / len(nodes)
+	p.open = make([]int, len(names))
+	for _, z := range p.zones {
+		p.open[z]++
+	}
 	p.holds = make([][]int, len(nodes))
 	p.leads, p.leader = make([]int, len(nodes)), make([]int, shards)
 	return p
@@ -148,19 +164,28 @@ func (p *plan) keep(now Map) {
 
 func (p *plan) add(s, n int) {
 	p.replicas[s] = append(p.replicas[s], n)
-	p.holds[n] = append(p.holds[n], s)
+	p.hold(s, n)
+}
+
+func (p *plan) hold(s, n int) {
+	if p.holds[n] = append(p.holds[n], s); len(p.holds[n]) == p.capacity {
+		p.open[p.zones[n]]--
+	}
 }
 
 // move moves one replica of a shard.
 func (p *plan) move(s, from, to int) {
 	p.replicas[s][slices.Index(p.replicas[s], from)] = to
+	if len(p.holds[from]) == p.capacity {
+		p.open[p.zones[from]]++
+	}
 	at := slices.Index(p.holds[from], s)
 	p.holds[from] = slices.Delete(p.holds[from], at, at+1)
-	p.holds[to] = append(p.holds[to], s)
+	p.hold(s, to)
 }
 
-// choose picks the node for another replica of a shard. It prefers a zone that the shard is
-// not in yet, then the node least above its fair share, then the highest score.
+// choose picks the node for another replica of a shard. It prefers one that is not full, then a zone
+// that the shard is not in yet, then the node least above its fair share, then the highest score.
 func (p *plan) choose(s int) int {
 	bound := (len(p.replicas)*p.want + len(p.nodes) - 1) / len(p.nodes)
 	best := -1
@@ -176,6 +201,9 @@ func (p *plan) choose(s int) int {
 }
 
 func (p *plan) better(s, n, than, bound int) bool {
+	if a, b := len(p.holds[n]) >= p.capacity, len(p.holds[than]) >= p.capacity; a != b {
+		return b
+	}
 	if a, b := p.has(s, p.zones[n], -1), p.has(s, p.zones[than], -1); a != b {
 		return b
 	}
@@ -197,13 +225,24 @@ func (p *plan) has(s, zone, except int) bool {
 }
 
 // spread moves replicas that share a zone until each shard spans as many zones as it can.
-func (p *plan) spread() {
+// It reports whether it moved any.
+func (p *plan) spread() (moved bool) {
 	for s := range p.replicas {
-		for p.zoneCount(s) < p.most {
-			from := p.fullestSharingZone(s)
-			p.move(s, from, p.choose(s))
+		for p.zoneCount(s) < p.most && p.roomInAnotherZone(s) {
+			p.move(s, p.fullestSharingZone(s), p.choose(s))
+			moved = true
 		}
 	}
+	return moved
+}
+
+func (p *plan) roomInAnotherZone(s int) bool {
+	for zone, nodes := range p.open {
+		if nodes > 0 && !p.has(s, zone, -1) {
+			return true
+		}
+	}
+	return false
 }
 
 // zoneCount returns the number of zones that a shard spans.

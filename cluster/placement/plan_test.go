@@ -159,6 +159,45 @@ func TestSpreadsIntoZones(t *testing.T) {
 	}
 }
 
+// zoned returns nodes in zones of the given sizes.
+func zoned(sizes ...uint64) (nodes []Node) {
+	for zone, size := range sizes {
+		for i := range size {
+			nodes = append(nodes, Node{uint64(zone)*100 + i + 1, fmt.Sprint(zone)})
+		}
+	}
+	return nodes
+}
+
+// A lone node in the third zone gets twice the mean. In a small cluster that is every shard, so the
+// cluster survives the loss of any zone. Growth elsewhere takes no shard out of a zone.
+func TestZoneWithOneNode(t *testing.T) {
+	const shards, lone = 65, 201
+	for _, c := range []struct {
+		before, after []Node
+		want          int
+	}{
+		{zoned(1, 1), zoned(1, 1, 1), shards},
+		{zoned(2, 1), zoned(2, 1, 1), shards},
+		{zoned(2, 2), zoned(2, 2, 1), shards},
+		{zoned(3, 2), zoned(3, 2, 1), shards},
+		{zoned(4, 1), zoned(4, 1, 1), shards},
+		{zoned(3, 3), zoned(3, 3, 1), 56},
+		{zoned(19, 19), zoned(19, 19, 1), 10},
+		{zoned(19, 19, 19), zoned(19, 19, 1), 10},
+		{zoned(1, 1, 1), zoned(5, 5, 1), shards},
+	} {
+		m := mustPlan(t, shards, 3, c.after, mustPlan(t, shards, 3, c.before, nil))
+		narrow := slices.DeleteFunc(slices.Clone(m), func(r []uint64) bool { return zonesOf(c.after, r) == 3 })
+		if all, _ := loads(c.after, m); all[lone] != c.want || len(narrow) != shards-c.want {
+			t.Errorf("from %d to %d nodes: it holds %d, want %d; %d shards lack a zone", len(c.before), len(c.after), all[lone], c.want, len(narrow))
+		}
+		if again := mustPlan(t, shards, 3, c.after, m); moved(m, again) != 0 {
+			t.Errorf("%d nodes: the plan is not stable", len(c.after))
+		}
+	}
+}
+
 // One replica until there are three nodes, and back.
 func TestReplicasComeAndGo(t *testing.T) {
 	one := mustPlan(t, 64, 1, plain(1), nil)
@@ -205,6 +244,7 @@ func holds(t *rapid.T, shards uint32, replicas int, nodes []Node, m Map) {
 		all[n.Zone] = true
 	}
 	want := min(replicas, len(nodes))
+	counts, leads := loads(nodes, m)
 	if len(m) != int(shards) {
 		t.Fatalf("%d shards of %d", len(m), shards)
 	}
@@ -219,11 +259,14 @@ func holds(t *rapid.T, shards uint32, replicas int, nodes []Node, m Map) {
 		if len(r) != want || len(distinct) != want {
 			t.Fatalf("shard %d has %v, want %d nodes", s+1, r, want)
 		}
-		if got := zonesOf(nodes, r); got != min(want, len(all)) {
-			t.Fatalf("shard %d is in %d zones, could be in %d", s+1, got, min(want, len(all)))
+		got := zonesOf(nodes, r)
+		for _, n := range nodes {
+			hasRoom := counts[n.ID]*len(nodes) < 2*int(shards)*want
+			if got < want && hasRoom && zonesOf(nodes, append(slices.Clone(r), n.ID)) > got {
+				t.Fatalf("shard %d is in %d zones, and node %d in another has room", s+1, got, n.ID)
+			}
 		}
 	}
-	counts, leads := loads(nodes, m)
 	if len(all) == 1 && (width(counts) > 1 || width(leads) > 1) {
 		t.Fatalf("replicas %v, leads %v", counts, leads)
 	}

@@ -61,7 +61,7 @@ func problemsOf(r *controlpb.Report) (all []Problem) {
 	return all
 }
 
-// Problems describes each problem of each member, with its next step. Summary covers
+// Problems describes each problem of each member and zone, with its next step. Summary covers
 // unreachable members and replicas.
 func (s Cluster) Problems() []string {
 	var causes, effects []string
@@ -74,6 +74,9 @@ func (s Cluster) Problems() []string {
 				causes = append(causes, text)
 			}
 		}
+	}
+	for _, z := range s.ShortZones {
+		effects = append(effects, z.problem())
 	}
 	return append(causes, effects...)
 }

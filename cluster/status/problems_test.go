@@ -16,7 +16,7 @@ func TestSummaryOfAReplicatedCluster(t *testing.T) {
 		return func(_ *control.View, r Reports) { r[node].Problems = append(r[node].Problems, p) }
 	}
 	for want, change := range map[string]func(*control.View, Reports){
-		"OK: ": func(*control.View, Reports) {},
+		"OK: ": func(v *control.View, _ Reports) { v.Members[0].Zone, v.Members[3].Zone = "second", "only a gateway" },
 		"DEGRADED: node 2: its disk is full. Free it.": func(v *control.View, r Reports) {
 			has("a", &controlpb.Problem{Kind: NotReady, Cause: "an effect"})(v, r)
 			has("b", &controlpb.Problem{Cause: "its disk is full", Next: "Free it."})(v, r)
@@ -26,6 +26,9 @@ func TestSummaryOfAReplicatedCluster(t *testing.T) {
 		"UNAVAILABLE: no node serves clients. Add a node":               func(v *control.View, _ Reports) { v.Members = v.Members[:3] },
 		"DEGRADED: node 3: its removal has not finished":                func(v *control.View, _ Reports) { v.Members[2].State = control.Leaving },
 		"DEGRADED: node 4: it is still joining":                         func(v *control.View, _ Reports) { v.Members[3].State = control.Joining },
+		`DEGRADED: zone "west" is short of nodes: it has 1 ready, so the loss of another zone could stop 2 groups.`: func(v *control.View, _ Reports) {
+			v.Members[3].Zone, v.Members[3].Roles = "west", []string{control.RoleData, control.RoleGateway}
+		},
 		"DEGRADED: all data has three replicas, but 1 of 4": func(v *control.View, r Reports) {
 			v.Members[0].Roles = []string{control.RoleData, control.RoleGateway}
 			delete(r, "d")

@@ -35,6 +35,8 @@ type Cluster struct {
 	Groups          []RaftGroup `json:"groups"`
 	// SettingDifferences is absent if the reachable nodes agree.
 	SettingDifferences []SettingDifference `json:"settingDifferences,omitempty"`
+	// ShortZones is absent if every group is placed in as many zones as there could be.
+	ShortZones []ShortZone `json:"shortZones,omitempty"`
 }
 
 // Member is the status of one node.
@@ -112,7 +114,7 @@ func Of(v *control.View, reports Reports) Cluster {
 		s.FullyReplicated = s.FullyReplicated && member.Media.Replicated()
 		s.Members = append(s.Members, member)
 	}
-	s.Backup = reports.backup()
+	s.Backup, s.ShortZones = reports.backup(), shortZones(v)
 	s.OK = s.Healthy()
 	return s
 }

@@ -49,7 +49,7 @@ func (s Cluster) Summary() string {
 		down := fmt.Sprintf("%d of %d nodes", len(unreachable), len(s.Members))
 		switch len(unreachable) {
 		case 0:
-			if len(problems) > 0 {
+			if len(problems) > len(s.ShortZones) { // those come last, and cause no outage
 				return "On " + problems[0]
 			}
 			return ifAllReachable
