@@ -198,7 +198,7 @@ func New(cfg Config) (*Agent, error) {
 	a.admission = metarpc.NewAdmission(a.rpc, a.onAdmitted, cfg.Fail, a.log)
 	a.broadcaster = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
 		Self: a.node, Client: a.rpc, View: a.View, Apply: a.adopt, Confirm: a.markFresh, Admitted: func() bool { return a.dir.Number() != 0 },
-		Send: a.send, SendUnreliable: a.sendUnreliable, Log: a.log,
+		SendAll: a.sendAll, SendUnreliable: a.sendUnreliable, Log: a.log,
 	})
 	a.reconciler = reconciler{agent: a, downSince: map[uint16]time.Time{}}
 	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Log: a.log, Metrics: cfg.Registry})

@@ -30,7 +30,7 @@ func (a *Agent) Receive(from string, payload []byte) error {
 	if a.gatewayOnly(from) && !fromGateway(m) {
 		return nil
 	}
-	if a.alone && (m.GetPulse() != nil || m.GetView() != nil) {
+	if a.alone && isAnnouncement(m) {
 		// Only a leader of the meta group sends these, so the cluster existed already. The
 		// node has started from a directory that was prepared for the cluster's first start.
 		a.onClaim(membership.Claim{Cluster: a.dir.Cluster(), Node: a.node})
@@ -51,10 +51,29 @@ func (a *Agent) send(to string, m *controlpb.Message) error {
 	return a.cfg.Mux.Send(to, msg)
 }
 
+// sendAll gives the same bytes to each node's link. A node that misses them asks after the next heartbeat.
+func (a *Agent) sendAll(to []string, m *controlpb.Message) {
+	msg, err := encode(m)
+	if err != nil {
+		a.log.Error("cluster view not sent", "err", err)
+		return
+	}
+	for _, node := range to {
+		if err := a.cfg.Mux.Send(node, msg); err != nil {
+			a.log.Debug("cluster view not sent", "to", node, "err", err)
+		}
+	}
+}
+
 func (a *Agent) sendUnreliable(to string, m *controlpb.Message) {
 	if msg, err := encode(m); err == nil {
 		a.cfg.Mux.SendUnreliable(to, msg)
 	}
+}
+
+// isAnnouncement reports whether only the meta group's leader sends such a message.
+func isAnnouncement(m *controlpb.Message) bool {
+	return m.GetPulse() != nil || m.GetView() != nil || m.GetChange() != nil
 }
 
 // isControl reports whether a peer message is a control message. Those reach even a
@@ -91,7 +110,7 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 		if v != nil && a.meta != nil && a.meta.View().Version == v.Version {
 			v = a.meta.View() // a former data node may have been sent a view without some keys
 		}
-		metarpc.ServeView(v, from, done)
+		a.broadcaster.ServeView(v, from, req.GetKnownView(), done)
 	default:
 		if refusal := gatewayRefusal(req); refusal != nil && a.gatewayOnly(from) {
 			done(refusal)

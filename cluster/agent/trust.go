@@ -84,9 +84,9 @@ func (a *Agent) gatewayOnly(node string) bool { return a.links != nil && a.links
 // a forged record would make a join token valid.
 func fromGateway(m *controlpb.Message) bool {
 	if r := m.GetAnswer(); r != nil {
-		r.View, r.Record, r.ApiKeys = nil, nil, nil
+		r.View, r.Change, r.Record, r.ApiKeys = nil, nil, nil, nil
 	}
-	return m.GetView() == nil && m.GetPulse() == nil
+	return !isAnnouncement(m)
 }
 
 // gatewayRefusal returns the response to a request with which such a node would gain the data role, or nil.

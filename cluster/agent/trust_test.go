@@ -15,11 +15,12 @@ import (
 // A gateway must not speak for the meta group: it could give itself replicas, or vouch for a token.
 func TestGatewayCannotSpeakForTheMetaGroup(t *testing.T) {
 	if fromGateway(&controlpb.Message{Body: &controlpb.Message_View{View: &controlpb.View{}}}) ||
+		fromGateway(&controlpb.Message{Body: &controlpb.Message_Change{Change: &controlpb.ViewChange{}}}) ||
 		fromGateway(&controlpb.Message{Body: &controlpb.Message_Pulse{Pulse: &controlpb.Heartbeat{}}}) {
 		t.Error("its view or heartbeat is handled")
 	}
-	r := &controlpb.Response{View: &controlpb.View{}, Record: []byte("valid"), Report: &controlpb.Report{}}
-	if !fromGateway(&controlpb.Message{Body: &controlpb.Message_Answer{Answer: r}}) || r.GetView() != nil || r.GetRecord() != nil || r.GetReport() == nil {
+	r := &controlpb.Response{View: &controlpb.View{}, Change: &controlpb.ViewChange{}, Record: []byte("valid"), Report: &controlpb.Report{}}
+	if !fromGateway(&controlpb.Message{Body: &controlpb.Message_Answer{Answer: r}}) || r.GetView() != nil || r.GetChange() != nil || r.GetRecord() != nil || r.GetReport() == nil {
 		t.Errorf("its response became %v", r)
 	}
 }

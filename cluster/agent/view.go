@@ -31,6 +31,7 @@ func (a *Agent) Committed(v *control.View) {
 	}
 	old := a.View()
 	a.adopt(v)
+	a.broadcaster.Remember(v)
 	if a.leadsMeta() {
 		a.broadcaster.Broadcast(old, v)
 	}

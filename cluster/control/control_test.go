@@ -58,6 +58,7 @@ type node struct {
 	reading  bool
 	token    uint64
 	log      [][]byte
+	sent     int // bytes of announcements
 }
 
 func newNode(t *testing.T, r rows) *node {
@@ -109,9 +110,11 @@ func (n *node) commit() {
 
 func (n *node) apply(term uint64, data []byte) {
 	n.t.Helper()
+	was := n.c.View()
 	if err := n.c.Apply(1, term, data); err != nil {
 		n.t.Fatal(err)
 	}
+	n.announce(was)
 }
 
 func (n *node) lead() {

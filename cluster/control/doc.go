@@ -2,7 +2,7 @@
 // holds what the whole cluster must agree on: its id, number of shards and feature
 // level, its members, the wanted placement of replicas, the keys that sign tokens,
 // invites, API keys and small named records. All but the last three are in the View,
-// which the leader sends to every node. Most nodes have only the View.
+// whose changes the leader sends to every node. Most nodes have only the View.
 //
 // The machine runs on the loop. Operations wait in a bounded queue. All waiting
 // operations are decided together, in order, and become one proposal, or one read

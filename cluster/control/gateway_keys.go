@@ -12,8 +12,10 @@ const linksOutliveKey = 3 * limits.MediaLinkPeriod
 
 // ProtoFor returns the view with only the private keys that a node needs. A non-member
 // gets no keys. A gateway issues tokens with the newest key, but sends no notifications.
-func (v *View) ProtoFor(node string) *controlpb.View {
-	p := v.Proto()
+func (v *View) ProtoFor(node string) *controlpb.View { return v.restrict(v.Proto(), node) }
+
+// restrict removes from the view's wire form p what a node must not have.
+func (v *View) restrict(p *controlpb.View, node string) *controlpb.View {
 	m, member := v.Node(node)
 	if !member {
 		p.Keys, p.VapidKey, p.Settings = nil, nil, nil // a URL among the settings may hold a secret

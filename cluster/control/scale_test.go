@@ -7,8 +7,10 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -30,13 +32,13 @@ func (l *largeCluster) must(err error) {
 // describe returns member i, which gets the number i.
 func (l *largeCluster) describe(i int) Member {
 	m := member(i)
-	m.Zone = fmt.Sprint("zone-", i%l.zones)
+	m.Zone, m.Supports = fmt.Sprint("zone-", i%l.zones), feature.Newest
 	return m
 }
 
 // elect replaces the leader by one that has only the stored rows.
 func (l *largeCluster) elect() {
-	c, err := New(Config{Store: l.rows, Cluster: clusterID, Self: l.describe(1), Shards: largeShards})
+	c, err := New(Config{Store: l.rows, Cluster: clusterID, Self: l.describe(1), Shards: largeShards, Level: feature.Newest})
 	l.must(err)
 	l.c, l.term = c, l.term+1
 	c.Attach(l.node)
@@ -53,10 +55,11 @@ func (l *largeCluster) join(n int) {
 
 // change commits some operations, checks the placement, and returns how many replicas moved.
 func (l *largeCluster) change(name string, operations func()) (moved int) {
-	before, began := l.c.View(), time.Now()
+	before := l.c.View()
+	l.sent = 0
 	operations()
 	l.commit()
-	took, v := time.Since(began), l.c.View()
+	v := l.c.View()
 	for g, replicas := range v.Replicas {
 		for _, n := range replicas {
 			if !slices.Contains(before.Replicas[g], n) {
@@ -64,7 +67,7 @@ func (l *largeCluster) change(name string, operations func()) (moved int) {
 			}
 		}
 	}
-	l.t.Logf("%-20s %5d replicas moved; the fullest node has %4d; %v", name, moved, l.check(v), took.Round(time.Millisecond))
+	l.t.Logf("%-20s %5d replicas moved; the fullest node has %4d; %d kB sent", name, moved, l.check(v), l.sent/1000)
 	return moved
 }
 
@@ -111,6 +114,16 @@ func (l *largeCluster) check(v *View) (fullest int) {
 	return slices.Max(holds)
 }
 
+// restart admits a member again, which also gets the whole view in the response.
+func (l *largeCluster) restart() {
+	m := l.describe(2)
+	m.Incarnation++
+	l.c.Admit(m, func(_ Member, err error) {
+		l.must(err)
+		l.sent += proto.Size(l.c.View().ProtoFor(m.Node))
+	})
+}
+
 // churn changes one random member. No more than about one node's share may move.
 func (l *largeCluster) churn(rng *rand.Rand) {
 	members := l.c.View().Members
@@ -150,6 +163,9 @@ func simulateLarge(t *testing.T, zones, rounds int) {
 	l.elect()
 	for _, size := range []int{100, 500, largeNodes} {
 		l.change(fmt.Sprint("growth to ", size), func() { l.join(size - l.joined) })
+	}
+	if l.change("a node restarts", l.restart); l.sent > 2e6 {
+		t.Errorf("one restart sends %d bytes", l.sent)
 	}
 	for range rounds {
 		l.churn(rng)

@@ -190,6 +190,7 @@ func (s *state) view() (*View, error) {
 			v.Revoked = append(v.Revoked, m.Node)
 		}
 	}
+	slices.Sort(v.Revoked)
 	for _, k := range s.keys {
 		if k.GetRetired() != 0 {
 			continue

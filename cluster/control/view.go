@@ -99,7 +99,7 @@ type View struct {
 	// should hold it, the preferred leader first. It is only an intent: each group's
 	// committed configuration decides.
 	Replicas [][]uint16
-	// Revoked are the ids of the nodes that were removed permanently.
+	// Revoked are the ids of the nodes that were removed permanently, sorted.
 	Revoked []string
 
 	settings    *controlpb.Settings
@@ -163,7 +163,7 @@ var ErrView = errors.New("control: invalid view")
 
 // Proto returns the view in its wire form, private keys included.
 func (v *View) Proto() *controlpb.View {
-	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes(), VapidPublicKey: v.vapidPublic, Settings: v.settings}
+	p := v.header()
 	p.Revoked = v.Revoked
 	for i := range v.Members {
 		p.Members = append(p.Members, v.Members[i].Proto())
@@ -171,6 +171,12 @@ func (v *View) Proto() *controlpb.View {
 	for _, replicas := range v.Replicas {
 		p.Groups = append(p.Groups, placed(replicas))
 	}
+	return p
+}
+
+// header is Proto without the parts that grow with the cluster.
+func (v *View) header() *controlpb.View {
+	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes(), VapidPublicKey: v.vapidPublic, Settings: v.settings}
 	for _, k := range v.keys {
 		key := &controlpb.SigningKey{Id: k.ID, PublicKey: k.Public, Number: k.number, Created: uint64(k.CreatedAt.UnixMilli())} //nolint:gosec // after 1970
 		if k.Private != nil {

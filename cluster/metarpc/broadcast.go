@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -25,39 +26,58 @@ type BroadcasterConfig struct {
 	Confirm func()
 	// Admitted reports whether the node has been admitted.
 	Admitted func() bool
-	// Send is as in Config. SendUnreliable sends a message that may be lost.
-	Send           func(to string, w *controlpb.Message) error
+	// SendAll encodes a message once, and sends it to each node whose link has room.
+	// SendUnreliable sends a message that may be lost.
+	SendAll        func(to []string, w *controlpb.Message)
 	SendUnreliable func(to string, w *controlpb.Message)
 	Log            *slog.Logger
 }
 
-// Broadcaster distributes views. The meta group's leader sends each new view to all
-// members, and its version to all peers every HeartbeatInterval. A node with an older
-// view then requests the new one. The Broadcaster belongs to the loop.
-type Broadcaster struct{ config BroadcasterConfig }
+// recentViews is how many versions a node may be behind and still be sent only the change.
+const recentViews = 16
+
+// Broadcaster distributes views. The meta group's leader sends each change to all
+// members, and the view's version to all peers every HeartbeatInterval. A node with an older
+// view then requests what it has missed. The Broadcaster belongs to the loop.
+type Broadcaster struct {
+	config BroadcasterConfig // immutable
+
+	recent   []*control.View // oldest first
+	fetching string          // the node that is being asked for its view, if any
+}
 
 // NewBroadcaster returns a Broadcaster.
-func NewBroadcaster(config BroadcasterConfig) *Broadcaster { return &Broadcaster{config} }
+func NewBroadcaster(config BroadcasterConfig) *Broadcaster { return &Broadcaster{config: config} }
 
-// Broadcast sends a new view to its members and to those of the previous view was,
+// Remember keeps a committed view for ServeView. Every replica of the meta group calls it: if the
+// leader fails before it has sent a change, all nodes ask its successor.
+func (h *Broadcaster) Remember(v *control.View) {
+	if n := len(h.recent); n == 0 || v.Newer(h.recent[n-1]) {
+		h.recent = append(slices.Delete(h.recent, 0, max(0, n+1-recentViews)), v)
+	}
+}
+
+// ServeView is like the function ServeView, but responds with only the change if it remembers the
+// version that the sender knows.
+func (h *Broadcaster) ServeView(v *control.View, from string, known uint64, done func(*controlpb.Response)) {
+	if i := slices.IndexFunc(h.recent, func(was *control.View) bool { return was.Version == known }); i >= 0 {
+		if change := v.ChangeFor(h.recent[i], from); change != nil {
+			done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Change: change})
+			return
+		}
+	}
+	ServeView(v, from, done)
+}
+
+// Broadcast announces a new view to its members and to those of the previous view was,
 // which may be nil. Only the leader calls it.
 func (h *Broadcaster) Broadcast(was, v *control.View) {
 	h.config.Confirm()
-	var to []string
-	for _, v := range []*control.View{was, v} {
-		if v == nil {
-			continue
-		}
-		for _, m := range v.Members {
-			if m.Node != h.config.Self && !slices.Contains(to, m.Node) {
-				to = append(to, m.Node)
-			}
-		}
+	if !v.Newer(was) {
+		return
 	}
-	for _, node := range to {
-		if err := h.config.Send(node, &controlpb.Message{Body: &controlpb.Message_View{View: v.ProtoFor(node)}}); err != nil { // the node fetches it after the next heartbeat
-			h.config.Log.Debug("cluster view not sent", "to", node, "err", err)
-		}
+	for _, a := range v.Announce(was, h.config.Self) {
+		h.config.SendAll(a.To, a.Message)
 	}
 }
 
@@ -82,6 +102,8 @@ func (h *Broadcaster) Handle(from string, w *controlpb.Message) {
 		h.config.Client.HandleResponse(from, b.Answer)
 	case *controlpb.Message_View:
 		h.onView(from, b.View)
+	case *controlpb.Message_Change:
+		h.onChange(from, b.Change)
 	case *controlpb.Message_Pulse:
 		h.onHeartbeat(from, b.Pulse.GetVersion())
 	}
@@ -100,20 +122,45 @@ func (h *Broadcaster) onView(from string, p *controlpb.View) {
 	h.config.Apply(v)
 }
 
+// onChange applies a change, or requests what this node has missed before it.
+func (h *Broadcaster) onChange(from string, c *controlpb.ViewChange) {
+	was, version := h.config.View(), c.GetNext().GetVersion()
+	if v, err := was.With(c); err == nil {
+		h.config.Confirm()
+		h.config.Apply(v)
+	} else if was == nil || version >= was.Version {
+		h.onHeartbeat(from, version)
+	}
+}
+
 func (h *Broadcaster) onHeartbeat(from string, version uint64) {
 	v := h.config.View()
 	if v != nil && v.Version >= version {
 		h.config.Confirm()
 		return
 	}
-	if !h.config.Admitted() {
-		return // the admission response brings the view
+	if h.config.Admitted() && h.fetching != from { // the admission response brings the first view
+		h.fetch(from, v)
 	}
-	h.config.Client.CallNode(from, &controlpb.Request{Body: &controlpb.Request_View{View: &controlpb.Empty{}}}, HeartbeatInterval, func(a *controlpb.Response, err error) {
+}
+
+// fetch requests the view that replaces was, which may be nil. If that fails, the next heartbeat retries.
+func (h *Broadcaster) fetch(from string, was *control.View) {
+	ask := &controlpb.Request{Body: &controlpb.Request_View{View: &controlpb.Empty{}}}
+	if was != nil && was.Level >= feature.Recovery {
+		ask.KnownView = was.Version
+	}
+	h.fetching = from
+	h.config.Client.CallNode(from, ask, HeartbeatInterval, func(a *controlpb.Response, err error) {
+		h.fetching = ""
 		if ResponseError(a, err) != nil {
-			return // the next heartbeat retries
+			return
 		}
-		if v, err := control.ViewOf(a.GetView()); err == nil {
+		v, err := was.With(a.GetChange())
+		if err != nil {
+			v, err = control.ViewOf(a.GetView())
+		}
+		if err == nil {
 			h.config.Apply(v)
 		}
 	})

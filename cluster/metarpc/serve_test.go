@@ -49,7 +49,7 @@ func node(i int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", i)
 func leader(t *testing.T) *group {
 	t.Helper()
 	m, err := control.New(control.Config{
-		Store: rows{}, Shards: 1, Level: feature.Jobs, Cluster: node(0), Self: control.Member{Node: node(1), Incarnation: 1, Roles: []string{control.RoleData}},
+		Store: rows{}, Shards: 1, Level: feature.Newest, Cluster: node(0), Self: control.Member{Node: node(1), Incarnation: 1, Roles: []string{control.RoleData}},
 	})
 	if err != nil {
 		t.Fatal(err)

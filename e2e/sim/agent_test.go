@@ -38,7 +38,7 @@ func newAgent(n *node) *agent {
 	s.admission = metarpc.NewAdmission(s.metarpc, s.admitted, s.refused, log)
 	s.broadcaster = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
 		Self: n.name, Client: s.metarpc, View: func() *control.View { return s.view }, Apply: s.take, Confirm: func() {},
-		Admitted: func() bool { return n.belongs }, Send: s.send, SendUnreliable: s.sendUnreliable, Log: log,
+		Admitted: func() bool { return n.belongs }, SendAll: s.sendAll, SendUnreliable: s.sendUnreliable, Log: log,
 	})
 	s.loadView()
 	s.admission.Begin(n.member())
@@ -120,7 +120,7 @@ func wanted(v *control.View, group uint32) (nodes []string) {
 
 func (s *agent) answer(from string, ask *controlpb.Request, done func(*controlpb.Response)) {
 	if ask.GetView() != nil {
-		metarpc.ServeView(s.view, from, done)
+		s.broadcaster.ServeView(s.view, from, ask.GetKnownView(), done)
 		return
 	}
 	leader := s.lead()
@@ -154,6 +154,7 @@ func (s *agent) committed(v *control.View) {
 	}
 	was := s.view
 	s.take(v)
+	s.broadcaster.Remember(v)
 	if s.leads() {
 		s.broadcaster.Broadcast(was, v)
 	}
@@ -222,6 +223,12 @@ func (s *agent) send(to string, w *controlpb.Message) error {
 		return errFull
 	}
 	return nil
+}
+
+func (s *agent) sendAll(to []string, w *controlpb.Message) {
+	for _, node := range to {
+		_ = s.send(node, w) // the node asks after the next heartbeat
+	}
 }
 
 func (s *agent) sendUnreliable(to string, w *controlpb.Message) {

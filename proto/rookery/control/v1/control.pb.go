@@ -950,6 +950,78 @@ func (x *View) GetSettings() *Settings {
 	return nil
 }
 
+// ViewChange turns one View into a later one. Feature level 8.
+type ViewChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	From  uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"` // the earlier view's version
+	// next is the later view. Of its members, groups, revoked and settings it has only what differs.
+	Next *View `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	// groups are the numbers of next.groups.
+	Groups []uint32 `protobuf:"varint,3,rep,packed,name=groups,proto3" json:"groups,omitempty"`
+	// gone are the numbers that no member has any longer.
+	Gone          []uint32 `protobuf:"varint,4,rep,packed,name=gone,proto3" json:"gone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ViewChange) Reset() {
+	*x = ViewChange{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ViewChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ViewChange) ProtoMessage() {}
+
+func (x *ViewChange) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ViewChange.ProtoReflect.Descriptor instead.
+func (*ViewChange) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ViewChange) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *ViewChange) GetNext() *View {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *ViewChange) GetGroups() []uint32 {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *ViewChange) GetGone() []uint32 {
+	if x != nil {
+		return x.Gone
+	}
+	return nil
+}
+
 // Message is a control message between two nodes.
 type Message struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -959,6 +1031,7 @@ type Message struct {
 	//	*Message_Answer
 	//	*Message_View
 	//	*Message_Pulse
+	//	*Message_Change
 	Body          isMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -966,7 +1039,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -978,7 +1051,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -991,7 +1064,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Message) GetBody() isMessage_Body {
@@ -1037,6 +1110,15 @@ func (x *Message) GetPulse() *Heartbeat {
 	return nil
 }
 
+func (x *Message) GetChange() *ViewChange {
+	if x != nil {
+		if x, ok := x.Body.(*Message_Change); ok {
+			return x.Change
+		}
+	}
+	return nil
+}
+
 type isMessage_Body interface {
 	isMessage_Body()
 }
@@ -1059,6 +1141,11 @@ type Message_Pulse struct {
 	Pulse *Heartbeat `protobuf:"bytes,4,opt,name=pulse,proto3,oneof"`
 }
 
+type Message_Change struct {
+	// change replaces view for a node that should have the previous one. Feature level 8.
+	Change *ViewChange `protobuf:"bytes,5,opt,name=change,proto3,oneof"`
+}
+
 func (*Message_Ask) isMessage_Body() {}
 
 func (*Message_Answer) isMessage_Body() {}
@@ -1066,6 +1153,8 @@ func (*Message_Answer) isMessage_Body() {}
 func (*Message_View) isMessage_Body() {}
 
 func (*Message_Pulse) isMessage_Body() {}
+
+func (*Message_Change) isMessage_Body() {}
 
 // Heartbeat announces the newest view's version. A node with an older view requests
 // it.
@@ -1078,7 +1167,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1179,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1192,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Heartbeat) GetVersion() uint64 {
@@ -1144,14 +1233,16 @@ type Request struct {
 	//	*Request_CheckSettings
 	//	*Request_CancelLeave
 	//	*Request_RemoveAbsent
-	Body          isRequest_Body `protobuf_oneof:"body"`
+	Body isRequest_Body `protobuf_oneof:"body"`
+	// known_view, with view, is the version that the sender has. Feature level 8.
+	KnownView     uint64 `protobuf:"varint,80,opt,name=known_view,json=knownView,proto3" json:"known_view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1254,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1267,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Request) GetNumber() uint64 {
@@ -1400,6 +1491,13 @@ func (x *Request) GetRemoveAbsent() string {
 	return ""
 }
 
+func (x *Request) GetKnownView() uint64 {
+	if x != nil {
+		return x.KnownView
+	}
+	return 0
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -1570,7 +1668,7 @@ type PutRecord struct {
 
 func (x *PutRecord) Reset() {
 	*x = PutRecord{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1582,7 +1680,7 @@ func (x *PutRecord) String() string {
 func (*PutRecord) ProtoMessage() {}
 
 func (x *PutRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1595,7 +1693,7 @@ func (x *PutRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRecord.ProtoReflect.Descriptor instead.
 func (*PutRecord) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PutRecord) GetName() string {
@@ -1640,7 +1738,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1652,7 +1750,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1665,7 +1763,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -1697,7 +1795,7 @@ type Empty struct {
 
 func (x *Empty) Reset() {
 	*x = Empty{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1709,7 +1807,7 @@ func (x *Empty) String() string {
 func (*Empty) ProtoMessage() {}
 
 func (x *Empty) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1722,7 +1820,7 @@ func (x *Empty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Empty.ProtoReflect.Descriptor instead.
 func (*Empty) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 type NewInvite struct {
@@ -1734,7 +1832,7 @@ type NewInvite struct {
 
 func (x *NewInvite) Reset() {
 	*x = NewInvite{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +1844,7 @@ func (x *NewInvite) String() string {
 func (*NewInvite) ProtoMessage() {}
 
 func (x *NewInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +1857,7 @@ func (x *NewInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewInvite.ProtoReflect.Descriptor instead.
 func (*NewInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *NewInvite) GetLife() uint64 {
@@ -1779,7 +1877,7 @@ type Redemption struct {
 
 func (x *Redemption) Reset() {
 	*x = Redemption{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1791,7 +1889,7 @@ func (x *Redemption) String() string {
 func (*Redemption) ProtoMessage() {}
 
 func (x *Redemption) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1804,7 +1902,7 @@ func (x *Redemption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redemption.ProtoReflect.Descriptor instead.
 func (*Redemption) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Redemption) GetCode() string {
@@ -1830,10 +1928,12 @@ type Response struct {
 	Reason  string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // for people
 	Leader  string                 `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"` // UUID
 	// view is set in the responses to admit and view.
-	View    *View   `protobuf:"bytes,6,opt,name=view,proto3" json:"view,omitempty"`
-	Invite  string  `protobuf:"bytes,7,opt,name=invite,proto3" json:"invite,omitempty"`
-	Expires uint64  `protobuf:"varint,8,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
-	Report  *Report `protobuf:"bytes,9,opt,name=report,proto3" json:"report,omitempty"`
+	View *View `protobuf:"bytes,6,opt,name=view,proto3" json:"view,omitempty"`
+	// change may replace view if the request had known_view.
+	Change  *ViewChange `protobuf:"bytes,80,opt,name=change,proto3" json:"change,omitempty"`
+	Invite  string      `protobuf:"bytes,7,opt,name=invite,proto3" json:"invite,omitempty"`
+	Expires uint64      `protobuf:"varint,8,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
+	Report  *Report     `protobuf:"bytes,9,opt,name=report,proto3" json:"report,omitempty"`
 	// api_keys are the valid ones, in the response to list_api_keys.
 	ApiKeys []*APIKey `protobuf:"bytes,20,rep,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`
 	// record is the record's value after get_record or put_record.
@@ -1847,7 +1947,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +1959,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +1972,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Response) GetNumber() uint64 {
@@ -1913,6 +2013,13 @@ func (x *Response) GetLeader() string {
 func (x *Response) GetView() *View {
 	if x != nil {
 		return x.View
+	}
+	return nil
+}
+
+func (x *Response) GetChange() *ViewChange {
+	if x != nil {
+		return x.Change
 	}
 	return nil
 }
@@ -1988,7 +2095,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2000,7 +2107,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2013,7 +2120,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Report) GetLeads() []*RaftGroup {
@@ -2085,7 +2192,7 @@ type BackupReport struct {
 
 func (x *BackupReport) Reset() {
 	*x = BackupReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2097,7 +2204,7 @@ func (x *BackupReport) String() string {
 func (*BackupReport) ProtoMessage() {}
 
 func (x *BackupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2110,7 +2217,7 @@ func (x *BackupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupReport.ProtoReflect.Descriptor instead.
 func (*BackupReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BackupReport) GetHolder() uint32 {
@@ -2154,7 +2261,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +2273,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +2286,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Problem) GetKind() string {
@@ -2229,7 +2336,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2348,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2361,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -2337,7 +2444,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2456,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2469,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -2411,7 +2518,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2423,7 +2530,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2436,7 +2543,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -2466,7 +2573,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2478,7 +2585,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2491,7 +2598,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -2541,7 +2648,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +2660,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2673,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Replica) GetNode() string {
@@ -2668,15 +2775,22 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\tvapid_key\x18\x14 \x01(\fR\bvapidKey\x12(\n" +
 	"\x10vapid_public_key\x18( \x01(\fR\x0evapidPublicKey\x12\x18\n" +
 	"\arevoked\x18F \x03(\tR\arevoked\x128\n" +
-	"\bsettings\x18< \x01(\v2\x1c.rookery.control.v1.SettingsR\bsettings\"\xe1\x01\n" +
+	"\bsettings\x18< \x01(\v2\x1c.rookery.control.v1.SettingsR\bsettings\"z\n" +
+	"\n" +
+	"ViewChange\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\x04R\x04from\x12,\n" +
+	"\x04next\x18\x02 \x01(\v2\x18.rookery.control.v1.ViewR\x04next\x12\x16\n" +
+	"\x06groups\x18\x03 \x03(\rR\x06groups\x12\x12\n" +
+	"\x04gone\x18\x04 \x03(\rR\x04gone\"\x9b\x02\n" +
 	"\aMessage\x12/\n" +
 	"\x03ask\x18\x01 \x01(\v2\x1b.rookery.control.v1.RequestH\x00R\x03ask\x126\n" +
 	"\x06answer\x18\x02 \x01(\v2\x1c.rookery.control.v1.ResponseH\x00R\x06answer\x12.\n" +
 	"\x04view\x18\x03 \x01(\v2\x18.rookery.control.v1.ViewH\x00R\x04view\x125\n" +
-	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
+	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulse\x128\n" +
+	"\x06change\x18\x05 \x01(\v2\x1e.rookery.control.v1.ViewChangeH\x00R\x06changeB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\x9a\t\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xb9\t\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -2706,7 +2820,9 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\fput_settings\x18< \x01(\v2\x1c.rookery.control.v1.SettingsH\x00R\vputSettings\x12E\n" +
 	"\x0echeck_settings\x18= \x01(\v2\x1c.rookery.control.v1.SettingsH\x00R\rcheckSettings\x12#\n" +
 	"\fcancel_leave\x18- \x01(\rH\x00R\vcancelLeave\x12%\n" +
-	"\rremove_absent\x18F \x01(\tH\x00R\fremoveAbsentB\x06\n" +
+	"\rremove_absent\x18F \x01(\tH\x00R\fremoveAbsent\x12\x1d\n" +
+	"\n" +
+	"known_view\x18P \x01(\x04R\tknownViewB\x06\n" +
 	"\x04body\"f\n" +
 	"\tPutRecord\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -2724,14 +2840,15 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
-	"\x04user\x18\x02 \x01(\tR\x04user\"\xe1\x03\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\"\x99\x04\n" +
 	"\bResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.rookery.control.v1.OutcomeR\aoutcome\x12\x12\n" +
 	"\x04code\x18\x03 \x01(\tR\x04code\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06leader\x18\x05 \x01(\tR\x06leader\x12,\n" +
-	"\x04view\x18\x06 \x01(\v2\x18.rookery.control.v1.ViewR\x04view\x12\x16\n" +
+	"\x04view\x18\x06 \x01(\v2\x18.rookery.control.v1.ViewR\x04view\x126\n" +
+	"\x06change\x18P \x01(\v2\x1e.rookery.control.v1.ViewChangeR\x06change\x12\x16\n" +
 	"\x06invite\x18\a \x01(\tR\x06invite\x12\x18\n" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
 	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\x125\n" +
@@ -2821,7 +2938,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),     // 0: rookery.control.v1.MemberState
 	(Outcome)(0),         // 1: rookery.control.v1.Outcome
@@ -2835,69 +2952,73 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Placement)(nil),    // 9: rookery.control.v1.Placement
 	(*ViewVersion)(nil),  // 10: rookery.control.v1.ViewVersion
 	(*View)(nil),         // 11: rookery.control.v1.View
-	(*Message)(nil),      // 12: rookery.control.v1.Message
-	(*Heartbeat)(nil),    // 13: rookery.control.v1.Heartbeat
-	(*Request)(nil),      // 14: rookery.control.v1.Request
-	(*PutRecord)(nil),    // 15: rookery.control.v1.PutRecord
-	(*RaiseLevel)(nil),   // 16: rookery.control.v1.RaiseLevel
-	(*Empty)(nil),        // 17: rookery.control.v1.Empty
-	(*NewInvite)(nil),    // 18: rookery.control.v1.NewInvite
-	(*Redemption)(nil),   // 19: rookery.control.v1.Redemption
-	(*Response)(nil),     // 20: rookery.control.v1.Response
-	(*Report)(nil),       // 21: rookery.control.v1.Report
-	(*BackupReport)(nil), // 22: rookery.control.v1.BackupReport
-	(*Problem)(nil),      // 23: rookery.control.v1.Problem
-	(*Traffic)(nil),      // 24: rookery.control.v1.Traffic
-	(*MediaReport)(nil),  // 25: rookery.control.v1.MediaReport
-	(*Levels)(nil),       // 26: rookery.control.v1.Levels
-	(*RaftGroup)(nil),    // 27: rookery.control.v1.RaftGroup
-	(*Replica)(nil),      // 28: rookery.control.v1.Replica
-	nil,                  // 29: rookery.control.v1.Settings.ValuesEntry
-	nil,                  // 30: rookery.control.v1.Report.SettingsEntry
+	(*ViewChange)(nil),   // 12: rookery.control.v1.ViewChange
+	(*Message)(nil),      // 13: rookery.control.v1.Message
+	(*Heartbeat)(nil),    // 14: rookery.control.v1.Heartbeat
+	(*Request)(nil),      // 15: rookery.control.v1.Request
+	(*PutRecord)(nil),    // 16: rookery.control.v1.PutRecord
+	(*RaiseLevel)(nil),   // 17: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),        // 18: rookery.control.v1.Empty
+	(*NewInvite)(nil),    // 19: rookery.control.v1.NewInvite
+	(*Redemption)(nil),   // 20: rookery.control.v1.Redemption
+	(*Response)(nil),     // 21: rookery.control.v1.Response
+	(*Report)(nil),       // 22: rookery.control.v1.Report
+	(*BackupReport)(nil), // 23: rookery.control.v1.BackupReport
+	(*Problem)(nil),      // 24: rookery.control.v1.Problem
+	(*Traffic)(nil),      // 25: rookery.control.v1.Traffic
+	(*MediaReport)(nil),  // 26: rookery.control.v1.MediaReport
+	(*Levels)(nil),       // 27: rookery.control.v1.Levels
+	(*RaftGroup)(nil),    // 28: rookery.control.v1.RaftGroup
+	(*Replica)(nil),      // 29: rookery.control.v1.Replica
+	nil,                  // 30: rookery.control.v1.Settings.ValuesEntry
+	nil,                  // 31: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
-	29, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
+	30, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
 	0,  // 1: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
 	8,  // 2: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
 	9,  // 3: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
 	3,  // 4: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
 	7,  // 5: rookery.control.v1.View.settings:type_name -> rookery.control.v1.Settings
-	14, // 6: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
-	20, // 7: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
-	11, // 8: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
-	13, // 9: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
-	8,  // 10: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
-	17, // 11: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
-	17, // 12: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
-	18, // 13: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
-	19, // 14: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
-	19, // 15: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
-	17, // 16: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
-	17, // 17: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
-	16, // 18: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
-	5,  // 19: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
-	17, // 20: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
-	15, // 21: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
-	7,  // 22: rookery.control.v1.Request.put_settings:type_name -> rookery.control.v1.Settings
-	7,  // 23: rookery.control.v1.Request.check_settings:type_name -> rookery.control.v1.Settings
-	1,  // 24: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
-	11, // 25: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
-	21, // 26: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
-	5,  // 27: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	8,  // 28: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
-	27, // 29: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	26, // 30: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	25, // 31: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	30, // 32: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	24, // 33: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	23, // 34: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	22, // 35: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	28, // 36: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	11, // 6: rookery.control.v1.ViewChange.next:type_name -> rookery.control.v1.View
+	15, // 7: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
+	21, // 8: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
+	11, // 9: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
+	14, // 10: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
+	12, // 11: rookery.control.v1.Message.change:type_name -> rookery.control.v1.ViewChange
+	8,  // 12: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
+	18, // 13: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
+	18, // 14: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
+	19, // 15: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
+	20, // 16: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
+	20, // 17: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
+	18, // 18: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
+	18, // 19: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
+	17, // 20: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
+	5,  // 21: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
+	18, // 22: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
+	16, // 23: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
+	7,  // 24: rookery.control.v1.Request.put_settings:type_name -> rookery.control.v1.Settings
+	7,  // 25: rookery.control.v1.Request.check_settings:type_name -> rookery.control.v1.Settings
+	1,  // 26: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
+	11, // 27: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
+	12, // 28: rookery.control.v1.Response.change:type_name -> rookery.control.v1.ViewChange
+	22, // 29: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
+	5,  // 30: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
+	8,  // 31: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
+	28, // 32: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	27, // 33: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	26, // 34: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	31, // 35: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	25, // 36: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	24, // 37: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	23, // 38: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	29, // 39: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	40, // [40:40] is the sub-list for method output_type
+	40, // [40:40] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -2905,13 +3026,14 @@ func file_rookery_control_v1_control_proto_init() {
 	if File_rookery_control_v1_control_proto != nil {
 		return
 	}
-	file_rookery_control_v1_control_proto_msgTypes[10].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[11].OneofWrappers = []any{
 		(*Message_Ask)(nil),
 		(*Message_Answer)(nil),
 		(*Message_View)(nil),
 		(*Message_Pulse)(nil),
+		(*Message_Change)(nil),
 	}
-	file_rookery_control_v1_control_proto_msgTypes[12].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[13].OneofWrappers = []any{
 		(*Request_Admit)(nil),
 		(*Request_Ready)(nil),
 		(*Request_View)(nil),
@@ -2942,7 +3064,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
