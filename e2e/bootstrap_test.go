@@ -99,7 +99,8 @@ func TestClusterReplacesWipedNode(t *testing.T) {
 	}
 }
 
-// Dead gateways are removed. One that restarts and one that was only paused both serve again.
+// Dead gateways are removed. One that restarts and one that was only paused both serve again,
+// although new gateways have taken their numbers.
 func TestClusterRemovesDeadGateways(t *testing.T) {
 	t.Parallel()
 	c := startExpecting(t, 3, "--remove-gateways-after", "1s")
@@ -107,13 +108,24 @@ func TestClusterRemovesDeadGateways(t *testing.T) {
 	killed, paused := c.add("--roles", "gateway"), c.add("--roles", "gateway")
 	alice := c.people(1, "alice", "bob")["alice/1"]
 	d := &director{t: t}
+	attaches := func(s *server) {
+		eventually(t, "a session attaches", func() error { _, _, err := s.hello(alice); return err })
+	}
+	attaches(paused) // under its old number
 	killed.kill()
 	d.pauseNode(paused)
 	awaitMembers(t, c.nodes[:3]...)
+	c.add("--roles", "gateway")
+	c.add("--roles", "gateway")
+	var st struct{ Members []struct{ Number int } }
+	if err := c.nodes[6].ask("/v1/status", &st); err != nil || len(st.Members) != 5 || st.Members[4].Number != 5 {
+		t.Fatalf("the numbers are not reused: %+v, %v", st, err)
+	}
 	killed.start()
 	d.resumeNode(paused)
 	awaitMembers(t, c.nodes...)
-	for _, s := range []*server{killed, paused} {
+	for _, s := range c.nodes[3:] {
+		attaches(s)
 		s.waitReady()
 		s.client(alice).send(t, "bob", "back")
 	}

@@ -111,6 +111,7 @@ func (n *Node) loopHealth() (all loopHealth) {
 // updateReadiness publishes the result of Ready, and the live nodes, for other goroutines.
 // Only the first loop calls it.
 func (n *Node) updateReadiness() {
+	n.routing.start() // the view may have brought a new number since the last tick
 	health := n.loopHealth()
 	err := health.err
 	if err == nil {
@@ -120,8 +121,8 @@ func (n *Node) updateReadiness() {
 	var live []uint16
 	n.routing.hub.With(func(x *route.Router) { leaderless, live = x.Leaderless(), x.LiveNodes() })
 	n.routing.liveNodes.Store(&live)
-	partial := err == nil && n.routing.idPrefix.Load() != nil && leaderless < int(n.routing.shardCount.Load()) && !n.agent.Leaving()
-	if err == nil && (n.routing.idPrefix.Load() == nil || leaderless > 0) {
+	partial := err == nil && n.routing.usablePrefix() != nil && leaderless < int(n.routing.shardCount.Load()) && !n.agent.Leaving()
+	if err == nil && (n.routing.usablePrefix() == nil || leaderless > 0) {
 		// A shard that has a leader, on any node, has also replayed its log.
 		err = errNotLeading
 	}

@@ -1,13 +1,17 @@
 package node
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/request"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/persistence/datadir"
+	"github.com/rookery-im/rookery/transport/session"
 )
 
 // routing is the router, and what it needs to know of the cluster. All loops share it.
@@ -17,6 +21,10 @@ type routing struct {
 	shardCount atomic.Uint32                  // 0 until the cluster is known
 	idPrefix   atomic.Pointer[route.IDPrefix] // of connection ids; nil until the node has a number
 	liveNodes  atomic.Pointer[[]uint16]       // least loaded first
+
+	base        uint64      // the control.Member.Base in idPrefix; owned by the first loop
+	renumbering atomic.Bool // idPrefix is out of date
+	vacating    atomic.Bool // renumber is running
 }
 
 // open builds the router, which knows no shards until start.
@@ -29,31 +37,75 @@ func (r *routing) open() {
 	r.hub = route.NewHub(route.Config{
 		Incarnation: n.dir.Incarnation(), ShardOf: r.shardOf, Now: time.Now,
 		Members: n.agent.Members(func() uint16 { return n.first.idPrefix().Node() }), Load: n.load,
+		Base:    func(number uint16) uint64 { m, _ := n.agent.View().Member(number); return m.Base },
 		Relayed: n.agent.Relayed, Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
 	}, loops, len(n.shardLoops))
 	r.hub.UseMux(n.mux)
 	for i, l := range n.loops {
 		l.port = r.hub.Port(i)
 	}
-	n.requests = request.NewTable(r.idPrefix.Load, n.first.conns.Post, n.first.port.Tell)
+	n.requests = request.NewTable(r.usablePrefix, n.first.conns.Post, n.first.port.Tell)
 	r.start()
 }
 
 // start sets the prefix of this node's connection ids as soon as its number
 // and the shard count are known. Until then the node refuses connections.
+// It replaces the prefix if the cluster has given the node another number.
 func (r *routing) start() {
-	number, shards := r.node.dir.Number(), r.shardCount.Load()
-	if number == 0 && r.node.dir.Origin() == datadir.Creates {
-		number = firstNode
-	}
-	if r.idPrefix.Load() != nil || number == 0 || shards == 0 {
+	n := r.node
+	me, member := n.agent.View().Node(n.dir.Node())
+	if r.idPrefix.Load() != nil {
+		if member && me.Base != r.base && !r.vacating.Swap(true) {
+			r.renumbering.Store(true)
+			n.running.Go(func() { r.renumber(me) })
+		}
 		return
 	}
-	prefix := route.NewIDPrefix(number, r.node.dir.Incarnation())
-	r.hub.With(func(x *route.Router) {
-		x.Open(prefix, shards)
-		r.idPrefix.Store(&prefix)
+	if !member {
+		me.Number = n.dir.Number()
+	}
+	if me.Number == 0 && n.dir.Origin() == datadir.Creates {
+		me.Number = firstNode
+	}
+	if shards := r.shardCount.Load(); me.Number != 0 && shards != 0 {
+		r.hub.With(func(x *route.Router) { x.Open(r.setNumber(x, me), shards) })
+	}
+}
+
+func (r *routing) setNumber(x *route.Router, me control.Member) route.IDPrefix {
+	prefix := x.Renumber(me.Number, me.Base+r.node.dir.Incarnation())
+	r.base = me.Base
+	r.idPrefix.Store(&prefix)
+	return prefix
+}
+
+// renumber closes all sessions, whose ids hold the old number, and takes the new one if none is left.
+// Otherwise the next tick tries again.
+func (r *routing) renumber(me control.Member) {
+	n := r.node
+	open, err := n.sum(func(l *loop) int {
+		l.conns.CloseSome(math.MaxInt, session.CloseUnavailable, agent.ErrJoining.Error())
+		if l == n.first {
+			n.streams.CloseAll(session.CloseUnavailable, agent.ErrJoining.Error())
+		}
+		return l.sessions.Len()
 	})
+	finish := func() {
+		r.hub.With(func(x *route.Router) { r.setNumber(x, me) })
+		r.renumbering.Store(false)
+		r.vacating.Store(false)
+	}
+	if err != nil || open > 0 || !n.first.conns.Post(finish) {
+		r.vacating.Store(false)
+	}
+}
+
+// usablePrefix returns the prefix for a new session or request, or nil if the node takes none.
+func (r *routing) usablePrefix() *route.IDPrefix {
+	if r.renumbering.Load() {
+		return nil
+	}
+	return r.idPrefix.Load()
 }
 
 // shardOf returns a user's shard, or 0 (no shard) until the cluster is known.

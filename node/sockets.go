@@ -82,7 +82,7 @@ func (l *loop) idPrefix() route.IDPrefix {
 type handler struct{ *loop }
 
 func (h handler) Opened(id conns.ID, info conns.Info) {
-	if h.node.routing.idPrefix.Load() == nil {
+	if h.node.routing.usablePrefix() == nil {
 		h.conns.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
@@ -126,7 +126,7 @@ func (h handler) Closed(id conns.ID, _ uint16, err error) {
 type streamHandler struct{ *loop }
 
 func (l streamHandler) Opened(id uint64, h events.Hello) {
-	if l.node.routing.idPrefix.Load() == nil {
+	if l.node.routing.usablePrefix() == nil {
 		l.node.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}

@@ -41,11 +41,15 @@ func (c *call) remove(ctx context.Context, name string) error {
 	if err := c.ask(ctx, http.MethodDelete, path, &out); err != nil {
 		return err
 	}
-	if !c.force {
+	if !c.force && out.Number != 0 {
 		fmt.Fprintf(c.out, "node %d (%s) is leaving; its replicas are moving to other nodes\n", out.Number, out.Node)
 	}
 	if out.Warning != "" {
 		fmt.Fprintf(c.out, "warning: %s\n", out.Warning)
+	}
+	if out.Number == 0 { // a dead gateway whose number has been reused
+		fmt.Fprintf(c.out, "node %s was removed from the cluster\n", out.Node)
+		return nil
 	}
 	return c.followRemoval(ctx, out)
 }

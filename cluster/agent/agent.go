@@ -62,6 +62,7 @@ type Dir interface {
 	Cluster() string
 	Number() uint16
 	SetMembership(cluster string, number uint16, shards uint32) error
+	SetNumber(number uint16) error
 	View() ([]byte, error)
 	SetView(data []byte) error
 	Ballot() ([]byte, error)

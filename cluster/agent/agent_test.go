@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // viewOf returns a view with one member per letter and the given replicas per group.
@@ -44,6 +45,20 @@ func TestOverdue(t *testing.T) {
 	v.Members[2].State = control.Lost
 	if late := g.overdue(at.Add(time.Hour), v, alive, time.Minute); len(late) != 0 {
 		t.Errorf("lost again: %v", late)
+	}
+}
+
+// A pod that loses its directory at each start must not leave a permanent removal each time. Its
+// successor may have a lower number.
+func TestReplacedGatewayExpires(t *testing.T) {
+	v := viewOf("ab", nil)
+	v.Level, v.Members[0].Base = feature.Recovery, 1<<32
+	for i := range v.Members {
+		v.Members[i].Name, v.Members[i].Roles = "pod", []string{control.RoleGateway}
+	}
+	r := &reconciler{agent: &Agent{}, downSince: map[uint16]time.Time{1: {}, 2: {}}, lastRun: time.Now()}
+	if r.expired(v, v.Members[0]) || !r.expired(v, v.Members[1]) {
+		t.Error("the earlier gateway must expire, and only that")
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cluster/upgrade"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -162,6 +163,9 @@ func (a *Agent) RemoveNode(ctx context.Context, name string, o RemovalOptions) (
 	case o.Force:
 		req = &controlpb.Request{Body: &controlpb.Request_Remove{Remove: uint32(m.Number)}}
 		warning = cmp.Or(vote, warning)
+	}
+	if a.Level() >= feature.Recovery {
+		req.Member = m.Node
 	}
 	if _, err := a.Call(ctx, req); err != nil {
 		return Removal{}, err

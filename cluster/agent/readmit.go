@@ -20,7 +20,8 @@ type readmission struct {
 // Only the meta group knows.
 func (a *Agent) mayReturn(v *control.View) bool {
 	was, member := a.View().Node(a.node)
-	return member && !was.Has(control.RoleData) && v.Level >= feature.Operations && !a.leaving && !a.readmission.refused
+	gateway := member && !was.Has(control.RoleData) || a.View() == nil && a.cfg.Light // it may not have saved a view
+	return gateway && v.Level >= feature.Operations && !a.leaving && !a.readmission.refused
 }
 
 // askToReturn requests admission again, and adopts v, which lacks this node, only if
@@ -40,4 +41,14 @@ func (a *Agent) askToReturn(v *control.View) {
 		}
 	})
 	a.cfg.OnLeave() // the shards have forgotten this node's sessions
+}
+
+// recordNumber stores this node's new number, if its last was taken while it was away.
+func (a *Agent) recordNumber(me control.Member) error {
+	last := a.dir.Number()
+	if last == 0 || last == me.Number || me.Base == 0 {
+		return nil
+	}
+	a.log.Info("this gateway has a new number, because its last was reused while it was away", "number", me.Number, "last", last)
+	return a.dir.SetNumber(me.Number)
 }

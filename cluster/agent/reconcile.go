@@ -70,9 +70,11 @@ func (r *reconciler) replaced(v *control.View, m control.Member) bool {
 }
 
 // expired reports whether a member is a gateway that has been down too long. Below
-// feature.Operations it may run a version that cannot return from a removal.
+// feature.Operations it may run a version that cannot return from a removal. A replaced gateway
+// expires too, because a permanent removal would leave a row for each of a pod's restarts.
 func (r *reconciler) expired(v *control.View, m control.Member) bool {
-	return v.Level >= feature.Operations && !m.Has(control.RoleData) && r.downFor(r.lastRun, m, r.agent.cfg.RemoveGatewaysAfter)
+	return v.Level >= feature.Operations && !m.Has(control.RoleData) &&
+		(r.downFor(r.lastRun, m, r.agent.cfg.RemoveGatewaysAfter) || r.replaced(v, m))
 }
 
 // removeMembers takes the next step for leaving, replaced and expired members. None is
@@ -95,12 +97,16 @@ func (r *reconciler) removeMembers(v *control.View) {
 					a.meta.FinishLeave(m.Number, func(error) {})
 				}
 			case reports[m.Node] != nil: // gossip is wrong about it
-			case r.replaced(v, m):
+			case r.replaced(v, m) && !r.expired(v, m):
 				a.log.Warn("a new node has this dead member's name; moving its replicas and removing it", "number", m.Number, "name", m.Name)
 				a.meta.Leave(m.Number, func(error) {})
 			case r.expired(v, m) && reports.HoldsNothing(v, m.Node):
-				a.log.Info("gateway is down too long; removing it until it returns", "number", m.Number, "timeout", a.cfg.RemoveGatewaysAfter)
-				a.meta.Expire(m, func(error) {})
+				a.log.Info("gateway is down too long; removing it until it returns", "number", m.Number, "node", m.Node, "timeout", a.cfg.RemoveGatewaysAfter)
+				a.meta.Expire(m, func(err error) {
+					if err == nil {
+						delete(r.downSince, m.Number) // the number's next holder gets its own timeout
+					}
+				})
 			}
 		}
 	})

@@ -65,7 +65,12 @@ func (a *Agent) removeAbsent(ctx context.Context, name string) (Removal, error) 
 	if errors.Is(err, control.ErrNoMember) {
 		return Removal{}, unknown
 	}
-	return Removal{Node: resp.GetRemoved().GetNode(), Number: uint16(resp.GetRemoved().GetNumber())}, err //nolint:gosec // a member's
+	m := resp.GetRemoved()
+	removal := Removal{Node: m.GetNode(), Number: uint16(m.GetNumber())} //nolint:gosec // a member's
+	if m.GetPeer() == "" {
+		removal.Warning = "the cluster has no record of this id, and takes it for that of a gateway which left long ago; check it for typing errors"
+	}
+	return removal, err
 }
 
 // isForDataNodes reports whether a peer message is one that only the holder of a replica sends.

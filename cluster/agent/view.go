@@ -61,6 +61,10 @@ func (a *Agent) adopt(v *control.View) {
 	if !member {
 		v = v.WithKeysOf(old)
 	}
+	if err := a.recordNumber(me); err != nil {
+		a.cfg.Fail(err)
+		return
+	}
 	a.view.Store(v)
 	a.alone = a.alone && len(v.Members) == 1
 	a.notePeersChanged()
@@ -79,7 +83,7 @@ func (a *Agent) adopt(v *control.View) {
 		if a.removedAt.IsZero() {
 			a.removedAt = time.Now()
 		}
-	case member && me.State == control.Lost:
+	case member && (me.State == control.Lost || me.State == control.Joining): // a forgotten gateway returns as a new member
 		a.admission.Rejoin()
 	}
 	a.cfg.OnView(v)
@@ -105,6 +109,9 @@ func (a *Agent) onAdmitted(v *control.View) error {
 	}
 	if known := a.dir.Cluster(); known != "" && known != v.Cluster {
 		return fmt.Errorf("%w: this node belongs to %s, its peers to %s", membership.ErrCluster, known, v.Cluster)
+	}
+	if err := a.recordNumber(me); err != nil {
+		return err
 	}
 	// This syncs a file on the loop, but only once, before the node has any work.
 	if err := a.dir.SetMembership(v.Cluster, me.Number, v.Shards); err != nil {

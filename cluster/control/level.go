@@ -37,7 +37,7 @@ func (d *draft) raise(level feature.Level, recorded []string, dryRun bool) error
 		return fmt.Errorf("%w: the leader of the meta group supports only level %d", ErrLevel, feature.Newest)
 	}
 	for _, m := range d.ordered() {
-		if m.State != Removed && !slices.Contains(recorded, m.Node) {
+		if !slices.Contains(recorded, m.Node) {
 			return fmt.Errorf("%w: node %d (%s) has just joined and was not checked; run the command again", ErrLevel, m.Number, m.Node)
 		}
 	}

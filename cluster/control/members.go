@@ -68,7 +68,7 @@ func (m Member) Proto() *controlpb.Member {
 	return &controlpb.Member{
 		Node: m.Node, Number: uint32(m.Number), Incarnation: m.Incarnation, Peer: m.Peer, Gossip: m.Gossip, Clients: m.Clients,
 		Roles: m.Roles, Zone: m.Zone, Version: m.Version, State: controlpb.MemberState(m.State), Since: uint64(m.Since.UnixMilli()), //nolint:gosec // after 1970
-		SupportedLevel: uint32(m.Supports), Name: m.Name, Expired: m.expired,
+		SupportedLevel: uint32(m.Supports), Name: m.Name, Expired: m.expired, Base: m.Base,
 	}
 }
 
@@ -77,9 +77,9 @@ func MemberOf(p *controlpb.Member) (Member, error) {
 	m := Member{
 		Node: p.GetNode(), Number: uint16(p.GetNumber()), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
 		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())), //nolint:gosec // checked below
-		Name: p.GetName(), expired: p.GetExpired(),
+		Name: p.GetName(), expired: p.GetExpired(), Base: p.GetBase(),
 	}
-	if n := p.GetNumber(); n == 0 || n > math.MaxUint16 {
+	if n := p.GetNumber(); n == 0 && m.State != Removed || n > math.MaxUint16 {
 		return m, fmt.Errorf("control: member with number %d", n)
 	}
 	if s := p.GetState(); s < controlpb.MemberState_JOINING || s > controlpb.MemberState_REMOVED {
@@ -116,11 +116,13 @@ func replicasOf(p *controlpb.Placement) ([]uint16, error) {
 	return replicas, nil
 }
 
-// ordered returns all members, sorted by number.
+// ordered returns the members that are not removed, sorted by number.
 func (s *state) ordered() []Member {
-	all := make([]Member, 0, len(s.members))
+	var all []Member
 	for _, m := range s.members {
-		all = append(all, m)
+		if m.State != Removed {
+			all = append(all, m)
+		}
 	}
 	slices.SortFunc(all, func(a, b Member) int { return cmp.Compare(a.Number, b.Number) })
 	return all
@@ -128,7 +130,7 @@ func (s *state) ordered() []Member {
 
 func (s *state) byNumber(number uint16) (Member, bool) {
 	for _, m := range s.members {
-		if m.Number == number {
+		if m.Number == number && number != 0 {
 			return m, true
 		}
 	}
@@ -161,16 +163,17 @@ func (d *draft) admit(m Member) (Member, error) {
 	m.Name = d.nameFor(m)
 	was, known := d.members[m.Node]
 	if !known {
-		m.Number = d.nextNumber()
-		if m.Number == 0 {
-			return Member{}, ErrNumbers
+		if err := d.assignNumber(&m); err != nil {
+			return Member{}, err
 		}
 		m.State, m.Since = Joining, time.UnixMilli(int64(d.now)) //nolint:gosec // a Unix time
 		d.putMember(m)
 		return m, nil
 	}
-	m.Number, m.State, m.Since = was.Number, was.State, was.Since
+	m.Number, m.Base, m.State, m.Since = was.Number, was.Base, was.State, was.Since
 	switch {
+	case was.State == Removed && !was.expired && was.Number == 0:
+		return Member{}, ErrRemoved
 	case was.State == Removed && !was.expired:
 		return Member{}, fmt.Errorf("%w: it was node %d, until %s", ErrRemoved, was.Number, was.Since.UTC().Format(time.RFC3339))
 	case m.Incarnation < was.Incarnation,
@@ -179,6 +182,11 @@ func (d *draft) admit(m Member) (Member, error) {
 		m.Incarnation == was.Incarnation && (was.Peer != "" && m.Peer != was.Peer || was.Gossip != "" && m.Gossip != was.Gossip):
 		return Member{}, fmt.Errorf("%w: incarnation %d of %s is known, with peer address %s", ErrStale, was.Incarnation, was.Node, was.Peer)
 	case was.expired:
+		if was.Number == 0 {
+			if err := d.assignNumber(&m); err != nil {
+				return Member{}, err
+			}
+		}
 		d.become(m, Lost) // which makes the node report that it is ready
 		return d.members[m.Node], nil
 	case same(m, was):
@@ -197,15 +205,6 @@ func same(a, b Member) bool {
 		slices.Equal(a.Roles, b.Roles) && a.Zone == b.Zone && a.Version == b.Version && a.Name == b.Name
 }
 
-// nextNumber returns a number that no node ever had, or 0 if none is left.
-func (d *draft) nextNumber() uint16 {
-	highest := uint16(0)
-	for _, m := range d.members {
-		highest = max(highest, m.Number)
-	}
-	return highest + 1
-}
-
 // checkMember fails unless the node is a member.
 func (d *draft) checkMember(node string) error {
 	if m, ok := d.members[node]; !ok || m.State == Removed {
@@ -214,11 +213,16 @@ func (d *draft) checkMember(node string) error {
 	return nil
 }
 
-// CheckReturning confirms that a node is a member, or a gateway that Expire has removed.
+// CheckReturning confirms that a node is a member, or a gateway that Expire has removed. From
+// feature.Recovery on it fails with ErrRemoved after a permanent removal, because ErrNoMember
+// may then mean a forgotten gateway.
 func (c *Control) CheckReturning(node string, done func(error)) {
 	c.enqueue(operation{done: done, decide: func(d *draft) error {
-		if d.members[node].expired {
+		switch m := d.members[node]; {
+		case m.expired:
 			return nil
+		case d.revokes(m):
+			return ErrRemoved
 		}
 		return d.checkMember(node)
 	}})

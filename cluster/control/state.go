@@ -145,6 +145,10 @@ func (s *state) take(key, value []byte) error {
 }
 
 func (s *state) takeMember(node string, value []byte) error {
+	if value == nil {
+		delete(s.members, node)
+		return nil
+	}
 	var p controlpb.Member
 	if err := proto.Unmarshal(value, &p); err != nil {
 		return err
@@ -183,10 +187,9 @@ func (s *state) view() (*View, error) {
 		Version: s.version, Cluster: s.cluster.GetId(), Shards: s.cluster.GetShards(), Level: s.level(),
 		Replicas: slices.Clone(s.placed), keys: make(map[string]Key, len(s.keys)), settings: s.settings,
 	}
-	for _, m := range s.ordered() {
-		if m.State != Removed {
-			v.Members = append(v.Members, m)
-		} else if s.revokes(m) {
+	v.Members = s.ordered()
+	for _, m := range s.members {
+		if s.revokes(m) {
 			v.Revoked = append(v.Revoked, m.Node)
 		}
 	}

@@ -13,7 +13,7 @@ const MaxName = maxLabel
 // has lost its data directory. Only a data node replaces a data node.
 func (v *View) Replaced(m Member) bool {
 	return m.Name != "" && slices.ContainsFunc(v.Members, func(o Member) bool {
-		return o.Name == m.Name && o.Number > m.Number && o.State == Ready && (o.Has(RoleData) || !m.Has(RoleData))
+		return o.Name == m.Name && o.joinedAfter(m) && o.State == Ready && (o.Has(RoleData) || !m.Has(RoleData))
 	})
 }
 
@@ -26,7 +26,7 @@ func (d *draft) nameFor(m Member) string {
 	}
 	was, known := d.members[m.Node]
 	for _, o := range d.members {
-		if known && o.Node != m.Node && o.State != Removed && o.Name == m.Name && (was.Name != m.Name || o.Number > was.Number) {
+		if known && o.Node != m.Node && o.State != Removed && o.Name == m.Name && (was.Name != m.Name || o.joinedAfter(was)) {
 			return ""
 		}
 	}
@@ -34,7 +34,8 @@ func (d *draft) nameFor(m Member) string {
 }
 
 // Expire removes a gateway that has been down too long, unless it has restarted since
-// the caller saw it. The gateway is admitted again if it returns.
+// the caller saw it. The gateway is admitted again if it returns, with another number if
+// its own has been taken.
 func (c *Control) Expire(seen Member, done func(error)) {
 	c.enqueue(operation{done: done, decide: func(d *draft) error {
 		m, ok := d.members[seen.Node]

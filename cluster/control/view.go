@@ -60,8 +60,12 @@ const (
 // Member is a node of the cluster, as the meta group stores it.
 type Member struct {
 	Node string // UUID
-	// Number is never reused. The creator of the cluster is 1.
+	// Number is 1 for the creator of the cluster. That of a removed gateway is reused.
 	Number uint16
+	// Base is added to the node's incarnation in routing. Its upper half is the version of the view
+	// that gave the node its number, so a number's next holder looks like a restart of the last.
+	// It is 0 for the creator, and for a number from before feature.Recovery.
+	Base uint64
 	// Incarnation is higher after each start of the node.
 	Incarnation uint64
 	Peer        string // address of its links, host:port; empty where it has none

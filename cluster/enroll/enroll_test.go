@@ -53,6 +53,9 @@ func (c *cluster) View() *control.View {
 }
 
 func (c *cluster) CheckReturning(_ context.Context, node string) error {
+	if _, ok := c.revoked.Load(node); ok {
+		return control.ErrRemoved
+	}
 	if _, ok := c.roles.Load(node); !ok {
 		return control.ErrNoMember
 	}
@@ -167,6 +170,24 @@ func TestRenewalFollowsMembership(t *testing.T) {
 	other.roles.Store(node, control.RoleGateway)
 	if _, err := ask(t.Context(), []string{other.address}, pinned(other.fingerprint, own), request{}); err == nil {
 		t.Error("another CA has renewed the certificate")
+	}
+}
+
+// A gateway that the cluster has forgotten gets a certificate and no more, until the operator removes it.
+func TestForgottenGatewayRenews(t *testing.T) {
+	c, token := newCluster(t)
+	c.upgraded.Store(true)
+	dir, node := In(t.TempDir()), uuid.NewString()
+	must(t, dir.Join(t.Context(), token, node, false, Addresses{}))
+	gateway := c.open(dir, false)
+	_, err := gateway.nextCertificate(t.Context(), false)
+	must(t, err)
+	if _, err := gateway.nextCertificate(t.Context(), true); err == nil {
+		t.Error("it gets the CA's key")
+	}
+	c.revoked.Store(node, true)
+	if _, err := gateway.nextCertificate(t.Context(), false); err == nil {
+		t.Error("it gets a certificate after its removal")
 	}
 }
 

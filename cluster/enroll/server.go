@@ -19,6 +19,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/peer"
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // ErrGatewayOnly means that a node claims the data role with a token or certificate for gateways.
@@ -87,7 +88,7 @@ func (s *Service) answer(ctx context.Context, conn io.Reader, shown []*x509.Cert
 	case err != nil:
 		return "", resp, err
 	case s.cfg.Cluster.View().Revokes(node):
-		return "", resp, fmt.Errorf("node %s was permanently removed from the cluster; start with an empty data directory and a new join token", node)
+		return "", resp, removedError(node)
 	case gatewayOnly && req.Data:
 		return "", resp, ErrGatewayOnly
 	case gatewayOnly:
@@ -105,17 +106,27 @@ func (s *Service) answer(ctx context.Context, conn io.Reader, shown []*x509.Cert
 	return node, resp, errors.Join(certErr, caErr, keyErr)
 }
 
+func removedError(node string) error {
+	return fmt.Errorf("node %s was permanently removed from the cluster; start with an empty data directory and a new join token", node)
+}
+
 // checkMember returns the member that holds a certificate.
 func (s *Service) checkMember(ctx context.Context, cert *x509.Certificate, data bool) (string, error) {
 	node, err := s.authority.Load().Holder(cert)
 	if err != nil {
 		return "", err
 	}
-	m, listed := s.cfg.Cluster.View().Node(node)
+	v := s.cfg.Cluster.View()
+	m, listed := v.Node(node)
 	if !listed { // a gateway that was down for long
 		err = s.cfg.Cluster.CheckReturning(ctx, node)
 	}
+	if errors.Is(err, control.ErrNoMember) && v != nil && v.Level >= feature.Recovery {
+		err = nil // the cluster forgets gateways, but none that the operator has removed
+	}
 	switch {
+	case errors.Is(err, control.ErrRemoved):
+		return "", removedError(node)
 	case errors.Is(err, control.ErrNoMember):
 		return "", fmt.Errorf("node %s is not a member; if it was removed, start it with an empty data directory and a new join token", node)
 	case data && !m.Has(control.RoleData):
@@ -136,7 +147,10 @@ func (s *Service) checkNewNode(ctx context.Context, req request) (_ crypto.Publi
 	if id, err := uuid.Parse(req.Node); err != nil || id.String() != req.Node {
 		return nil, false, errors.New("the node's id is not a UUID")
 	}
-	if err := s.cfg.Cluster.CheckReturning(ctx, req.Node); !errors.Is(err, control.ErrNoMember) {
+	switch err := s.cfg.Cluster.CheckReturning(ctx, req.Node); {
+	case errors.Is(err, control.ErrRemoved):
+		return nil, false, removedError(req.Node)
+	case !errors.Is(err, control.ErrNoMember):
 		return nil, false, cmp.Or(err, fmt.Errorf("node %s is a member already; start with an empty data directory", req.Node))
 	}
 	public, err := x509.ParsePKIXPublicKey(req.PublicKey)

@@ -42,9 +42,10 @@ type Config struct {
 type Client struct {
 	config Config // immutable
 
-	now    time.Time
-	number uint64
-	open   map[uint64]*request
+	now      time.Time
+	number   uint64
+	open     map[uint64]*request
+	toLeader int // how many of open are for the leader
 	// resume is where in Config.Others a new request starts. There may be more nodes than one
 	// request has time to ask, so it continues after one that timed out.
 	resume int
@@ -85,15 +86,26 @@ func (c *Client) CallNode(node string, ask *controlpb.Request, life time.Duratio
 }
 
 func (c *Client) put(q *request, life time.Duration) {
-	if len(c.open) >= limits.MetaRequests {
+	// A survey opens a request to every member, and must leave room for those to the leader.
+	if q.only == "" && c.toLeader >= limits.MetaRequests || q.only != "" && len(c.open)-c.toLeader >= limits.NodeNumber {
 		q.done(nil, control.ErrUnavailable)
 		return
+	}
+	if q.only == "" {
+		c.toLeader++
 	}
 	c.number++
 	q.ask.Number = c.number
 	q.until = c.now.Add(life)
 	c.open[c.number] = q
 	c.attempt(q)
+}
+
+func (c *Client) forget(number uint64) {
+	if c.open[number].only == "" {
+		c.toLeader--
+	}
+	delete(c.open, number)
 }
 
 // attempt sends the request once.
@@ -160,7 +172,7 @@ func (c *Client) HandleResponse(from string, a *controlpb.Response) {
 	}
 	switch a.GetOutcome() {
 	case controlpb.Outcome_DONE, controlpb.Outcome_REFUSED:
-		delete(c.open, a.GetNumber())
+		c.forget(a.GetNumber())
 		if q.only == "" {
 			c.resume = 0
 		}
@@ -193,7 +205,7 @@ func (c *Client) Tick(now time.Time) {
 		switch {
 		case q == nil:
 		case !now.Before(q.until):
-			delete(c.open, number)
+			c.forget(number)
 			c.resume = max(c.resume, q.first+q.turn)
 			err := control.ErrUnavailable
 			if q.uncertain || q.asked != "" {

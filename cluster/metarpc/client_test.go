@@ -169,6 +169,21 @@ func TestRequestsAreBounded(t *testing.T) {
 	}
 }
 
+// The status and the removal of dead gateways need every member's report, however many there are.
+func TestSurveyOfALargeCluster(t *testing.T) {
+	c := New(Config{Self: "a", Send: func(string, *controlpb.Message) error { return nil }, Leads: func() bool { return false }, Leader: func() string { return "b" }})
+	for i := range 2 * limits.MetaRequests {
+		done := func(_ *controlpb.Response, err error) {
+			if err != nil {
+				t.Fatalf("request %d: %v", i, err)
+			}
+		}
+		c.CallNode(node(i), &controlpb.Request{}, time.Second, done)
+		c.Call(&controlpb.Request{}, time.Second, done)
+		c.HandleResponse("b", &controlpb.Response{Number: c.number, Outcome: controlpb.Outcome_DONE})
+	}
+}
+
 // A refusal keeps its reason on the way to another node.
 func TestRefusalsTravel(t *testing.T) {
 	for _, r := range refusals {

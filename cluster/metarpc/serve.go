@@ -46,12 +46,10 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 		admit(m, from, b.Admit, done)
 	case *controlpb.Request_Ready:
 		m.MarkReady(from, simple)
-	case *controlpb.Request_Leave:
-		m.Leave(number(b.Leave), simple)
+	case *controlpb.Request_Leave, *controlpb.Request_Remove:
+		remove(m, ask, simple)
 	case *controlpb.Request_CancelLeave:
 		m.CancelLeave(number(b.CancelLeave), simple)
-	case *controlpb.Request_Remove:
-		m.Remove(number(b.Remove), simple)
 	case *controlpb.Request_RemoveAbsent:
 		m.RemoveAbsent(b.RemoveAbsent, func(removed control.Member, err error) {
 			a := Response(err)
@@ -114,6 +112,17 @@ func number(n uint32) uint16 {
 		return 0
 	}
 	return uint16(n) //nolint:gosec // checked above
+}
+
+func remove(m *control.Control, ask *controlpb.Request, done func(error)) {
+	switch force := ask.GetRemove() != 0; {
+	case ask.GetMember() != "":
+		m.RemoveByID(ask.GetMember(), force, done)
+	case force:
+		m.Remove(number(ask.GetRemove()), done)
+	default:
+		m.Leave(number(ask.GetLeave()), done)
+	}
 }
 
 func admit(m *control.Control, from string, p *controlpb.Member, done func(*controlpb.Response)) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -26,7 +27,8 @@ type Links struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // of the links
 	series atomic.Uint64  // last number given to a frame series or to a source
-	// gateways is the set behind GatewayOnly. It outlives sources, as queued messages do.
+	// gateways has the nodes of GatewayOnly, and when each was last a peer. It outlives sources, as
+	// queued messages do.
 	gateways sync.Map
 
 	mu      sync.Mutex // never held while waiting for a link's or source's mutex
@@ -98,6 +100,7 @@ func (l *Links) SetPeers(peers map[string]string, onDemand ...string) {
 	if l.closed {
 		return
 	}
+	l.forgetGateways(time.Now())
 	for node, k := range l.links {
 		if _, ok := peers[node]; !ok {
 			k.cancel()

@@ -173,7 +173,7 @@ func (l *Links) checkCertificate(ctx context.Context, node string) error {
 			for _, uri := range info.State.PeerCertificates[0].URIs {
 				if uri.String() == NodeURI(l.cfg.Cluster, node) || uri.String() == NodeURI(AnyCluster, node) {
 					if GatewayOnly(info.State.PeerCertificates[0]) {
-						l.gateways.Store(node, true)
+						l.gateways.Store(node, time.Now())
 					}
 					return nil
 				}

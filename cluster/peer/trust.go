@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -25,6 +26,20 @@ func GatewayOnly(cert *x509.Certificate) bool {
 func (l *Links) GatewayOnly(node string) bool {
 	_, is := l.gateways.Load(node)
 	return is
+}
+
+// gatewayMemory is far longer than a former peer's message can wait for the loop.
+const gatewayMemory = 24 * time.Hour
+
+// forgetGateways drops the nodes that have been no peers for gatewayMemory. The caller holds l.mu.
+func (l *Links) forgetGateways(now time.Time) {
+	for node, last := range l.gateways.Range {
+		if l.links[node.(string)] != nil {
+			l.gateways.Store(node, now)
+		} else if now.Sub(last.(time.Time)) > gatewayMemory {
+			l.gateways.CompareAndDelete(node, last)
+		}
+	}
 }
 
 // GatewayAddr is the remote address of a tunnel from a node that may only be a gateway.

@@ -10,7 +10,7 @@ import (
 // incarnation has ended.
 func (x *Router) checkIncarnation(number uint16, incarnation uint64) bool {
 	previous := x.directory.Incarnation(number)
-	return x.notePeer(number, previous, x.directory.Seen(number, incarnation, x.cfg.Now()))
+	return x.holds(number, incarnation) && x.notePeer(number, previous, x.directory.Seen(number, incarnation, x.cfg.Now()))
 }
 
 // notePeer acts on the freshness of a node's message. After a restart it evicts the

@@ -200,6 +200,9 @@ func (x *Router) receiveHeartbeat(from uint16, batch []byte) error {
 	if len(m.GetShards()) != len(m.GetTerms()) {
 		return errHeartbeat
 	}
+	if !x.holds(from, m.GetIncarnation()) {
+		return nil
+	}
 	s := Heartbeat{Node: from, Incarnation: m.GetIncarnation(), Seq: m.GetSeq(), Load: Load{
 		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Degraded: m.GetDegraded(), Draining: m.GetDraining(),
 		Overload: overload.Signal{Delay: time.Duration(m.GetQueueDelay()) * time.Millisecond, Limit: overload.Class(m.GetLimit())},

@@ -104,6 +104,8 @@ type Config struct {
 	// Follows returns the leader and term that the local replica of a shard follows,
 	// if it has heard from that leader recently.
 	Follows func(shard uint32) (node uint16, term uint64, ok bool)
+	// Base, if set, returns what the holder of a number adds to its incarnation; see numbers.go.
+	Base func(number uint16) uint64
 	// Relayed, if set, selects the nodes whose load this one passes on; see loads.go.
 	Relayed func(number uint16) bool
 	Load    func() Load

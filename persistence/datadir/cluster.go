@@ -111,6 +111,11 @@ func (d *Dir) SetMembership(cluster string, number uint16, shards uint32) error 
 	return d.change(func(id *identity) { id.Cluster, id.Number, id.Shards = cluster, number, shards })
 }
 
+// SetNumber replaces the number of a member, and waits for the disk.
+func (d *Dir) SetNumber(number uint16) error {
+	return d.change(func(id *identity) { id.Number = number })
+}
+
 // View returns what SetView last stored, or nil.
 func (d *Dir) View() ([]byte, error) { return d.read(viewName) }
 

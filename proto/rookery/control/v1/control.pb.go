@@ -147,7 +147,7 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{1}
 }
 
-// Cluster is written when the cluster is created. Only its level and vapid_key change later.
+// Cluster is written when the cluster is created. Its id, shards and created never change.
 type Cluster struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// id is a UUID.
@@ -159,9 +159,11 @@ type Cluster struct {
 	Level uint32 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`
 	// vapid_key signs Web Push requests: a private P-256 key of 32 bytes. It is set once,
 	// at feature level 5, because browsers bind their subscriptions to it.
-	VapidKey      []byte `protobuf:"bytes,5,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	VapidKey []byte `protobuf:"bytes,5,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"`
+	// forgot_gateways is set once the row of an expired gateway has been deleted. Feature level 8.
+	ForgotGateways bool `protobuf:"varint,6,opt,name=forgot_gateways,json=forgotGateways,proto3" json:"forgot_gateways,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Cluster) Reset() {
@@ -227,6 +229,13 @@ func (x *Cluster) GetVapidKey() []byte {
 		return x.VapidKey
 	}
 	return nil
+}
+
+func (x *Cluster) GetForgotGateways() bool {
+	if x != nil {
+		return x.ForgotGateways
+	}
+	return false
 }
 
 // SigningKey signs tokens (Ed25519).
@@ -574,12 +583,13 @@ func (x *Settings) GetValues() map[string]string {
 	return nil
 }
 
-// Member is a node of the cluster. Its row stays after removal, so that neither its id
-// nor its number is reused.
+// Member is a node of the cluster. Its row stays after removal, so that its id is not
+// admitted again. From feature level 8 on, the rows of expired gateways are deleted in time.
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // UUID
-	// number from 1; the creator of the cluster is 1.
+	// number from 1; the creator of the cluster is 1. It is 0 for a removed gateway whose number
+	// another node has taken, from feature level 8 on.
 	Number uint32 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	// incarnation is higher after each start of the node.
 	Incarnation uint64      `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
@@ -597,7 +607,9 @@ type Member struct {
 	// name outlives the node's data directory. Feature level 7.
 	Name string `protobuf:"bytes,20,opt,name=name,proto3" json:"name,omitempty"`
 	// expired marks a gateway that was removed for being down, and may return. Feature level 7.
-	Expired       bool `protobuf:"varint,21,opt,name=expired,proto3" json:"expired,omitempty"`
+	Expired bool `protobuf:"varint,21,opt,name=expired,proto3" json:"expired,omitempty"`
+	// base is added to incarnation in routing, to keep the holders of one number apart. Feature level 8.
+	Base          uint64 `protobuf:"varint,22,opt,name=base,proto3" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -728,6 +740,13 @@ func (x *Member) GetExpired() bool {
 		return x.Expired
 	}
 	return false
+}
+
+func (x *Member) GetBase() uint64 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
 }
 
 // Placement lists the numbers of the nodes that should hold one Raft group, the
@@ -1235,7 +1254,9 @@ type Request struct {
 	//	*Request_RemoveAbsent
 	Body isRequest_Body `protobuf_oneof:"body"`
 	// known_view, with view, is the version that the sender has. Feature level 8.
-	KnownView     uint64 `protobuf:"varint,80,opt,name=known_view,json=knownView,proto3" json:"known_view,omitempty"`
+	KnownView uint64 `protobuf:"varint,80,opt,name=known_view,json=knownView,proto3" json:"known_view,omitempty"`
+	// member, with leave or remove, is the id of the node, whose number may pass to another. Feature level 8.
+	Member        string `protobuf:"bytes,81,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1496,6 +1517,13 @@ func (x *Request) GetKnownView() uint64 {
 		return x.KnownView
 	}
 	return 0
+}
+
+func (x *Request) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
 }
 
 type isRequest_Body interface {
@@ -2708,13 +2736,14 @@ var File_rookery_control_v1_control_proto protoreflect.FileDescriptor
 
 const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
-	" rookery/control/v1/control.proto\x12\x12rookery.control.v1\"~\n" +
+	" rookery/control/v1/control.proto\x12\x12rookery.control.v1\"\xa7\x01\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x18\n" +
 	"\acreated\x18\x03 \x01(\x04R\acreated\x12\x14\n" +
 	"\x05level\x18\x04 \x01(\rR\x05level\x12\x1b\n" +
-	"\tvapid_key\x18\x05 \x01(\fR\bvapidKey\"\x9b\x01\n" +
+	"\tvapid_key\x18\x05 \x01(\fR\bvapidKey\x12'\n" +
+	"\x0fforgot_gateways\x18\x06 \x01(\bR\x0eforgotGateways\"\x9b\x01\n" +
 	"\n" +
 	"SigningKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -2743,7 +2772,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x84\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x03\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12 \n" +
@@ -2759,7 +2788,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05since\x18\v \x01(\x04R\x05since\x12'\n" +
 	"\x0fsupported_level\x18\f \x01(\rR\x0esupportedLevel\x12\x12\n" +
 	"\x04name\x18\x14 \x01(\tR\x04name\x12\x18\n" +
-	"\aexpired\x18\x15 \x01(\bR\aexpired\"'\n" +
+	"\aexpired\x18\x15 \x01(\bR\aexpired\x12\x12\n" +
+	"\x04base\x18\x16 \x01(\x04R\x04base\"'\n" +
 	"\tPlacement\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\"'\n" +
 	"\vViewVersion\x12\x18\n" +
@@ -2790,7 +2820,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x06change\x18\x05 \x01(\v2\x1e.rookery.control.v1.ViewChangeH\x00R\x06changeB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xb9\t\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xd1\t\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -2822,7 +2852,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\fcancel_leave\x18- \x01(\rH\x00R\vcancelLeave\x12%\n" +
 	"\rremove_absent\x18F \x01(\tH\x00R\fremoveAbsent\x12\x1d\n" +
 	"\n" +
-	"known_view\x18P \x01(\x04R\tknownViewB\x06\n" +
+	"known_view\x18P \x01(\x04R\tknownView\x12\x16\n" +
+	"\x06member\x18Q \x01(\tR\x06memberB\x06\n" +
 	"\x04body\"f\n" +
 	"\tPutRecord\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
