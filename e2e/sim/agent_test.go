@@ -49,6 +49,7 @@ func newAgent(n *node) *agent {
 func (n *node) member() control.Member {
 	return control.Member{
 		Node: n.name, Incarnation: uint64(max(n.incarnation, 1)), Peer: fmt.Sprintf("n%d:1", n.number), Roles: []string{control.RoleData, control.RoleGateway}, //nolint:gosec // small
+		Supports: newestLevel(),
 	}
 }
 
@@ -134,7 +135,7 @@ func (s *agent) answer(from string, ask *controlpb.Request, done func(*controlpb
 func (s *agent) open(r *replica, g *shard.RaftGroup, version uint32) (err error) {
 	n := s.node
 	if r.control, err = control.New(control.Config{
-		Store: n.rows, Space: version, Shards: uint32(n.world.shape.shards), Cluster: clusterID, Self: n.member(), Changed: s.committed, //nolint:gosec // small
+		Store: n.rows, Space: version, Shards: uint32(n.world.shape.shards), Cluster: clusterID, Self: n.member(), Level: newestLevel(), Changed: s.committed, //nolint:gosec // small
 		Now: func() time.Time { return time.UnixMilli(int64(n.wall())) }, //nolint:gosec // after 1970
 	}); err != nil {
 		return err
