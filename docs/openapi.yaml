@@ -2300,6 +2300,7 @@ paths:
                 ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
                 push: { type: string, enum: [NONE, NORMAL, URGENT] }
                 epoch: { $ref: "#/components/schemas/SendEpoch" }
+                timer: { $ref: "#/components/schemas/SendTimer" }
             example: { id: 01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b, from: shop, to: { user: bob }, payload: aGVsbG8= }
       responses:
         "200":
@@ -3139,6 +3140,7 @@ components:
         ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
         push: { type: string, enum: [NONE, NORMAL, URGENT] }
         epoch: { $ref: "#/components/schemas/SendEpoch" }
+        timer: { $ref: "#/components/schemas/SendTimer" }
     Sent:
       type: object
       required: [id, conversation, order, time]
@@ -3270,6 +3272,12 @@ components:
     Encrypted:
       type: boolean
       description: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+    SendTimer:
+      description: The seconds of the disappearing timer that an encrypted payload sets, for the group's `timers`. It is ignored without `epoch`.
+      type: integer
+      format: int64
+      minimum: 0
+      maximum: 4294967295
     SendEpoch:
       description: The group's `epoch` as the sender knows it; 0 checks nothing. It is refused for a user or a channel.
       oneOf:
@@ -3298,6 +3306,17 @@ components:
         order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
         encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent where `epoch` is. }
         epoch: { $ref: "#/components/schemas/Number64", description: "Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel." }
+        adminCount: { type: integer, minimum: 1, description: "The admins of a channel besides its owner, if it has any. Only for the owner and a backend." }
+        timers:
+          description: The last 16 changes of the disappearing timer, oldest first. Absent if there were none.
+          type: array
+          items:
+            type: object
+            required: [seconds, time]
+            additionalProperties: false
+            properties:
+              seconds: { type: integer, minimum: 0, description: 0 turns the timer off. }
+              time: { $ref: "#/components/schemas/Number64", description: The time of the message that set it. }
         role: { $ref: "#/components/schemas/Role", description: Your own. A backend has none. }
         notAdded:
           type: array

@@ -100,7 +100,9 @@ type Input = nodepb.Input
 type Relayed struct{ Step *storepb.Step }
 
 // Traits implements Input.
-func (Relayed) Traits() nodepb.Traits { return nodepb.Traits{OvertakesAck: true} }
+func (r Relayed) Traits() nodepb.Traits {
+	return nodepb.Traits{OvertakesAck: !r.Step.GetDevicesChanged().GetStatusOnly()} // a status must include a held ack
+}
 
 // Tick is the input at an actor's deadline. It also precedes any other input
 // that arrives after the deadline.

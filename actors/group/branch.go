@@ -254,7 +254,7 @@ func (b *branch) trimDone(o *output) {
 }
 
 // Deadline implements actor.Core.
-func (b *branch) Deadline() uint64 { return earliest(b.reportAt, b.repeatAt, b.log.trimAt) }
+func (b *branch) Deadline() uint64 { return earliest(b.reportAt, b.repeatAt, b.log.deadline()) }
 
 // Idle implements actor.Core.
 func (b *branch) Idle() bool { return b.reportAt == 0 && b.repeatAt == 0 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -70,7 +71,26 @@ func (g *group) prepareChannel(in actor.Input, rows actor.Rows) error {
 			return err
 		}
 	}
-	for _, user := range g.usersOf(in) {
+	if err := c.loadMembers(rows, g.usersOf(in)); err != nil || !g.mayNeedSuccessor(in) {
+		return err
+	}
+	return c.loadMembers(rows, g.row.GetAdmins())
+}
+
+// mayNeedSuccessor reports whether an input removes the owner, or tells its status.
+func (g *group) mayNeedSuccessor(in actor.Input) bool {
+	user := ""
+	switch m := in.(type) {
+	case actor.Relayed:
+		user = cmp.Or(m.Step.GetAccountDeleted().GetUser(), m.Step.GetDevicesChanged().GetUser())
+	case *nodepb.Ask:
+		user = m.GetGroup().GetRemoveMember().GetUser()
+	}
+	return roleOf(g.named(user)) == roleOwner
+}
+
+func (c *channel) loadMembers(rows actor.Rows, users []string) error {
+	for _, user := range users {
 		if _, ok := c.written[user]; ok || user == "" {
 			continue
 		}
@@ -85,22 +105,18 @@ func (g *group) prepareChannel(in actor.Input, rows actor.Rows) error {
 
 // usersOf names the users whose rows a step may look at. Some names may be empty.
 func (g *group) usersOf(in actor.Input) []string {
-	successor := ""
-	if admins := g.row.GetAdmins(); len(admins) > 0 {
-		successor = admins[0]
-	}
 	switch m := in.(type) {
 	case *nodepb.Send:
 		return []string{m.GetOrigin().GetUser()}
 	case *nodepb.ReadChannel:
 		return []string{m.GetOrigin().GetUser()}
 	case actor.Relayed:
-		return []string{m.Step.GetAccountDeleted().GetUser(), successor}
+		return []string{m.Step.GetAccountDeleted().GetUser(), m.Step.GetDevicesChanged().GetUser()}
 	case *nodepb.Ask:
 		r := m.GetGroup()
 		users := []string{m.GetAsker(), m.GetSend().GetOrigin().GetUser(), r.GetSetMember().GetUser(), g.invites[string(r.GetJoin().GetHash())].GetBy()}
 		if r.GetRemoveMember() != nil {
-			users = append(users, r.GetRemoveMember().GetUser(), successor)
+			users = append(users, r.GetRemoveMember().GetUser())
 		}
 		if r.GetCreateInvite() != nil && len(g.invites) >= limits.GroupInvites {
 			for _, invite := range g.invites {
@@ -175,7 +191,7 @@ func (t *step) listAdmin(user string, admin bool) {
 	t.output.put(groupRow, "", t.row)
 }
 
-// leaveChannel removes a member. If that is the owner, the longest-serving admin takes
+// leaveChannel removes a member. If that is the owner, an admin takes
 // over. Without one the channel is deleted, because a subscriber must not inherit it.
 func (t *step) leaveChannel(m *storepb.GroupMemberRow, by string) {
 	who, c := m.GetMember(), t.channel
@@ -184,7 +200,7 @@ func (t *step) leaveChannel(m *storepb.GroupMemberRow, by string) {
 			t.deleteChannel(by)
 			return
 		}
-		t.rolesChanged("", t.setRole(t.named(t.row.GetAdmins()[0]), roleOwner))
+		t.rolesChanged("", t.inherit(t.successor()))
 	}
 	c.counters.Members--
 	c.counters.Removals++

@@ -30,7 +30,8 @@
 // to store them. Below feature level Recovery it goes through the outbox instead.
 //
 // MembershipChange, receipts, AccountDeleted and DevicesChanged go through the
-// outbox. DevicesChanged raises the epoch of an encrypted group (see epoch.go).
+// outbox. DevicesChanged raises the epoch of an encrypted group (see epoch.go). It also carries a
+// member's status, and the group's question for it (see status.go and leavers.go).
 //
 // # Channels
 //

@@ -65,7 +65,8 @@ func (t *step) encrypt() {
 // devicesChanged takes a user's word that its devices or keys have changed. The user may be
 // waiting for the confirmation, so it gets one even if it is not a member.
 func (t *step) devicesChanged(change *storepb.DevicesChanged) {
-	if t.row.GetEncryptedAt() != 0 {
+	t.takeStatus(change.GetUser(), change.GetAccount(), change.GetStatus())
+	if t.row.GetEncryptedAt() != 0 && !change.GetStatusOnly() {
 		if m := t.memberOf(change.GetUser(), change.GetAccount()); m != nil {
 			m.Epoch = t.raiseEpoch()
 			t.putMember(m)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/internal/hook"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -28,6 +29,9 @@ type group struct {
 	// Volatile.
 	receiptsAt uint64 // when to look for receipts that are owed, or 0
 	budgetAt   uint64 // when the delivery budget is full again, in microseconds
+
+	botsAskedFor *hook.Filter
+	leaversAsked bool
 }
 
 // step is one step of a group.
@@ -58,6 +62,9 @@ func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Atta
 		return nil
 	}))
 	g.fanout.resume(g.log.last)
+	if len(g.row.GetLeavers()) > 0 {
+		g.receiptsAt = atOnce // a restore may have lost the question
+	}
 	return g, errors.Join(err, g.loadProgress(rows))
 }
 
@@ -140,10 +147,10 @@ func (t *step) tick() {
 		t.confirmProgress()
 	}
 	// An entry stays until every branch has it.
-	if t.log.keepFrom != 0 {
+	if t.log.keepFrom != 0 || t.log.expiry.span != nil {
 		t.fanout.save(o)
-		t.log.trimExpired(o, t.fanout.lowest(t.log.last))
 	}
+	t.log.trimExpired(o, t.fanout.lowest(t.log.last))
 	if t.erasingMembers() && t.channel.eraseAt <= o.ctx.Now {
 		t.eraseMembers()
 	}
@@ -165,7 +172,7 @@ func (g *group) Deadline() uint64 {
 	if g.erasingMembers() {
 		return g.channel.eraseAt
 	}
-	return earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.log.trimAt)
+	return earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.log.deadline())
 }
 
 // Idle implements actor.Core.

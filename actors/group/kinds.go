@@ -22,6 +22,7 @@ const (
 	fanoutRow   mailbox.Kind = 'F' // group only; no suffix: FanoutRow
 	channelRow  mailbox.Kind = 'N' // channel only; no suffix: ChannelRow
 	progressRow mailbox.Kind = 'R' // group only; no suffix: GroupProgress; from feature level Recovery on
+	expiryRow   mailbox.Kind = 'X' // no suffix: LogExpiryRow; from feature level Recovery on
 	gapRow      mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped; from feature level Operations on
 )
 

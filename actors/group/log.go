@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -19,14 +20,14 @@ const (
 )
 
 // log is the state of a group's log, or of a branch's copy. It keeps no entries in
-// memory. Entries are deleted from the head only, so one with a short time to live
-// stays stored, but unreadable, until those before it are gone.
+// memory. Trimming deletes entries from the head, and expiry the short-lived ones behind it.
 type log struct {
 	head     uint64 // the lowest order that may be stored
 	last     uint64
 	lastTime uint64
 	trimAt   uint64           // when to look for expired entries; 0 if there are no entries
 	gaps     []*storepb.Range // orders that restores have skipped, ascending
+	expiry   expiry
 
 	// What prepareTrim has found: the first order that has not expired, and its time.
 	keepFrom, nextTrim uint64
@@ -40,16 +41,27 @@ func (l *log) load(rows actor.Rows) error {
 	if l.gaps, err = readGaps(rows, counters.GetLastSeq()); err != nil {
 		return err
 	}
+	if l.expiry.row, err = get[storepb.LogExpiryRow](rows, expiryRow, nil); err != nil {
+		return err
+	}
 	head, err := get[storepb.HeadRow](rows, mailbox.Head, nil)
 	l.head, l.last, l.lastTime = max(1, head.GetHead()), counters.GetLastSeq(), counters.GetLastTime()
 	if err != nil || l.head > l.last {
 		return err
 	}
 	return l.read(rows, 0, func(e *storepb.Entry) error {
-		l.head, l.trimAt = e.GetSeq(), e.GetExpires()+millis(trimMargin) // a branch need not begin at 1
+		l.beginWith(e) // a branch need not begin at 1
 		return actor.SkipRest
 	})
 }
+
+func (l *log) beginWith(e *storepb.Entry) {
+	first := lifetimeOf(e)
+	l.head, l.trimAt, l.expiry.beginAt = first.order, first.deleteAt(), first.from+millis(levelWait)
+}
+
+// deadline is when trimExpired has work, or 0.
+func (l *log) deadline() uint64 { return earliest(l.trimAt, l.expiry.deadline()) }
 
 // read calls fn for the stored entries after an order.
 func (l *log) read(rows actor.Rows, after uint64, fn func(*storepb.Entry) error) error {
@@ -90,15 +102,19 @@ func ReadEntry(rows actor.Rows, order uint64) (*storepb.Entry, error) {
 }
 
 // added notes an entry whose mutation the caller writes.
-func (l *log) added(e *storepb.Entry) {
+func (l *log) added(o *output, e *storepb.Entry) {
 	l.last = e.GetSeq()
 	if l.trimAt == 0 {
-		l.head, l.trimAt = e.GetSeq(), e.GetExpires()+millis(trimMargin)
+		l.beginWith(e)
+		if l.expiry.row == nil && o.ctx.Level >= feature.Recovery {
+			l.expiry.row = &storepb.LogExpiryRow{}
+		}
 	}
+	l.expiry.added(o, lifetimeOf(e))
 }
 
 func (l *log) append(o *output, e *storepb.Entry) {
-	l.added(e)
+	l.added(o, e)
 	o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Append{Append: &storepb.Append{
 		Entry: e, Mailbox: &storepb.MailboxRow{LastSeq: l.last, LastTime: l.lastTime},
 	}}})
@@ -107,20 +123,24 @@ func (l *log) append(o *output, e *storepb.Entry) {
 // prepareTrim finds the entries that have expired by a time, for the next trimExpired.
 func (l *log) prepareTrim(rows actor.Rows, expiry uint64) error {
 	l.keepFrom, l.nextTrim = 0, 0
-	if l.trimAt == 0 || l.trimAt > expiry {
-		return nil
+	if err := l.expiry.preparePass(rows, l.head, expiry); err != nil || l.trimAt == 0 || l.trimAt > expiry {
+		return err
 	}
 	// Look again in a minute at the earliest, so that one step deletes many entries.
-	l.keepFrom, l.nextTrim = l.head, expiry+millis(time.Minute)
+	l.nextTrim = expiry + millis(time.Minute)
+	stored, err := get[storepb.MailboxRow](rows, mailbox.Mailbox, nil)
+	if err != nil {
+		return err
+	}
+	l.keepFrom = max(l.head, stored.GetLastSeq()+1) // the last entries may be deleted already
 	count := 0
 	return l.read(rows, 0, func(e *storepb.Entry) error {
 		if at := e.GetExpires() + millis(trimMargin); at > expiry {
 			l.keepFrom, l.nextTrim = e.GetSeq(), max(l.nextTrim, at)
 			return actor.SkipRest
 		}
-		l.keepFrom = e.GetSeq() + 1
 		if count++; count == trimBatch {
-			l.nextTrim = atOnce
+			l.keepFrom, l.nextTrim = e.GetSeq()+1, atOnce
 			return actor.SkipRest
 		}
 		return nil
@@ -129,6 +149,8 @@ func (l *log) prepareTrim(rows actor.Rows, expiry uint64) error {
 
 // trimExpired deletes what prepareTrim has found, up to the order limit.
 func (l *log) trimExpired(o *output, limit uint64) {
+	l.expiry.pass(o, l.head, l.last, limit)
+	l.expiry.begin(o, l.head)
 	if l.keepFrom == 0 {
 		return
 	}
@@ -153,7 +175,7 @@ func (l *log) trim(o *output, upTo uint64) (more bool) {
 		o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Progress{Progress: p}})
 	}
 	if l.head > l.last {
-		l.trimAt = 0
+		l.trimAt, l.expiry.beginAt = 0, 0
 	}
 	return l.head <= upTo
 }

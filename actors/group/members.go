@@ -111,8 +111,8 @@ func (t *step) add(by string, change storepb.GroupEvent_Change, settings *storep
 	}
 }
 
-// leave removes a member. If that is the owner, the longest-standing admin or else
-// member takes over. A group without members is deleted.
+// leave removes a member. If that is the owner, its successor takes over.
+// A group without members is deleted.
 func (t *step) leave(m *storepb.GroupMemberRow, by string) {
 	if t.channel != nil {
 		t.leaveChannel(m, by)
@@ -124,10 +124,7 @@ func (t *step) leave(m *storepb.GroupMemberRow, by string) {
 	}
 	t.remove(m, by)
 	if roleOf(m) == roleOwner {
-		successor := slices.MinFunc(t.members, func(a, b *storepb.GroupMemberRow) int {
-			return cmp.Or(cmp.Compare(roleOf(b), roleOf(a)), cmp.Compare(a.GetJoined(), b.GetJoined()))
-		})
-		t.rolesChanged("", t.setRole(successor, roleOwner))
+		t.rolesChanged("", t.inherit(t.successor()))
 	}
 }
 
@@ -144,6 +141,7 @@ func (t *step) remove(m *storepb.GroupMemberRow, by string) {
 		t.fanout.find(who.GetShard()).until = order
 		t.fanout.save(&t.output)
 	}
+	t.noteLeaver(m, order)
 	t.receiptsSoon() // the others may have waited for this member only
 }
 

@@ -29,6 +29,10 @@ func (t *step) awaitReceipts(m *storepb.GroupMemberRow, order uint64) {
 	}
 	m.LastSent = order
 	t.putMember(m)
+	t.findBots()
+	if len(t.members) > 1 && !slices.ContainsFunc(t.members, func(other *storepb.GroupMemberRow) bool { return other != m && !t.isBot(other) }) {
+		t.receiptsSoon() // no report will come
+	}
 }
 
 func (t *step) receiptsSoon() {
@@ -42,6 +46,8 @@ type slowest struct {
 	first, second uint64
 	who           *storepb.GroupMemberRow // has first
 }
+
+func newSlowest() slowest { return slowest{first: math.MaxUint64, second: math.MaxUint64} }
 
 func (s *slowest) add(m *storepb.GroupMemberRow, order uint64) {
 	order = max(order, m.GetJoined()) // earlier messages were not for this member
@@ -66,37 +72,58 @@ func (t *step) sendReceipts() {
 		t.receiptsAt = t.output.ctx.Now + millis(limits.OutboxRetry)
 		return
 	}
+	joined := t.joinings()
+	t.settleLeavers(joined)
 	if len(t.members) < 2 {
 		return
 	}
-	delivered := slowest{first: math.MaxUint64, second: math.MaxUint64}
-	read, joined := delivered, delivered
+	delivered, read, readers := newSlowest(), newSlowest(), newSlowest()
 	var missing []*storepb.GroupMemberRow
 	for _, m := range t.members {
+		if t.isBot(m) {
+			continue
+		}
 		delivered.add(m, m.GetProgress().GetDelivered())
 		read.add(m, m.GetProgress().GetRead())
-		joined.add(m, 0)
+		readers.add(m, 0)
 		if len(m.GetProgress().GetUndelivered()) > 0 {
 			missing = append(missing, m)
 		}
 	}
 	for _, m := range t.members {
-		deliveredUpTo, readUpTo := min(delivered.without(m), m.GetLastSent()), min(read.without(m), m.GetLastSent())
-		if deliveredUpTo <= m.GetDeliveredTold() && readUpTo <= m.GetReadTold() {
-			continue
+		if len(t.row.GetLeavers()) > 0 && min(m.GetDeliveredTold(), m.GetReadTold()) < joined.without(m) {
+			continue // a leaver may have the message
 		}
-		// Messages from before any of the others joined have no recipient left. Those that
-		// were still owed a receipt count as undelivered, and none of them as read.
-		w, orphaned := &storepb.Watermark{Peer: t.id, Delivered: deliveredUpTo}, joined.without(m)
-		w.Undelivered = ranges.Within([]*storepb.Range{{First: m.GetDeliveredTold() + 1, Last: orphaned}}, 0, deliveredUpTo)
-		if since := min(orphaned, m.GetJoined()) - 1; since != t.output.ctx.Era.Floor() {
-			w.Since = since // the sender may be a former member, whose mailbox knows what was still open
-		}
-		if readUpTo > orphaned {
-			w.Read = readUpTo
-		}
-		t.sendReceipt(m, w, readUpTo, missing)
+		t.tellSender(m, reach{
+			delivered: delivered.without(m), read: read.without(m), noRecipient: joined.without(m), noReader: readers.without(m), missing: missing,
+		})
 	}
+}
+
+// reach is how far the recipients of one sender's messages have come.
+type reach struct {
+	delivered, read uint64
+	// Messages up to noRecipient precede all of them, and count as undelivered if they are still owed
+	// a receipt. Those up to noReader precede all but bots, and do not count as read.
+	noRecipient, noReader uint64
+	missing               []*storepb.GroupMemberRow // those with undelivered orders
+}
+
+// tellSender sends a member a receipt, if that has news.
+func (t *step) tellSender(m *storepb.GroupMemberRow, r reach) {
+	deliveredUpTo, readUpTo := min(r.delivered, m.GetLastSent()), min(r.read, m.GetLastSent())
+	if deliveredUpTo <= m.GetDeliveredTold() && readUpTo <= m.GetReadTold() {
+		return
+	}
+	w := &storepb.Watermark{Peer: t.id, Delivered: deliveredUpTo}
+	w.Undelivered = ranges.Within([]*storepb.Range{{First: m.GetDeliveredTold() + 1, Last: r.noRecipient}}, 0, deliveredUpTo)
+	if since := min(r.noRecipient, m.GetJoined()) - 1; since != t.output.ctx.Era.Floor() {
+		w.Since = since // the sender may be a former member, whose mailbox knows what was still open
+	}
+	if readUpTo > r.noReader {
+		w.Read = readUpTo
+	}
+	t.sendReceipt(m, w, readUpTo, r.missing)
 }
 
 // sendReceipt adds the orders that any of the other members has missed. The sender's

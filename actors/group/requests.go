@@ -106,7 +106,10 @@ func (g *group) memberLimit(field string) *nodepb.Fault {
 func (t *step) view(me *storepb.GroupMemberRow) *nodepb.Answer {
 	v := &nodepb.GroupView{
 		Settings: t.row.GetSettings(), MemberCount: uint32(t.size()), Order: t.log.last, Role: roleOf(me), Created: t.row.GetCreated(),
-		Channel: t.channel != nil, Encrypted: t.row.GetEncryptedAt() != 0,
+		Channel: t.channel != nil, Encrypted: t.row.GetEncryptedAt() != 0, Timers: t.row.GetTimers(),
+	}
+	if roleOf(me) >= roleOwner {
+		v.AdminCount = uint32(len(t.row.GetAdmins()))
 	}
 	if t.showsEpoch(t.output.ctx.Level) {
 		v.Epoch = t.epoch(t.output.ctx.Era)

@@ -84,7 +84,7 @@ func (s *BranchSplit) Takers(kind mailbox.Kind, suffix []byte) ([]uint32, error)
 		return []uint32{s.shardOf(string(suffix))}, nil
 	case mailbox.Entry:
 		return slices.DeleteFunc(s.Shards(), func(n uint32) bool { return string(suffix) <= string(mailbox.U64(s.after[n])) }), nil
-	case mailbox.Mailbox, mailbox.Head, gapRow:
+	case mailbox.Mailbox, mailbox.Head, gapRow, expiryRow:
 		return nil, nil
 	}
 	return nil, fmt.Errorf("a branch has a row of the unknown kind %q", rune(kind))
@@ -105,7 +105,7 @@ func FinishBranch(group string, rows actor.Rows, parts []actor.Rows) ([]*storepb
 	o := &output{id: BranchID(group)}
 	err := readLog(rows, 0, func(e *storepb.Entry) error {
 		l.skipTo(o, e.GetSeq()-1)
-		l.added(e)
+		l.added(o, e)
 		return nil
 	})
 	l.skipTo(o, last)

@@ -95,8 +95,9 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	x := &dedup.Rows{}
 	d.Accept(m, e.GetSeq(), time, t.output.ctx.Level, x)
 	x.Accept.Entry, x.Mailbox.LastSeq, x.Mailbox.LastTime = e, e.GetSeq(), time
-	t.log.added(e)
 	t.output.mutate(&x.Mutation)
+	t.log.added(&t.output, e)
+	t.noteTimer(m, time)
 	if t.channel == nil {
 		t.awaitReceipts(member, e.GetSeq())
 	}

@@ -37,7 +37,7 @@ func (as *answers) tellGroups(request uint64) (w groupWait) {
 		return w
 	}
 	w = groupWait{groups: map[string]struct{}{}, until: as.u.ctx.Now + millis(limits.EpochWait)}
-	change := &storepb.DevicesChanged{User: as.u.id, Account: as.u.account.GetCreated(), Request: request}
+	change := &storepb.DevicesChanged{User: as.u.id, Account: as.u.account.GetCreated(), Request: request, Status: membershipsOf(as.u).status()}
 	for _, id := range as.u.untold {
 		as.u.relay(&storepb.Step{To: id, Body: &storepb.Step_DevicesChanged{DevicesChanged: change}})
 		w.groups[id] = struct{}{}

@@ -106,6 +106,8 @@ func (f memberships) change(change *storepb.MembershipChange) {
 	m := &storepb.MembershipRow{Confirmed: true, Until: change.GetUntil()}
 	if change.GetUntil() != 0 {
 		m.ReservedUntil = f.rows.get(id).GetReservedUntil() // it may be being added again
+	} else {
+		f.joined(id)
 	}
 	f.rows.set(id, m)
 	f.end(f.u.convs.get(id))
@@ -146,6 +148,7 @@ func (f memberships) changeChannel(e *storepb.GroupEvent) {
 	case e.GetChange() == storepb.GroupEvent_ROLE_CHANGED:
 	case e.GetChange() == storepb.GroupEvent_ADDED:
 		f.rows.set(id, &storepb.MembershipRow{Confirmed: true})
+		f.joined(id)
 	case e.GetChange() == storepb.GroupEvent_REMOVED && reserved > f.u.ctx.Now: // it may be being added again
 		f.rows.set(id, &storepb.MembershipRow{ReservedUntil: reserved})
 	default:

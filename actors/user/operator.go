@@ -83,6 +83,7 @@ func (f operator) inspect(ask *nodepb.Ask) {
 func (f operator) ban(ask *nodepb.Ask, banned bool) {
 	f.u.account.Banned = banned
 	f.u.putAccount()
+	membershipsOf(f.u).tellStatus(membershipsOf(f.u).ids()...)
 	if !banned {
 		f.u.done(ask)
 		return

@@ -140,6 +140,8 @@ func (u *State) dispatch(in actor.Input) {
 	case actor.Relayed:
 		if change := m.Step.GetChannelChange(); change != nil {
 			membershipsOf(u).changeChannel(change)
+		} else if question := m.Step.GetDevicesChanged(); question.GetStatusOnly() {
+			membershipsOf(u).answerStatus(question.GetUser(), question.GetAccount())
 		} else if confirmed := m.Step.GetDevicesChanged(); confirmed != nil {
 			u.answers.groupConfirmed(confirmed)
 		} else {

@@ -13,7 +13,7 @@ import (
 )
 
 // NewSend validates all of a send that needs no state, and converts it into the request for
-// the recipient's actor. It sets To, Id, Kind, Payload, Payloads, ReplyTo, Ttl, Push and Epoch; the
+// the recipient's actor. It sets To, Id, Kind, Payload, Payloads, ReplyTo, Ttl, Push, Epoch and Timer; the
 // caller sets the rest. A fault names the field with path in front ("send." for a frame). Payloads
 // are shared with s, not copied.
 func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
@@ -55,6 +55,9 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	}
 	if out.Epoch = s.GetEpoch(); out.GetEpoch() != 0 && !IsGroup(to) {
 		return nil, invalid(path+"epoch", "only a message to a group has one")
+	}
+	if out.GetEpoch() != 0 { // which proves the feature level
+		out.Timer = s.Timer
 	}
 	return out, nil
 }

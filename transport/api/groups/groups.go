@@ -108,6 +108,14 @@ type groupView struct {
 	Encrypted   *bool  `json:"encrypted,omitempty"`    // only with an epoch
 	Epoch       uint64 `json:"epoch,string,omitempty"` // a channel has none
 	Role        string `json:"role,omitempty"`         // a backend has none
+
+	AdminCount uint32      `json:"adminCount,omitempty"`
+	Timers     []timerView `json:"timers,omitempty"`
+}
+
+type timerView struct {
+	Seconds uint32 `json:"seconds"`
+	Time    uint64 `json:"time,string"`
 }
 
 // viewGroup sends a request whose answer is a GroupView.
@@ -127,7 +135,10 @@ func viewGroup(g *groupCall, e rest.Effect, r *nodepb.GroupRequest) (*groupView,
 	view := &groupView{
 		Group: g.group, Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), Type: kind,
 		WhoMaySend: s.GetWhoMaySend().String(), WhoMayAdd: s.GetWhoMayAdd().String(),
-		MemberCount: v.GetMemberCount(), Order: v.GetOrder(), Epoch: v.GetEpoch(),
+		MemberCount: v.GetMemberCount(), Order: v.GetOrder(), Epoch: v.GetEpoch(), AdminCount: v.GetAdminCount(),
+	}
+	for _, t := range v.GetTimers() {
+		view.Timers = append(view.Timers, timerView{t.GetSeconds(), t.GetTime()})
 	}
 	if view.Epoch != 0 {
 		view.Encrypted = &v.Encrypted

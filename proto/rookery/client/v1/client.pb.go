@@ -1025,7 +1025,10 @@ type Send struct {
 	Push Send_Push            `protobuf:"varint,8,opt,name=push,proto3,enum=rookery.client.v1.Send_Push" json:"push,omitempty"`
 	// epoch, if set, is the group's epoch as the sender knows it. Any other than
 	// the current one is refused with the reason members_changed.
-	Epoch         uint64 `protobuf:"varint,9,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint64 `protobuf:"varint,9,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// timer repeats the seconds of the disappearing timer that an encrypted
+	// payload sets, so that the group can tell later members. It needs epoch.
+	Timer         *uint32 `protobuf:"varint,10,opt,name=timer,proto3,oneof" json:"timer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1119,6 +1122,13 @@ func (x *Send) GetPush() Send_Push {
 func (x *Send) GetEpoch() uint64 {
 	if x != nil {
 		return x.Epoch
+	}
+	return 0
+}
+
+func (x *Send) GetTimer() uint32 {
+	if x != nil && x.Timer != nil {
+		return *x.Timer
 	}
 	return 0
 }
@@ -3639,7 +3649,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x127\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x12\x14\n" +
-	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\x9c\x03\n" +
+	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\xc1\x03\n" +
 	"\x04Send\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\x02to\x18\x02 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12+\n" +
@@ -3649,14 +3659,17 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\breply_to\x18\x06 \x01(\tR\areplyTo\x12+\n" +
 	"\x03ttl\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x120\n" +
 	"\x04push\x18\b \x01(\x0e2\x1c.rookery.client.v1.Send.PushR\x04push\x12\x14\n" +
-	"\x05epoch\x18\t \x01(\x04R\x05epoch\">\n" +
+	"\x05epoch\x18\t \x01(\x04R\x05epoch\x12\x19\n" +
+	"\x05timer\x18\n" +
+	" \x01(\rH\x00R\x05timer\x88\x01\x01\">\n" +
 	"\x04Push\x12\x14\n" +
 	"\x10PUSH_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04NONE\x10\x01\x12\n" +
 	"\n" +
 	"\x06NORMAL\x10\x02\x12\n" +
 	"\n" +
-	"\x06URGENT\x10\x03\"U\n" +
+	"\x06URGENT\x10\x03B\b\n" +
+	"\x06_timer\"U\n" +
 	"\rDevicePayload\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
@@ -4053,6 +4066,7 @@ func file_rookery_client_v1_client_proto_init() {
 		(*Conversation_User)(nil),
 		(*Conversation_Group)(nil),
 	}
+	file_rookery_client_v1_client_proto_msgTypes[5].OneofWrappers = []any{}
 	file_rookery_client_v1_client_proto_msgTypes[20].OneofWrappers = []any{
 		(*GroupEvent_Created_)(nil),
 		(*GroupEvent_Added_)(nil),

@@ -496,7 +496,9 @@ type Send struct {
 	// From feature level Jobs on: a rookery.client.v1.Send.Push.
 	Push uint32 `protobuf:"varint,25,opt,name=push,proto3" json:"push,omitempty"`
 	// From feature level Recovery on: the epoch that the group must have, or 0 for any.
-	Epoch         uint64 `protobuf:"varint,26,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint64 `protobuf:"varint,26,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// From that level on too: the disappearing timer that an encrypted payload sets.
+	Timer         *uint32 `protobuf:"varint,27,opt,name=timer,proto3,oneof" json:"timer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -667,6 +669,13 @@ func (x *Send) GetPush() uint32 {
 func (x *Send) GetEpoch() uint64 {
 	if x != nil {
 		return x.Epoch
+	}
+	return 0
+}
+
+func (x *Send) GetTimer() uint32 {
+	if x != nil && x.Timer != nil {
+		return *x.Timer
 	}
 	return 0
 }
@@ -5816,8 +5825,11 @@ type GroupView struct {
 	Created uint64              `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
 	Channel bool                `protobuf:"varint,6,opt,name=channel,proto3" json:"channel,omitempty"`
 	// From feature level Recovery on. A channel has no epoch.
-	Encrypted     bool   `protobuf:"varint,7,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
-	Epoch         uint64 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Encrypted bool             `protobuf:"varint,7,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	Epoch     uint64           `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Timers    []*v1.GroupTimer `protobuf:"bytes,9,rep,name=timers,proto3" json:"timers,omitempty"`
+	// admin_count of a channel, for its owner.
+	AdminCount    uint32 `protobuf:"varint,10,opt,name=admin_count,json=adminCount,proto3" json:"admin_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5904,6 +5916,20 @@ func (x *GroupView) GetEncrypted() bool {
 func (x *GroupView) GetEpoch() uint64 {
 	if x != nil {
 		return x.Epoch
+	}
+	return 0
+}
+
+func (x *GroupView) GetTimers() []*v1.GroupTimer {
+	if x != nil {
+		return x.Timers
+	}
+	return nil
+}
+
+func (x *GroupView) GetAdminCount() uint32 {
+	if x != nil {
+		return x.AdminCount
 	}
 	return 0
 }
@@ -7150,7 +7176,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03ref\x18\x02 \x01(\rR\x03ref\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x18\n" +
-	"\awritten\x18\x05 \x01(\x04R\awritten\"\x8d\x04\n" +
+	"\awritten\x18\x05 \x01(\x04R\awritten\"\xb2\x04\n" +
 	"\x04Send\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -7173,7 +7199,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\tunhurried\x18\x11 \x01(\bR\tunhurried\x12\x18\n" +
 	"\aaccount\x18\x12 \x01(\x04R\aaccount\x12\x12\n" +
 	"\x04push\x18\x19 \x01(\rR\x04push\x12\x14\n" +
-	"\x05epoch\x18\x1a \x01(\x04R\x05epoch\"U\n" +
+	"\x05epoch\x18\x1a \x01(\x04R\x05epoch\x12\x19\n" +
+	"\x05timer\x18\x1b \x01(\rH\x00R\x05timer\x88\x01\x01B\b\n" +
+	"\x06_timer\"U\n" +
 	"\rTargetPayload\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
@@ -7543,7 +7571,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"#\n" +
 	"\vGetReceipts\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\x04R\x05order\"\x0e\n" +
-	"\fNeedsAccount\"\xa1\x02\n" +
+	"\fNeedsAccount\"\xf8\x02\n" +
 	"\tGroupView\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12!\n" +
 	"\fmember_count\x18\x02 \x01(\rR\vmemberCount\x12\x14\n" +
@@ -7552,7 +7580,11 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\acreated\x18\x05 \x01(\x04R\acreated\x12\x18\n" +
 	"\achannel\x18\x06 \x01(\bR\achannel\x12\x1c\n" +
 	"\tencrypted\x18\a \x01(\bR\tencrypted\x12\x14\n" +
-	"\x05epoch\x18\b \x01(\x04R\x05epoch\"q\n" +
+	"\x05epoch\x18\b \x01(\x04R\x05epoch\x124\n" +
+	"\x06timers\x18\t \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x12\x1f\n" +
+	"\vadmin_count\x18\n" +
+	" \x01(\rR\n" +
+	"adminCount\"q\n" +
 	"\fGroupMembers\x127\n" +
 	"\amembers\x18\x01 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x16\n" +
@@ -7779,6 +7811,7 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*v1.GroupMember)(nil),    // 125: rookery.store.v1.GroupMember
 	(v1.GroupSettings_Who)(0), // 126: rookery.store.v1.GroupSettings.Who
 	(v1.GroupMember_Role)(0),  // 127: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),     // 128: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -7905,21 +7938,22 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	127, // 121: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
 	124, // 122: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
 	127, // 123: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	125, // 124: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 125: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 126: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	113, // 127: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	113, // 128: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 129: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	83,  // 130: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	85,  // 131: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	122, // 132: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	83,  // 133: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	134, // [134:134] is the sub-list for method output_type
-	134, // [134:134] is the sub-list for method input_type
-	134, // [134:134] is the sub-list for extension type_name
-	134, // [134:134] is the sub-list for extension extendee
-	0,   // [0:134] is the sub-list for field type_name
+	128, // 124: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	125, // 125: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 126: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 127: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	113, // 128: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	113, // 129: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 130: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	83,  // 131: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	85,  // 132: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	122, // 133: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	83,  // 134: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	135, // [135:135] is the sub-list for method output_type
+	135, // [135:135] is the sub-list for method input_type
+	135, // [135:135] is the sub-list for extension type_name
+	135, // [135:135] is the sub-list for extension extendee
+	0,   // [0:135] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -7933,6 +7967,7 @@ func file_rookery_node_v1_node_proto_init() {
 	file_rookery_node_v1_media_proto_init()
 	file_rookery_node_v1_push_proto_init()
 	file_rookery_node_v1_vault_proto_init()
+	file_rookery_node_v1_node_proto_msgTypes[6].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[13].OneofWrappers = []any{
 		(*Ask_Register)(nil),
 		(*Ask_GetCredentials)(nil),

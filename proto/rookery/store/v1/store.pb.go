@@ -3253,7 +3253,13 @@ type GroupRow struct {
 	// From feature level Recovery on. epoch is 0 until it first rises.
 	Epoch uint64 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// encrypted_at is the epoch at which the group became encrypted, or 0.
-	EncryptedAt   uint64 `protobuf:"varint,7,opt,name=encrypted_at,json=encryptedAt,proto3" json:"encrypted_at,omitempty"`
+	EncryptedAt uint64 `protobuf:"varint,7,opt,name=encrypted_at,json=encryptedAt,proto3" json:"encrypted_at,omitempty"`
+	// heir is an owner who has taken over, with its former role, until it has told its status.
+	Heir *GroupMember `protobuf:"bytes,8,opt,name=heir,proto3" json:"heir,omitempty"`
+	// leavers were the last recipients of messages that are owed a receipt, oldest first.
+	Leavers []*GroupLeaver `protobuf:"bytes,9,rep,name=leavers,proto3" json:"leavers,omitempty"`
+	// timers are the latest changes of the disappearing timer, oldest first.
+	Timers        []*GroupTimer `protobuf:"bytes,10,rep,name=timers,proto3" json:"timers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3337,6 +3343,268 @@ func (x *GroupRow) GetEncryptedAt() uint64 {
 	return 0
 }
 
+func (x *GroupRow) GetHeir() *GroupMember {
+	if x != nil {
+		return x.Heir
+	}
+	return nil
+}
+
+func (x *GroupRow) GetLeavers() []*GroupLeaver {
+	if x != nil {
+		return x.Leavers
+	}
+	return nil
+}
+
+func (x *GroupRow) GetTimers() []*GroupTimer {
+	if x != nil {
+		return x.Timers
+	}
+	return nil
+}
+
+type GroupLeaver struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// row has the member, joined and progress.
+	Row *GroupMemberRow `protobuf:"bytes,1,opt,name=row,proto3" json:"row,omitempty"`
+	// left is the order of the removal.
+	Left          uint64 `protobuf:"varint,2,opt,name=left,proto3" json:"left,omitempty"`
+	Answered      bool   `protobuf:"varint,3,opt,name=answered,proto3" json:"answered,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupLeaver) Reset() {
+	*x = GroupLeaver{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupLeaver) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupLeaver) ProtoMessage() {}
+
+func (x *GroupLeaver) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupLeaver.ProtoReflect.Descriptor instead.
+func (*GroupLeaver) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *GroupLeaver) GetRow() *GroupMemberRow {
+	if x != nil {
+		return x.Row
+	}
+	return nil
+}
+
+func (x *GroupLeaver) GetLeft() uint64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *GroupLeaver) GetAnswered() bool {
+	if x != nil {
+		return x.Answered
+	}
+	return false
+}
+
+type GroupTimer struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Seconds uint32                 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	// time of the message that set it.
+	Time          uint64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupTimer) Reset() {
+	*x = GroupTimer{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupTimer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupTimer) ProtoMessage() {}
+
+func (x *GroupTimer) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupTimer.ProtoReflect.Descriptor instead.
+func (*GroupTimer) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *GroupTimer) GetSeconds() uint32 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+func (x *GroupTimer) GetTime() uint64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+// LogExpiryRow, from feature level Recovery on, locates the entries of a group's log that may
+// expire before earlier ones.
+type LogExpiryRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Spans []*LogExpiryRow_Span   `protobuf:"bytes,1,rep,name=spans,proto3" json:"spans,omitempty"`
+	// longest is the longest time to live of any entry so far, in milliseconds.
+	Longest       uint64 `protobuf:"varint,2,opt,name=longest,proto3" json:"longest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogExpiryRow) Reset() {
+	*x = LogExpiryRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogExpiryRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogExpiryRow) ProtoMessage() {}
+
+func (x *LogExpiryRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogExpiryRow.ProtoReflect.Descriptor instead.
+func (*LogExpiryRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *LogExpiryRow) GetSpans() []*LogExpiryRow_Span {
+	if x != nil {
+		return x.Spans
+	}
+	return nil
+}
+
+func (x *LogExpiryRow) GetLongest() uint64 {
+	if x != nil {
+		return x.Longest
+	}
+	return 0
+}
+
+// MemberStatus, from feature level Recovery on, is what a group knows of a member's account.
+type MemberStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// asked marks the group's question, and the user's answer to it.
+	Asked    bool `protobuf:"varint,1,opt,name=asked,proto3" json:"asked,omitempty"`
+	Banned   bool `protobuf:"varint,2,opt,name=banned,proto3" json:"banned,omitempty"`
+	NoDevice bool `protobuf:"varint,3,opt,name=no_device,json=noDevice,proto3" json:"no_device,omitempty"`
+	// progress is in an answer.
+	Progress      *Watermark `protobuf:"bytes,4,opt,name=progress,proto3" json:"progress,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberStatus) Reset() {
+	*x = MemberStatus{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberStatus) ProtoMessage() {}
+
+func (x *MemberStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
+func (*MemberStatus) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *MemberStatus) GetAsked() bool {
+	if x != nil {
+		return x.Asked
+	}
+	return false
+}
+
+func (x *MemberStatus) GetBanned() bool {
+	if x != nil {
+		return x.Banned
+	}
+	return false
+}
+
+func (x *MemberStatus) GetNoDevice() bool {
+	if x != nil {
+		return x.NoDevice
+	}
+	return false
+}
+
+func (x *MemberStatus) GetProgress() *Watermark {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
 // ChannelRow holds the counters of a channel's members.
 type ChannelRow struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -3351,7 +3619,7 @@ type ChannelRow struct {
 
 func (x *ChannelRow) Reset() {
 	*x = ChannelRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3363,7 +3631,7 @@ func (x *ChannelRow) String() string {
 func (*ChannelRow) ProtoMessage() {}
 
 func (x *ChannelRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3376,7 +3644,7 @@ func (x *ChannelRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRow.ProtoReflect.Descriptor instead.
 func (*ChannelRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ChannelRow) GetMembers() uint32 {
@@ -3415,14 +3683,17 @@ type GroupMemberRow struct {
 	DeliveredTold uint64 `protobuf:"varint,5,opt,name=delivered_told,json=deliveredTold,proto3" json:"delivered_told,omitempty"`
 	ReadTold      uint64 `protobuf:"varint,6,opt,name=read_told,json=readTold,proto3" json:"read_told,omitempty"`
 	// From feature level Recovery on: the group's epoch at the member's joining or last change of devices.
-	Epoch         uint64 `protobuf:"varint,7,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint64 `protobuf:"varint,7,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// From that level on too: the member's last MemberStatus.
+	Banned        bool `protobuf:"varint,8,opt,name=banned,proto3" json:"banned,omitempty"`
+	NoDevice      bool `protobuf:"varint,9,opt,name=no_device,json=noDevice,proto3" json:"no_device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupMemberRow) Reset() {
 	*x = GroupMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3434,7 +3705,7 @@ func (x *GroupMemberRow) String() string {
 func (*GroupMemberRow) ProtoMessage() {}
 
 func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3447,7 +3718,7 @@ func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMemberRow.ProtoReflect.Descriptor instead.
 func (*GroupMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GroupMemberRow) GetMember() *GroupMember {
@@ -3499,6 +3770,20 @@ func (x *GroupMemberRow) GetEpoch() uint64 {
 	return 0
 }
 
+func (x *GroupMemberRow) GetBanned() bool {
+	if x != nil {
+		return x.Banned
+	}
+	return false
+}
+
+func (x *GroupMemberRow) GetNoDevice() bool {
+	if x != nil {
+		return x.NoDevice
+	}
+	return false
+}
+
 // GroupInviteRow is keyed by the hash of its code.
 type GroupInviteRow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3510,7 +3795,7 @@ type GroupInviteRow struct {
 
 func (x *GroupInviteRow) Reset() {
 	*x = GroupInviteRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3522,7 +3807,7 @@ func (x *GroupInviteRow) String() string {
 func (*GroupInviteRow) ProtoMessage() {}
 
 func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3535,7 +3820,7 @@ func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInviteRow.ProtoReflect.Descriptor instead.
 func (*GroupInviteRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GroupInviteRow) GetBy() string {
@@ -3562,7 +3847,7 @@ type FanoutRow struct {
 
 func (x *FanoutRow) Reset() {
 	*x = FanoutRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3574,7 +3859,7 @@ func (x *FanoutRow) String() string {
 func (*FanoutRow) ProtoMessage() {}
 
 func (x *FanoutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3587,7 +3872,7 @@ func (x *FanoutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutRow.ProtoReflect.Descriptor instead.
 func (*FanoutRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FanoutRow) GetCursors() []*FanoutCursor {
@@ -3609,7 +3894,7 @@ type FanoutCursor struct {
 
 func (x *FanoutCursor) Reset() {
 	*x = FanoutCursor{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3621,7 +3906,7 @@ func (x *FanoutCursor) String() string {
 func (*FanoutCursor) ProtoMessage() {}
 
 func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3634,7 +3919,7 @@ func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutCursor.ProtoReflect.Descriptor instead.
 func (*FanoutCursor) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FanoutCursor) GetShard() uint32 {
@@ -3671,7 +3956,7 @@ type BranchMemberRow struct {
 
 func (x *BranchMemberRow) Reset() {
 	*x = BranchMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3683,7 +3968,7 @@ func (x *BranchMemberRow) String() string {
 func (*BranchMemberRow) ProtoMessage() {}
 
 func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3696,7 +3981,7 @@ func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BranchMemberRow.ProtoReflect.Descriptor instead.
 func (*BranchMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *BranchMemberRow) GetAccount() uint64 {
@@ -3728,7 +4013,7 @@ type MembershipRow struct {
 
 func (x *MembershipRow) Reset() {
 	*x = MembershipRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +4025,7 @@ func (x *MembershipRow) String() string {
 func (*MembershipRow) ProtoMessage() {}
 
 func (x *MembershipRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +4038,7 @@ func (x *MembershipRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipRow.ProtoReflect.Descriptor instead.
 func (*MembershipRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MembershipRow) GetConfirmed() bool {
@@ -3791,7 +4076,7 @@ type Fanout struct {
 
 func (x *Fanout) Reset() {
 	*x = Fanout{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3803,7 +4088,7 @@ func (x *Fanout) String() string {
 func (*Fanout) ProtoMessage() {}
 
 func (x *Fanout) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3816,7 +4101,7 @@ func (x *Fanout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fanout.ProtoReflect.Descriptor instead.
 func (*Fanout) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Fanout) GetShard() uint32 {
@@ -3851,7 +4136,7 @@ type FanoutAck struct {
 
 func (x *FanoutAck) Reset() {
 	*x = FanoutAck{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3863,7 +4148,7 @@ func (x *FanoutAck) String() string {
 func (*FanoutAck) ProtoMessage() {}
 
 func (x *FanoutAck) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3876,7 +4161,7 @@ func (x *FanoutAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutAck.ProtoReflect.Descriptor instead.
 func (*FanoutAck) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FanoutAck) GetShard() uint32 {
@@ -3907,7 +4192,7 @@ type GroupProgress struct {
 
 func (x *GroupProgress) Reset() {
 	*x = GroupProgress{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3919,7 +4204,7 @@ func (x *GroupProgress) String() string {
 func (*GroupProgress) ProtoMessage() {}
 
 func (x *GroupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3932,7 +4217,7 @@ func (x *GroupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupProgress.ProtoReflect.Descriptor instead.
 func (*GroupProgress) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GroupProgress) GetMembers() []*Watermark {
@@ -3962,7 +4247,7 @@ type MembershipChange struct {
 
 func (x *MembershipChange) Reset() {
 	*x = MembershipChange{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3974,7 +4259,7 @@ func (x *MembershipChange) String() string {
 func (*MembershipChange) ProtoMessage() {}
 
 func (x *MembershipChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3987,7 +4272,7 @@ func (x *MembershipChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipChange.ProtoReflect.Descriptor instead.
 func (*MembershipChange) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *MembershipChange) GetGroup() string {
@@ -4022,7 +4307,7 @@ type AccountDeleted struct {
 
 func (x *AccountDeleted) Reset() {
 	*x = AccountDeleted{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4034,7 +4319,7 @@ func (x *AccountDeleted) String() string {
 func (*AccountDeleted) ProtoMessage() {}
 
 func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4047,7 +4332,7 @@ func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
 func (*AccountDeleted) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AccountDeleted) GetUser() string {
@@ -4071,15 +4356,18 @@ type DevicesChanged struct {
 	Account uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
 	// request, unless it is 0, is a REST request that waits for the group. The group then
 	// posts this message back, with only request and confirmed_by, which is its own id.
-	Request       uint64 `protobuf:"varint,3,opt,name=request,proto3" json:"request,omitempty"`
-	ConfirmedBy   string `protobuf:"bytes,4,opt,name=confirmed_by,json=confirmedBy,proto3" json:"confirmed_by,omitempty"`
+	Request     uint64        `protobuf:"varint,3,opt,name=request,proto3" json:"request,omitempty"`
+	ConfirmedBy string        `protobuf:"bytes,4,opt,name=confirmed_by,json=confirmedBy,proto3" json:"confirmed_by,omitempty"`
+	Status      *MemberStatus `protobuf:"bytes,5,opt,name=status,proto3" json:"status,omitempty"`
+	// status_only means that no device has changed. In a question, user is the group's id.
+	StatusOnly    bool `protobuf:"varint,6,opt,name=status_only,json=statusOnly,proto3" json:"status_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DevicesChanged) Reset() {
 	*x = DevicesChanged{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4091,7 +4379,7 @@ func (x *DevicesChanged) String() string {
 func (*DevicesChanged) ProtoMessage() {}
 
 func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4104,7 +4392,7 @@ func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DevicesChanged.ProtoReflect.Descriptor instead.
 func (*DevicesChanged) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DevicesChanged) GetUser() string {
@@ -4135,6 +4423,20 @@ func (x *DevicesChanged) GetConfirmedBy() string {
 	return ""
 }
 
+func (x *DevicesChanged) GetStatus() *MemberStatus {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *DevicesChanged) GetStatusOnly() bool {
+	if x != nil {
+		return x.StatusOnly
+	}
+	return false
+}
+
 // GroupTyping carries a member's typing to a branch.
 type GroupTyping struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4147,7 +4449,7 @@ type GroupTyping struct {
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4159,7 +4461,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4172,7 +4474,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -4210,7 +4512,7 @@ type Spelling struct {
 
 func (x *Spelling) Reset() {
 	*x = Spelling{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4222,7 +4524,7 @@ func (x *Spelling) String() string {
 func (*Spelling) ProtoMessage() {}
 
 func (x *Spelling) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4235,7 +4537,7 @@ func (x *Spelling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spelling.ProtoReflect.Descriptor instead.
 func (*Spelling) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Spelling) GetUser() string {
@@ -4272,7 +4574,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4284,7 +4586,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4297,7 +4599,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CreateAccount) GetRequest() uint64 {
@@ -4336,7 +4638,7 @@ type NameStatus struct {
 
 func (x *NameStatus) Reset() {
 	*x = NameStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4348,7 +4650,7 @@ func (x *NameStatus) String() string {
 func (*NameStatus) ProtoMessage() {}
 
 func (x *NameStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4361,7 +4663,7 @@ func (x *NameStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameStatus.ProtoReflect.Descriptor instead.
 func (*NameStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *NameStatus) GetUser() string {
@@ -4403,7 +4705,7 @@ type BlockRow struct {
 
 func (x *BlockRow) Reset() {
 	*x = BlockRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4717,7 @@ func (x *BlockRow) String() string {
 func (*BlockRow) ProtoMessage() {}
 
 func (x *BlockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,12 +4730,74 @@ func (x *BlockRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRow.ProtoReflect.Descriptor instead.
 func (*BlockRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *BlockRow) GetGeneration() uint32 {
 	if x != nil {
 		return x.Generation
+	}
+	return 0
+}
+
+type LogExpiryRow_Span struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	First uint64                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
+	// last is 0 for all orders from first on.
+	Last uint64 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
+	// due, Unix milliseconds, is when the first of these entries is to be deleted.
+	Due           uint64 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogExpiryRow_Span) Reset() {
+	*x = LogExpiryRow_Span{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogExpiryRow_Span) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogExpiryRow_Span) ProtoMessage() {}
+
+func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogExpiryRow_Span.ProtoReflect.Descriptor instead.
+func (*LogExpiryRow_Span) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36, 0}
+}
+
+func (x *LogExpiryRow_Span) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *LogExpiryRow_Span) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *LogExpiryRow_Span) GetDue() uint64 {
+	if x != nil {
+		return x.Due
 	}
 	return 0
 }
@@ -4716,7 +5080,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aREMOVED\x10\x03\x12\x10\n" +
 	"\fROLE_CHANGED\x10\x04\x12\v\n" +
 	"\aUPDATED\x10\x05\x12\v\n" +
-	"\aDELETED\x10\x06\"\xe6\x01\n" +
+	"\aDELETED\x10\x06\"\x88\x03\n" +
 	"\bGroupRow\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
@@ -4724,12 +5088,36 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\achannel\x18\x04 \x01(\bR\achannel\x12\x16\n" +
 	"\x06admins\x18\x05 \x03(\tR\x06admins\x12\x14\n" +
 	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12!\n" +
-	"\fencrypted_at\x18\a \x01(\x04R\vencryptedAt\"\\\n" +
+	"\fencrypted_at\x18\a \x01(\x04R\vencryptedAt\x121\n" +
+	"\x04heir\x18\b \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x04heir\x127\n" +
+	"\aleavers\x18\t \x03(\v2\x1d.rookery.store.v1.GroupLeaverR\aleavers\x124\n" +
+	"\x06timers\x18\n" +
+	" \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\"q\n" +
+	"\vGroupLeaver\x122\n" +
+	"\x03row\x18\x01 \x01(\v2 .rookery.store.v1.GroupMemberRowR\x03row\x12\x12\n" +
+	"\x04left\x18\x02 \x01(\x04R\x04left\x12\x1a\n" +
+	"\banswered\x18\x03 \x01(\bR\banswered\":\n" +
+	"\n" +
+	"GroupTimer\x12\x18\n" +
+	"\aseconds\x18\x01 \x01(\rR\aseconds\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x04R\x04time\"\xa7\x01\n" +
+	"\fLogExpiryRow\x129\n" +
+	"\x05spans\x18\x01 \x03(\v2#.rookery.store.v1.LogExpiryRow.SpanR\x05spans\x12\x18\n" +
+	"\alongest\x18\x02 \x01(\x04R\alongest\x1aB\n" +
+	"\x04Span\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x10\n" +
+	"\x03due\x18\x03 \x01(\x04R\x03due\"\x92\x01\n" +
+	"\fMemberStatus\x12\x14\n" +
+	"\x05asked\x18\x01 \x01(\bR\x05asked\x12\x16\n" +
+	"\x06banned\x18\x02 \x01(\bR\x06banned\x12\x1b\n" +
+	"\tno_device\x18\x03 \x01(\bR\bnoDevice\x127\n" +
+	"\bprogress\x18\x04 \x01(\v2\x1b.rookery.store.v1.WatermarkR\bprogress\"\\\n" +
 	"\n" +
 	"ChannelRow\x12\x18\n" +
 	"\amembers\x18\x01 \x01(\rR\amembers\x12\x1a\n" +
 	"\bremovals\x18\x02 \x01(\x04R\bremovals\x12\x18\n" +
-	"\achanges\x18\x03 \x01(\x04R\achanges\"\x8f\x02\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\xc4\x02\n" +
 	"\x0eGroupMemberRow\x125\n" +
 	"\x06member\x18\x01 \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x06member\x12\x16\n" +
 	"\x06joined\x18\x02 \x01(\x04R\x06joined\x127\n" +
@@ -4737,7 +5125,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\tlast_sent\x18\x04 \x01(\x04R\blastSent\x12%\n" +
 	"\x0edelivered_told\x18\x05 \x01(\x04R\rdeliveredTold\x12\x1b\n" +
 	"\tread_told\x18\x06 \x01(\x04R\breadTold\x12\x14\n" +
-	"\x05epoch\x18\a \x01(\x04R\x05epoch\":\n" +
+	"\x05epoch\x18\a \x01(\x04R\x05epoch\x12\x16\n" +
+	"\x06banned\x18\b \x01(\bR\x06banned\x12\x1b\n" +
+	"\tno_device\x18\t \x01(\bR\bnoDevice\":\n" +
 	"\x0eGroupInviteRow\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x04R\aexpires\"E\n" +
@@ -4770,12 +5160,15 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05until\x18\x03 \x01(\x04R\x05until\">\n" +
 	"\x0eAccountDeleted\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\x04R\aaccount\"{\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\"\xd4\x01\n" +
 	"\x0eDevicesChanged\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x18\n" +
 	"\arequest\x18\x03 \x01(\x04R\arequest\x12!\n" +
-	"\fconfirmed_by\x18\x04 \x01(\tR\vconfirmedBy\"I\n" +
+	"\fconfirmed_by\x18\x04 \x01(\tR\vconfirmedBy\x126\n" +
+	"\x06status\x18\x05 \x01(\v2\x1e.rookery.store.v1.MemberStatusR\x06status\x12\x1f\n" +
+	"\vstatus_only\x18\x06 \x01(\bR\n" +
+	"statusOnly\"I\n" +
 	"\vGroupTyping\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x0e\n" +
@@ -4812,64 +5205,69 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_rookery_store_v1_store_proto_goTypes = []any{
-	(Profile_Privacy)(0),     // 0: rookery.store.v1.Profile.Privacy
-	(GroupSettings_Who)(0),   // 1: rookery.store.v1.GroupSettings.Who
-	(GroupMember_Role)(0),    // 2: rookery.store.v1.GroupMember.Role
-	(GroupEvent_Change)(0),   // 3: rookery.store.v1.GroupEvent.Change
-	(*Batch)(nil),            // 4: rookery.store.v1.Batch
-	(*Mutation)(nil),         // 5: rookery.store.v1.Mutation
-	(*Accept)(nil),           // 6: rookery.store.v1.Accept
-	(*Append)(nil),           // 7: rookery.store.v1.Append
-	(*Progress)(nil),         // 8: rookery.store.v1.Progress
-	(*Row)(nil),              // 9: rookery.store.v1.Row
-	(*OutboxPut)(nil),        // 10: rookery.store.v1.OutboxPut
-	(*OutboxTrim)(nil),       // 11: rookery.store.v1.OutboxTrim
-	(*InboxMark)(nil),        // 12: rookery.store.v1.InboxMark
-	(*Step)(nil),             // 13: rookery.store.v1.Step
-	(*Entry)(nil),            // 14: rookery.store.v1.Entry
-	(*Message)(nil),          // 15: rookery.store.v1.Message
-	(*DevicePayload)(nil),    // 16: rookery.store.v1.DevicePayload
-	(*Receipt)(nil),          // 17: rookery.store.v1.Receipt
-	(*Range)(nil),            // 18: rookery.store.v1.Range
-	(*DeviceEvent)(nil),      // 19: rookery.store.v1.DeviceEvent
-	(*MailboxRow)(nil),       // 20: rookery.store.v1.MailboxRow
-	(*HeadRow)(nil),          // 21: rookery.store.v1.HeadRow
-	(*Sender)(nil),           // 22: rookery.store.v1.Sender
-	(*Results)(nil),          // 23: rookery.store.v1.Results
-	(*Watermark)(nil),        // 24: rookery.store.v1.Watermark
-	(*SentNotice)(nil),       // 25: rookery.store.v1.SentNotice
-	(*ReceiptRow)(nil),       // 26: rookery.store.v1.ReceiptRow
-	(*Cursor)(nil),           // 27: rookery.store.v1.Cursor
-	(*AccountRow)(nil),       // 28: rookery.store.v1.AccountRow
-	(*Profile)(nil),          // 29: rookery.store.v1.Profile
-	(*SeenRow)(nil),          // 30: rookery.store.v1.SeenRow
-	(*DeviceRow)(nil),        // 31: rookery.store.v1.DeviceRow
-	(*SkippedRow)(nil),       // 32: rookery.store.v1.SkippedRow
-	(*GroupRef)(nil),         // 33: rookery.store.v1.GroupRef
-	(*GroupSettings)(nil),    // 34: rookery.store.v1.GroupSettings
-	(*GroupMember)(nil),      // 35: rookery.store.v1.GroupMember
-	(*GroupEvent)(nil),       // 36: rookery.store.v1.GroupEvent
-	(*GroupRow)(nil),         // 37: rookery.store.v1.GroupRow
-	(*ChannelRow)(nil),       // 38: rookery.store.v1.ChannelRow
-	(*GroupMemberRow)(nil),   // 39: rookery.store.v1.GroupMemberRow
-	(*GroupInviteRow)(nil),   // 40: rookery.store.v1.GroupInviteRow
-	(*FanoutRow)(nil),        // 41: rookery.store.v1.FanoutRow
-	(*FanoutCursor)(nil),     // 42: rookery.store.v1.FanoutCursor
-	(*BranchMemberRow)(nil),  // 43: rookery.store.v1.BranchMemberRow
-	(*MembershipRow)(nil),    // 44: rookery.store.v1.MembershipRow
-	(*Fanout)(nil),           // 45: rookery.store.v1.Fanout
-	(*FanoutAck)(nil),        // 46: rookery.store.v1.FanoutAck
-	(*GroupProgress)(nil),    // 47: rookery.store.v1.GroupProgress
-	(*MembershipChange)(nil), // 48: rookery.store.v1.MembershipChange
-	(*AccountDeleted)(nil),   // 49: rookery.store.v1.AccountDeleted
-	(*DevicesChanged)(nil),   // 50: rookery.store.v1.DevicesChanged
-	(*GroupTyping)(nil),      // 51: rookery.store.v1.GroupTyping
-	(*Spelling)(nil),         // 52: rookery.store.v1.Spelling
-	(*CreateAccount)(nil),    // 53: rookery.store.v1.CreateAccount
-	(*NameStatus)(nil),       // 54: rookery.store.v1.NameStatus
-	(*BlockRow)(nil),         // 55: rookery.store.v1.BlockRow
+	(Profile_Privacy)(0),      // 0: rookery.store.v1.Profile.Privacy
+	(GroupSettings_Who)(0),    // 1: rookery.store.v1.GroupSettings.Who
+	(GroupMember_Role)(0),     // 2: rookery.store.v1.GroupMember.Role
+	(GroupEvent_Change)(0),    // 3: rookery.store.v1.GroupEvent.Change
+	(*Batch)(nil),             // 4: rookery.store.v1.Batch
+	(*Mutation)(nil),          // 5: rookery.store.v1.Mutation
+	(*Accept)(nil),            // 6: rookery.store.v1.Accept
+	(*Append)(nil),            // 7: rookery.store.v1.Append
+	(*Progress)(nil),          // 8: rookery.store.v1.Progress
+	(*Row)(nil),               // 9: rookery.store.v1.Row
+	(*OutboxPut)(nil),         // 10: rookery.store.v1.OutboxPut
+	(*OutboxTrim)(nil),        // 11: rookery.store.v1.OutboxTrim
+	(*InboxMark)(nil),         // 12: rookery.store.v1.InboxMark
+	(*Step)(nil),              // 13: rookery.store.v1.Step
+	(*Entry)(nil),             // 14: rookery.store.v1.Entry
+	(*Message)(nil),           // 15: rookery.store.v1.Message
+	(*DevicePayload)(nil),     // 16: rookery.store.v1.DevicePayload
+	(*Receipt)(nil),           // 17: rookery.store.v1.Receipt
+	(*Range)(nil),             // 18: rookery.store.v1.Range
+	(*DeviceEvent)(nil),       // 19: rookery.store.v1.DeviceEvent
+	(*MailboxRow)(nil),        // 20: rookery.store.v1.MailboxRow
+	(*HeadRow)(nil),           // 21: rookery.store.v1.HeadRow
+	(*Sender)(nil),            // 22: rookery.store.v1.Sender
+	(*Results)(nil),           // 23: rookery.store.v1.Results
+	(*Watermark)(nil),         // 24: rookery.store.v1.Watermark
+	(*SentNotice)(nil),        // 25: rookery.store.v1.SentNotice
+	(*ReceiptRow)(nil),        // 26: rookery.store.v1.ReceiptRow
+	(*Cursor)(nil),            // 27: rookery.store.v1.Cursor
+	(*AccountRow)(nil),        // 28: rookery.store.v1.AccountRow
+	(*Profile)(nil),           // 29: rookery.store.v1.Profile
+	(*SeenRow)(nil),           // 30: rookery.store.v1.SeenRow
+	(*DeviceRow)(nil),         // 31: rookery.store.v1.DeviceRow
+	(*SkippedRow)(nil),        // 32: rookery.store.v1.SkippedRow
+	(*GroupRef)(nil),          // 33: rookery.store.v1.GroupRef
+	(*GroupSettings)(nil),     // 34: rookery.store.v1.GroupSettings
+	(*GroupMember)(nil),       // 35: rookery.store.v1.GroupMember
+	(*GroupEvent)(nil),        // 36: rookery.store.v1.GroupEvent
+	(*GroupRow)(nil),          // 37: rookery.store.v1.GroupRow
+	(*GroupLeaver)(nil),       // 38: rookery.store.v1.GroupLeaver
+	(*GroupTimer)(nil),        // 39: rookery.store.v1.GroupTimer
+	(*LogExpiryRow)(nil),      // 40: rookery.store.v1.LogExpiryRow
+	(*MemberStatus)(nil),      // 41: rookery.store.v1.MemberStatus
+	(*ChannelRow)(nil),        // 42: rookery.store.v1.ChannelRow
+	(*GroupMemberRow)(nil),    // 43: rookery.store.v1.GroupMemberRow
+	(*GroupInviteRow)(nil),    // 44: rookery.store.v1.GroupInviteRow
+	(*FanoutRow)(nil),         // 45: rookery.store.v1.FanoutRow
+	(*FanoutCursor)(nil),      // 46: rookery.store.v1.FanoutCursor
+	(*BranchMemberRow)(nil),   // 47: rookery.store.v1.BranchMemberRow
+	(*MembershipRow)(nil),     // 48: rookery.store.v1.MembershipRow
+	(*Fanout)(nil),            // 49: rookery.store.v1.Fanout
+	(*FanoutAck)(nil),         // 50: rookery.store.v1.FanoutAck
+	(*GroupProgress)(nil),     // 51: rookery.store.v1.GroupProgress
+	(*MembershipChange)(nil),  // 52: rookery.store.v1.MembershipChange
+	(*AccountDeleted)(nil),    // 53: rookery.store.v1.AccountDeleted
+	(*DevicesChanged)(nil),    // 54: rookery.store.v1.DevicesChanged
+	(*GroupTyping)(nil),       // 55: rookery.store.v1.GroupTyping
+	(*Spelling)(nil),          // 56: rookery.store.v1.Spelling
+	(*CreateAccount)(nil),     // 57: rookery.store.v1.CreateAccount
+	(*NameStatus)(nil),        // 58: rookery.store.v1.NameStatus
+	(*BlockRow)(nil),          // 59: rookery.store.v1.BlockRow
+	(*LogExpiryRow_Span)(nil), // 60: rookery.store.v1.LogExpiryRow.Span
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -4893,17 +5291,17 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	13, // 18: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
 	15, // 19: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
 	24, // 20: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	45, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
-	46, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
-	47, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
-	48, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	49, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	51, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	49, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	50, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	51, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	52, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	53, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	55, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
 	36, // 27: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	53, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
-	54, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	57, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	58, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
 	25, // 30: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
-	50, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
+	54, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
 	15, // 32: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
 	17, // 33: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
 	19, // 34: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
@@ -4918,7 +5316,7 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	18, // 43: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
 	17, // 44: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
 	29, // 45: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	52, // 46: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	56, // 46: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
 	0,  // 47: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
 	18, // 48: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
 	1,  // 49: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
@@ -4928,17 +5326,24 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	34, // 53: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
 	35, // 54: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
 	34, // 55: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 56: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 57: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	42, // 58: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 59: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 60: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 61: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	62, // [62:62] is the sub-list for method output_type
-	62, // [62:62] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	35, // 56: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
+	38, // 57: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	39, // 58: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	43, // 59: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	60, // 60: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	24, // 61: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	35, // 62: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 63: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	46, // 64: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 65: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 66: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 67: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	41, // 68: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	69, // [69:69] is the sub-list for method output_type
+	69, // [69:69] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -4985,7 +5390,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   52,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,140 @@
+package host
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/hook"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// chatWithBot is a chat in which webhook-users names bot2.
+func chatWithBot(t *testing.T, level feature.Level) *chat {
+	c := newChat(t, 100)
+	c.level = level
+	filter, err := hook.NewFilter([]string{"message.accepted"}, []string{"bot2"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range c.each() {
+		r.SetWebhooks(filter, 0)
+	}
+	return c
+}
+
+func (c *chat) manage(user string, m *nodepb.ManageUser) {
+	c.must(c.ask(user, &nodepb.Ask{Body: &nodepb.Ask_ManageUser{ManageUser: m}}))
+	c.rest()
+}
+
+func (c *chat) ban(user string, banned bool) {
+	c.manage(user, &nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: banned}})
+}
+
+func (c *chat) logOut(user string) {
+	c.manage(user, &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: 1}})
+}
+
+// An owner who cannot act leaves a group that nobody can manage. What happened before the upgrade counts too.
+func TestSuccessorCanAct(t *testing.T) {
+	for _, level := range []feature.Level{feature.Operations, feature.Recovery} {
+		for _, channel := range []bool{false, true} {
+			c := chatWithBot(t, level)
+			c.register("alice")
+			c.must(c.call("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{Create: &nodepb.CreateGroup{Channel: channel}}}))
+			for _, name := range []string{"bob2", "bot2", "carol", "dave"} {
+				if c.register(name); name == "bot2" {
+					c.logOut(name)
+				}
+				c.must(c.set("alice", name, storepb.GroupMember_ADMIN.Enum()))
+			}
+			c.ban("bob2", true)
+			c.ban("carol", true)
+			c.ban("carol", false)
+			c.level = feature.Recovery
+			c.must(c.remove("alice", "alice"))
+			c.after(2 * time.Second)
+			c.ban("carol", true) // an owner who has taken over is an owner like any other
+			if got := c.members("dave"); !slices.Equal(got, []string{"bob2 ADMIN", "bot2 ADMIN", "carol OWNER", "dave ADMIN"}) {
+				t.Errorf("level %d, channel %v: %v", level, channel, got)
+			}
+		}
+	}
+}
+
+// A bot never acks. A person without a device does after the next login, and so does a bot with one.
+func TestReceiptsDoNotWaitForABot(t *testing.T) {
+	for _, level := range []feature.Level{feature.Operations, feature.Recovery} {
+		c := chatWithBot(t, level)
+		phones := c.team("alice", "bob2", "bot2", "carol")
+		alice, bob := phones[0], phones[1]
+		expect := func(when string, delivered, read uint64) {
+			t.Helper()
+			c.after(3 * time.Second)
+			if r := alice.receipt; r.GetDelivered() != delivered || r.GetRead() != read || len(r.GetUndelivered()) > 0 {
+				t.Errorf("level %d, %s: receipt %v", level, when, r)
+			}
+		}
+		c.logOut("bot2")
+		c.logOut("carol")
+		c.level = feature.Recovery
+		connect(c, alice, bob)
+		first := alice.send("hello").GetSent().GetOrder()
+		c.rest()
+		bob.ack()
+		bob.read(first)
+		expect("a person is logged out", 0, 0)
+		c.must(c.remove("alice", "carol"))
+		expect("only the bot lacks it", first, first)
+		c.must(c.remove("alice", "bob2"))
+		c.after(3 * time.Second)
+		second := alice.send("hello, bot").GetSent().GetOrder()
+		expect("alone with the bot", second, first)
+		c.link("bot2")
+		c.must(alice.send("hello, device"))
+		expect("the bot has a device", second, first)
+	}
+}
+
+// A member's removal reaches the group before the report of its ack.
+func TestReceiptCountsTheLastRecipientWhoLeft(t *testing.T) {
+	for _, then := range []string{"nothing", "another joins", "it returns", "a crash"} {
+		for _, reads := range []bool{false, true} {
+			c := newChat(t, 100)
+			c.level = feature.Recovery
+			phones := c.team("alice", "bob2")
+			alice, bob := phones[0], phones[1]
+			c.register("carol")
+			connect(c, bob)
+			got := alice.send("got").GetSent().GetOrder()
+			c.after(2 * time.Second)
+			if bob.ack(); reads {
+				bob.read(got)
+			}
+			missed := alice.send("missed").GetSent().GetOrder()
+			c.must(c.remove("bob2", "bob2"))
+			want := &storepb.Receipt{Delivered: missed, Undelivered: []*storepb.Range{{First: missed, Last: missed}}}
+			switch then {
+			case "nothing":
+				want = &storepb.Receipt{Delivered: got}
+			case "it returns":
+				c.must(c.set("alice", "bob2", nil))
+			case "a crash":
+				c.crash(1)
+				fallthrough
+			default:
+				c.must(c.set("alice", "carol", nil))
+			}
+			c.after(3 * time.Second)
+			connect(c, alice)
+			r := alice.receipt
+			same := slices.EqualFunc(r.GetUndelivered(), want.GetUndelivered(), func(a, b *storepb.Range) bool { return a.GetFirst() == b.GetFirst() })
+			if !same || r.GetDelivered() != want.GetDelivered() || (r.GetRead() == got) != reads {
+				t.Errorf("%s, reads %v: receipt %v", then, reads, r)
+			}
+		}
+	}
+}

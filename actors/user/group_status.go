@@ -1,0 +1,47 @@
+package user
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// A group needs its members' status to choose a new owner, and to tell whose acks to wait for.
+
+func (f memberships) status() *storepb.MemberStatus {
+	return &storepb.MemberStatus{Banned: f.u.account.GetBanned(), NoDevice: len(f.u.devices.list) == 0}
+}
+
+func (f memberships) relayStatus(id string, account uint64, s *storepb.MemberStatus) {
+	f.u.relay(&storepb.Step{To: id, Body: &storepb.Step_DevicesChanged{
+		DevicesChanged: &storepb.DevicesChanged{User: f.u.id, Account: account, Status: s, StatusOnly: true},
+	}})
+}
+
+func (f memberships) tellStatus(ids ...string) {
+	if f.u.ctx.Level >= feature.Recovery {
+		for _, id := range ids {
+			f.relayStatus(id, f.u.account.GetCreated(), f.status())
+		}
+	}
+}
+
+// joined corrects a group's assumption that its new member has a device and is not banned.
+func (f memberships) joined(id string) {
+	if s := f.status(); s.GetBanned() || s.GetNoDevice() {
+		f.tellStatus(id)
+	}
+}
+
+// answerStatus answers even for a deleted account, because the group's receipts may be waiting.
+func (f memberships) answerStatus(id string, account uint64) {
+	s := &storepb.MemberStatus{}
+	if f.u.exists() && account == f.u.account.GetCreated() {
+		c := f.u.convs.get(id)
+		s = f.status()
+		s.Progress = &storepb.Watermark{Delivered: c.delivered, Read: c.read, Undelivered: slices.Clone(c.undelivered)}
+	}
+	s.Asked = true
+	f.relayStatus(id, account, s)
+}
