@@ -54,6 +54,31 @@ func (c *Client) Unsubscribe(ctx context.Context, channel string) error {
 	return c.submit(ctx, "unsubscribe", core.Unsubscribe{Group: channel})
 }
 
+// DrainChannels waits until the posts that waited in the subscribed channels are taken, which a Drained
+// event does not cover. Another goroutine must be receiving.
+func (c *Client) DrainChannels(ctx context.Context) error {
+	var drained chan struct{}
+	_, err := c.request(ctx, request{inspect: func(*core.Machine) {
+		if c.channelsDrained == nil {
+			c.channelsDrained = make(chan struct{})
+		}
+		drained = c.channelsDrained
+	}})
+	if err == nil {
+		select {
+		case <-drained:
+			if s := c.Status(); s.State == StateStopped {
+				err = s.Err
+			}
+		case <-c.done:
+			err = ErrClosed
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	return wrap("drain channels", err)
+}
+
 func postOf(p *clientpb.Post) *Post {
 	return &Post{
 		Group: p.GetGroup(), Order: p.GetOrder(), ID: p.GetId(), From: deviceOf(p.GetFrom()),

@@ -26,6 +26,7 @@ type cipher struct {
 	machine    *e2ee.Machine  // nil until the device is known
 	vault      *vault.Machine // set together with machine
 	owner      e2ee.Address
+	serverTime func() time.Time
 	keys       map[string]bool // of its records in the store
 	writes     []core.Record
 	calls      []cipherCall // for the loop to start, once the round's writes are durable
@@ -42,8 +43,8 @@ type cipherCall struct {
 }
 
 // openCipher returns nil unless encryption is asked for, or the store has used it.
-func openCipher(wanted bool, records []Record) (*cipher, error) {
-	c := &cipher{keys: map[string]bool{}, err: ErrOffline}
+func openCipher(wanted bool, records []Record, serverTime func() time.Time) (*cipher, error) {
+	c := &cipher{keys: map[string]bool{}, err: ErrOffline, serverTime: serverTime}
 	var own []e2ee.Record
 	for _, r := range records {
 		if key, ok := strings.CutPrefix(r.Key, cipherPrefix); ok {
@@ -134,6 +135,9 @@ func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 		return wire, nil
 	}
 	wire := &clientpb.Send{Id: s.GetId(), To: s.GetTo(), Kind: clientpb.Kind(sealed.Kind), Payload: sealed.Payload, Ttl: s.GetTtl(), Push: s.GetPush(), Epoch: sealed.Epoch}
+	if sealed.Epoch != 0 {
+		wire.Timer = timerOf(s)
+	}
 	if sealed.Silent {
 		wire.Push = clientpb.Send_NONE
 	}

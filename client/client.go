@@ -41,6 +41,9 @@ type Client struct {
 	storeErr  error // set by the loop; read only after it has ended
 
 	status atomic.Pointer[Status]
+	clock  serverClock
+
+	channelsDrained chan struct{} // the loop's; nil unless DrainChannels waits
 
 	cipher        *cipher   // nil without encryption; its fields belong to the loop
 	cipherChanged broadcast // the server has answered the cipher, or the client went on or offline
@@ -111,7 +114,7 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 	for i, r := range records {
 		loaded[i] = core.Record{Key: r.Key, Value: r.Value}
 	}
-	if c.cipher, err = openCipher(c.cfg.Encrypt, records); err != nil {
+	if c.cipher, err = openCipher(c.cfg.Encrypt, records, c.clock.now); err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrStoreDamaged, err)
 	}
 	cfg := core.Config{

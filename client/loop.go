@@ -123,6 +123,7 @@ func (l *loop) holding() bool {
 
 func (l *loop) step(in core.Input) {
 	l.gather(l.machine.Step(time.Now(), rand.Float64(), in), nil)
+	l.c.clock.last.Store(l.machine.Clock())
 }
 
 // serve handles a request from the application.
@@ -335,4 +336,8 @@ func (l *loop) hangup(e core.Hangup) {
 func (l *loop) publish() {
 	s := statusOf(l.machine.Status())
 	l.c.status.Store(&s)
+	if l.c.channelsDrained != nil && (s.State == StateStopped || l.machine.ChannelsDrained()) {
+		close(l.c.channelsDrained)
+		l.c.channelsDrained = nil
+	}
 }

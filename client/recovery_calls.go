@@ -30,7 +30,7 @@ func (c *cipher) open(records []e2ee.Record) error {
 		return err
 	}
 	if c.vault, err = vault.Open(c.owner, machine, own, time.Now); err == nil {
-		c.machine = machine
+		c.machine, c.vault.ServerTime = machine, c.serverTime
 	}
 	return err
 }

@@ -49,6 +49,8 @@ type subscription struct {
 	taken    uint64 // the stored position
 	ref      uint32 // of this connection's subscribe frame; 0 if one is owed
 	live     bool   // that frame is answered; earlier entries belong to an earlier frame
+	last     uint64 // the channel's newest order in that answer
+	backlog  uint64 // the last entry up to there that has arrived
 }
 
 func (s *subscription) record() Record {
@@ -119,8 +121,21 @@ func (c *channels) ask() {
 
 func (c *channels) subscribed(ref uint32, f *clientpb.Subscribed) {
 	if s := c.by[f.GetGroup()]; s != nil && (s.live || ref != 0 && ref == s.ref) {
+		if !s.live {
+			s.last = f.GetLast()
+		}
 		s.live, s.received = true, max(s.received, f.GetAfter())
 	}
+}
+
+// ChannelsDrained reports whether the application has taken what each channel had when it was subscribed to.
+func (m *Machine) ChannelsDrained() bool {
+	for _, s := range m.channels.by {
+		if !s.live || s.received < s.last || s.taken < s.backlog {
+			return false
+		}
+	}
+	return true
 }
 
 func (c *channels) unsubscribed(f *clientpb.Unsubscribed) {
@@ -157,6 +172,9 @@ func (c *channels) entry(group string, order uint64, e proto.Message) {
 	default:
 		it := item{event: e, size: proto.Size(e), channel: s, order: order}
 		c.inbox.items, s.received = append(c.inbox.items, it), order
+		if order <= s.last {
+			s.backlog = order
+		}
 		c.pending++
 		c.bytes += it.size
 	}

@@ -56,6 +56,8 @@ type session struct {
 
 // connection decides when and where to connect, and tells the other parts when a session begins or ends.
 type connection struct {
+	clock *Clock
+
 	env      *env
 	auth     *auth
 	outbox   *outbox
@@ -129,6 +131,12 @@ func (c *connection) sendFrame(f *clientpb.ClientFrame, kind uint32) uint32 {
 	return f.Ref
 }
 
+// Clock is what both clocks showed at a welcome.
+type Clock struct{ Local, Server time.Time }
+
+// Clock returns nil before the first welcome.
+func (m *Machine) Clock() *Clock { return m.conn.clock }
+
 func (c *connection) welcome(w *clientpb.Welcome) {
 	if c.state != greeting {
 		return
@@ -138,6 +146,7 @@ func (c *connection) welcome(w *clientpb.Welcome) {
 	s.heartbeat = w.GetHeartbeat().AsDuration()
 	s.bucket = float64(w.GetLimits().GetSends().GetBurst())
 	c.limits, c.node = w.GetLimits(), w.GetNode()
+	c.clock = &Clock{Local: c.env.now, Server: time.UnixMilli(int64(w.GetTime() >> 16))}
 	if c.auth.device.User != "" && c.auth.device.User != w.GetUser() {
 		c.stop(Unauthenticated, fmt.Errorf("the token belongs to %s, but the store belongs to %s", w.GetUser(), c.auth.device.User))
 		return

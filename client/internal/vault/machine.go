@@ -50,6 +50,9 @@ func (w writes) remove(key string)     { w[key] = nil }
 
 // Machine keeps the vault current for one device.
 type Machine struct {
+	// ServerTime decides what has disappeared. While it returns the zero time, nothing has.
+	ServerTime func() time.Time
+
 	self   e2ee.Address
 	device Device
 	now    func() time.Time
@@ -88,7 +91,7 @@ func Split(records []e2ee.Record) (own, others []e2ee.Record) {
 // Open continues from the records of earlier flushes.
 func Open(self e2ee.Address, device Device, records []e2ee.Record, now func() time.Time) (*Machine, error) {
 	m := &Machine{
-		self: self, device: device, now: now, limit: Limit, indexes: indexes{}, writes: writes{},
+		self: self, device: device, now: now, ServerTime: now, limit: Limit, indexes: indexes{}, writes: writes{},
 		results: map[string]*job{}, calls: map[uint64]func(Answer){},
 	}
 	m.pending = pending{writes: m.writes, known: map[identity]bool{}}
@@ -191,5 +194,5 @@ func (m *Machine) setIndex(id string, x *index) {
 
 // rules returns those of the vault and of the pending list, with any more.
 func (m *Machine) rules(more ...*line) *rules {
-	return newRules(slices.Concat(m.indexes.rules(), m.pending.all(), more), m.now().UnixMilli())
+	return newRules(slices.Concat(m.indexes.rules(), m.pending.all(), more), m.ServerTime().UnixMilli())
 }

@@ -3,7 +3,9 @@ package vault
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rookery-im/rookery/client/internal/e2ee"
 )
@@ -50,6 +52,14 @@ func (m *Machine) RecordSent(o e2ee.Outgoing, order, time uint64, encrypted bool
 		item.Protection = e2ee.Encrypted
 	}
 	m.Record(item, time)
+}
+
+// AdoptTimer records a timer that the server has named, as a message from the group itself.
+func (m *Machine) AdoptTimer(group string, seconds uint32, time uint64) {
+	m.Record(e2ee.Item{Entry: &e2ee.Incoming{
+		ID: fmt.Sprintf("00000000-0000-8000-%04x-%012x", time>>48, time&(1<<48-1)), From: e2ee.Address{User: group},
+		Conversation: e2ee.Conversation{Group: group}, Kind: e2ee.KindControl, Payload: fmt.Appendf(nil, `{"timer":{"seconds":%d}}`, seconds),
+	}}, time)
 }
 
 // withReadability applies the notes to the user's own messages, and leaves all notes out.
@@ -99,11 +109,14 @@ func (m *Machine) Forget(chat e2ee.Conversation, ids []string) {
 	}
 }
 
-// latest returns the time of a conversation's last message. It uses the device's clock, which may be
-// wrong, only if the device has not seen the whole vault.
+// bestTime is the server's time if that is known, or else the device's.
+func (m *Machine) bestTime() time.Time { return cmp.Or(m.ServerTime(), m.now()) }
+
+// latest returns the time of a conversation's last message. It uses the clock
+// only if the device has not seen the whole vault.
 func (m *Machine) latest(chat e2ee.Conversation) (t number) {
 	if v := m.state.Manifest; v == nil || len(m.indexes) < len(v.Files) {
-		t = number(m.now().UnixMilli())<<16 | 0xffff
+		t = number(m.bestTime().UnixMilli())<<16 | 0xffff
 	}
 	for _, l := range m.pending.all() {
 		if l.Conversation == chat {

@@ -260,7 +260,7 @@ func (r *round) chooseKey() {
 		return
 	}
 	key.hold(devices)
-	r.next.Serial, r.next.Generation, r.next.Holders, r.next.SavedAt = r.next.Serial+1, key.Generation, slices.Clone(key.Holders), m.now().UnixMilli()
+	r.next.Serial, r.next.Generation, r.next.Holders, r.next.SavedAt = r.next.Serial+1, key.Generation, slices.Clone(key.Holders), m.bestTime().UnixMilli()
 	r.put(key, mostMedia)
 }
 

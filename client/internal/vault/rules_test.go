@@ -118,6 +118,27 @@ func TestDisappearingMessages(t *testing.T) {
 	w.expect(key, "before", on, off, "after")
 }
 
+// A timer from before the user's joining counts too, by the server's clock.
+func TestAdoptedTimerAndAWrongClock(t *testing.T) {
+	for _, wrong := range []time.Duration{time.Hour, -time.Hour} {
+		w := newWorld(t)
+		phone := w.link()
+		phone.now = func() time.Time { return w.now.Add(wrong) }
+		phone.create()
+		phone.AdoptTimer("g_1", 600, 1)
+		phone.record(w.picture(e2ee.Conversation{Group: "g_1"}, mediaID(1001)))
+		for _, kept := range []bool{true, true, false} {
+			if phone.save(); slices.Contains(w.Vault.Media, mediaID(1001)) != kept {
+				t.Fatalf("with a clock off by %v, kept is not %v", wrong, kept)
+			}
+			if left := time.UnixMilli(phone.due()).Sub(phone.now()); kept && (left <= 0 || left > 11*time.Minute) {
+				t.Errorf("with a clock off by %v, the next save is in %v", wrong, left)
+			}
+			w.now = w.now.Add(6 * time.Minute)
+		}
+	}
+}
+
 // Clearing a chat leaves its timer on. A device that cannot save still drops what has disappeared.
 func TestTimerOutlastsClearing(t *testing.T) {
 	w := newWorld(t)

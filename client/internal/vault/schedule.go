@@ -76,10 +76,10 @@ func (m *Machine) due() (at int64) {
 			}
 			at = m.dirtyAt.Add(gatherTime).UnixMilli()
 		}
-		v := m.state.Manifest
+		v, server := m.state.Manifest, m.ServerTime()
 		for _, f := range v.Files {
-			if m.files.failed[f.ID] == none {
-				at = earliest(at, f.Expires)
+			if m.files.failed[f.ID] == none && f.Expires != 0 && !server.IsZero() {
+				at = earliest(at, max(1, f.Expires+now.Sub(server).Milliseconds()))
 			}
 		}
 		if at != 0 { // the bound is for another device's wrong clock

@@ -25,6 +25,12 @@ type vaultRequest struct {
 	Answer vault.Answer
 	IDs    []string
 	Sent   *stamp
+	Timer  struct {
+		stamp
+		Seconds uint32
+	}
+	// ServerAhead is how many milliseconds the server's clock is ahead, if that is known.
+	ServerAhead *int64
 }
 
 // stamp is where the server has put a message, as the TypeScript SDK keeps it.
@@ -49,7 +55,15 @@ func open(self e2ee.Address, records []e2ee.Record) (d device, err error) {
 
 // run carries out the vault's operations, and lets the vault see the others.
 func (d device) run(r request) response {
+	d.vault.ServerTime = func() time.Time {
+		if r.ServerAhead == nil {
+			return time.Time{}
+		}
+		return time.Now().Add(time.Duration(*r.ServerAhead) * time.Millisecond)
+	}
 	switch r.Op {
+	case "vaultTimer":
+		d.vault.AdoptTimer(r.Conversation.Group, r.Timer.Seconds, r.Timer.time())
 	case "vaultStart":
 		d.vault.Start(r.Ticket, r.Ask)
 	case "vaultResult":
