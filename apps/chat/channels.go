@@ -16,19 +16,22 @@ func (d *controller) subscribe(ctx context.Context, groups []client.Group) {
 	}
 }
 
+func (d *controller) drainChannels() {
+	defer close(d.postsDrained)
+	ctx, cancel := context.WithTimeout(d.ctx, callTimeout)
+	defer cancel()
+	groups, _ := d.sdk.Groups(ctx) // the server may have no groups; /groups tries again
+	d.subscribe(ctx, groups)
+	_ = d.sdk.DrainChannels(d.ctx) // it fails only once the client has stopped
+}
+
 // channelEvent keeps the device subscribed to all of the user's channels. It reports whether
 // the event needs no further handling.
 func (d *controller) channelEvent(ctx context.Context, e client.Event) bool {
 	switch e := e.(type) {
 	case *client.Drained:
 		// A new device has had no event for the channels that the user joined earlier.
-		d.findChannels.Do(func() {
-			d.background(func(ctx context.Context) (string, error) {
-				groups, _ := d.sdk.Groups(ctx) // the server may have no groups; /groups tries again
-				d.subscribe(ctx, groups)
-				return "", nil
-			})
-		})
+		d.findChannels.Do(func() { d.spawn(d.drainChannels) })
 	case *client.GroupEvent:
 		if e.Change == client.MembersAdded {
 			d.subscribe(ctx, []client.Group{{ID: e.Group, Channel: e.Channel}})

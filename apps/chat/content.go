@@ -13,9 +13,6 @@ import (
 	contentpb "github.com/rookery-im/rookery/proto/rookery/content/v1"
 )
 
-// kindTimer is the Body.Kind of a disappearing timer. Its Label is "off", or "after" and a duration.
-const kindTimer = "disappearing messages"
-
 // richBody decodes a payload other than text. It reports false if the payload is malformed
 // or unknown.
 func richBody(kind client.Kind, payload []byte, replyTo string) (talk.Body, bool) {
@@ -55,10 +52,7 @@ func richBody(kind client.Kind, payload []byte, replyTo string) (talk.Body, bool
 	case *contentpb.Content_Delete:
 		b.Kind = talk.KindDeletion
 	case *contentpb.Content_Timer:
-		b.Kind, b.Label = kindTimer, "off"
-		if s := c.Timer.GetSeconds(); s > 0 {
-			b.Label, b.Text = plain.Text("after "+(time.Duration(s)*time.Second).String()), "this chat still keeps them"
-		}
+		b = talk.TimerBody(c.Timer.GetSeconds())
 	}
 	return b, true
 }

@@ -21,7 +21,7 @@ func TestContentAsText(t *testing.T) {
 		{client.KindLocation, `{"location":{"latitude":52.52,"longitude":-13.405,"accuracyMeters":20,"name":"Gate\u001b]","address":"Main St\n1"}}`,
 			"[location 52.52000, -13.40500, within 20 m] Gate, Main St / 1"},
 		{client.KindContact, `{"contact":{"name":"Carol","user":"carol","phones":["+1\u001b[2J"],"emails":["c@example.org"]}}`, "[contact] Carol, @carol, +1, c@example.org"},
-		{client.KindControl, `{"timer":{"seconds":60}}`, "[disappearing messages after 1m0s] this chat still keeps them"},
+		{client.KindControl, `{"timer":{"seconds":60}}`, "[disappearing messages after 1m0s]"},
 		{client.KindControl, `{"delete":{}}`, "[change of a message, 13 bytes]"}, // it has no target
 		{client.KindImage, "raw", "[image, 3 bytes]"},
 	} {

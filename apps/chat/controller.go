@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -47,6 +48,8 @@ type controller struct {
 	transfers  []*transfer
 	// findChannels runs at the first connection. The receiving goroutine owns it.
 	findChannels sync.Once
+	// postsDrained is closed once the posts that waited then have been applied.
+	postsDrained chan struct{}
 	encryption
 	logout logout
 	// deliver passes an update to the loop, from any goroutine. It gives up when ctx
@@ -75,7 +78,7 @@ func (d *controller) spawn(f func()) {
 // openController reads the history and reconciles it with the SDK's queue.
 func openController(ctx context.Context, a account, sdk *client.Client) (*controller, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
+	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, postsDrained: make(chan struct{}), model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
 	deleted := false
 	h, damaged, err := history.Open(a.history(), func(e talk.Event) {
 		for _, f := range d.model.Step(e) {
@@ -142,10 +145,11 @@ func (d *controller) reconcile() error {
 // the client closes.
 func (d *controller) receive() {
 	names := newGroupNames(d.sdk, d.model)
-	d.spawn(func() { d.receiving(names) })
+	timers := &groupTimers{d: d, owed: maps.Clone(d.model.TimersOwed)}
+	d.spawn(func() { d.receiving(names, timers) })
 }
 
-func (d *controller) receiving(names *groupNames) {
+func (d *controller) receiving(names *groupNames, timers *groupTimers) {
 	ctx := d.ctx
 	err := d.sdk.Receive(ctx, func(ctx context.Context, e client.Event) error {
 		if r, ok := e.(*client.Refused); ok {
@@ -162,6 +166,9 @@ func (d *controller) receiving(names *groupNames) {
 			return err
 		}
 		if err := d.apply(ctx, names.before(ctx, e)); err != nil {
+			return err
+		}
+		if err := timers.before(ctx, e); err != nil {
 			return err
 		}
 		return d.apply(ctx, translate(e, time.Now()))
@@ -279,7 +286,7 @@ func (d *controller) report(what string, err error) {
 
 // post queues a line with the SDK.
 func (d *controller) post(p talk.Post) error {
-	m := client.Draft{ID: p.ID, To: conversation(p.Conversation), Kind: client.KindText, Payload: []byte(p.Text)}
+	m := client.Draft{ID: p.ID, To: conversation(p.Conversation), Kind: client.KindText, Payload: []byte(p.Text), TTL: d.ttl(p)}
 	if c := p.Content; c != nil {
 		m.Kind, m.Payload, m.ReplyTo = client.Kind(c.Kind), c.Payload, c.Body.ReplyTo
 	}
@@ -371,6 +378,7 @@ func (d *controller) learn(user string) {
 
 // close saves the drafts, and closes the SDK and the history.
 func (d *controller) close() error {
+	d.expire(time.Now())
 	_, err := d.perform(d.model.Leave())
 	d.cancel()
 	d.running.Wait()

@@ -125,6 +125,7 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		}
 	case tick:
 		f.steps(talk.Ticked{At: f.view.Now})
+		f.expire(f.view.Now)
 		if !f.until.IsZero() && f.view.Now.After(f.until) {
 			f.notify("", screen.Calm)
 		}

@@ -86,9 +86,10 @@ func (l *lineMode) lines() <-chan string {
 
 func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan string) error {
 	var timeout <-chan time.Time // set once the input and the transfers have ended
+	posts, seconds := l.postsDrained, time.Tick(time.Second)
 	for {
 		if lines == nil && len(l.transfers) == 0 {
-			if !l.stay && l.settled() {
+			if !l.stay && l.settled() && posts == nil {
 				return l.outcome()
 			}
 			if timeout == nil {
@@ -102,6 +103,10 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan s
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-posts:
+			posts = nil
+		case <-seconds:
+			l.expire(time.Now())
 		case n := <-inbox:
 			if err := l.react(n); err != nil || l.logout.done.Load() {
 				return err
@@ -181,6 +186,7 @@ func (l *lineMode) react(n update) error {
 	switch e := n.event.(type) {
 	case talk.Drained:
 		l.drained = true
+		l.expire(time.Now())
 		l.link()
 	case talk.LinkChanged:
 		l.link()
@@ -313,6 +319,7 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 // history prints the last lines of a conversation.
 func (l *lineMode) history(peer string, numbers bool, now time.Time) {
 	const most = 20
+	l.expire(now)
 	if peer == "" {
 		peer = l.model.Open
 	}

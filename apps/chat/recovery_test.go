@@ -83,7 +83,7 @@ func TestHistoryPassesTimers(t *testing.T) {
 		t.Fatal(err)
 	}
 	messages, _, _ := decodeHistory(file)
-	wantLines(t, modelOf(importOf(messages)), "[disappearing messages after 1h0m0s] this chat still keeps them encrypted", "[disappearing messages off] encrypted")
+	wantLines(t, modelOf(importOf(messages)), "[disappearing messages after 1h0m0s] encrypted", "[disappearing messages off] encrypted")
 }
 
 // A new device must not show a message as delivered that the old one knew to be unreadable.

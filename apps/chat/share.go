@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -135,9 +134,8 @@ func draftOf(a talk.Arrived) (client.Draft, error) {
 		return client.EditDraft(to, b.ReplyTo, string(b.Text))
 	case talk.KindDeletion:
 		return client.DeleteDraft(to, b.ReplyTo)
-	case kindTimer: // the vault needs it, to drop the messages that follow
-		after, _ := time.ParseDuration(strings.TrimPrefix(string(b.Label), "after ")) // "off" gives 0
-		return client.TimerDraft(to, after)
+	case talk.KindTimer: // the vault needs it, to drop the messages that follow
+		return client.TimerDraft(to, b.Timer())
 	case "", kinds[client.KindLocation], kinds[client.KindContact]:
 		return client.Draft{Kind: client.KindText, Payload: []byte(b.Display())}, nil
 	}

@@ -44,6 +44,7 @@ type record struct {
 	Protection  talk.Protection `json:"protection,omitempty"`
 	Users       []string        `json:"users,omitempty"`
 	Readable    bool            `json:"readable,omitempty"`
+	Ahead       time.Duration   `json:"ahead,omitempty"`
 }
 
 func (r *record) setBody(b talk.Body) {
@@ -68,6 +69,8 @@ const (
 	isDropped     = "dropped"
 	isName        = "name"
 	isReadability = "readability"
+	isClock       = "clock"
+	isTimerOwed   = "timerOwed"
 	// isComposed is not a kind of isQueued, which older programs would send as text.
 	isComposed = "composed"
 )
@@ -99,6 +102,10 @@ func encode(e talk.Event) ([]byte, error) {
 		r = record{Is: isDraft, With: e.Conversation, Text: e.Text}
 	case talk.Dropped:
 		r = record{Is: isDropped, With: e.Conversation, ID: e.ID}
+	case talk.ClockCompared:
+		r = record{Is: isClock, Ahead: e.Ahead}
+	case talk.TimerOwed:
+		r = record{Is: isTimerOwed, With: e.Conversation, Time: e.From}
 	case talk.Named:
 		r = record{Is: isName, From: e.User, Text: string(e.Name)}
 	default:
@@ -115,7 +122,7 @@ func decode(b []byte) (talk.Event, error) {
 	if err := json.Unmarshal(b, &r); err != nil {
 		return nil, err
 	}
-	if r.Is != isName && (r.Is != isDraft || r.With != "") {
+	if r.Is != isName && r.Is != isClock && (r.Is != isDraft || r.With != "") {
 		if err := talk.CheckPeer(r.With); err != nil {
 			return nil, err
 		}
@@ -154,6 +161,10 @@ func decode(b []byte) (talk.Event, error) {
 		return talk.Drafted{Conversation: r.With, Text: r.Text}, nil
 	case isDropped:
 		return talk.Dropped{Conversation: r.With, ID: r.ID}, nil
+	case isClock:
+		return talk.ClockCompared{Ahead: r.Ahead}, nil
+	case isTimerOwed:
+		return talk.TimerOwed{Conversation: r.With, From: r.Time}, nil
 	case isName:
 		return talk.Named{User: r.From, Name: plain.Name(r.Text)}, nil
 	default:

@@ -111,7 +111,8 @@ type Conversation struct {
 	touched         time.Time
 	typing          map[string]time.Time // until when
 	known           map[lineKey]bool
-	numbered        int // the highest Line.Number
+	numbered        int     // the highest Line.Number
+	timers          []*Line // oldest first; they outlast Lines
 }
 
 // draft is the text of an input, and its last saved version.
@@ -132,6 +133,7 @@ func (c *Conversation) insert(l *Line) bool {
 		return false
 	}
 	c.known[k] = true
+	c.noteTimer(l)
 	if l.Number == 0 && !l.IsEvent() {
 		l.Number = c.numbered + 1
 	}

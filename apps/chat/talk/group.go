@@ -19,7 +19,7 @@ const groupSign = "#"
 func IsGroup(id string) bool { return strings.HasPrefix(id, "g_") }
 
 // IsEvent reports whether the line describes a change of a group.
-func (l *Line) IsEvent() bool { return l.Body.Kind == KindEvent }
+func (l *Line) IsEvent() bool { return l.Body.Kind == KindEvent || IsGroup(l.From) }
 
 // Title is what a conversation is called: #name for a group whose name is known,
 // otherwise the id.

@@ -31,12 +31,15 @@ type Model struct {
 	ByLines bool
 	// Approval says what to do while a device of the user waits for approval; may be empty.
 	Approval string
+	// TimersOwed has the last TimerOwed.From of each group.
+	TimersOwed map[string]uint64
 
 	conversations map[string]*Conversation
 	names         map[string]plain.Text
 	presence      map[string]Presence
 	watched       []string
 	focus         Focus
+	serverAhead   time.Duration
 
 	loose       draft     // the input's text while no conversation is open
 	typingSent  time.Time // zero: not typing, as far as the other side knows
@@ -46,7 +49,7 @@ type Model struct {
 
 // New returns an empty model.
 func New(me string) *Model {
-	return &Model{Me: me, conversations: map[string]*Conversation{}, names: map[string]plain.Text{}, presence: map[string]Presence{}}
+	return &Model{Me: me, TimersOwed: map[string]uint64{}, conversations: map[string]*Conversation{}, names: map[string]plain.Text{}, presence: map[string]Presence{}}
 }
 
 // Step takes an event and says what to do about it.
@@ -112,7 +115,7 @@ func (m *Model) Step(e Event) []Effect {
 	case Ticked:
 		return m.ticked(e)
 	}
-	return nil
+	return m.stepTimers(e)
 }
 
 // at returns the conversation with a peer, and creates it if needed.

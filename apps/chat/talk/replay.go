@@ -20,6 +20,12 @@ func (m *Model) Events() []Event {
 	if m.loose.text != "" {
 		events = append(events, Drafted{"", m.loose.text})
 	}
+	if m.serverAhead != 0 {
+		events = append(events, ClockCompared{m.serverAhead})
+	}
+	for _, group := range slices.Sorted(maps.Keys(m.TimersOwed)) {
+		events = append(events, TimerOwed{group, m.TimersOwed[group]})
+	}
 	horizon := m.horizon(LinesKept)
 	for _, peer := range slices.Sorted(maps.Keys(m.conversations)) {
 		events = append(events, m.conversations[peer].events(m.Me, horizon)...)
@@ -44,11 +50,9 @@ func (m *Model) horizon(most int) uint64 {
 
 func (c *Conversation) events(me string, horizon uint64) []Event {
 	var events []Event
-	for _, l := range c.Lines {
-		if l.Time >= horizon {
-			events = append(events, Arrived{Conversation: c.Peer, ID: l.ID, From: l.From, Device: l.Device, Order: l.Order, Time: l.Time, Body: l.Body, Number: l.Number})
-			events = append(events, l.changes(c.Peer)...)
-		}
+	for _, l := range c.linesFrom(horizon) {
+		events = append(events, Arrived{Conversation: c.Peer, ID: l.ID, From: l.From, Device: l.Device, Order: l.Order, Time: l.Time, Body: l.Body, Number: l.Number})
+		events = append(events, l.changes(c.Peer)...)
 	}
 	for _, l := range c.Pending {
 		if l.content != nil {

@@ -92,7 +92,7 @@ func (m *Model) approvalChanged(e ApprovalChanged) []Effect {
 
 // noted adds the notice after the last line, even if this machine's clock is behind.
 func (m *Model) noted(e Noted) []Effect {
-	at := uint64(max(e.At.UnixMilli(), 0)) << 16
+	at := uint64(max(e.At.Add(m.serverAhead).UnixMilli(), 0)) << 16
 	if lines := m.at(e.Conversation).Lines; len(lines) > 0 {
 		at = max(at, lines[len(lines)-1].Time+1)
 	}
@@ -116,6 +116,7 @@ func (m *Model) replace(c *Conversation, e Arrived) []Effect {
 		return nil
 	}
 	l.Body = e.Body
+	c.noteTimer(l)
 	if l.From != m.Me && l.Order > 0 {
 		c.read = min(c.read, l.Order-1)
 	}

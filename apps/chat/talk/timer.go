@@ -1,0 +1,120 @@
+package talk
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/apps/chat/plain"
+)
+
+// KindTimer is the Body.Kind of a disappearing timer. Its Label is "off", or "after" and a duration.
+const KindTimer = "disappearing messages"
+
+// TimerBody returns the body of a timer.
+func TimerBody(seconds uint32) Body {
+	if seconds == 0 {
+		return Body{Kind: KindTimer, Label: "off"}
+	}
+	return Body{Kind: KindTimer, Label: plain.Text("after " + (time.Duration(seconds) * time.Second).String())}
+}
+
+// Timer returns the duration of a timer, which is 0 if it is off.
+func (b Body) Timer() time.Duration {
+	after, _ := time.ParseDuration(strings.TrimPrefix(string(b.Label), "after ")) // "off" gives 0
+	return after
+}
+
+// ClockCompared: the server's clock is this far ahead of the device's.
+type ClockCompared struct{ Ahead time.Duration }
+
+// Aged: the device's clock shows At. The messages that are due by the server's clock disappear.
+type Aged struct{ At time.Time }
+
+// TimerOwed: the server has yet to say which timer a group had at the time From. From is 0 once it has.
+type TimerOwed struct {
+	Conversation string
+	From         uint64
+}
+
+// TimerAdopted: by the server's word, a group had this timer before the device came.
+type TimerAdopted struct{ Arrived }
+
+func (ClockCompared) event() {}
+func (Aged) event()          {}
+func (TimerOwed) event()     {}
+
+// clockTolerance keeps the network's delays from being saved as changes of the clock.
+const clockTolerance = time.Second
+
+func (m *Model) stepTimers(e Event) []Effect {
+	switch e := e.(type) {
+	case ClockCompared:
+		if (e.Ahead - m.serverAhead).Abs() > clockTolerance {
+			m.serverAhead = e.Ahead
+			return []Effect{Save{e}}
+		}
+	case TimerOwed:
+		m.TimersOwed[e.Conversation] = e.From
+		return []Effect{Save{e}}
+	case TimerAdopted:
+		if m.Conversation(e.Conversation).TimerAt(e.Time+1) != e.Body.Timer() {
+			return m.arrived(e.Arrived)
+		}
+	case Aged:
+		gone := false
+		for _, c := range m.conversations {
+			gone = c.expire(e.At.Add(m.serverAhead)) || gone
+		}
+		if gone { // as after a deletion
+			return append(m.saveDraft(m.Open), Purge{})
+		}
+	}
+	return nil
+}
+
+// noteTimer makes a line count if it is a timer, unless it may be forged.
+func (c *Conversation) noteTimer(l *Line) {
+	if l.Body.Kind == KindTimer && l.Body.Warning() == "" {
+		l.Body.Text = "" // an older version's remark that it does not obey
+		c.timers = slices.Insert(c.timers, c.timersBefore(l.Time), l)
+	}
+}
+
+func (c *Conversation) timersBefore(at uint64) int {
+	n, _ := slices.BinarySearchFunc(c.timers, at, func(l *Line, at uint64) int { return cmp.Compare(l.Time, at) })
+	return n
+}
+
+// TimerAt returns how long a message of this time is kept, or 0 for good. c may be nil.
+func (c *Conversation) TimerAt(at uint64) time.Duration {
+	if c == nil || c.timersBefore(at) == 0 {
+		return 0
+	}
+	return c.timers[c.timersBefore(at)-1].Body.Timer()
+}
+
+// expire removes the messages that are due, and reports whether there were any.
+func (c *Conversation) expire(now time.Time) bool {
+	before := len(c.Lines)
+	c.Lines = slices.DeleteFunc(c.Lines, func(l *Line) bool {
+		keep := c.TimerAt(l.Time)
+		due := keep > 0 && !l.IsEvent() && l.Body.Kind != KindTimer && !now.Before(l.Wall().Add(keep))
+		if due {
+			delete(c.known, lineKey{l.From, l.ID})
+		}
+		return due
+	})
+	return len(c.Lines) < before
+}
+
+// linesFrom returns the lines from a time on, after the timer that applies to the first of them.
+func (c *Conversation) linesFrom(horizon uint64) []*Line {
+	lines := slices.DeleteFunc(slices.Clone(c.Lines), func(l *Line) bool { return l.Time < horizon })
+	n := len(c.timers)
+	if len(lines) > 0 {
+		n = c.timersBefore(lines[0].Time)
+	}
+	return slices.Concat(c.timers[max(0, n-1):n], lines)
+}

@@ -1,0 +1,105 @@
+package chat
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/apps/chat/talk"
+	"github.com/rookery-im/rookery/client"
+)
+
+func succeed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A member who joins later never gets the timer's message, and its clock may be wrong.
+func TestTimerHoldsForALaterMember(t *testing.T) {
+	url, _ := startNode(t)
+	ctx, later := t.Context(), newPerson(t, url, "bob")
+	a, sdk := later.enter()
+	succeed(t, sdk.Close())
+	bob := later.sit()
+	defer func() { bob.leave() }()
+	for _, name := range []string{"plain", "sealed"} {
+		p := newPerson(t, url, name)
+		p.o.noEncryption = name == "plain"
+		_, owner := p.enter()
+		defer owner.Close()
+		g, _, err := owner.CreateGroup(ctx, client.GroupDraft{Name: name, Encrypted: name == "sealed"})
+		succeed(t, err)
+		timer, _ := client.TimerDraft(client.InGroup(g.ID), time.Hour)
+		sent, err := owner.Send(ctx, timer)
+		if succeed(t, err); sent.Encrypted != g.Encrypted {
+			t.Fatalf("%s: %+v", name, sent)
+		}
+		succeed(t, owner.AddMember(ctx, g.ID, "bob"))
+		_, err = owner.Send(ctx, client.Draft{To: timer.To, Payload: []byte("secret")})
+		succeed(t, err)
+		bob.until("it arrives", func() bool { return bob.has(g.ID, "secret") == 1 })
+		succeed(t, bob.rewrite())
+		bob.leave()
+		bob = later.sit()
+		bob.until("online", bob.settled)
+
+		if bob.expire(time.Now().Add(2 * time.Hour)); bob.has(g.ID, "secret") != 1 {
+			t.Errorf("%s: a fast clock has deleted the message", name)
+		}
+		slow := time.Now().Add(-2 * time.Hour)
+		bob.expire(slow)
+		_, err = bob.step(talk.Aged{At: slow.Add(61 * time.Minute)})
+		succeed(t, err)
+		if file, _ := os.ReadFile(a.history()); bob.has(g.ID, "secret") != 0 || strings.Contains(string(file), "secret") {
+			t.Errorf("%s: the message is kept:\n%s", name, file)
+		}
+		if ttl := bob.ttl(talk.Post{Conversation: g.ID}); ttl != time.Hour {
+			t.Errorf("%s: sends with a ttl of %v", name, ttl)
+		}
+	}
+}
+
+// A timer outlasts its line in the scrollback, and one that may be forged does not count.
+func TestWhichTimerCounts(t *testing.T) {
+	m := modelOf(
+		fromBob(1, client.Encrypted, client.KindControl, `{"timer":{"seconds":60}}`, ""),
+		fromBob(2, client.Downgraded, client.KindControl, `{"timer":{}}`, ""),
+	)
+	for i := range uint64(2000) {
+		m.Step(talk.Arrived{Conversation: "bob", From: "bob", ID: time.Duration(i).String(), Time: 1<<60 + i})
+	}
+	if got := modelOf(m.Events()...).Conversation("bob").TimerAt(1 << 61); got != time.Minute {
+		t.Errorf("the timer is %v", got)
+	}
+}
+
+// Posts are not in the mailbox, so its end is not the end of the backlog. The last may have expired.
+func TestLineModePrintsWaitingPosts(t *testing.T) {
+	url, _ := startNode(t)
+	t.Setenv("ROOKERY_PASSWORD", "correct horse")
+	state := t.TempDir()
+	run := func() string {
+		var out strings.Builder
+		args := []string{"--line", "--server", url, "--user", "bob", "--register", "--state", state, "--no-encryption", "--wait", "1h"}
+		succeed(t, Run(t.Context(), args, strings.NewReader(""), &out, &out))
+		return out.String()
+	}
+	run()
+	_, alice := newPerson(t, url, "alice").enter()
+	defer alice.Close()
+	g, _, err := alice.CreateGroup(t.Context(), client.GroupDraft{Name: "news", Channel: true, Members: []string{"bob"}})
+	succeed(t, err)
+	for range 2 {
+		for _, d := range []client.Draft{{Payload: []byte("post")}, {Payload: []byte("post")}, {Payload: []byte("brief"), TTL: time.Millisecond}} {
+			d.To = client.InGroup(g.ID)
+			_, err := alice.Send(t.Context(), d)
+			succeed(t, err)
+		}
+		if out := run(); strings.Count(out, ": post\n") != 2 {
+			t.Errorf("printed:\n%s", out)
+		}
+	}
+}
