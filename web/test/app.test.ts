@@ -72,6 +72,38 @@ scenario("a newcomer registers after loading less than 150 kB", async (t) => {
   assert.ok(total < 150_000, `the first load has ${total} bytes: ${JSON.stringify(loads)}`);
 });
 
+scenario("a timer holds for a later member with a fast clock, and deleting the account names its channel", async () => {
+  const late = await openGuest();
+  await late.page.clock.setSystemTime(Date.now() + 48 * 3_600_000);
+  const lateToken = late.page.waitForRequest("**/v1/prekeys").then((request) => request.headers().authorization ?? "");
+  await late.register("late", "Late");
+  const call = (authorization: string, method: string, path: string, body: object) =>
+    fetch(`${node.url}/v1/groups${path}`, { method, headers: { authorization, "content-type": "application/json" }, body: JSON.stringify(body) });
+
+  const [created] = await Promise.all([alice.page.waitForResponse((r) => r.status() === 201 && r.url().endsWith("/v1/groups")), alice.createGroup("Brief", ["bob"])]);
+  await alice.button("Chat menu").click();
+  await alice.page.getByRole("menuitem", { name: "Disappearing messages" }).click();
+  await alice.page.getByRole("dialog").getByText("1 hour").click();
+  await alice.button("Save").click();
+  await alice.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
+  const { group } = (await created.json()) as { group: string };
+  await call(created.request().headers().authorization ?? "", "PUT", `/${group}/members/late`, {});
+  await alice.say("soon gone");
+  await late.openChat("Brief");
+  await late.message("soon gone").getByRole("img", { name: "Disappears" }).waitFor();
+  await late.say("still here");
+  await late.message("still here").getByRole("img", { name: "Disappears" }).waitFor();
+  assert.deepEqual(await late.texts(), ["soon gone", "still here"]);
+
+  await call(await lateToken, "POST", "", { name: "Ends", type: "CHANNEL" });
+  const kept = (await (await call(await lateToken, "POST", "", { name: "Stays", type: "CHANNEL" })).json()) as { group: string };
+  await call(await lateToken, "PUT", `/${kept.group}/members/alice`, { role: "ADMIN" });
+  await late.button("Main menu").click();
+  await late.page.getByRole("menuitem", { name: "settings" }).click();
+  await late.button("Delete account").click();
+  assert.equal(await late.page.getByRole("list", { name: "Channels that are deleted" }).textContent(), "Ends");
+});
+
 scenario("a direct message is ticked as sent, delivered and read", async () => {
   await bob.leave();
   await alice.startChat("bob", "Bob");

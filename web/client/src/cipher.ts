@@ -13,6 +13,7 @@ export interface CipherHost {
   queue(key: string, value: string): void;
   /** `ready` or `checking` may have changed. */
   changed(): void;
+  serverAhead(): number | undefined;
   warn(error: Problem): void;
   fail(error: Problem): void;
 }
@@ -136,7 +137,7 @@ export class Cipher {
   async #step(request: Request, more?: () => Changes): Promise<Response> {
     const { signal } = this.#stopping;
     signal.throwIfAborted();
-    const response = (await this.#machine?.run(request).catch((e: unknown): Response => ({ error: problemOf(e).message }))) ?? {};
+    const response = (await this.#machine?.run({ ...request, serverAhead: this.#host.serverAhead() }).catch((e: unknown): Response => ({ error: problemOf(e).message }))) ?? {};
     if (response.error !== undefined && !signal.aborted) {
       this.#host.fail(problem("encryption", `encryption has failed: ${response.error}`));
       this.stop();

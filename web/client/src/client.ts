@@ -1,4 +1,5 @@
 import { Account } from "./account.js";
+import { ServerClock } from "./clock.js";
 import { Contacts, Conversations, Statuses } from "./contacts.js";
 import { utf8 } from "./content.js";
 import { Encryption } from "./encryption.js";
@@ -71,6 +72,7 @@ export class Client {
   #watched: string[] = [];
 
   // What the events have told this tab.
+  readonly #clock = new ServerClock();
   #state: ConnectionState = { status: "connecting", synced: false };
   readonly #outbox = new Map<string, Outgoing>();
   readonly #presence = new Map<string, Presence>();
@@ -119,6 +121,11 @@ export class Client {
 
   get state(): ConnectionState {
     return this.#state;
+  }
+
+  /** Add these milliseconds to `Date.now()` before you compare it with a time of the server. Unknown until the client has been online. */
+  get serverAhead(): number | undefined {
+    return this.#clock.ahead;
   }
 
   /** The messages of all tabs whose `sent` or `failed` event has not come yet, oldest first. */
@@ -363,6 +370,8 @@ export class Client {
     switch (event.type) {
       case "state":
         if (event.state.status === "closed") return void this.#close(event.state.error);
+        if (notice.serverAhead !== undefined) this.#clock.connected(notice.serverAhead);
+        if (event.state.status !== "online") this.#clock.disconnected();
         if (this.#closed || JSON.stringify(event.state) === JSON.stringify(this.#state)) return;
         if (event.state.status !== "online") this.#presence.clear();
         else if (this.#state.status !== "online") void this.#login.http.learnNodes(this.#closing.signal);

@@ -1,3 +1,4 @@
+import { ServerClock } from "./clock.js";
 import { hasCode, problem, problemOf, type Problem } from "./errors.js";
 import type { GoAway, ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
 import { loggedOut, type Login } from "./login.js";
@@ -25,6 +26,7 @@ export interface ConnectionListener {
 /** Stays connected: it backs off, renews the token, and moves between nodes. */
 export class Connection {
   session: Session | undefined;
+  readonly clock = new ServerClock();
   readonly #WebSocket: typeof WebSocket;
   readonly #login: Login;
   readonly #listener: ConnectionListener;
@@ -81,7 +83,7 @@ export class Connection {
 
   #planRenewal(): void {
     if (this.#stopped) return;
-    this.#renewal.set(this.#login.renewIn(), () => {
+    this.#renewal.set(this.#login.renewIn(this.clock.ahead), () => {
       // If this keeps failing, the server ends the connection when the token expires, and #connect takes over.
       const next = (): void => this.#planRenewal();
       this.#login.renew(this.#login.token).then(next, next);
@@ -127,6 +129,8 @@ export class Connection {
       this.session = socket;
       this.#welcomedAt = Date.now();
       this.#refusals = 0;
+      this.clock.connected(body.value.time ? Number(body.value.time >> 16n) - Date.now() : 0);
+      if (this.clock.ahead) this.#planRenewal();
       this.#login.http.current = this.#base;
       this.#listener.changed({ status: "online", synced: false });
     } else if (body.case === "goAway") {
@@ -139,6 +143,7 @@ export class Connection {
 
   #ended(code: number, why: string): void {
     this.#socket = this.session = undefined;
+    this.clock.disconnected();
     const now = Date.now();
     const welcomed = this.#welcomedAt !== undefined;
     // An overloaded node may welcome a client and close at once; that does not reset the backoff.

@@ -37,7 +37,7 @@ export type Command =
 
 /** What all tabs are told. */
 export type Notice =
-  | { type: "event"; event: ClientEvent }
+  | { type: "event"; event: ClientEvent; serverAhead?: number }
   /** The result of a send, ahead of its event. */
   | { type: "answered"; result: Result }
   /** A new engine knows nothing of what the tabs watch. */
@@ -93,7 +93,7 @@ export class Engine implements Context {
   }
 
   publish(event: ClientEvent): void {
-    this.#notify({ type: "event", event });
+    this.#notify({ type: "event", event, ...(event.type === "state" && { serverAhead: this.#connection.clock.ahead }) });
   }
 
   async write(changes: Changes, durable: boolean): Promise<boolean> {
@@ -156,6 +156,7 @@ export class Engine implements Context {
         write: (changes, durable) => this.write(changes, durable),
         queue: (key, value) => this.#outbox.add(key, value),
         changed: () => this.#cipherChanged(),
+        serverAhead: () => this.#connection.clock.ahead,
         warn: (error) => this.publish({ type: "error", error }),
         fail: (error) => void this.#fail(error),
       },

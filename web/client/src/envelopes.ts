@@ -28,8 +28,10 @@ export function sealedSend(send: Send, { encrypted, kind, payload, payloads = []
   const epoch = BigInt(named ?? 0);
   if (!encrypted) return epoch ? { ...send, epoch } : send;
   const { id, to, ttl, push } = send;
+  const content = epoch && send.kind === Kind.CONTROL ? decodeContent(send.kind, send.payload, send.replyTo) : undefined;
   return create(SendSchema, {
     ...{ id, to, ttl, epoch, kind, payload: bytesOf(payload), push: silent ? Send_Push.NONE : push },
+    timer: content?.type === "timer" ? content.seconds : undefined,
     payloads: payloads.map((p) => ({ ...p, payload: bytesOf(p.payload) })),
   });
 }

@@ -1,5 +1,5 @@
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
-import { groupEventOf, incomingOf } from "./convert.js";
+import { groupEventOf, incomingOf, stampOf } from "./convert.js";
 import type { CipherPort } from "./encryption.js";
 import { openedContent } from "./envelopes.js";
 import { Kind, ServerFrameSchema } from "./gen/rookery/client/v1/client_pb.js";
@@ -30,10 +30,11 @@ export interface HistoryPage {
   end: boolean;
 }
 
-type Json<T extends Group> = Omit<T, "order"> & { order: string };
+type Json<T extends Group> = Omit<T, "order" | "timers"> & { order: string; timers?: { seconds: number; time: string }[] };
 
 function groupOf<T extends Group>(json: Json<T>): T {
-  return { ...json, order: Number(json.order) } as T;
+  const timers = json.timers?.map(({ seconds, time }) => ({ seconds, clock: stampOf(BigInt(time)).clock }));
+  return { ...json, order: Number(json.order), ...(timers && { timers }) } as T;
 }
 
 function path(group: string): string {

@@ -121,9 +121,9 @@ export class Login {
   }
 
   /** How long to wait before renewing: until 70 to 90% of the token's life, but a minute at least, whatever the clocks say. */
-  renewIn(): number {
+  renewIn(serverAhead = 0): number {
     const { savedAt, expiresAt } = this.#saved;
-    const life = Date.parse(expiresAt ?? "") - savedAt;
+    const life = Date.parse(expiresAt ?? "") - serverAhead - savedAt;
     return Number.isNaN(life) ? Infinity : Math.max(60_000, savedAt + life * (0.7 + Math.random() / 5) - Date.now());
   }
 

@@ -90,6 +90,7 @@ interface VaultOperations {
   vaultResult: [{ ticket: string }, VaultOutcome];
   vaultCancel: [{ ticket: string }, undefined];
   vaultAnswer: [{ call: number; answer: VaultAnswer }, undefined];
+  vaultTimer: [{ conversation: Peer; timer: { seconds: number; clock: string } }, undefined];
   vaultForget: [{ conversation: Peer; ids: string[] }, undefined];
 }
 
@@ -159,7 +160,7 @@ export interface Response {
 
 /** The encryption state of one device. It takes one request at a time. */
 export interface Machine {
-  run(request: Request): Promise<Response>;
+  run(request: Request & { serverAhead?: number }): Promise<Response>;
   close(): void;
 }
 

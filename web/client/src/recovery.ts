@@ -9,7 +9,7 @@ import { checkName, newId } from "./ids.js";
 import type { Login } from "./login.js";
 import type { VaultAnswer, VaultAsk, VaultCall, VaultOutcome } from "./machine.js";
 import { download, upload } from "./transfer.js";
-import type { Conversation, Recovered, VaultStatus } from "./types.js";
+import type { Conversation, GroupTimer, Recovered, VaultStatus } from "./types.js";
 
 /** The server needs time for each file that a write adds to the vault. */
 const writeTimeout = 45_000;
@@ -102,6 +102,11 @@ export class Recovery {
   /** Is like `forgetMessages`, for all that a conversation has so far. */
   forgetConversation(conversation: Conversation, { signal }: WaitOptions = {}): Promise<void> {
     return this.#forget(conversation, [], signal);
+  }
+
+  /** Makes the vault obey one of `Group.timers`, whose message this device never got. */
+  async adoptTimer(group: string, timer: GroupTimer): Promise<void> {
+    if (this.#port.enabled) await this.#port.run({ op: "vaultTimer", conversation: peerOf(checkName("group", group)), timer });
   }
 
   async #forget(conversation: Conversation, ids: string[], signal?: AbortSignal): Promise<void> {

@@ -133,12 +133,23 @@ export interface Group extends GroupSettings {
   group: string;
   type: "GROUP" | "CHANNEL";
   memberCount: number;
+  /** For a channel's owner: its admins, if it has any. Without one, the channel ends with the owner's account. */
+  adminCount?: number;
   /** The order of the last message or event. */
   order: number;
   /** This user's role. */
   role: Role;
   /** True once the members encrypt their messages. It never returns to false. */
   encrypted?: boolean;
+  /** The latest changes of the disappearing timer, oldest first. They are the server's word: use them only when the group is new to the device. */
+  timers?: GroupTimer[];
+}
+
+export interface GroupTimer {
+  /** 0 turns the timer off. */
+  seconds: number;
+  /** That of the message that set it. */
+  clock: string;
 }
 
 export type GroupChange =

@@ -76,6 +76,11 @@ export class Writer {
     return this.#tx.objectStore("messages").get([chat, id]);
   }
 
+  /** The messages from a position on. */
+  since(chat: string, position: string): Promise<Message[]> {
+    return this.#tx.objectStore("messages").index("position").getAll(within(chat, position));
+  }
+
   async put(message: Message): Promise<void> {
     await this.chat(message.chat);
     await this.#tx.objectStore("messages").put({ ...message, revision: message.revision + 1 });

@@ -79,6 +79,8 @@ export interface Chat {
   unannounced?: { user: string; id: string }[];
   /** The changes of the disappearing timer, oldest first. */
   timers: { seconds: number; position: string }[];
+  /** The clock from which on the server has yet to name a group's timer. Empty once it has. */
+  timerOwed?: string;
   /** A message has shown that the conversation is encrypted. */
   encrypted?: boolean;
   /** The other user's latest notice of each kind, for the groups that the two share. */

@@ -1,4 +1,5 @@
 import { matches } from "../text/search";
+import { serverTime } from "./clock";
 import { database, within, write } from "./database";
 import { isNotice, type Chat, type Message } from "./model";
 import { searchText } from "./rules";
@@ -54,7 +55,7 @@ export async function searchMessages(words: string[], chat: string | undefined, 
 /** Deletes the disappearing messages that are due, and returns when the next one is. */
 export async function removeExpired(me: string): Promise<number | undefined> {
   const db = await database();
-  const due = await db.getAllFromIndex("messages", "expiresAt", IDBKeyRange.upperBound(Date.now()));
+  const due = await db.getAllFromIndex("messages", "expiresAt", IDBKeyRange.upperBound(serverTime()));
   if (due.length > 0) {
     await write(async (writer) => {
       for (const message of due) await writer.remove(message, me);

@@ -1,5 +1,6 @@
 // Records who can read what the user sends: recipients who could not decrypt a message, and new readers of a group or of status posts.
 import type { StoredEvent } from "@rookery/client";
+import { serverTime } from "./clock";
 import type { Records } from "./database";
 import { statusAudience, type Chat, type Message } from "./model";
 import { localPosition } from "./rules";
@@ -28,7 +29,7 @@ export function takeEarlyReport(chat: Chat, id: string): string[] | undefined {
 export async function recordReaders(records: Records, { group, users, source, by = "" }: EventOf<"readers">): Promise<void> {
   const chat = await records.chat(group || statusAudience);
   chat.hidden = !group || (chat.hidden && source !== "unannounced");
-  const time = Date.now();
+  const time = serverTime();
   const notice = (id: string, users: string[]): Message => ({
     chat: chat.id, id, from: by, order: 0, time, position: localPosition(time) + id, body: { type: "readers", source, users }, revision: 0,
   });

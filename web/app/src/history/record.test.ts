@@ -6,6 +6,7 @@ import { newChat, statusAudience, textOf, type Chat, type Message } from "./mode
 import { record, waitingMessage } from "./record";
 import { replay } from "./replay";
 import { countReactions, markSeen, tickOf } from "./rules";
+import { adoptTimers, missingTimers } from "./timers";
 
 /** The history of the user "me", in memory. */
 class History implements Records {
@@ -123,6 +124,19 @@ await test("a timer covers the messages after it, in whichever order they are st
   await history.add(from("ann", 4, { type: "timer", seconds: 0 }), from("bob", 2, { type: "timer", seconds: 60 }));
   await history.add(from("ann", 1, text("before")), from("ann", 3, text("during")), from("ann", 5, text("after")));
   assert.deepEqual(history.shown().map((id) => history.message(id).expiresAt), [undefined, undefined, 63_000, undefined, undefined]);
+});
+
+await test("the server names a group's earlier timer once, and not for older messages", async () => {
+  const history = new History();
+  await record(history, [from("ann", 3, text("imported"))], "me", true);
+  await history.add(from("ann", 5, text("during")), from("ann", 6, { type: "timer", seconds: 0 }), from("ann", 7, text("after")));
+  const chat = await history.chat("g_1");
+  const timers = [{ seconds: 5, ...stamp(1) }, { seconds: 60, ...stamp(2) }, { seconds: 0, ...stamp(6) }];
+  await adoptTimers(history, chat, missingTimers(chat, chat.timerOwed ?? "", timers), [...history.messages.values()]);
+  assert.deepEqual(history.shown().map((id) => history.message(id).expiresAt), [undefined, undefined, 65_000, undefined, undefined]);
+  chat.timerOwed = "";
+  await history.add(from("ann", 8, text("later")));
+  assert.equal(chat.timerOwed, "");
 });
 
 await test("only others' new messages are unread, until any device has read them", async () => {

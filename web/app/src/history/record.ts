@@ -1,10 +1,12 @@
 // Turns the client's events into history. The client may repeat events after a crash, so each step is idempotent.
 import type { GroupEvent, Message as Accepted, Outgoing, StoredEvent, TrustEvent } from "@rookery/client";
 import { describeError } from "../text/errors";
+import { serverTime } from "./clock";
 import type { Records } from "./database";
 import { isAmendment, isNotice, isPlaceholder, isSuspect, type Message } from "./model";
 import { forgetWarnings, recordReadability, recordReaders, takeEarlyReport } from "./readers";
 import { addTimer, amend, applyReceipt, localPosition, markUnseen, timerAt } from "./rules";
+import { oweTimer } from "./timers";
 
 /**
  * Stores the events, and returns the messages that became unread. `past` marks
@@ -27,7 +29,7 @@ export async function record(records: Records, events: StoredEvent[], me: string
     } else if (event.type === "readers") {
       await recordReaders(records, event);
     } else if (event.type === "vault") {
-      (await records.chat(me)).vaultChange = { change: event.change, time: Date.now() };
+      (await records.chat(me)).vaultChange = { change: event.change, time: serverTime() };
     } else if (event.type === "failed") {
       const message = waitingMessage(event.message, me);
       const stored = await records.get(event.message.conversation, event.message.id);
@@ -40,8 +42,9 @@ export async function record(records: Records, events: StoredEvent[], me: string
 /** The bubble of a message in the outbox. An amendment has none. */
 export function waitingMessage({ conversation, id, content, replyTo, queuedAt }: Outgoing, me: string): Message | undefined {
   if (isAmendment(content)) return undefined;
+  const time = serverTime(queuedAt);
   const position = `w${localPosition(queuedAt)}${id}`;
-  return { chat: conversation, id, from: me, order: 0, time: queuedAt, position, body: content, replyTo, state: "queued", revision: 0 };
+  return { chat: conversation, id, from: me, order: 0, time, position, body: content, replyTo, state: "queued", revision: 0 };
 }
 
 /** A message that was not sent stops sorting last, so that later ones appear below it. */
@@ -53,6 +56,7 @@ async function recordMessage(records: Records, accepted: Accepted, me: string, p
   const { id, order, time, content, replyTo, protection } = accepted;
   const { user: from, device } = accepted.from;
   const chat = await records.chat(accepted.conversation);
+  if (!past) oweTimer(chat, accepted.clock);
   const incoming = from !== me && !past;
   if (incoming) chat.received = Math.max(chat.received, order);
   if (protection === "encrypted") chat.encrypted = true;
@@ -98,11 +102,13 @@ async function recordGroupEvent(records: Records, event: GroupEvent, me: string,
   const chat = await records.chat(event.group);
   const id = `event:${order || event.clock}`;
   if (change.type === "unknown" || (await records.get(chat.id, id))) return;
-  chat.noticedAt ??= Date.now();
+  chat.noticedAt ??= serverTime();
   if (!past) {
     if (change.type === "removed") forgetWarnings(chat, change.users);
     if (change.type === "deleted" || (change.type === "removed" && change.users.includes(me))) chat.left = true;
-    if (change.type === "added" && change.members.some((member) => member.user === me)) chat.left = false;
+    const joined = change.type === "added" && change.members.some((member) => member.user === me);
+    if (joined) chat.left = false;
+    oweTimer(chat, change.type === "created" ? "" : event.clock, joined);
     // This names the group until the server has been asked, and for good if the user has left by then.
     if (change.type === "created" || change.type === "updated") {
       const type = event.channel ? "CHANNEL" : "GROUP";
@@ -118,7 +124,7 @@ async function recordTrust(records: Records, { change, user, device }: TrustEven
   // A banner announces this user's own new devices.
   if (change === "approved" || change === "historyReceived" || (change === "unapprovedDevice" && user === me)) return;
   const chat = await records.chat(user);
-  const time = Date.now();
+  const time = serverTime();
   const id = { unapprovedDevice: `device:${user}/${device}`, certificateReplaced: `certificate:${user}/${time}`, safetyNumberChanged: `key:${user}/${time}` }[change];
   const repeated = change === "unapprovedDevice" ? await records.get(user, id) : change === "safetyNumberChanged" && chat.last && chat.last.id === chat.trustNotices?.[change]?.id;
   if (repeated) return;

@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { serverTime } from "../history/clock";
 import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { muted, setMuted } from "./lists";
@@ -9,7 +10,7 @@ const periods = { hour: HOUR_MS, day: 8 * HOUR_MS, week: 168 * HOUR_MS, always: 
 
 export function MuteDialog({ chat }: { chat: string }) {
   const [period, setPeriod] = useState<keyof typeof periods>("day");
-  const submit = () => setMuted(chat, true, periods[period] ? Date.now() + periods[period] : undefined).then(closeDialog);
+  const submit = () => setMuted(chat, true, periods[period] ? serverTime() + periods[period] : undefined).then(closeDialog);
   return (
     <Dialog title="Mute notifications">
       <Form action="Mute" submit={submit}>

@@ -1,11 +1,13 @@
 // The conversations, as this tab sees them. The history is the source; this follows it.
 import { batch, computed, signal } from "@preact/signals";
 import { RookeryError, type Group, type StoredEvent } from "@rookery/client";
+import { serverTime } from "../history/clock";
 import { database, onChange, write } from "../history/database";
 import { isGroup, type Chat, type Message } from "../history/model";
 import { removeExpired } from "../history/queries";
 import { record } from "../history/record";
 import { markSeen } from "../history/rules";
+import { adoptTimers, missingTimers } from "../history/timers";
 import { describeMessage } from "../text/describe";
 import { attempt, toast } from "../ui/toast";
 import { coalesce, keyedSignals } from "./keyed";
@@ -85,10 +87,12 @@ const loadChanged = coalesce(async () => {
 
 let expiryTimer: ReturnType<typeof setTimeout> | undefined;
 const expire = coalesce(async () => {
+  // The device's clock may have changed since it was last compared.
+  if (client().state.status === "connecting") return;
   const next = await removeExpired(me());
   clearTimeout(expiryTimer);
   // Timers stand still while a computer sleeps, so a long wait is taken in steps.
-  if (next) expiryTimer = setTimeout(() => attempt(expire()), Math.min(next - Date.now(), 10_000));
+  if (next) expiryTimer = setTimeout(() => attempt(expire()), Math.min(next - serverTime(), 10_000));
 });
 
 /** Marks everything that has arrived in a conversation as read. */
@@ -120,12 +124,33 @@ async function storeGroups(groups: Group[]): Promise<void> {
   }
 }
 
+function isGone(error: unknown): boolean {
+  return error instanceof RookeryError && ["not_found", "permission_denied"].includes(error.code);
+}
+
+/** Asks which timers a group has had from the clock `from` on. */
+async function fetchTimers(id: string, from: string): Promise<void> {
+  const group = await client().groups.get(id).catch((error: unknown) => {
+    if (!isGone(error)) throw error;
+  });
+  await loadChanged();
+  const known = chats(id).peek();
+  const timers = known ? missingTimers(known, from, group?.timers ?? []) : [];
+  for (const timer of timers) await client().recovery.adoptTimer(id, timer);
+  await write(async (writer) => {
+    const chat = await writer.chat(id);
+    if (chat.timerOwed !== from) return;
+    chat.timerOwed = "";
+    if (timers.length > 0) await adoptTimers(writer, chat, missingTimers(chat, from, group?.timers ?? []), await writer.since(id, from));
+  });
+}
+
 /** Fetches a group's settings and the user's role, and subscribes if it is a channel. */
 export async function refreshGroup(id: string): Promise<void> {
   try {
     await storeGroups([await client().groups.get(id)]);
   } catch (error) {
-    if (!(error instanceof RookeryError && ["not_found", "permission_denied"].includes(error.code))) throw error;
+    if (!isGone(error)) throw error;
     if (chats(id).peek()) await write(async (writer) => ((await writer.chat(id)).left = true));
   }
 }
@@ -147,6 +172,10 @@ const syncGroups = coalesce(async () => {
         throw error;
       });
     }
+    await loadChanged();
+    for (const { id, timerOwed } of everyChat()) {
+      if (timerOwed) await fetchTimers(id, timerOwed);
+    }
   } catch {
     groupsTimer = setTimeout(() => void syncGroups(), 3000);
   }
@@ -166,7 +195,7 @@ async function loadAllGroups(): Promise<void> {
   localStorage.setItem(backfilledKey, "yes");
 }
 
-async function backfill({ group, order }: Group): Promise<void> {
+async function backfill({ group, order, timers }: Group): Promise<void> {
   let encrypted = false;
   for (let after = Math.max(0, order - backfillEntries); after < order; ) {
     const page = await client().groups.history(group, after, 256);
@@ -176,7 +205,12 @@ async function backfill({ group, order }: Group): Promise<void> {
       if (event.message.protection) encrypted = true;
       else if (encrypted) event.message.protection = "downgraded";
     }
-    await write((writer) => record(writer, page.events, me(), true));
+    const [first] = page.events.map((event) => (event.type === "message" ? event.message : event).clock);
+    await write(async (writer) => {
+      const chat = await writer.chat(group);
+      if (timers && first && (!chat.timerOwed || first < chat.timerOwed)) chat.timerOwed = first;
+      await record(writer, page.events, me(), true);
+    });
     if (page.end) return;
     after = page.next;
   }
@@ -189,6 +223,7 @@ export async function startChats(onStored: (events: StoredEvent[]) => void, onUn
     attempt(loadChanged());
     attempt(expire());
   });
+  client().on("state", () => attempt(expire()));
   await expire();
   show(await (await database()).getAll("chats"));
 

@@ -1,5 +1,6 @@
 import { computed, signal } from "@preact/signals";
 import { Client, indexedDBStore, RookeryError, type ConnectionState } from "@rookery/client";
+import { followClock } from "../history/clock";
 import { eraseHistory } from "../history/database";
 
 /** Names the device that the local history belongs to. */
@@ -8,6 +9,8 @@ const ownerKey = "rookery.owner";
 export const accountPrefix = "rookery.account.";
 /** Holds, in sessionStorage, what the login page should say after a reload. */
 export const noticeKey = "rookery.notice";
+/** Holds how far the server's clock was ahead, for a start without a connection. */
+const clockKey = `${accountPrefix}serverAhead`;
 
 const store = indexedDBStore("rookery");
 let current: Client | undefined;
@@ -48,12 +51,14 @@ export async function openSession(credentials?: Credentials): Promise<void> {
     if (isSecureContext) void navigator.storage.persist();
   }
   current = opened;
+  followClock(() => opened.serverAhead ?? Number(localStorage.getItem(clockKey)));
   opened.on("state", ({ state }) => followState(state));
   followState(opened.state);
 }
 
 function followState(state: ConnectionState): void {
   connection.value = state;
+  if (state.status === "online" && !leaving) localStorage.setItem(clockKey, String(client().serverAhead ?? 0));
   // A suspension may be lifted, so it keeps the history. An unlinked device may be a lost one.
   if (state.status !== "closed" || state.error?.code !== "unauthenticated" || state.error.reason === "banned" || leaving) return;
   sessionStorage.setItem(noticeKey, "This device was logged out.");

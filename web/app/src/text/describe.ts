@@ -1,6 +1,6 @@
 // Messages as one line of text, for previews, quotes, notices and notifications.
 import type { GroupChange } from "@rookery/client";
-import { statusAudience, type Message, type Readers } from "../history/model";
+import { isGroup, statusAudience, type Message, type Readers } from "../history/model";
 import { formatDuration, formatPeriod, isolate } from "./format";
 
 export interface Names {
@@ -35,6 +35,7 @@ export function describeMessage({ chat, body, from, protection }: Message, names
     case "raw":
       return protection === "unreadable" ? "This device cannot decrypt this message" : "This app cannot show this message";
     case "timer":
+      if (isGroup(from)) return body.seconds ? `Messages disappear after ${formatPeriod(body.seconds)}` : "Disappearing messages are off";
       return `${subject(from, names)} ${body.seconds ? `set messages to disappear after ${formatPeriod(body.seconds)}` : "turned off disappearing messages"}`;
     case "event":
       return describeChange(body.change, from, names);

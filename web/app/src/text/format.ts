@@ -1,3 +1,5 @@
+import { serverTime } from "../history/clock";
+
 const dayMs = 86_400_000;
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "short" });
 const weekday = new Intl.DateTimeFormat(undefined, { weekday: "long" });
@@ -9,7 +11,7 @@ export function startOfDay(time: number): number {
 }
 
 export function daysAgo(time: number): number {
-  return Math.round((startOfDay(Date.now()) - startOfDay(time)) / dayMs);
+  return Math.round((startOfDay(serverTime()) - startOfDay(time)) / dayMs);
 }
 
 export function formatTime(time: number): string {

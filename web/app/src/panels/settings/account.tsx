@@ -1,4 +1,4 @@
-import type { LinkedDevice } from "@rookery/client";
+import type { Group, LinkedDevice } from "@rookery/client";
 import { useEffect } from "preact/hooks";
 import { client, forgetAccount, me } from "../../state/session";
 import { formatDay, formatTime } from "../../text/format";
@@ -67,11 +67,26 @@ export function Password() {
   );
 }
 
+/** The user's channels that have no admin to take over. */
+async function endingChannels(): Promise<Group[]> {
+  return (await client().groups.list()).filter(({ type, role, adminCount }) => type === "CHANNEL" && role === "OWNER" && !adminCount);
+}
+
 export function DeleteAccount() {
+  const ending = useLoad(endingChannels);
   return (
     <Dialog title="Delete your account?">
       <Form action="Delete account" danger submit={(field) => client().account.delete(field("password")).then(() => forgetAccount())}>
         <p>This logs out all your devices, removes you from your groups and frees your username. Others keep the messages that you sent. It cannot be undone.</p>
+        {!ending.value && <p>Your channels are deleted too, unless they have another admin.</p>}
+        {!!ending.value?.length && (
+          <>
+            <p>These channels are deleted too, with their posts. To keep one, appoint an admin first.</p>
+            <ul aria-label="Channels that are deleted">
+              {ending.value.map(({ group, name }) => <li key={group}><bdi>{name.trim() || "Channel"}</bdi></li>)}
+            </ul>
+          </>
+        )}
         <Account />
         <Field label="Password" name="password" type="password" autocomplete="current-password" required autofocus />
       </Form>
