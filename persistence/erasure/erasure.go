@@ -6,7 +6,8 @@
 //  1. The log continues in a new file.
 //  2. A pause lets lagging followers fetch the entries before that file.
 //  3. A checkpoint writes everything that was applied to the store.
-//  4. The log removes its earlier files. A follower that still needs them gets a snapshot.
+//  4. The log removes its earlier files. A follower that still needs them gets a snapshot,
+//     unless it is catching up after one.
 //  5. The store removes the deleted rows from its tables.
 //
 // Each step is safe to interrupt, and the last continues where it was. Every start of the node
@@ -19,6 +20,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
 // DefaultWithin is the default of Config.Within.
@@ -134,7 +137,15 @@ func (e *Eraser) pass(ctx context.Context) error {
 	if logErr == nil {
 		logErr = c.Log.Erase(segment)
 	}
-	return errors.Join(logErr, c.Purge(ctx))
+	if err := c.Purge(ctx); err != nil || !errors.Is(logErr, raftlog.ErrHeld) {
+		return errors.Join(logErr, err)
+	}
+	// A new pass would ask for a later segment, which the follower may hold by then.
+	c.Logger.Info("erasure waits for a follower that is catching up", "err", logErr)
+	for errors.Is(logErr, raftlog.ErrHeld) && sleep(ctx, time.Second) {
+		logErr = c.Log.Erase(segment)
+	}
+	return logErr
 }
 
 // sleep reports whether the time passed before ctx ended.

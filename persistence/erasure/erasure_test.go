@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
 // fake is a log and replicas that note each call with its time.
@@ -109,6 +111,30 @@ func TestRestartsDoNotDelayErasure(t *testing.T) {
 		}
 		if age := New(c).Age(); age > time.Minute {
 			t.Errorf("after a pass the age is %v", age)
+		}
+	})
+}
+
+// heldLog keeps its files for a follower during the first 20 minutes.
+type heldLog struct{ *fake }
+
+func (l heldLog) Erase(before uint32) error {
+	if time.Since(l.start) < 20*time.Minute {
+		return raftlog.ErrHeld
+	}
+	return l.fake.Erase(before)
+}
+
+func TestPassWaitsForAFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fake{start: time.Now()}
+		c := f.config(t)
+		c.Log = heldLog{f}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		New(c).Run(ctx)
+		if want := []string{"5 rotate", "10 flush", "10 purge", "20 erase 7"}; !slices.Equal(f.calls, want) {
+			t.Errorf("calls %q, want %q", f.calls, want)
 		}
 	})
 }

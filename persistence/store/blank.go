@@ -43,8 +43,8 @@ func trailerStart(data []byte, end int) int {
 	return end - 4 - int(binary.BigEndian.Uint32(data[end-4:]))
 }
 
-// verifiedBlock returns the block of a version, and panics if that is damaged.
-func verifiedBlock(v version) block {
+// verifiedBlock returns the block of a version, or ErrDamaged.
+func verifiedBlock(v version) (block, error) {
 	data := v.table.Data
 	index := fb.GetRootAsTableIndex(data[trailerStart(data, len(data))-4-v.table.IndexSize():], 0)
 	var at fb.BlockOffset
@@ -54,9 +54,9 @@ func verifiedBlock(v version) block {
 	end := int(at.Offset() + at.Len())
 	b := block{int(at.Offset()), trailerStart(data, end), end - 4}
 	if !bytes.Equal(blockChecksum(data[b.start:b.sum]), data[b.sum:b.end]) {
-		panic(fmt.Sprintf("the block at byte %d of %s does not match its checksum", b.start, v.table.Filename()))
+		return b, fmt.Errorf("%w: the block at byte %d of %s does not match its checksum", ErrDamaged, b.start, v.table.Filename())
 	}
-	return b
+	return b, nil
 }
 
 // blockChecksum encodes Badger's pb.Checksum.
@@ -81,8 +81,14 @@ type blankedBlock struct {
 	spare   int // the last byte of a blanked value
 }
 
-func (b *blanking) add(v version) {
-	at := verifiedBlock(v)
+func (b *blanking) add(v version) error {
+	if v.blank() {
+		return nil
+	}
+	at, err := verifiedBlock(v)
+	if err != nil {
+		return err
+	}
 	content := b.blocks[at].content
 	if content == nil {
 		content = bytes.Clone(b.table.Data[at.start:at.sum])
@@ -91,6 +97,7 @@ func (b *blanking) add(v version) {
 	from, to := v.offset()-at.start, v.offset()-at.start+len(v.value.Value)
 	clear(content[from:to])
 	b.blocks[at] = blankedBlock{content, to - 1}
+	return nil
 }
 
 // sealed returns the block with its checksum. That is a varint, and must keep its length, so the

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"fmt"
 	"iter"
 	"math"
 
@@ -46,8 +47,7 @@ const (
 	deleted          // its key must go too
 )
 
-// inspection finds the obsolete versions of one table. Its methods panic if they meet damage,
-// as Badger's iterators do.
+// inspection finds the obsolete versions of one table.
 type inspection struct {
 	table      *table.Table
 	others     []run
@@ -55,6 +55,7 @@ type inspection struct {
 	keyMayStay func([]byte) bool
 
 	latest version // of the last key judged, up to upTo
+	damage error   // if set, the versions yielded may be incomplete
 }
 
 // newestElsewhere returns the newest version of a key in the other tables, above one ts and up to another.
@@ -92,7 +93,10 @@ func (n *inspection) judge(v version) verdict {
 	keyGoes := n.latest.tombstone() && (len(v.key) > maxKey || !n.keyMayStay(v.key))
 	switch {
 	case n.latest.ts > v.ts:
-		verifiedBlock(n.latest) // a damaged key must not hide another row
+		if _, err := verifiedBlock(n.latest); err != nil { // a damaged key must not hide another row
+			n.damage = err
+			return needed
+		}
 	case !v.tombstone():
 		return needed
 	default:
@@ -117,7 +121,7 @@ func (n *inspection) all(yield func(version, verdict) bool) {
 		}
 	}
 	if entries != n.table.KeyCount() {
-		panic("the table ends early")
+		n.damage = fmt.Errorf("%w: %s has %d of its %d entries", ErrDamaged, n.table.Filename(), entries, n.table.KeyCount())
 	}
 }
 

@@ -182,7 +182,7 @@ func (p *purge) sweep(ctx context.Context, t *tree) error {
 // clean blanks or rewrites one table, if it needs that.
 func (p *purge) clean(ctx context.Context, t *tree, one placed) (err error) {
 	defer func() {
-		if damage := recover(); damage != nil {
+		if damage := recover(); damage != nil { // Badger's iterators panic on some kinds
 			err = fmt.Errorf("%w: while inspecting %s: %v", ErrDamaged, one.Filename(), damage)
 		}
 	}()
@@ -203,12 +203,16 @@ func (p *purge) clean(ctx context.Context, t *tree, one placed) (err error) {
 		if verdict < obsolete {
 			continue
 		}
-		if wasted += int64(len(v.key) + len(v.value.Value) + entryOverhead); !v.blank() {
-			b.add(v)
+		if err := b.add(v); err != nil {
+			return err
 		}
+		wasted += int64(len(v.key) + len(v.value.Value) + entryOverhead)
 		if rewrite = rewrite || verdict == deleted || max(wasted*wasteDivisor, b.bytes) >= one.Size(); rewrite {
 			break
 		}
+	}
+	if n.damage != nil {
+		return n.damage
 	}
 	j, fits := b.journal()
 	if rewrite || !fits {

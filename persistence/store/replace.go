@@ -34,6 +34,9 @@ func (s *Store) rewriteTable(t *tree, level int, n *inspection) error {
 			b.Add(y.KeyWithTs(v.key, v.ts), v.value, 0)
 		}
 	}
+	if n.damage != nil {
+		return n.damage
+	}
 	if b.Empty() && level > 0 {
 		return s.dropTable(t, level, old)
 	} else if b.Empty() { // Open relies on tables leaving level 0 in order; see passedOver
