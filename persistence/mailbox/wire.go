@@ -41,8 +41,9 @@ const (
 	choice // one of all fields of this count
 )
 
-// maxField is the highest number of a field: all have tags of one byte.
-const maxField = 15
+// maxField is the highest number of a field. Those above 15 have tags of two bytes, of which the
+// first holds the whole number and the second is 1.
+const maxField = 31
 
 type rule struct {
 	form  form
@@ -64,10 +65,11 @@ func (s *shape) errorf(num byte, format string, args ...any) error {
 
 // check validates an encoded message and everything in it.
 func (s *shape) check(b []byte) error {
-	var seen uint16
+	var seen uint32
 	for at := 0; at < len(b); {
 		num, wire := b[at]>>3, b[at]&7
-		if num > maxField || s.rules[num].form == absent {
+		at += int(b[at] >> 7)
+		if num > 15 && (at == len(b) || b[at] != 1) || s.rules[num].form == absent {
 			return s.errorf(num, "unknown; was it written by a newer version?")
 		}
 		r := &s.rules[num]
@@ -99,7 +101,7 @@ func (s *shape) check(b []byte) error {
 }
 
 // bit is the field's bit in the set of fields seen.
-func (c count) bit(num byte) uint16 {
+func (c count) bit(num byte) uint32 {
 	switch c {
 	case many:
 		return 0
@@ -171,7 +173,7 @@ func (f *fields) next() bool {
 	}
 	tag := f.message[f.end]
 	f.num = tag >> 3
-	if f.n, f.end = number(f.message, f.end+1); tag&7 == wireBytes {
+	if f.n, f.end = number(f.message, f.end+1+int(tag>>7)); tag&7 == wireBytes {
 		f.end += int(f.n)
 	}
 	return true
