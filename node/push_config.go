@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/internal/redact"
 	"github.com/rookery-im/rookery/transport/auth/callout"
 	"github.com/rookery-im/rookery/transport/push"
 )
@@ -35,7 +36,7 @@ var (
 )
 
 func (c PushConfig) check(check func(ok bool, settings, problem string, args ...any)) {
-	check(c.Contact == "" || validContact(c.Contact), "push-contact", "%q is not a public address such as mailto:ops@example.org or https://example.org", c.Contact)
+	check(c.Contact == "" || validContact(c.Contact), "push-contact", "%q is not a public address such as mailto:ops@example.org or https://example.org", redact.IfURL(c.Contact))
 	if c.APNsKeyFile == "" {
 		check(c.APNsKeyID+c.APNsTeamID+c.APNsTopic+c.APNsURL == "", "push-apns-key-file,push-apns-key-id,push-apns-team-id,push-apns-topic,push-apns-url",
 			"the APNs settings have no effect without push-apns-key-file")
@@ -47,8 +48,9 @@ func (c PushConfig) check(check func(ok bool, settings, problem string, args ...
 	check(c.FCMCredentialsFile != "" || c.FCMURL == "", "push-fcm-url,push-fcm-credentials-file", "the URL has no effect without the file")
 	for _, s := range [][2]string{{"push-apns-url", c.APNsURL}, {"push-fcm-url", c.FCMURL}} {
 		if s[1] != "" {
-			_, err := callout.Parse(s[1])
+			u, err := callout.Parse(s[1])
 			check(err == nil, s[0], "%v", err)
+			check(err != nil || u.User == nil, s[0], "must not contain a user name or password, because requests carry the vendor's token")
 			check(!strings.Contains(s[1], "?"), s[0], "must not have a query")
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/redact"
 )
 
 // SettingDifference is a setting that should be the same on all nodes, and is not.
@@ -35,6 +36,9 @@ func (rs Reports) settingDifferences(v *control.View) (differences []SettingDiff
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if len(values[name]) > 1 {
+			for i, s := range values[name] {
+				values[name][i].Value = redact.IfURL(s.Value)
+			}
 			differences = append(differences, SettingDifference{name, values[name]})
 		}
 	}

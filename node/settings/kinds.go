@@ -16,6 +16,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/rookery-im/rookery/internal/redact"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
@@ -401,18 +402,30 @@ func network() form[netip.Prefix] {
 	}, netip.Prefix.String}
 }
 
-// endpoint is a URL. It rejects credentials, because settings are logged.
+// endpoint is a URL without credentials: clients see it, or its service has its own authentication.
 func endpoint(at field[string], values string, schemes ...string) kind {
+	return anyURL(at, values, false, schemes)
+}
+
+// receiver is the URL of a webhook. It may have a user and a password.
+func receiver(at field[string]) kind {
+	return anyURL(at, "an https or http URL", true, []string{"https", "http"})
+}
+
+func anyURL(at field[string], values string, credentials bool, schemes []string) kind {
 	return quoted(scalar(at, form[string]{values, func(s string) (string, error) {
 		if s == "" {
 			return "", nil
 		}
 		u, err := url.Parse(s)
-		if err == nil && u.User != nil {
+		if credentials && err != nil && strings.Contains(s, "@") {
+			return "", errors.New("the URL is not valid; in a password, write / ? # % and a space as %2F %3F %23 %25 and %20")
+		}
+		if err == nil && u.User != nil && !credentials {
 			return "", errors.New("the URL must not contain a user name or password")
 		}
 		if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
-			return "", fmt.Errorf("%s is not %s", show(s), values)
+			return "", fmt.Errorf("%s is not %s", show(redact.URL(s)), values)
 		}
 		return printable(s)
 	}, identity}))
@@ -421,6 +434,7 @@ func endpoint(at field[string], values string, schemes ...string) kind {
 // show quotes a given value, shortened to fit on a line.
 func show(s string) string {
 	const most = 80
+	s = redact.IfURL(s)
 	if len(s) > most {
 		return strconv.Quote(s[:most]) + "..."
 	}

@@ -3,10 +3,10 @@ package settings
 import (
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/rookery-im/rookery/internal/redact"
 	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/transport/admin"
 )
@@ -36,7 +36,7 @@ func find(typed string) (Setting, error) {
 		}
 		names = append(names, s.names()...)
 	}
-	return Setting{}, errors.New(unknown("unknown setting", redacted(typed), names))
+	return Setting{}, errors.New(unknown("unknown setting", redact.URL(typed), names))
 }
 
 // Name implements node.SettingTable.
@@ -62,7 +62,7 @@ func (*Effective) Encode(name, text string) (string, error) {
 	if err != nil {
 		problem := err.Error()
 		for _, t := range texts {
-			problem = strings.ReplaceAll(problem, show(t), show(redacted(t)))
+			problem = strings.ReplaceAll(problem, show(t), show(redact.URL(t)))
 		}
 		return "", errors.New(problem)
 	}
@@ -110,19 +110,7 @@ func (e *Effective) List(cluster map[string]string) (all []admin.Setting) {
 func forDisplay(s Setting, c *Config) string {
 	texts := s.kind.show(c)
 	for i, text := range texts {
-		if strings.Contains(text, "://") {
-			texts[i] = redacted(text)
-		}
+		texts[i] = redact.IfURL(text)
 	}
 	return strings.Join(texts, ",")
-}
-
-var userInfo, query = regexp.MustCompile(`(?s)^(\w+://)?.*@`), regexp.MustCompile(`(?s)([?#]).*`)
-
-// redacted hides the parts of a URL that may hold a secret. The URL need not be valid.
-func redacted(url string) string {
-	if strings.ContainsAny(userInfo.FindString(url), "?#") { // an @ in the query, or a ? in the password
-		return "(hidden)"
-	}
-	return query.ReplaceAllString(userInfo.ReplaceAllString(url, "${1}(hidden)@"), "${1}(hidden)")
 }

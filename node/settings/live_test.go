@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,9 +41,24 @@ func TestListAndEncode(t *testing.T) {
 	if logged := strings.Join(e.Changed(), " "); strings.Contains(logged, "hush") {
 		t.Errorf("the log would have %s", logged)
 	}
-	for _, url := range []string{"ftp://example.org/?key=hush", "me:hush@example.org", "ftp://example.org/?a=b@hush", "https://me:hush@example.org", "https://me:hush%zz@example.org", "https://me:hush?@example.org"} {
+	for _, url := range []string{"ftp://example.org/?key=hush", "me:hush@example.org", "ftp://example.org/?a=b@hush", "https://me:hush%zz@example.org", "https://me:hush?@example.org"} {
 		if _, err := e.Encode("webhook-url", url); err == nil || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v", url, err)
+		}
+	}
+}
+
+// Whichever setting gets a URL, valid or not, no log line and no error may show its secret.
+func TestURLSecretsAreHidden(t *testing.T) {
+	for _, url := range []string{"https://me:hush@example.org", "https://example.org/?code=hush", "https://example.org/hooks/hush456789abcdefgh", "ftp://me:hush/@example.org"} {
+		for _, s := range Settings() {
+			if !strings.Contains(s.kind.values, "URL") {
+				continue
+			}
+			c := Default()
+			if err := s.kind.read(&c, []string{url}); strings.Contains(fmt.Sprint(err, forDisplay(s, &c), c.Node.Validate()), "hush") {
+				t.Errorf("%s: %v; %s; %v", s.Name, err, forDisplay(s, &c), c.Node.Validate())
+			}
 		}
 	}
 }

@@ -195,7 +195,7 @@ func accounts() []Setting {
 		kind: choice(func(c *Config) *string { return &c.Node.Registration }, "open", "invite", "closed", "webhook"),
 	}, {
 		Name: "registration-webhook", Doc: "Service that approves registrations (see docs/accounts.md). http only on loopback",
-		kind: endpoint(func(c *Config) *string { return &c.Node.Webhook.URL }, "an https or http URL", "https", "http"),
+		kind: receiver(func(c *Config) *string { return &c.Node.Webhook.URL }),
 	}, {
 		Name: "registration-webhook-secret-file", Doc: "Secret that signs webhook requests: whsec_ and base64. Read for each request",
 		kind: file(func(c *Config) *string { return &c.Node.Webhook.SecretFile }),

@@ -9,7 +9,7 @@ import (
 func webhooks() []Setting {
 	return []Setting{{
 		Name: "webhook-url", Doc: "Receiver of events such as accepted messages (see docs/webhooks.md). Give every data node the same webhook settings",
-		kind: endpoint(func(c *Config) *string { return &c.Node.Events.URL }, "an https or http URL", "https", "http"),
+		kind: receiver(func(c *Config) *string { return &c.Node.Events.URL }),
 	}, {
 		Name: "webhook-secret-file", Doc: "Secret that signs the events: whsec_ and base64. Reloaded when it changes. It may be given without webhook-url, so that the cluster can set one later",
 		kind: file(func(c *Config) *string { return &c.Node.Events.SecretFile }),

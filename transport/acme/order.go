@@ -10,11 +10,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/acme"
 	"golang.org/x/crypto/acme/autocert"
+
+	"github.com/rookery-im/rookery/internal/redact"
 )
 
 const (
@@ -62,7 +65,7 @@ func (c *Certificates) renew(running context.Context, domain string) (err error)
 	if left, loadErr := c.load(ctx, domain); !ok || loadErr != nil || left > 0 {
 		return errors.Join(err, loadErr)
 	}
-	c.cfg.Log.Info("ordering an ACME certificate", "domain", domain, "directory", c.cfg.Directory)
+	c.cfg.Log.Info("ordering an ACME certificate", "domain", domain, "directory", redact.URL(c.cfg.Directory))
 	if err = c.order(ctx, domain); err == nil {
 		return records.DeleteRecord(after, name+"+retry")
 	}
@@ -92,6 +95,8 @@ func (c *Certificates) order(ctx context.Context, domain string) error {
 	case err := <-done:
 		if detail := o.failure.Load(); detail != nil {
 			return fmt.Errorf("the authority could not validate the domain, whose port 443 must lead to these nodes: %s", *detail)
+		} else if failed, ok := errors.AsType[*url.Error](err); ok {
+			return &url.Error{Op: failed.Op, URL: redact.URL(failed.URL), Err: failed.Err}
 		} else if err != nil {
 			return err
 		}

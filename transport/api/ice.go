@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/redact"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
@@ -40,7 +41,7 @@ func CheckICEServer(url string) error {
 	if strings.Contains(url, "@") {
 		url = "a URL with credentials"
 	} else {
-		url = fmt.Sprintf("%.80q", url)
+		url = fmt.Sprintf("%.80q", redact.IfURL(url))
 	}
 	return fmt.Errorf("%s is not a server such as stun:stun.example.org or turn:turn.example.org:3478?transport=udp", url)
 }

@@ -36,7 +36,7 @@ var (
 	ErrLong     = errors.New("the response is too long")
 )
 
-// Parse parses a URL and checks that it may be called.
+// Parse parses a URL and checks that it may be called. Its user and password become Basic authentication.
 func Parse(address string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
@@ -46,8 +46,6 @@ func Parse(address string) (*url.URL, error) {
 		return nil, errors.New("must begin with https://, or http:// for a loopback address")
 	case u.Hostname() == "":
 		return nil, errors.New("has no host")
-	case u.User != nil:
-		return nil, errors.New("must not contain a user name or password")
 	case u.Fragment != "":
 		return nil, errors.New("must not contain a #fragment")
 	case u.Scheme == "http" && !loopback(u.Hostname()):
@@ -84,6 +82,7 @@ func Client(u *url.URL, timeout time.Duration, r Redirects) *http.Client {
 		Timeout: timeout, Transport: transport,
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			if r == SameHost && len(via) <= redirectsMax && next.URL.Scheme == u.Scheme && next.URL.Host == u.Host {
+				next.URL.User = u.User
 				return nil
 			}
 			return ErrRedirect

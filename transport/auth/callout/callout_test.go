@@ -15,7 +15,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestAddresses(t *testing.T) {
-	for _, good := range []string{"https://issuer.example/a?b=c", "https://10.0.0.1:8443", "http://127.0.0.1:1/", "http://127.8.8.8/", "http://[::1]:80/x", "http://localhost/"} {
+	for _, good := range []string{"https://issuer.example/a?b=c", "https://10.0.0.1:8443", "http://127.0.0.1:1/", "http://127.8.8.8/", "http://[::1]:80/x", "http://localhost/", "https://u:p@issuer.example/"} {
 		if _, err := Parse(good); err != nil {
 			t.Errorf("%s: %v", good, err)
 		}
@@ -23,7 +23,7 @@ func TestAddresses(t *testing.T) {
 	for _, bad := range []string{
 		"", "issuer.example", "//issuer.example/", "https:///x", "https://:443/", "ftp://127.0.0.1/", "file:///etc/hosts", "HTTP//x",
 		"http://issuer.example/", "http://10.0.0.1/", "http://0.0.0.0/", "http://localhost.issuer.example/", "http://127.0.0.1.issuer.example/",
-		"http://2130706433/", "https://u@issuer.example/", "https://u:p@issuer.example/", "https://issuer.example/#x", "https://issuer.example/%zz",
+		"http://2130706433/", "https://issuer.example/#x", "https://issuer.example/%zz",
 	} {
 		if _, err := Parse(bad); err == nil {
 			t.Errorf("%q is accepted", bad)

@@ -423,7 +423,7 @@ func TestFile(t *testing.T) {
 func TestConfigFaults(t *testing.T) {
 	for from, want := range map[string]string{
 		"": "empty", "ftp://x/": "https://", "http://issuer.example/keys": "loopback", "http://10.0.0.1/": "loopback",
-		"https://u:p@issuer.example/": "password", "https://": "host", "https://x/#a": "fragment", "://": "URL", "file:///x": "https://",
+		"https://": "host", "https://x/#a": "fragment", "://": "URL", "file:///x": "https://",
 	} {
 		if err := (Config{From: from}).Validate(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", from, err, want)
