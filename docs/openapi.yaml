@@ -736,6 +736,40 @@ paths:
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
+  /v1/conversations/{conversation}/dismiss:
+    parameters:
+      - name: conversation
+        in: path
+        required: true
+        description: The id of a user or a group.
+        example: bob
+        schema: { type: string, pattern: "^[A-Za-z0-9+_.@-]{1,64}$" }
+    post:
+      tags: [conversations]
+      operationId: dismiss
+      summary: Take messages that are gone out of the unread count
+      description: For unread messages that were deleted or have disappeared. It sends no receipt, and ignores orders that are not unread.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [orders]
+              properties:
+                orders: { type: array, minItems: 1, maxItems: 256, items: { $ref: "#/components/schemas/Seq" } }
+            example: { orders: ["1"] }
+      responses:
+        "204": { description: The messages do not count. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
   /v1/conversations/{conversation}/mute:
     parameters:
       - name: conversation
@@ -808,7 +842,7 @@ paths:
       tags: [push]
       operationId: setPushTarget
       summary: Set this device's push target
-      description: It replaces the device's former target.
+      description: It replaces the device's former target. Your other devices lose the same token, and so do other accounts unless it is `shared`.
       requestBody:
         required: true
         content:
@@ -816,9 +850,14 @@ paths:
             schema:
               type: object
               additionalProperties: false
-              minProperties: 1
-              maxProperties: 1
+              description: Exactly one of `webPush`, `apns` and `fcm`, and the options.
+              anyOf:
+                - required: [webPush]
+                - required: [apns]
+                - required: [fcm]
               properties:
+                shared: { type: boolean, description: Other accounts keep this token. }
+                badges: { type: boolean, description: "The app also takes notifications of type `badge`, and shows no message for them." }
                 webPush:
                   type: object
                   description: A browser's `PushSubscription` as JSON, or a UnifiedPush endpoint with its keys.

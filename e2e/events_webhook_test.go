@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -255,4 +256,51 @@ func TestWebhooksSurviveCrashes(t *testing.T) {
 		last[e.Data.To.User] = e.Data.Order
 	}
 	r.verify()
+}
+
+// A receiver behind Basic authentication refuses two events. The chat goes on, and the operator decides about them.
+func TestRefusedWebhooksAreSetAside(t *testing.T) {
+	t.Parallel()
+	r := newEventReceiver(t, 1000)
+	var raised atomic.Bool
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		switch user, password, _ := request.BasicAuth(); {
+		case user != "me" || password != "hush/@" || request.URL.RawQuery != "code=hush":
+			w.WriteHeader(http.StatusUnauthorized)
+		case request.ContentLength > 1000 && !raised.Load():
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+		default:
+			r.ServeHTTP(w, request)
+		}
+	}))
+	t.Cleanup(proxy.Close)
+	r.flags[3] = strings.Replace(proxy.URL, "//", "//me:hush%2F@@", 1) + "/?code=hush"
+	s := startServer(t, append(r.flags, "--webhook-events", "message.accepted")...)
+	s.createUser("bob")
+	alice := s.client(s.createUser("alice"))
+	for _, size := range []int{1000, 1000, 1} {
+		alice.send(t, "bob", strings.Repeat("a", size))
+	}
+	r.awaitEvents(1)
+	var ids []string
+	eventually(t, "two events are set aside", func() error {
+		if ids = regexp.MustCompile(`evt_\w+`).FindAllString(s.ctlOutput("webhooks", "failed"), -1); len(ids) != 2 {
+			return fmt.Errorf("these are: %v", ids)
+		}
+		return nil
+	})
+	s.awaitLogged(ids[0])
+	s.kill()
+	s.restart()
+	s.ctl("webhooks", "drop", ids[0])
+	raised.Store(true)
+	s.ctl("webhooks", "retry")
+	r.awaitEvents(2)
+	if left := s.ctlOutput("webhooks", "failed"); strings.Contains(left, "evt_") || !strings.Contains(fmt.Sprint(r.recorded()), ids[1]) || len(r.events()) != 2 {
+		t.Errorf("%d events have arrived, and these are left:\n%s", len(r.events()), left)
+	}
+	logged := regexp.MustCompile(`==== start .*`).ReplaceAllString(s.logged(), "") // the test itself records the flags
+	if shown := logged + s.ctlOutput("setting", "list") + s.ctlOutput("status", "--json"); strings.Contains(shown, "hush") {
+		t.Errorf("a secret is shown:\n%s", shown)
+	}
 }

@@ -36,6 +36,7 @@ func (w *walk) push(t *testing.T) {
 		body, detail string
 	}{
 		{400, `{}`, "exactly one"},
+		{400, `{"shared":true}`, "exactly one"},
 		{400, `{"apns":{},"fcm":{"token":"a"}}`, "exactly one"},
 		{400, web("ftp://"+w.server.address, p256dh, auth), "webPush.endpoint: "},
 		{400, web(endpoint, encode(make([]byte, 65)), auth), "webPush.keys.p256dh: "},

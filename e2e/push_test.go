@@ -155,21 +155,30 @@ func TestPushSettingsOfAPNsAndFCM(t *testing.T) {
 	alice := s.client(s.createUser("alice"))
 	for _, c := range []struct{ user, target, want string }{
 		{"iphone", `{"apns":{"token":"00fc","sandbox":true}}`, "HTTP/2.0 /3/device/00fc org.example.chat bearer ey"},
-		{"android", `{"fcm":{"token":"a:b"}}`, "/v1/projects/chat/messages:send  Bearer granted"},
+		{"android", `{"fcm":{"token":"a:b"},"badges":true}`, "/v1/projects/chat/messages:send  Bearer granted"},
 	} {
 		stopped := s.createUser(c.user + "-off")
 		s.expectStatus(204, "PUT /v1/push", stopped, c.target)
 		s.expectStatus(204, "DELETE /v1/push", stopped, "")
-		s.expectStatus(204, "PUT /v1/push", s.createUser(c.user), c.target)
-		alice.send(t, c.user+"-off", "hi")
-		alice.send(t, c.user, "hi")
-		select {
-		case got := <-requests:
-			if !strings.Contains(got, c.want) || !strings.Contains(got, c.user) || strings.Contains(got, "-off") {
-				t.Errorf("got %s, want %s for %s", got, c.want, c.user)
-			}
-		case <-time.After(waitTimeout):
-			t.Fatalf("nothing was sent to %s", c.user)
+		s.expectStatus(204, "PUT /v1/push", s.createUser(c.user+"-off-former"), c.target)
+		tokens := s.people(2, c.user)
+		s.expectStatus(204, "PUT /v1/push", tokens[c.user+"/1"], c.target)
+		for _, suffix := range []string{"-off", "-off-former", ""} {
+			alice.send(t, c.user+suffix, "hi")
 		}
+		expect := func(want string) {
+			t.Helper()
+			select {
+			case got := <-requests:
+				if !strings.Contains(got, c.want) || !strings.Contains(got, want) || strings.Contains(got, c.user+"-off") {
+					t.Errorf("got %s, want %s and %s", got, c.want, want)
+				}
+			case <-time.After(waitTimeout):
+				t.Fatalf("nothing was sent to %s", c.user)
+			}
+		}
+		expect(c.user)
+		s.expectStatus(204, "POST /v1/conversations/alice/dismiss", tokens[c.user+"/2"], `{"orders":["1"]}`)
+		expect(`{"aps":{"badge":0}}`)
 	}
 }

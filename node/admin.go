@@ -24,6 +24,7 @@ func (n *Node) adminAPI() *admin.API {
 	}
 	a.HandleBulkUsers(accounts)
 	a.HandleUsers(accounts)
+	a.HandleWebhooks(n.users)
 	n.credentials.handleJoinTokens(a)
 	a.HandleBackups(n.backups)
 	n.drain.handle(a)
@@ -72,6 +73,7 @@ func (n *Node) adminAPI() *admin.API {
 	})
 	cluster("POST /v1/upgrade:finalize", http.StatusOK, func(r *http.Request) (any, error) {
 		defer n.users.Index()
+		defer n.users.ClaimPushTokens()
 		return n.agent.FinalizeUpgrade(r.Context())
 	})
 	return a

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/job"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -32,18 +33,22 @@ func (n *Node) sendPush(ctx context.Context, j job.Job) job.Result {
 	if err := p.UnmarshalVT(j.GetBody()); err != nil {
 		return job.Result{Outcome: job.Drop, Err: wrap("decode the job", err)}
 	}
-	answer, err := n.askAboutPush(ctx, &nodepb.Ask{User: p.GetUser(), Body: &nodepb.Ask_GetPush{GetPush: &nodepb.GetPush{Job: p}}})
+	view, err := n.pushView(ctx, p)
 	if err != nil {
 		return job.Result{Outcome: job.Retry, Err: wrap("look up the target", err)}
 	}
-	target := answer.GetPush().GetTarget()
+	target := view.GetTarget()
 	if target == nil {
 		return job.Result{}
 	}
 	r := n.push.Send(ctx, target, push.Notification{
 		User: p.GetUser(), Device: p.GetDevice(), Conversation: p.GetConversation(), Call: p.GetCall(), Urgent: p.GetUrgent(),
-		Badge: answer.GetPush().GetBadge(), Expires: time.UnixMilli(int64(p.GetExpires())),
+		Badge: view.GetBadge(), BadgeOnly: p.GetBadgeOnly(), Expires: time.UnixMilli(int64(p.GetExpires())),
 	})
+	if missing := r.Host == push.HostMissing; missing && n.agent.Level() >= feature.Recovery || r.Host == push.HostExists && target.GetUnresolved() != 0 {
+		note := &nodepb.NotePushHost{Device: p.GetDevice(), Target: target, Unresolved: missing}
+		_, _ = n.askAboutPush(ctx, &nodepb.Ask{User: p.GetUser(), Body: &nodepb.Ask_NotePushHost{NotePushHost: note}}) // the next attempt repeats it
+	}
 	if r.Err != nil {
 		r.Err = fmt.Errorf("notify device %d of %s at %s: %w", p.GetDevice(), p.GetUser(), target.GetDestination(), r.Err)
 	}
@@ -60,6 +65,24 @@ func (n *Node) sendPush(ctx context.Context, j job.Job) job.Result {
 		n.cfg.Log.Debug("dropped a dead push target", "err", r.Err)
 	}
 	return job.Result{}
+}
+
+// pushView asks whether a job is still due. A target whose token is not claimed yet may belong to
+// another account by now, so that is settled first.
+func (n *Node) pushView(ctx context.Context, p *storepb.PushJob) (*nodepb.PushView, error) {
+	get := func() (*nodepb.PushView, error) {
+		answer, err := n.askAboutPush(ctx, &nodepb.Ask{User: p.GetUser(), Body: &nodepb.Ask_GetPush{GetPush: &nodepb.GetPush{Job: p}}})
+		return answer.GetPush(), err
+	}
+	view, err := get()
+	if target := view.GetTarget(); target == nil || target.GetClaimed() != 0 || n.agent.Level() < feature.Recovery {
+		return view, err
+	}
+	defer n.users.ClaimPushTokens()
+	if _, err := n.askAboutPush(ctx, &nodepb.Ask{User: p.GetUser(), Body: &nodepb.Ask_ClaimPush{ClaimPush: &nodepb.ClaimPush{Device: p.GetDevice()}}}); err != nil {
+		return nil, err
+	}
+	return get()
 }
 
 // askAboutPush treats a fault as an error. These requests fail only while the shard is unavailable.

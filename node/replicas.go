@@ -71,7 +71,7 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 	kinds := append(group.Kinds(group.Settings{
 		TimeToLive: n.cfg.TimeToLive, ShardOf: n.routing.shardOf,
 		Current: func() *group.Settings { return &n.live.Load().groups },
-	}), user.LiveKind(func() user.Settings { return n.live.Load().users }), user.DirectoryKind())
+	}), user.LiveKind(func() user.Settings { return n.live.Load().users }), user.DirectoryKind(), user.PushTokenKind())
 	kinds = append(kinds, n.mediaKinds()...)
 	return func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 		id := g.ID()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/job"
@@ -65,8 +66,13 @@ func (n *Node) directWebhooks() {
 			if n.live.hold(ctx); n.live.Load().Events.URL != url {
 				return job.Result{Outcome: job.Retry, Err: errors.New("webhook-url has changed")}
 			}
-			return n.webhooks.SendTo(ctx, url, j)
+			result := n.webhooks.SendTo(ctx, url, j)
+			if n.agent.Level() < feature.Recovery { // an older version would never send an event that was set aside
+				result.Blame = job.BlameNone
+			}
+			return result
 		}
 	}
 	n.jobs.Handle(job.Webhooks, send)
+	n.jobs.Handle(job.Failed, send)
 }

@@ -26,3 +26,14 @@ func Webhook(t hook.Type, key string, e *storepb.WebhookEvent) Enqueue {
 	invariant.Check(err == nil, "actor: encode a webhook event: %v", err)
 	return Enqueue{Queue: job.Webhooks, Job: &storepb.Job{Key: key, Body: body}}
 }
+
+// TakeFailed removes a stored job from the queue job.Failed, in the step's batch. It does nothing
+// if the job has left that queue since it was read.
+type TakeFailed struct {
+	Number uint64
+	Job    *storepb.Job
+	// Retry moves the job to the end of job.Webhooks.
+	Retry bool
+}
+
+func (TakeFailed) effect() {}

@@ -10,6 +10,8 @@
 //     accounts are missing, and raise every log to the era's floor.
 //  3. Make each vault hold the media that it lists.
 //
+// The rows of push tokens are erased first, and built again from the users' targets.
+//
 // Before a user takes its first step, its mailbox is raised to the floor and its one-time prekeys
 // are discarded. So only an entry that had its seq in the backup is below the floor, where a
 // returning device's cursor hides it. The cursor says nothing about copies and group entries that
@@ -79,7 +81,7 @@ func Begin(cfg Config) error {
 	for n := uint32(1); n <= cfg.Shards; n++ {
 		c.shards[n] = host.StoredRows(cfg.Store, mailbox.Space{Shard: n})
 	}
-	for _, step := range []func(uint32) error{c.readOutbox, c.resetShard, c.deliver, c.eachActor(c.convertGroup), c.eachActor(c.convertUser)} {
+	for _, step := range []func(uint32) error{c.readOutbox, c.resetShard, c.erasePushTokens, c.deliver, c.eachActor(c.convertGroup), c.eachActor(c.convertUser)} {
 		for n := uint32(1); n <= cfg.Shards; n++ {
 			if err := step(n); err != nil {
 				return fmt.Errorf("begin a new era in shard %d: %w", n, err)
@@ -104,6 +106,20 @@ func (c *converter) resetShard(n uint32) error {
 	c.Store.Put(space.Key("", mailbox.Era), mailbox.U32(uint32(c.ctx.Era)))
 	return errors.Join(Erase(c.Store, space.Key("", mailbox.Outbox)), Erase(c.Store, space.Key("", mailbox.OutboxNumber)), Erase(c.Store, space.Key("", mailbox.Inbox)))
 }
+
+func (c *converter) erasePushTokens(n uint32) (err error) {
+	for id := ""; err == nil; {
+		if id, err = c.shards[n].NextActor(id); id == "" {
+			break
+		}
+		if isPushToken(id) {
+			err = cmp.Or(err, Erase(c.Store, mailbox.Space{Shard: n}.User(id)), c.Yield())
+		}
+	}
+	return err
+}
+
+func isPushToken(id string) bool { return strings.HasPrefix(id, ident.PushTokenPrefix) }
 
 // Erase deletes the rows whose keys have a prefix.
 func Erase(from host.Store, prefix []byte) error {
@@ -172,6 +188,14 @@ func (c *converter) convertUser(n uint32, id string) error {
 	}
 	_, err := c.loadUser(id)
 	return cmp.Or(err, c.forgetSessions(n, id), c.holdVault(id))
+}
+
+// load returns a push token or a user.
+func (c *converter) load(id string) (actor.Core, error) {
+	if isPushToken(id) {
+		return user.PushTokenKind().Load(id, c.rowsOf(id), nil)
+	}
+	return c.loadUser(id)
 }
 
 // loadUser returns a user that is in the new era.

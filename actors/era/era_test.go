@@ -95,3 +95,28 @@ func TestRestoredVaultHoldsItsMedia(t *testing.T) {
 		}
 	}
 }
+
+// The shards of a backup can disagree about a push token. The users' targets decide.
+func TestPushTokensAreBuiltAgain(t *testing.T) {
+	rows, home := rowMap{}, mailbox.Space{Shard: 1}
+	put := func(key []byte, m proto.Message) { rows[string(key)], _ = proto.Marshal(m) }
+	put(home.Key(ident.PushTokenPrefix+"orphan", 'T'), &storepb.PushTokenRow{Claims: []*storepb.PushClaim{{User: "eve"}}})
+	for name, claimed := range map[string]uint64{"ann": 1, "bob": 3, "cat": 2} {
+		put(home.Key(name, mailbox.Account), &storepb.AccountRow{Created: 1, LastDevice: 1, HasPush: true, PushClaimed: true})
+		put(home.Key(name, mailbox.Device, mailbox.U32(1)...), &storepb.DeviceRow{Device: 1})
+		put(home.Key(name, 'f', mailbox.U32(1)...), &storepb.PushTarget{Claimed: claimed, Service: &storepb.PushTarget_Fcm{Fcm: &storepb.FcmTarget{Token: "a"}}})
+	}
+	err := Begin(Config{Store: rows, Shards: 1, ShardOf: func(string) uint32 { return 1 }, Now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), Yield: func() error { return nil }})
+	var holders []string
+	for key, value := range rows {
+		var token storepb.PushTokenRow
+		if _, id, kind, _, _ := mailbox.Split([]byte(key)); kind == 'f' {
+			holders = append(holders, id)
+		} else if isPushToken(id) && token.UnmarshalVT(value) == nil {
+			holders = append(holders, token.GetClaims()[0].GetUser())
+		}
+	}
+	if err != nil || !slices.Equal(holders, []string{"bob", "bob"}) {
+		t.Errorf("targets and claims: %v (%v)", holders, err)
+	}
+}

@@ -49,7 +49,7 @@ func (c *converter) deliverStep(step *storepb.Step) error {
 		put := &storepb.OutboxPut{Shard: n, Number: c.given[n], Step: step}
 		return c.write(n, actor.Output{Mutations: []*storepb.Mutation{{Op: &storepb.Mutation_OutboxPut{OutboxPut: put}}}})
 	}
-	core, err := c.loadUser(id)
+	core, err := c.load(id)
 	if err == nil {
 		err = core.Prepare(in, rows)
 	}

@@ -21,6 +21,7 @@ type group struct {
 	members  []*storepb.GroupMemberRow // sorted by user; empty in a channel
 	invites  map[string]*storepb.GroupInviteRow
 	senders  map[string]*dedup.Sender // loaded on demand
+	deletes  uint64                   // the order that the prepared send deletes, or 0
 	log      log
 	fanout   fanout
 	progress progress

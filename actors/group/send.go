@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -37,7 +38,9 @@ func (g *group) loadSender(m *nodepb.Send, rows actor.Rows) error {
 	if g.senders[user] == nil {
 		g.senders[user] = &dedup.Sender{}
 	}
-	return g.senders[user].Read(rows, dedup.LookupOf(m))
+	var err error
+	g.deletes, err = g.senders[user].Deleted(rows, m)
+	return cmp.Or(err, g.senders[user].Read(rows, dedup.LookupOf(m)))
 }
 
 // send accepts or refuses a message. As for a user, a duplicate is answered first, even
@@ -86,6 +89,9 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	}
 	if t.output.ctx.Level >= feature.Jobs {
 		message.Push = m.GetPush()
+	}
+	if t.output.ctx.Level >= feature.Recovery && t.deletes != refused {
+		message.Deletes = t.deletes
 	}
 	if t.channel != nil {
 		e.Body = &storepb.Entry_Post{Post: message}

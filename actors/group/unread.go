@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -35,15 +37,17 @@ func Counts(e *storepb.Entry, user string) bool {
 }
 
 // CountUnread counts the entries of a branch after an order that count for a member and have
-// not expired. Once the budget is spent, it counts all further orders up to last.
-func CountUnread(branch actor.Rows, user string, after, last, now uint64, budget *Budget) (n uint64, err error) {
+// neither expired nor been deleted. Once the budget is spent, it counts all further orders up to
+// last. It also returns the earlier orders that those entries delete.
+func CountUnread(branch actor.Rows, user string, after, last, now uint64, budget *Budget) (n uint64, deleted []uint64, err error) {
 	if after >= last {
-		return 0, nil
+		return 0, nil, nil
 	}
 	gaps, err := readGaps(branch, last)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
+	var counted []uint64
 	err = readRange(branch, after, last, func(e *storepb.Entry) error {
 		if budget.spent() {
 			n += last - e.GetSeq() + 1 - ranges.Count(gaps, e.GetSeq(), last)
@@ -52,11 +56,17 @@ func CountUnread(branch actor.Rows, user string, after, last, now uint64, budget
 		budget.Entries--
 		budget.Bytes -= e.SizeVT()
 		if Counts(e, user) && e.GetExpires() > now {
-			n++
+			counted = append(counted, e.GetSeq())
+		}
+		target := e.GetMessage().GetDeletes()
+		if i, found := slices.BinarySearch(counted, target); found {
+			counted = slices.Delete(counted, i, i+1)
+		} else if target != 0 && target <= after {
+			deleted = append(deleted, target)
 		}
 		return nil
 	})
-	return n, err
+	return n + uint64(len(counted)), deleted, err
 }
 
 // noteTime keeps the time that ReadStanding returns.

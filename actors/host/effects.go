@@ -26,7 +26,7 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 			if err == nil && !a.applying.durable(m.Step) {
 				err = s.relay.enqueue(b, a.id, m)
 			}
-		case actor.Enqueue:
+		case actor.Enqueue, actor.TakeFailed:
 			hasJobs = true
 		case actor.ReadRows:
 			b.effects = append(b.effects, pendingQuery(a.id, e, traits, out))
@@ -52,9 +52,7 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 	}
 	if hasJobs { // only now, because a job cannot be taken back
 		for _, e := range out.Effects {
-			if m, ok := e.(actor.Enqueue); ok {
-				s.jobs[m.Queue].enqueue(b, m)
-			}
+			s.jobs.change(b, e)
 		}
 	}
 	if wrote := b.count > count; wrote || len(b.effects) > effects {

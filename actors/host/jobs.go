@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -23,6 +26,10 @@ type JobRunner interface {
 	Start(j job.Job)
 	// Finished returns up to most jobs that need no further attempt, in the order in which they ended.
 	Finished(shard uint32, queue job.Queue, most int) (numbers []uint64)
+	// SetAside returns the row that a finished job gets in the queue job.Failed, or nil.
+	SetAside(ref job.Ref) *storepb.Job
+	// Withdraw forgets a job of that queue. Finished may still return it.
+	Withdraw(ref job.Ref)
 	// Cancel forgets all jobs of a shard.
 	Cancel(shard uint32)
 	// Overflowed reports a job that was dropped because its queue was full.
@@ -34,6 +41,8 @@ type noRunner struct{}
 
 func (noRunner) Start(job.Job)                            {}
 func (noRunner) Finished(uint32, job.Queue, int) []uint64 { return nil }
+func (noRunner) SetAside(job.Ref) *storepb.Job            { return nil }
+func (noRunner) Withdraw(job.Ref)                         {}
 func (noRunner) Cancel(uint32)                            {}
 func (noRunner) Overflowed(job.Queue)                     {}
 
@@ -58,6 +67,8 @@ type jobQueue struct {
 	window    []startedJob
 	held      uint64   // size of the window
 	reading   *jobSpan // for the window, or nil
+	// taken are the jobs after started that were deleted. The store may still have them.
+	taken map[uint64]bool
 
 	stored, proposed *storepb.JobQueueRow
 
@@ -78,6 +89,8 @@ func (qs *jobQueues) reset(s *Shard) {
 	}
 	hooks, push := &qs[job.Webhooks], &qs[job.Push]
 	hooks.capacity, hooks.windowJobs, hooks.windowSize = uint64(s.cfg.WebhookQueue), limits.WebhookWindow, limits.WebhookWindowSize
+	failed := &qs[job.Failed]
+	failed.capacity, failed.windowJobs, failed.windowSize, failed.taken = hooks.capacity, limits.WebhookWindow, limits.FailedWindowSize, map[uint64]bool{}
 	// A push that waits for a retry must not keep later ones out of the window.
 	push.capacity, push.windowJobs, push.windowSize = limits.PushQueue, math.MaxUint64, math.MaxUint64
 }
@@ -124,6 +137,20 @@ func (qs *jobQueues) rollback(s *Shard) {
 	qs.restore(s, stored)
 }
 
+// change applies an effect to batch b, if it is about jobs.
+func (qs *jobQueues) change(b *batch, e actor.Effect) {
+	switch e := e.(type) {
+	case actor.Enqueue:
+		qs[e.Queue].enqueue(b, e)
+	case actor.TakeFailed:
+		if qs[job.Failed].take(b, e.Number, e.Job) && e.Retry {
+			j := proto.CloneOf(e.Job)
+			j.NotBefore = 0
+			qs[job.Webhooks].add(b, j) // even if that is full: the job needs no more space than before
+		}
+	}
+}
+
 // enqueue adds a job to batch b, unless the queue is full.
 func (q *jobQueue) enqueue(b *batch, e actor.Enqueue) {
 	cfg := &q.shard.cfg
@@ -136,9 +163,38 @@ func (q *jobQueue) enqueue(b *batch, e actor.Enqueue) {
 		cfg.Jobs.Overflowed(q.id)
 		return
 	}
+	q.add(b, j)
+}
+
+func (q *jobQueue) add(b *batch, j *storepb.Job) {
 	q.last, q.jobs, q.size = q.last+1, q.jobs+1, q.size+jobSize(j)
 	q.write(b, q.last, j)
-	b.effects = append(b.effects, pending{effect: e, number: q.last})
+	b.effects = append(b.effects, pending{effect: actor.Enqueue{Queue: q.id, Job: j}, number: q.last})
+}
+
+// take deletes a stored job that has not finished. It reports false if the job is deleted already.
+func (q *jobQueue) take(b *batch, number uint64, j *storepb.Job) bool {
+	size := jobSize(j)
+	switch i, inWindow := q.find(number); {
+	case inWindow:
+		q.window, q.held = slices.Delete(q.window, i, i+1), q.held-size
+		q.shard.cfg.Jobs.Withdraw(q.ref(number))
+	case number <= q.started || q.taken[number]:
+		return false
+	default:
+		q.taken[number] = true
+	}
+	q.jobs, q.size = q.jobs-1, q.size-size
+	q.write(b, number, nil)
+	return true
+}
+
+func (q *jobQueue) find(number uint64) (i int, inWindow bool) {
+	return slices.BinarySearchFunc(q.window, number, func(j startedJob, n uint64) int { return cmp.Compare(j.number, n) })
+}
+
+func (q *jobQueue) ref(number uint64) job.Ref {
+	return job.Ref{Shard: q.shard.cfg.Shard, Queue: q.id, Number: number}
 }
 
 func jobSize(j *storepb.Job) uint64 { return uint64(j.SizeVT()) + limits.JobOverhead }
@@ -186,16 +242,22 @@ func (q *jobQueue) hasSpace() bool {
 }
 
 func (q *jobQueue) start(number uint64, j *storepb.Job) {
+	if q.started = number; q.taken[number] {
+		return
+	}
 	size := jobSize(j)
-	q.started, q.held = number, q.held+size
+	q.held += size
 	q.window = append(q.window, startedJob{number, size})
-	q.shard.cfg.Jobs.Start(job.Job{Ref: job.Ref{Shard: q.shard.cfg.Shard, Queue: q.id, Number: number}, Job: j})
+	q.shard.cfg.Jobs.Start(job.Job{Ref: q.ref(number), Job: j})
 }
 
 // tick deletes finished jobs and refills the windows.
 func (qs *jobQueues) tick() {
 	for i := range qs {
 		q := &qs[i]
+		if len(q.taken) > 0 {
+			maps.DeleteFunc(q.taken, func(number uint64, _ bool) bool { return number <= q.started })
+		}
 		if len(q.window) > 0 && !q.shard.batches.open.halfFull() {
 			q.deleteFinished()
 		}
@@ -214,11 +276,22 @@ func (q *jobQueue) deleteFinished() {
 		return
 	}
 	for _, number := range numbers {
-		i, ok := slices.BinarySearchFunc(q.window, number, func(j startedJob, n uint64) int { return cmp.Compare(j.number, n) })
-		invariant.Check(ok, "host: job %d has finished without being started", number)
+		i, ok := q.find(number)
+		aside := s.cfg.Jobs.SetAside(q.ref(number))
+		if !ok {
+			invariant.Check(q.id == job.Failed, "host: job %d has finished without being started", number)
+			continue // it was taken
+		}
 		j := &q.window[i]
 		q.jobs, q.size, q.held, j.size = q.jobs-1, q.size-j.size, q.held-j.size, 0
 		q.write(s.batches.ride(), number, nil)
+		switch failed := &s.jobs[job.Failed]; {
+		case aside == nil:
+		case q != failed && failed.size >= failed.capacity:
+			s.cfg.Jobs.Overflowed(job.Failed)
+		default:
+			failed.add(s.batches.begin(), aside)
+		}
 	}
 	q.window = slices.DeleteFunc(q.window, func(j startedJob) bool { return j.size == 0 })
 }
@@ -289,5 +362,5 @@ func (qs *jobQueues) report(m *Metrics) {
 // SetWebhooks replaces Config.Webhooks and Config.WebhookQueue. The jobs that wait stay.
 func (s *Shard) SetWebhooks(filter *hook.Filter, queue int) {
 	s.cfg.Webhooks, s.cfg.WebhookQueue = filter, cmp.Or(queue, limits.WebhookQueue)
-	s.jobs[job.Webhooks].capacity = uint64(s.cfg.WebhookQueue)
+	s.jobs[job.Webhooks].capacity, s.jobs[job.Failed].capacity = uint64(s.cfg.WebhookQueue), uint64(s.cfg.WebhookQueue)
 }

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -20,10 +22,17 @@ type manualRunner struct {
 	open       []job.Job
 	finished   []job.Job
 	overflowed int
+	aside      map[job.Ref]*storepb.Job
 }
 
 func (m *manualRunner) Start(j job.Job)      { m.open = append(m.open, j) }
 func (m *manualRunner) Overflowed(job.Queue) { m.overflowed++ }
+
+func (m *manualRunner) SetAside(ref job.Ref) *storepb.Job { return m.aside[ref] }
+
+func (m *manualRunner) Withdraw(ref job.Ref) {
+	m.open = slices.DeleteFunc(m.open, func(j job.Job) bool { return j.Ref == ref })
+}
 
 func (m *manualRunner) Cancel(shard uint32) {
 	ofShard := func(j job.Job) bool { return j.Shard == shard }
@@ -83,7 +92,9 @@ func newJobWorld(t *testing.T, capacity int) jobWorld {
 	w := jobWorld{&chat{world: newWorld(t), term: 1}, &manualRunner{}}
 	w.level = feature.Jobs
 	w.load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return &enqueuer{}, nil }
-	w.adjust = func(cfg *Config) { cfg.Jobs, cfg.WebhookQueue = w.runner, capacity }
+	w.adjust = func(cfg *Config) {
+		cfg.Jobs, cfg.WebhookQueue, cfg.Kinds = w.runner, capacity, append(cfg.Kinds, user.DirectoryKind())
+	}
 	for _, r := range w.each() {
 		w.adjust(&r.cfg)
 		r.log = w.log()
@@ -187,4 +198,38 @@ func TestFullQueueDropsNewJobs(t *testing.T) {
 	w.enqueue(job.Webhooks, "later")
 	w.rest()
 	w.expectFinished("later")
+}
+
+// Jobs that were set aside survive a crash. Each is retried or dropped once, in the window or beyond it.
+func TestFailedJobsAreRetriedOrDropped(t *testing.T) {
+	const jobs = limits.WebhookWindow + 3
+	w := newJobWorld(t, limits.WebhookQueue)
+	w.runner.aside = map[job.Ref]*storepb.Job{}
+	for i := range uint64(jobs) {
+		w.enqueue(job.Webhooks, "new")
+		w.runner.aside[job.Ref{Shard: 1, Number: i + 1}] = &storepb.Job{Id: fmt.Sprint(i + 1), Body: []byte("aside")}
+	}
+	for range 2 {
+		w.rest()
+		w.runner.finish("aside")
+	}
+	w.rest()
+	w.crash(1)
+	w.rest()
+	change := func(action nodepb.FailedJobs_Action, ids ...string) {
+		for _, after := range []uint64{0, limits.JobsPerTick, 0, limits.JobsPerTick} { // the store still has the rows the second time
+			w.tell(ident.DirectoryPrefix, &nodepb.Ask{Body: &nodepb.Ask_FailedJobs{FailedJobs: &nodepb.FailedJobs{Action: action, Ids: ids, After: after}}})
+			w.shards[1].Tick()
+		}
+		w.rest()
+	}
+	retried := []string{"2", fmt.Sprint(jobs)}
+	change(nodepb.FailedJobs_ACTION_RETRY, retried...)
+	change(nodepb.FailedJobs_ACTION_DROP)
+	if got := w.runner.ids(); !slices.Equal(got, retried) || w.stored(1, "", mailbox.Job) != 2 {
+		t.Errorf("the runner has %v, and %d rows are left", got, w.stored(1, "", mailbox.Job))
+	}
+	if q := w.shards[1].jobs[job.Failed]; q.jobs+q.size+q.held != 0 || len(q.taken) != 0 {
+		t.Errorf("the empty queue is %+v", q)
+	}
 }

@@ -117,7 +117,9 @@ func (c *pushChat) expectPushes(want ...string) (last *storepb.PushJob) {
 	var got []string
 	for _, last = range c.jobs {
 		got = append(got, fmt.Sprintf("%s/%d %s", last.GetUser(), last.GetDevice(), last.GetConversation()))
-		if last.GetCall() {
+		if last.GetBadgeOnly() {
+			got[len(got)-1] += "badge"
+		} else if last.GetCall() {
 			got[len(got)-1] += " call"
 		} else if last.GetUrgent() {
 			got[len(got)-1] += " urgent"

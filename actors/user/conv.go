@@ -43,6 +43,7 @@ type conv struct {
 	undelivered []*storepb.Range
 	acked       []*storepb.Range // above delivered, by devices that are gone; in a group, also those dropped at the quota
 	uncounted   []*storepb.Range // never unread
+	dismissed   []*storepb.Range // no longer unread; see dismiss.go
 	sender      dedup.Sender
 	group       *groupConv // nil for a user
 	theirs      receipt    // by the peer
@@ -172,6 +173,7 @@ func (c *conv) readRows(rows actor.Rows, reader string) error {
 		err := w.UnmarshalVT(v)
 		c.delivered, c.read, c.undelivered, c.acked = w.GetDelivered(), w.GetRead(), w.GetUndelivered(), w.GetAcked()
 		c.generation, c.since, c.uncounted, c.silent = w.GetGeneration(), w.GetSince(), w.GetUncounted(), w.GetSilent()
+		c.dismissed = w.GetDismissed()
 		if c.group != nil {
 			c.group.wake = w.GetWake()
 		}

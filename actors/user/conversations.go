@@ -31,6 +31,7 @@ func conversationFeature() userFeature {
 		handlers: []handler[convList]{
 			{body: (*nodepb.Ask_ListConversations)(nil), level: feature.Jobs, run: convList.list},
 			{body: (*nodepb.Ask_SetMute)(nil), level: feature.Jobs, run: convList.setMute},
+			{body: (*nodepb.Ask_Dismiss)(nil), level: feature.Recovery, run: convList.dismiss},
 		},
 		newOwner: convList.newOwner,
 	}
@@ -90,6 +91,7 @@ func (f convList) setMute(ask *nodepb.Ask) {
 		}
 	}
 	f.u.inbox.muteChanged(peer)
+	f.u.push.badgeChanged(ask.GetDevice())
 	f.u.done(ask)
 }
 

@@ -170,8 +170,12 @@ func (r *listReader) fillGroup(c *nodepb.ConversationSummary, w *storepb.Waterma
 	if u := w.GetUncounted(); len(u) > 0 {
 		described = max(described, u[len(u)-1].GetLast())
 	}
-	waiting, err := group.CountUnread(branch, r.id, described, at.Last, r.now, &r.budget)
-	c.Time, c.Order, c.Unread = at.Time, at.Last, waiting+described-read-ranges.Count(neverUnread(w), read+1, described)
+	waiting, deleted, err := group.CountUnread(branch, r.id, described, at.Last, r.now, &r.budget)
+	dismissed := w.GetDismissed()
+	for _, order := range deleted {
+		dismissed = ranges.Insert(dismissed, order)
+	}
+	c.Time, c.Order, c.Unread = at.Time, at.Last, waiting+countUnread(neverUnread(w), dismissed, read, described)
 	return true, err
 }
 
@@ -253,7 +257,7 @@ func (r *listReader) fillDirect(c *nodepb.ConversationSummary, w *storepb.Waterm
 	if last > 0 && (r.startTime == 0 || received > r.startTime) { // or else they were for a former owner of the name
 		c.Time, c.Order = received, last
 		if read := w.GetRead(); last > read && peer != r.id {
-			c.Unread = last - read - ranges.Count(never, read+1, last)
+			c.Unread = countUnread(never, w.GetDismissed(), read, last)
 		}
 	}
 	sent, sentErr := getRow[storepb.SentRow](r.rows, mailbox.Sent, mailbox.Peer(peer))

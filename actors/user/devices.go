@@ -211,6 +211,7 @@ func (ds *devices) end(d *device) (sessions []actor.Attachment) {
 		ds.u.put(kind, mailbox.U32(d.number()), nil)
 	}
 	ds.u.header.changed = true
+	pushTargetsOf(ds.u).release(d)
 	ds.u.deleteDeviceRows(d.number())
 	ds.u.answers.noteDevicesChanged()
 	ds.u.raiseDevice(hook.DeviceUnlinked, d.row)

@@ -19,7 +19,7 @@ import (
 // indexedRow is the only row of a directory, see nodepb.NameIndex. It is empty.
 const indexedRow mailbox.Kind = 'N'
 
-// directory is an actor that lists the accounts of the shard in which its id falls.
+// directory is an actor that lists the accounts and the failed jobs of the shard in which its id falls.
 type directory struct {
 	id      string
 	indexed bool
@@ -39,7 +39,7 @@ func (*directory) Idle() bool                            { return true }
 func (d *directory) Empty() bool                         { return !d.indexed }
 func (*directory) Attachments() []actor.Attachment       { return nil }
 
-func (d *directory) Step(_ actor.Context, in actor.Input) (out actor.Output) {
+func (d *directory) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 	ask, ok := in.(*nodepb.Ask)
 	if !ok {
 		return out
@@ -49,6 +49,8 @@ func (d *directory) Step(_ actor.Context, in actor.Input) (out actor.Output) {
 	case *nodepb.Ask_ListUsers:
 		out.Effects = append(out.Effects, actor.ReadRows{Query: userQuery{request: ask.GetRequest(), after: m.ListUsers.GetAfter()}})
 		return out
+	case *nodepb.Ask_FailedJobs:
+		return failedJobs(ctx.Rows.Local(""), ask)
 	case *nodepb.Ask_NameIndex:
 		if m.NameIndex.GetComplete() && !d.indexed {
 			row, err := mailbox.RowOf(d.id, indexedRow, nil, &emptypb.Empty{})

@@ -73,6 +73,7 @@ func (u *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 	}
 	u.put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: u.index.lastSeq, LastTime: u.index.lastTime})
 	namesOf(u).report() // the shard of the lower-case id may have been captured earlier
+	pushTargetsOf(u).claimAgain()
 	keyDirectoryOf(u).discardPrekeys()
 	return u.out, u.rows.err
 }

@@ -56,6 +56,7 @@ func (ix *index) expire(now uint64) {
 	})
 	for _, peer := range moved {
 		ix.u.convs.get(peer).advance()
+		ix.u.push.unreadFell(peer, 0)
 	}
 	if len(gone) > 0 {
 		ix.progress(gone, nil, moved...)

@@ -106,6 +106,7 @@ func (f memberships) change(change *storepb.MembershipChange) {
 	m := &storepb.MembershipRow{Confirmed: true, Until: change.GetUntil()}
 	if change.GetUntil() != 0 {
 		m.ReservedUntil = f.rows.get(id).GetReservedUntil() // it may be being added again
+		f.u.push.unreadFell(id, 0)
 	} else {
 		f.joined(id)
 	}

@@ -49,7 +49,7 @@ func (f operator) manage(ask *nodepb.Ask) {
 }
 
 func summaryOf(id string, a *storepb.AccountRow) *nodepb.UserSummary {
-	return &nodepb.UserSummary{User: id, Name: a.GetProfile().GetName(), Created: a.GetCreated(), Banned: a.GetBanned()}
+	return &nodepb.UserSummary{User: id, Name: a.GetProfile().GetName(), Created: a.GetCreated(), Banned: a.GetBanned(), PushUnclaimed: needsPushClaims(a)}
 }
 
 // inspect answers with counts and times. It shows neither messages nor whom the user talks to.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -42,6 +43,8 @@ type devicePush struct {
 	pollingUntil uint64 // the device counts as connected between two long polls
 	call         incomingCall
 	callPushedAt uint64
+	badgeAt      uint64 // when the last job for the badge was queued
+	badgeWaits   bool   // that job has not read the count yet
 }
 
 // incomingCall is a run of wake signals from one user.
@@ -190,9 +193,13 @@ func (n *notifier) owesAfter(d *device, seq uint64) bool {
 	})
 }
 
-// stale reports whether a marked entry has expired, or was read or silenced since it arrived.
+// stale reports whether a marked entry has expired, or was read, deleted or silenced since it arrived.
 func (n *notifier) stale(it *item) bool {
-	return it.expires <= n.u.ctx.Now || it.order <= n.u.convs.get(it.peer).read || n.silenced(it.peer)
+	if it.expires <= n.u.ctx.Now {
+		return true
+	}
+	c := n.u.convs.get(it.peer)
+	return it.order <= c.read || ranges.Contains(c.dismissed, it.order) || n.silenced(it.peer)
 }
 
 // waitsFor reports whether a marked entry up to seq still waits for the device.
@@ -245,11 +252,13 @@ func (n *notifier) notify(d *device) {
 	}
 }
 
-func (n *notifier) enqueue(d *device, p *storepb.PushJob) {
+func (n *notifier) enqueue(d *device, p *storepb.PushJob) { n.u.effect(n.jobFor(d, p)) }
+
+func (n *notifier) jobFor(d *device, p *storepb.PushJob) actor.Enqueue {
 	p.User, p.Device = n.u.id, d.number()
 	body, err := p.MarshalVTStrict()
 	invariant.Check(err == nil, "user: encode a push job: %v", err)
-	n.u.effect(actor.Enqueue{Queue: job.Push, Job: &storepb.Job{Body: body, Destination: pushTargetsOf(n.u).target(d).GetDestination(), Expires: p.GetExpires()}})
+	return actor.Enqueue{Queue: job.Push, Job: &storepb.Job{Body: body, Destination: pushTargetsOf(n.u).target(d).GetDestination(), Expires: p.GetExpires()}}
 }
 
 // notifyCall notifies each device once of a call. Signals have no ack, so a connected device is

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -36,6 +37,8 @@ func pushFeature() userFeature {
 			{body: (*nodepb.Ask_SetPushTarget)(nil), level: feature.Jobs, run: pushTargets.set},
 			{body: (*nodepb.Ask_DropPushTarget)(nil), from: anyone, level: feature.Jobs, run: pushTargets.drop},
 			{body: (*nodepb.Ask_GetPush)(nil), from: anyone, level: feature.Jobs, run: pushTargets.getPush},
+			{body: (*nodepb.Ask_ClaimPush)(nil), from: anyone, level: feature.Recovery, run: pushTargets.claimOnRequest},
+			{body: (*nodepb.Ask_NotePushHost)(nil), from: anyone, level: feature.Recovery, run: pushTargets.noteHost},
 		},
 	}
 }
@@ -49,35 +52,85 @@ func (f pushTargets) setsFirst(ask *nodepb.Ask) bool {
 }
 
 func (f pushTargets) set(ask *nodepb.Ask) {
-	d, target := f.u.devices.get(ask.GetDevice()), ask.GetSetPushTarget().GetTarget()
-	if f.setsFirst(ask) {
-		f.u.inbox.askBranchesToWake()
-	}
+	d, target := f.u.devices.get(ask.GetDevice()), proto.CloneOf(ask.GetSetPushTarget().GetTarget())
+	claims := f.u.ctx.Level >= feature.Recovery
 	switch {
+	case claims && f.u.ctx.OutboxFull:
+		f.u.fail(ask, outboxFull())
+		return
 	case target == nil:
 		f.delete(d)
-	case d.push == nil || !proto.Equal(target, f.target(d)):
-		if !f.u.account.GetHasPush() {
-			f.u.account.HasPush = true
-			f.u.putAccount()
-		}
-		f.targets.set(devicePrefix(d.number()), target)
-		d.push = &devicePush{}
-		f.setPushed(d, &storepb.PushedRow{Seq: f.u.index.lastSeq}) // the device is running, and fetches what waits now
+		f.u.done(ask)
+		return
+	case f.setsFirst(ask):
+		f.u.inbox.askBranchesToWake()
 	}
-	f.u.done(ask)
+	was := f.target(d)
+	f.takeFromOthers(d, target)
+	if d.push == nil || !sameService(target, was) {
+		f.replace(d, target)
+	}
+	if !claims {
+		f.u.done(ask)
+		return
+	}
+	f.claim(d, target, &storepb.PushClaim{Time: max(f.u.ctx.Now, was.GetClaimed()+1), Fresh: true, Request: ask.GetRequest()})
+	f.claimOlder(0, 0)
+}
+
+func (f pushTargets) replace(d *device, target *storepb.PushTarget) {
+	if !f.u.account.GetHasPush() {
+		f.u.account.HasPush = true
+		f.u.putAccount()
+	}
+	f.release(d)
+	f.targets.set(devicePrefix(d.number()), target)
+	d.push = &devicePush{}
+	f.setPushed(d, &storepb.PushedRow{Seq: f.u.index.lastSeq}) // the device is running, and fetches what waits now
+}
+
+func sameService(a, b *storepb.PushTarget) bool {
+	return proto.Equal(&storepb.PushTarget{Service: a.GetService()}, &storepb.PushTarget{Service: b.GetService()})
+}
+
+// holder returns a device unless it has registered again since it had the target. Otherwise it returns nil.
+func (f pushTargets) holder(number uint32, target *storepb.PushTarget) *device {
+	d := f.u.devices.get(number)
+	if d == nil || d.push == nil || !sameService(target, f.target(d)) || target.GetClaimed() != f.target(d).GetClaimed() {
+		return nil
+	}
+	return d
 }
 
 func (f pushTargets) drop(ask *nodepb.Ask) {
 	m := ask.GetDropPushTarget()
-	if d := f.u.devices.get(m.GetDevice()); d != nil && proto.Equal(m.GetTarget(), f.target(d)) {
+	if d := f.holder(m.GetDevice(), m.GetTarget()); d != nil {
 		f.delete(d)
+	}
+	f.u.done(ask)
+}
+
+// noteHost drops a target whose host has not existed for limits.PushUnresolved.
+func (f pushTargets) noteHost(ask *nodepb.Ask) {
+	m := ask.GetNotePushHost()
+	if d := f.holder(m.GetDevice(), m.GetTarget()); d != nil {
+		switch target := f.target(d); {
+		case !m.GetUnresolved():
+			target.Unresolved = 0
+			f.targets.set(devicePrefix(d.number()), target)
+		case target.GetUnresolved() == 0:
+			target.Unresolved = f.u.ctx.Expiry
+			f.targets.set(devicePrefix(d.number()), target)
+		case target.GetUnresolved()+millis(limits.PushUnresolved) <= f.u.ctx.Expiry:
+			f.delete(d)
+		}
 	}
 	f.u.done(ask)
 }
 
 func (f pushTargets) delete(d *device) {
 	if d.push != nil {
+		f.release(d)
 		d.push = nil
 		f.targets.delete(devicePrefix(d.number()))
 		f.pushed.delete(devicePrefix(d.number()))
@@ -88,12 +141,19 @@ func (f pushTargets) delete(d *device) {
 func (f pushTargets) getPush(ask *nodepb.Ask) {
 	job := ask.GetGetPush().GetJob()
 	d := f.u.devices.get(job.GetDevice())
-	if d == nil || d.push == nil || f.u.account.GetBanned() || job.GetExpires() <= f.u.ctx.Now || f.u.push.silenced(job.GetConversation()) ||
-		!job.GetCall() && (!f.u.push.waitsFor(d, job.GetSeq()) || f.u.push.superseded(d, job)) {
+	if d == nil || d.push == nil || f.u.account.GetBanned() || job.GetExpires() <= f.u.ctx.Now || !f.stillDue(d, job) {
 		f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Push{Push: &nodepb.PushView{}}})
 		return
 	}
 	f.u.effect(actor.ReadRows{Query: badgeQuery{request: ask.GetRequest(), owner: convListOf(f.u).owner(f.u.ctx.Now), target: f.target(d)}})
+}
+
+func (f pushTargets) stillDue(d *device, job *storepb.PushJob) bool {
+	n := &f.u.push
+	if job.GetBadgeOnly() {
+		return n.takeBadgeJob(d, job)
+	}
+	return !n.silenced(job.GetConversation()) && (job.GetCall() || n.waitsFor(d, job.GetSeq()) && !n.superseded(d, job))
 }
 
 func (f pushTargets) setPushed(d *device, row *storepb.PushedRow) {

@@ -14,6 +14,7 @@ import (
 func (c *conv) watermark(w *storepb.Watermark) {
 	w.Peer, w.Delivered, w.Read, w.Undelivered, w.Acked = c.peer, c.delivered, c.read, slices.Clone(c.undelivered), slices.Clone(c.acked)
 	w.Generation, w.Since, w.Uncounted, w.Silent = c.generation, c.since, c.uncounted, c.silent
+	w.Dismissed = c.dismissed
 }
 
 // receipts sends each peer its watermarks. It skips groups, which progress informs,
@@ -76,6 +77,9 @@ func (cs *conversations) readUpTo(d *device, m *nodepb.Read, path string) *nodep
 		return nil
 	case cs.u.ctx.OutboxFull:
 		return outboxFull()
+	}
+	if order-c.read > ranges.Count(c.uncounted, c.read+1, order) {
+		cs.u.push.unreadFell(c.peer, d.number())
 	}
 	c.read = order
 	c.forgetRead()

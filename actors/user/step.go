@@ -219,6 +219,9 @@ func (u *State) takeRelayed(m *storepb.Step) {
 	if status := m.GetNameStatus(); status != nil {
 		namesOf(u).takeStatus(status)
 	}
+	if claim := m.GetPushClaim(); claim != nil {
+		pushTargetsOf(u).lose(claim)
+	}
 	if !u.exists() {
 		return
 	}

@@ -111,10 +111,10 @@ func (s *summary) isPassedBy(in actor.Input) bool {
 		case *nodepb.Ask_Send, *nodepb.Ask_GetKeys, *nodepb.Ask_GetProfile, *nodepb.Ask_ReadStatuses, *nodepb.Ask_ListConversations,
 			*nodepb.Ask_GetCredentials, *nodepb.Ask_GetDevices, *nodepb.Ask_GetName, *nodepb.Ask_HasAccount:
 			return true
-		case *nodepb.Ask_List, *nodepb.Ask_AckUpTo, *nodepb.Ask_Read:
+		case *nodepb.Ask_List, *nodepb.Ask_AckUpTo, *nodepb.Ask_Read, *nodepb.Ask_Dismiss:
 			return s.isBehind(m.GetDevice())
 		case *nodepb.Ask_GetPush:
-			return b.GetPush.GetJob().GetCall() || b.GetPush.GetJob().GetSeq() > s.unread.GetUpTo()
+			return b.GetPush.GetJob().GetSeq() == 0 || b.GetPush.GetJob().GetSeq() > s.unread.GetUpTo()
 		}
 	}
 	return false

@@ -36,12 +36,14 @@ func (cs *conversations) uncountEntry(c *conv, e *storepb.Entry) {
 		c.uncounted = nil
 	} else {
 		cs.uncount(c, e.GetSeq())
+		cs.dismiss(c, e.GetMessage().GetDeletes(), 0)
 	}
 }
 
-// forgetRead drops the uncounted orders that were read. The last range stays, because it
+// forgetRead drops the orders that were read. The last uncounted range stays, because it
 // tells which message gives the conversation its time.
 func (c *conv) forgetRead() {
+	c.dismissed = ranges.Within(c.dismissed, c.read+1, c.lastOrder)
 	if i := slices.IndexFunc(c.uncounted, func(r *storepb.Range) bool { return r.GetLast() > c.read }); i >= 0 {
 		c.uncounted = c.uncounted[i:]
 	} else if len(c.uncounted) > 1 {
@@ -80,6 +82,7 @@ func (cs *conversations) listAccepted(c *conv, m *nodepb.Send, msg *storepb.Mess
 	if isControl(msg) {
 		if !discarded {
 			cs.uncount(c, msg.GetOrder())
+			cs.dismissDeleted(c, m)
 			cs.u.index.progress(nil, nil, c.peer)
 		}
 		return

@@ -69,6 +69,9 @@ Commands:
   api-key create [NAME]      print a new key for the server API; it is shown only once
   api-key list [--json]      list the API keys
   api-key revoke ID          make every node refuse an API key, permanently
+  webhooks failed [--json]   list the events that the receiver keeps refusing
+  webhooks retry [ID...]     send these events again now, or all of them
+  webhooks drop ID...|--all  delete such events permanently
   key list [--json]          list the keys whose tokens are valid
   key rotate                 sign new tokens with a new key; older tokens stay valid
   key retire ID              refuse the tokens of an older key, permanently
@@ -87,6 +90,7 @@ type call struct {
 	json  bool
 	force bool
 	yes   bool
+	all   bool
 	ttl   string
 	role  *string // nil without the flag, so that an empty value is an error
 	wait  time.Duration
@@ -153,6 +157,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.apiKey(ctx, words[1:])
 	case len(words) > 0 && words[0] == "setting":
 		return c.setting(ctx, words[1:])
+	case len(words) > 0 && words[0] == "webhooks":
+		return c.webhooks(ctx, words[1:])
 	case line == "invite":
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":
@@ -175,6 +181,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.StringVar(&c.ttl, "ttl", "", "")
 	f.Func("role", "", func(role string) error { c.role = &role; return nil })
 	f.BoolVar(&c.force, "force", false, "")
+	f.BoolVar(&c.all, "all", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
 	f.BoolVar(&c.check, "check", false, "")
 	f.BoolVar(&c.whenSafe, "when-safe", false, "")
@@ -207,6 +214,8 @@ func (c *call) checkFlags(line string) error {
 	switch {
 	case c.check && line != "status":
 		return errors.New("--check belongs to status")
+	case c.all && line != "webhooks retry" && line != "webhooks drop":
+		return errors.New("--all belongs to webhooks retry and webhooks drop, without ids")
 	case c.whenSafe && line != "drain":
 		return errors.New("--when-safe belongs to drain")
 	case c.metrics != "" && (!c.check || c.json):

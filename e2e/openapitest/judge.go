@@ -146,9 +146,10 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 
 		"listConversations": {"after: must be the next"},
 		"mute":              {"until: must be", "conversation: "}, // "g_" alone is neither a user nor a group
+		"dismiss":           {"conversation: "},
 		"unmute":            {"conversation: "},
 
-		"setPushTarget": {"webPush.endpoint: ", "webPush.keys.p256dh: must be", "webPush.keys.auth: must"},
+		"setPushTarget": {"must have exactly one of", "webPush.endpoint: ", "webPush.keys.p256dh: must be", "webPush.keys.auth: must"},
 		"putPrekeys":    {"is required in a device's first upload", ".key: is required", "must be at most 2048 bytes"},
 		"claimPrekeys":  {"users: together with devices"},
 

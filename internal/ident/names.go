@@ -8,6 +8,9 @@ import (
 // DirectoryPrefix begins the id of an actor that lists a shard's accounts. No user id has a colon.
 const DirectoryPrefix = "users:"
 
+// PushTokenPrefix begins the id of the actor that knows which devices have a push token.
+const PushTokenPrefix = "push:"
+
 // ErrUserDots is the error for a new id that URLs treat as a relative path (RFC 3986, section 5.2.4).
 var ErrUserDots = errors.New(`must not be "." or "..", which cannot be part of a URL's path`)
 

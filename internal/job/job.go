@@ -21,12 +21,14 @@ type Queue byte
 const (
 	Webhooks Queue = iota
 	Push
+	// Failed, from feature level Recovery on, holds the webhooks that were set aside.
+	Failed
 	// Queues is how many there are.
 	Queues
 )
 
 // String is the queue's name in logs and metrics.
-func (q Queue) String() string { return [Queues]string{"webhook", "push"}[q] }
+func (q Queue) String() string { return [Queues]string{"webhook", "push", "webhook_failed"}[q] }
 
 // Ref identifies a job. No two durable jobs of a cluster have the same.
 type Ref struct {
@@ -49,6 +51,9 @@ func (j Job) ID() string {
 	}
 	return fmt.Sprintf("%011x%04x%x%x", j.GetCreated(), j.Shard, byte(j.Queue), j.Number)
 }
+
+// EventPrefix and a job's ID make the id of a webhook event.
+const EventPrefix = "evt_"
 
 // Handler makes one attempt. It runs off the loop, beside other attempts. The context ends at
 // the queue's timeout, and when the node stops leading the shard.
@@ -74,4 +79,19 @@ type Result struct {
 	After time.Duration
 	// Err is the cause of a Retry or Drop. It is logged, so it must hold no token, payload or secret URL.
 	Err error
+	// Blame says how likely it is that the job itself caused a Retry.
+	Blame Blame
 }
+
+// Blame tells a job that its destination refuses from a destination that is down. A job with
+// any but the zero value may be moved to the queue Failed.
+type Blame uint8
+
+// The degrees of blame.
+const (
+	BlameNone Blame = iota
+	BlameUnlikely
+	BlamePossible
+	BlameLikely
+	BlameCertain
+)

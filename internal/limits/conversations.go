@@ -10,6 +10,13 @@ const (
 	Mutes              = 4096   // of one user
 	UncountedRanges    = 32     // runs of orders in one conversation that are known not to be unread
 
+	// DismissedRanges is how many runs of deleted unread messages one conversation leaves out of its count.
+	DismissedRanges = 64
+	// DismissOrders is how many orders one request may dismiss.
+	DismissOrders = 256
+	// BadgeDelay is how long an update of a badge waits for further changes.
+	BadgeDelay = time.Second
+
 	// PushDelay is the default time that a connected device has to ack, before it is notified.
 	PushDelay = 5 * time.Second
 	// PushBurst is how long one notification stands for later messages, unless the device acks.

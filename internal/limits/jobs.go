@@ -13,12 +13,15 @@ const (
 	WebhookQueue      = 16 << 20 // default
 	WebhookWindow     = 256      // the oldest jobs, which are in memory and may run
 	WebhookWindowSize = 1 << 20
+	FailedWindowSize  = 256 << 10 // of the webhooks that were set aside
+	FailedBackoffMax  = time.Hour
 	PushQueue         = 4 << 20 // all of it is in memory
 )
 
 // Concurrent attempts of one node.
 const (
 	WebhookWorkers            = 128
+	FailedWorkers             = 8
 	PushWorkers               = 512
 	PushWorkersPerDestination = 64
 )

@@ -10,5 +10,7 @@ const (
 	PushTimeout    = 10 * time.Second    // for one attempt
 	PushAnswer     = 16 << 10            // bytes that are read of an answer's header, and of its body
 	PushRetryAfter = time.Hour           // the longest Retry-After that is obeyed in full
+	PushUnresolved = 3 * 24 * time.Hour  // after which a target whose host does not exist is dropped
+	PushTokenUsers = 32                  // accounts that share one token; a further one replaces the oldest
 	PushTimeToLive = 28 * 24 * time.Hour // the longest that FCM keeps a notification
 )

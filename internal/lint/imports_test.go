@@ -83,6 +83,7 @@ var confined = []struct {
 	{"golang.org/x/crypto/acme", []string{"transport/acme"}, "certificates are ordered in one place, under the cluster's lease"},
 	{"golang.org/x/crypto/argon2", []string{"transport/auth"}, "passwords are hashed where the number at once is bounded"},
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth", "transport/push"}, "our tokens are made and checked in one place, with one pinned algorithm; push services want their own"},
+	{"golang.org/x/net/dns/dnsmessage", []string{"transport/push"}, "a test needs a resolver that fails"},
 	{"golang.org/x/net/idna", []string{"node/settings"}, "browsers send an origin's host in ASCII"},
 	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api"}, "systems produce one password or file name in several Unicode forms"},
 	{"github.com/minio/minio-go/v7", []string{"cluster/media", "e2e"}, "S3 is reached in one place, with explicit credentials"},

@@ -40,11 +40,13 @@ type Directory struct {
 	cfg     Config
 	wanted  chan struct{} // asks Run for the pass
 	indexed chan struct{} // closed once the pass is known to be complete
+
+	unclaimed chan struct{} // asks Run for the pass of ClaimPushTokens
 }
 
 // New returns a Directory.
 func New(cfg Config) *Directory {
-	return &Directory{cfg: cfg, wanted: make(chan struct{}, 1), indexed: make(chan struct{})}
+	return &Directory{cfg: cfg, wanted: make(chan struct{}, 1), indexed: make(chan struct{}), unclaimed: make(chan struct{}, 1)}
 }
 
 func (d *Directory) exact() bool { return d == nil || d.cfg.Level() < feature.Accounts }

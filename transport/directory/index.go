@@ -47,8 +47,11 @@ func (d *Directory) await(ctx context.Context) *nodepb.Fault {
 	}
 }
 
-// Run makes the pass once it is wanted. It returns when that is complete or ctx ends.
+// Run makes each pass over the accounts once it is wanted. It returns when they are complete or ctx ends.
 func (d *Directory) Run(ctx context.Context) {
+	var claims sync.WaitGroup
+	defer claims.Wait()
+	claims.Go(func() { d.runClaims(ctx) })
 	select {
 	case <-d.wanted:
 	case <-ctx.Done():
@@ -83,7 +86,7 @@ func (d *Directory) index(ctx context.Context, after *string) *nodepb.Fault {
 		}
 		users, end, f := d.List(ctx, *after, indexPage)
 		if f == nil {
-			f = d.report(ctx, users)
+			f = d.askEach(ctx, users, nameReport)
 		}
 		switch {
 		case f != nil:
@@ -96,14 +99,22 @@ func (d *Directory) index(ctx context.Context, after *string) *nodepb.Fault {
 	}
 }
 
-// report makes the accounts reserve their spellings. A lower-case id needs no reservation.
-func (d *Directory) report(ctx context.Context, users []*nodepb.UserSummary) *nodepb.Fault {
+// nameReport makes an account reserve its spelling. A lower-case id needs no reservation.
+func nameReport(u *nodepb.UserSummary) *nodepb.Ask {
+	if u.GetUser() == ident.FoldUser(u.GetUser()) {
+		return nil
+	}
+	return &nodepb.Ask{User: u.GetUser(), Body: &nodepb.Ask_ReportName{ReportName: &nodepb.ReportName{}}}
+}
+
+// askEach sends the accounts their requests side by side. It skips those whose request is nil.
+func (d *Directory) askEach(ctx context.Context, users []*nodepb.UserSummary, request func(*nodepb.UserSummary) *nodepb.Ask) *nodepb.Fault {
 	var asks sync.WaitGroup
 	var first atomic.Pointer[nodepb.Fault]
 	for _, u := range users {
-		if id := u.GetUser(); id != ident.FoldUser(id) {
+		if q := request(u); q != nil {
 			asks.Go(func() {
-				_, f := d.ask(ctx, &nodepb.Ask{User: id, Body: &nodepb.Ask_ReportName{ReportName: &nodepb.ReportName{}}})
+				_, f := d.ask(ctx, q)
 				first.CompareAndSwap(nil, f)
 			})
 		}

@@ -15,6 +15,10 @@ type pool struct {
 	share        int
 	destinations map[string]*destination // those with a ready or running job
 	turns        []*destination          // those with a ready job and less than their share
+
+	// See aside.go.
+	successes uint64
+	guesses   int
 }
 
 type destination struct {

@@ -37,7 +37,7 @@ func newReports(with prometheus.Registerer, log *slog.Logger) (reports [job.Queu
 	if with != nil {
 		with.MustRegister(attempts, drops, seconds)
 	}
-	for q := range job.Queues {
+	for _, q := range []job.Queue{job.Webhooks, job.Push} {
 		name := q.String()
 		reports[q] = &report{
 			log: log.With("queue", name), seconds: seconds.WithLabelValues(name),
@@ -45,6 +45,7 @@ func newReports(with prometheus.Registerer, log *slog.Logger) (reports [job.Queu
 			full: drops.WithLabelValues(name, "full"), expiry: drops.WithLabelValues(name, "expired"), rejection: drops.WithLabelValues(name, "rejected"),
 		}
 	}
+	reports[job.Failed] = reports[job.Webhooks] // a lost event raises the same alarm from either queue
 	return reports
 }
 

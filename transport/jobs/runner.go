@@ -22,6 +22,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // failurePause is how long a worker rests after a failed attempt. It bounds the attempts at a dead
@@ -58,6 +59,7 @@ type term struct {
 	newest   map[sequence]*task // the last unfinished job of each key
 	waiting  map[*task]*time.Timer
 	finished [job.Queues][]uint64
+	aside    map[job.Ref]*storepb.Job // the finished jobs that move to the queue Failed
 }
 
 type sequence struct {
@@ -71,6 +73,7 @@ type task struct {
 	term     *term
 	next     *task // the following job with the same key
 	failures int
+	refusals refusals
 }
 
 // New returns a Runner without handlers. The jobs of a queue without one wait until they expire,
@@ -78,6 +81,7 @@ type task struct {
 func New(cfg Config) *Runner {
 	r := &Runner{cfg: cfg, reports: newReports(cfg.Registry, cfg.Log), terms: map[uint32]*term{}}
 	r.pools[job.Webhooks] = newPool(limits.WebhookWorkers, limits.WebhookWorkers)
+	r.pools[job.Failed] = newPool(limits.FailedWorkers, limits.FailedWorkers)
 	r.pools[job.Push] = newPool(limits.PushWorkers, limits.PushWorkersPerDestination)
 	return r
 }
@@ -92,7 +96,7 @@ func (r *Runner) Handle(queue job.Queue, h job.Handler) {
 	for _, tm := range r.terms {
 		for t, timer := range tm.waiting {
 			if t.Queue == queue && timer.Stop() {
-				t.failures = 0
+				t.failures, t.refusals = 0, refusals{}
 				timer.Reset(r.firstDelay(t))
 			}
 		}
@@ -108,12 +112,12 @@ func (r *Runner) Start(j job.Job) {
 	}
 	tm := r.terms[j.Shard]
 	if tm == nil {
-		tm = &term{newest: map[sequence]*task{}, waiting: map[*task]*time.Timer{}}
+		tm = &term{newest: map[sequence]*task{}, waiting: map[*task]*time.Timer{}, aside: map[job.Ref]*storepb.Job{}}
 		tm.ctx, tm.cancel = context.WithCancel(context.Background())
 		r.terms[j.Shard] = tm
 	}
 	t := &task{Job: j, term: tm}
-	if seq := (sequence{j.Queue, j.GetKey()}); seq.key != "" {
+	if seq := (sequence{j.Queue, j.GetKey()}); seq.key != "" && j.GetSetAside() == 0 {
 		before := tm.newest[seq]
 		tm.newest[seq] = t
 		if before != nil {
@@ -169,9 +173,9 @@ func (r *Runner) work(t *task) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for t != nil {
-		h, handlers := p.handler, p.handlers
+		h, handlers, successes := p.handler, p.handlers, p.successes
 		r.mu.Unlock()
-		retryAfter := r.attempt(t, h)
+		retryAfter := r.attempt(t, h, successes)
 		r.mu.Lock()
 		if handlers != p.handlers {
 			retryAfter = min(retryAfter, time.Millisecond)
@@ -192,7 +196,7 @@ func (r *Runner) work(t *task) {
 }
 
 // attempt runs a job once. It returns the time until the next attempt, or 0 if there is none.
-func (r *Runner) attempt(t *task, h job.Handler) (retryAfter time.Duration) {
+func (r *Runner) attempt(t *task, h job.Handler, successes uint64) (retryAfter time.Duration) {
 	report := r.reports[t.Queue]
 	if t.GetExpires() <= r.cfg.Expiry() {
 		report.expired()
@@ -206,7 +210,7 @@ func (r *Runner) attempt(t *task, h job.Handler) (retryAfter time.Duration) {
 			return 0 // settle ignores the jobs of a canceled term
 		}
 		report.attempted(result, time.Since(begin))
-		if result.Outcome != job.Retry {
+		if r.setsAside(t, result, successes) || result.Outcome != job.Retry {
 			return 0
 		}
 		t.failures++
@@ -248,7 +252,7 @@ func (r *Runner) settle(t *task, retryAfter time.Duration) {
 		tm.finished[t.Queue] = append(tm.finished[t.Queue], t.Number)
 		if t.next != nil {
 			r.schedule(t.next, r.firstDelay(t.next))
-		} else {
+		} else if t.GetSetAside() == 0 { // such a job is in no sequence
 			delete(tm.newest, sequence{t.Queue, t.GetKey()})
 		}
 	}

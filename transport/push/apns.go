@@ -56,6 +56,7 @@ type apns struct {
 	mu     sync.Mutex
 	token  string
 	issued time.Time // without a monotonic reading
+	forced time.Time // when a token was last discarded before its time
 }
 
 func newAPNs(cfg Config) *apns {
@@ -78,10 +79,17 @@ func (p *apns) baseURL(sandbox bool) string {
 // apnsHeaders and aps describe a generic alert that the app's notification service extension
 // can rewrite. A silent notification would not do: Apple delivers only a few of those an hour.
 func apnsHeaders(n Notification, now time.Time) map[string]string {
-	return map[string]string{"apns-push-type": "alert", "apns-priority": "10", "apns-expiration": strconv.FormatInt(now.Unix()+n.timeToLive(now), 10)}
+	priority := "10"
+	if n.BadgeOnly { // its type is alert too, as for anything that the user can see
+		priority = "5"
+	}
+	return map[string]string{"apns-push-type": "alert", "apns-priority": priority, "apns-expiration": strconv.FormatInt(now.Unix()+n.timeToLive(now), 10)}
 }
 
 func aps(n Notification) map[string]any {
+	if n.BadgeOnly {
+		return map[string]any{"badge": n.Badge}
+	}
 	text := "New message"
 	if n.Call {
 		text = "Incoming call"
@@ -95,15 +103,19 @@ func aps(n Notification) map[string]any {
 	return m
 }
 
-func (p *apns) send(ctx context.Context, target *storepb.ApnsTarget, n Notification) Result {
-	token, issued, err := p.providerToken(apnsTokenMaxAge)
+func (p *apns) send(ctx context.Context, target *storepb.PushTarget, n Notification) Result {
+	token, err := p.providerToken()
 	if err != nil {
 		return Result{Outcome: Refused, Err: fmt.Errorf("sign the provider token: %w", err)}
 	}
 	headers := apnsHeaders(n, p.now())
 	headers["apns-topic"], headers["authorization"] = p.Topic, "bearer "+token
-	address := p.baseURL(target.GetSandbox()) + "/3/device/" + url.PathEscape(target.GetToken())
-	response, err := postJSON(ctx, p.client, address, headers, map[string]any{"aps": aps(n), "rookery": n.payload()})
+	address := p.baseURL(target.GetApns().GetSandbox()) + "/3/device/" + url.PathEscape(target.GetApns().GetToken())
+	message := map[string]any{"aps": aps(n)}
+	if !n.BadgeOnly || target.GetBadges() { // an app that has not asked would take it for a message
+		message["rookery"] = n.payload()
+	}
+	response, err := postJSON(ctx, p.client, address, headers, message)
 	if err != nil {
 		return unanswered(err)
 	}
@@ -117,29 +129,36 @@ func (p *apns) send(ctx context.Context, target *storepb.ApnsTarget, n Notificat
 		r.Outcome = Gone
 	case body.Reason == "IdleTimeout":
 		r.Outcome = Retry
-	case body.Reason == "ExpiredProviderToken" && p.now().Sub(issued) >= apnsTokenMinAge:
-		if _, _, err := p.providerToken(apnsTokenMinAge); err == nil {
-			r.Outcome = Retry
-		}
 	case body.Reason == "ExpiredProviderToken":
-		r.Err = fmt.Errorf("%w; the token is new, so check this node's clock", r.Err)
+		r.renewed, r.Err = p.forget(token), fmt.Errorf("%w; check this node's clock", r.Err)
 	}
 	return r
 }
 
-// providerToken returns the current token, or a new one if that has reached maxAge.
-func (p *apns) providerToken(maxAge time.Duration) (string, time.Time, error) {
+// forget discards a token that Apple calls expired, and reports whether the next request gets another.
+// With a wrong clock every token is expired, so it discards only one in apnsTokenMinAge.
+func (p *apns) forget(refused string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now := p.now().Round(0); p.token == refused && now.Sub(p.forced).Abs() >= apnsTokenMinAge {
+		p.token, p.forced = "", now
+	}
+	return p.token != refused
+}
+
+// providerToken returns the current token, or a new one if that is old.
+func (p *apns) providerToken() (string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now().Round(0)
-	if p.token == "" || now.Sub(p.issued).Abs() >= maxAge { // the clock may have been set back
+	if p.token == "" || now.Sub(p.issued).Abs() >= apnsTokenMaxAge { // the clock may have been set back
 		t := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"iss": p.TeamID, "iat": now.Unix()})
 		t.Header["kid"] = p.KeyID
 		text, err := t.SignedString(p.Key)
 		if err != nil {
-			return "", time.Time{}, err
+			return "", err
 		}
 		p.token, p.issued = text, now
 	}
-	return p.token, p.issued, nil
+	return p.token, nil
 }

@@ -149,10 +149,13 @@ func TestAPNsTokenRenewal(t *testing.T) {
 	}
 	a.advance(20 * time.Minute)
 	a.locked(func() { a.ahead = 40 * time.Minute })
-	send("expired by Apple's clock", Retry)
-	send("the retry", Sent)
+	send("expired by Apple's clock", Sent)
 	a.locked(func() { a.ahead = 2 * time.Hour })
+	before := a.count()
 	send("a new token is expired too", Refused)
+	if n := a.count() - before; n != 1 {
+		t.Errorf("%d requests: the token was replaced twice within 20 minutes", n)
+	}
 }
 
 // Only a fault of the device's token drops the target. A mistake in the settings must not.
@@ -184,5 +187,24 @@ func TestAPNsErrors(t *testing.T) {
 	expect(t, "not configured", a.sender(Config{}).Send(t.Context(), appleTarget(appleDevice), message()), Refused, 0)
 	if _, err := ParseAPNsKey(pkcs8(must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader)))); err == nil {
 		t.Error("a key on another curve was accepted")
+	}
+}
+
+// A badge must show no alert, not even in an app that takes every payload for a message.
+func TestBadgeShowsNothing(t *testing.T) {
+	a := startApple(t)
+	sender, target, n := a.connect(func(*APNsConfig) {}), appleTarget(appleDevice), message()
+	n.BadgeOnly, n.Badge = true, 0
+	for _, want := range []string{`{"aps":{"badge":0}}`, `{"aps":{"badge":0},"rookery":{"type":"badge","user":"bob","device":2,"badge":0}}`} {
+		expect(t, "badge", sender.Send(t.Context(), target, n), Sent, 0)
+		a.locked(func() {
+			if a.body != want {
+				t.Errorf("got %s, want %s", a.body, want)
+			}
+		})
+		target.Badges = true
+	}
+	if got := string(must(json.Marshal(fcmMessage("t", n, a.now())))); !strings.Contains(got, `"priority":"NORMAL"`) || !strings.Contains(got, `{"aps":{"badge":0}}`) {
+		t.Errorf("FCM gets %s", got)
 	}
 }

@@ -86,10 +86,14 @@ func newFCM(cfg Config) *fcm {
 // device from Doze. It has no collapse key, because FCM throttles messages with one.
 func fcmMessage(token string, n Notification, now time.Time) map[string]any {
 	data, _ := json.Marshal(n.payload()) // strings and numbers always encode
+	priority := "HIGH"
+	if n.BadgeOnly { // Android lowers the priority for an app whose urgent messages show nothing
+		priority = "NORMAL"
+	}
 	return map[string]any{"message": map[string]any{
 		"token":   token,
 		"data":    map[string]string{"rookery": string(data)},
-		"android": map[string]string{"priority": "HIGH", "ttl": fmt.Sprintf("%ds", n.timeToLive(now))},
+		"android": map[string]string{"priority": priority, "ttl": fmt.Sprintf("%ds", n.timeToLive(now))},
 		"apns":    map[string]any{"headers": apnsHeaders(n, now), "payload": map[string]any{"aps": aps(n)}},
 	}}
 }
@@ -116,6 +120,7 @@ func (f *fcm) send(ctx context.Context, target *storepb.FcmTarget, n Notificatio
 		r.RetryAfter = cmp.Or(r.RetryAfter, fcmQuotaDelay)
 	case a.status == http.StatusUnauthorized && code != "THIRD_PARTY_AUTH_ERROR": // that one is about the project's APNs key
 		f.forget(ctx, token)
+		r.renewed = true
 	}
 	return r
 }

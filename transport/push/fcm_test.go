@@ -159,8 +159,9 @@ func TestFCMAccessToken(t *testing.T) {
 	g.advance(61 * time.Minute)
 	send(Sent, 2)
 	g.locked(func() { clear(g.tokens) })
-	send(Refused, 2)
 	send(Sent, 3)
+	g.locked(func() { g.status, g.body = 401, googleError("UNAUTHENTICATED", "") })
+	send(Refused, 4)
 }
 
 // Only a fault of the device's token drops the target. A mistake in the settings must not.

@@ -96,7 +96,7 @@ func validPort(port string) bool {
 func (g Guard) client(scheme string, cfg Config) *http.Client {
 	client, transport := newClient(cfg)
 	transport.Proxy = nil
-	transport.DialContext = (&net.Dialer{Timeout: cfg.Timeout, Control: func(_, address string, _ syscall.RawConn) error {
+	transport.DialContext = (&net.Dialer{Timeout: cfg.Timeout, Resolver: cfg.Resolver, Control: func(_, address string, _ syscall.RawConn) error {
 		at, err := netip.ParseAddrPort(address)
 		if err != nil {
 			return errPrivate

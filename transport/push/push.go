@@ -6,6 +6,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/x509"
 	"errors"
+	"net"
 	"strings"
 	"time"
 
@@ -36,6 +37,7 @@ type Config struct {
 
 	Timeout  time.Duration  // of one attempt
 	RootCAs  *x509.CertPool // default: the system's
+	Resolver *net.Resolver  // of Web Push endpoints; default: the system's
 	Now      func() time.Time
 	Registry prometheus.Registerer
 }
@@ -52,6 +54,8 @@ type Notification struct {
 	Urgent bool
 	// Badge is how many messages the user has not read.
 	Badge uint32
+	// BadgeOnly updates the badge and shows nothing. It has no conversation.
+	BadgeOnly bool
 	// Expires is when the notification becomes useless.
 	Expires time.Time
 }
@@ -61,7 +65,7 @@ type payload struct {
 	Type         string            `json:"type"`
 	User         string            `json:"user"`
 	Device       uint32            `json:"device"`
-	Conversation map[string]string `json:"conversation"`
+	Conversation map[string]string `json:"conversation,omitempty"`
 	Badge        uint32            `json:"badge"`
 	Urgent       bool              `json:"urgent,omitempty"`
 }
@@ -73,6 +77,8 @@ func (n Notification) payload() payload {
 	}
 	if n.Call {
 		p.Type = "call"
+	} else if n.BadgeOnly {
+		p.Type, p.Conversation = "badge", nil
 	}
 	return p
 }
@@ -102,6 +108,10 @@ type Result struct {
 	RetryAfter time.Duration
 	// Err is the cause, and may be logged. It is nil for Sent and Expired.
 	Err error
+	// Host is what the attempt has shown about the host of a Web Push endpoint.
+	Host Host
+
+	renewed bool // the service refused this node's credential, and the next request gets a new one
 }
 
 // The services, as the metrics name them.
@@ -147,7 +157,7 @@ func New(cfg Config) *Sender {
 	return s
 }
 
-// Send makes one attempt.
+// Send makes one attempt. If the service refuses this node's token, that includes a request with a new one.
 func (s *Sender) Send(ctx context.Context, target *storepb.PushTarget, n Notification) Result {
 	service := serviceOf(target)
 	if service == "" {
@@ -164,9 +174,13 @@ func (s *Sender) Send(ctx context.Context, target *storepb.PushTarget, n Notific
 	case service == serviceWebPush:
 		r = s.web.send(ctx, target.GetWebPush(), n)
 	case service == serviceAPNs:
-		r = s.apns.send(ctx, target.GetApns(), n)
+		if r = s.apns.send(ctx, target, n); r.renewed {
+			r = s.apns.send(ctx, target, n)
+		}
 	default:
-		r = s.fcm.send(ctx, target.GetFcm(), n)
+		if r = s.fcm.send(ctx, target.GetFcm(), n); r.renewed {
+			r = s.fcm.send(ctx, target.GetFcm(), n)
+		}
 	}
 	s.attempts.WithLabelValues(service, string(r.Outcome)).Inc()
 	return r

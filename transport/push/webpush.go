@@ -88,21 +88,24 @@ func (w *webPush) send(ctx context.Context, target *storepb.WebPushTarget, n Not
 	message, _ := json.Marshal(n.payload()) // strings and numbers always encode
 	private, public := encodeKey(key)
 	options := &webpush.Options{
-		RecordSize: webPushBytes, TTL: int(n.timeToLive(w.cfg.Now())), Urgency: webpush.UrgencyNormal, VAPIDPrivateKey: private, VAPIDPublicKey: public,
+		RecordSize: webPushBytes, TTL: int(n.timeToLive(w.cfg.Now())), Urgency: webpush.UrgencyHigh, VAPIDPrivateKey: private, VAPIDPublicKey: public,
 		HTTPClient: authorized{w.clients[endpoint.Scheme], "vapid t=" + token + ", k=" + public},
 	}
-	if n.Call || n.Urgent {
-		options.Urgency = webpush.UrgencyHigh
+	if n.BadgeOnly { // only high wakes a sleeping Android phone, which a badge is not worth
+		options.Urgency = webpush.UrgencyNormal
 	}
 	response, err := webpush.SendNotificationWithContext(ctx, message, &webpush.Subscription{
 		Endpoint: target.GetEndpoint(),
 		Keys:     webpush.Keys{P256dh: base64.StdEncoding.EncodeToString(target.GetP256Dh()), Auth: base64.StdEncoding.EncodeToString(target.GetAuth())},
 	}, options)
 	if err != nil {
-		return unanswered(err)
+		r := unanswered(err)
+		r.Host = hostAfter(ctx, w.cfg.Resolver, err)
+		return r
 	}
 	a := readAnswer(response, w.cfg.Now())
 	r := a.result("")
+	r.Host = HostExists
 	if a.status == http.StatusNotFound || a.status == http.StatusGone {
 		r.Outcome = Gone
 	}

@@ -52,7 +52,8 @@ func TestWebPushRequest(t *testing.T) {
 		})
 	}
 	const fourWeeks = 28 * 24 * 3600
-	send(message(), "normal", fourWeeks, fourWeeks, 1)
+	send(message(), "high", fourWeeks, fourWeeks, 1)
+	send(Notification{BadgeOnly: true, Expires: message().Expires}, "normal", fourWeeks, fourWeeks, 1)
 	longest := strings.Repeat("x", limits.UserID)
 	send(Notification{User: longest, Device: 1<<32 - 1, Conversation: longest, Badge: 1<<32 - 1, Urgent: true, Expires: s.now().Add(time.Hour)}, "high", 3000, 3600, 1)
 	s.advance(13 * time.Hour)
@@ -60,7 +61,7 @@ func TestWebPushRequest(t *testing.T) {
 
 	expect(t, "expired", sender.Send(t.Context(), webTarget(s.URL), Notification{Expires: s.now()}), Expired, 0)
 	var sent dto.Metric
-	if err := sender.attempts.WithLabelValues("webpush", "sent").Write(&sent); err != nil || sent.GetCounter().GetValue() != 3 || s.count() != 3 {
+	if err := sender.attempts.WithLabelValues("webpush", "sent").Write(&sent); err != nil || sent.GetCounter().GetValue() != 4 || s.count() != 4 {
 		t.Errorf("%v counted, %d received: %v", &sent, s.count(), err)
 	}
 	if got := origin(must(url.Parse("https://Push.Example.org:443/a"))); got != "https://push.example.org" {

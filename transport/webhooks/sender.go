@@ -40,8 +40,6 @@ func CheckURL(address string) error {
 	switch u, err := url.Parse(address); {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
 		return errors.New("must be an https:// or http:// URL with a host")
-	case u.User != nil:
-		return errors.New("must not contain a user name or password")
 	case u.Fragment != "":
 		return errors.New("must not contain a #fragment")
 	}
@@ -99,15 +97,19 @@ func (s *Sender) SendTo(ctx context.Context, address string, j job.Job) job.Resu
 	if err != nil {
 		return job.Result{Outcome: job.Drop, Err: errors.New("cannot build the request")}
 	}
+	if user := request.URL.User; user != nil {
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
+	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", "rookery")
 	request.Header["Idempotency-Key"] = nil // not sent; it lets net/http repeat the request if an idle connection has closed
-	s.currentSecrets().Sign(request.Header, "evt_"+j.ID(), time.Now(), body)
+	s.currentSecrets().Sign(request.Header, job.EventPrefix+j.ID(), time.Now(), body)
 
 	// Unlike a Client, a Transport follows no redirects and leaves the URL out of its errors.
 	response, err := s.transport.RoundTrip(request)
 	if err != nil {
-		return job.Result{Outcome: job.Retry, Err: fmt.Errorf("post to webhook-url: %w", err)}
+		return job.Result{Outcome: job.Retry, Blame: blameError(err), Err: fmt.Errorf("post to webhook-url: %w", err)}
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, limits.WebhookResponse) // only so that the connection is reused
 	response.Body.Close()
@@ -116,7 +118,7 @@ func (s *Sender) SendTo(ctx context.Context, address string, j job.Job) job.Resu
 	}
 	return job.Result{
 		Outcome: job.Retry, After: job.RetryAfter(response.Header.Get("Retry-After"), time.Now()),
-		Err: fmt.Errorf("webhook-url answered with status %d", response.StatusCode),
+		Err: fmt.Errorf("webhook-url answered with status %d", response.StatusCode), Blame: blameStatus(response.StatusCode),
 	}
 }
 

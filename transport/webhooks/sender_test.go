@@ -95,7 +95,7 @@ func TestResponses(t *testing.T) {
 		}
 	}
 	server.Close()
-	if got := s.Send(t.Context(), j); got.Outcome != job.Retry || strings.Contains(got.Err.Error(), "hush") {
+	if got := s.Send(t.Context(), j); got.Outcome != job.Retry || got.Blame != job.BlameNone || strings.Contains(got.Err.Error(), "hush") {
 		t.Errorf("without a receiver: %+v", got)
 	}
 }

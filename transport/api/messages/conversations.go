@@ -23,9 +23,10 @@ const conversationsWeight = 4
 func ConversationRoutes() rest.Routes {
 	gate := rest.FromLevel(feature.Jobs, "the conversation list")
 	return rest.Routes{
-		"GET /v1/conversations":                        rest.AuthenticatedAt(conversationsWeight, gate(listConversations)),
-		"PUT /v1/conversations/{conversation}/mute":    rest.AuthenticatedChange(gate(setMute(true))),
-		"DELETE /v1/conversations/{conversation}/mute": rest.AuthenticatedChange(gate(setMute(false))),
+		"GET /v1/conversations":                         rest.AuthenticatedAt(conversationsWeight, gate(listConversations)),
+		"PUT /v1/conversations/{conversation}/mute":     rest.AuthenticatedChange(gate(setMute(true))),
+		"DELETE /v1/conversations/{conversation}/mute":  rest.AuthenticatedChange(gate(setMute(false))),
+		"POST /v1/conversations/{conversation}/dismiss": rest.AuthenticatedChange(rest.FromLevel(feature.Recovery, "dismissing messages")(dismiss)),
 	}
 }
 

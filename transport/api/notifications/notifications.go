@@ -46,6 +46,11 @@ func (a *API) putPushTarget(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if err := a.Sender.Configured(target); err != nil {
 		return rest.Reply{}, fault.New(fault.FailedPrecondition, "", "%v", err)
 	}
+	if target.GetShared() || target.GetBadges() {
+		if f := c.Level().Require(feature.Recovery, "shared or badges"); f != nil {
+			return rest.Reply{}, f
+		}
+	}
 	target.Destination = push.Destination(target)
 	return setPushTarget(c, target)
 }
@@ -59,6 +64,7 @@ func setPushTarget(c *rest.Call, target *storepb.PushTarget) (rest.Reply, *nodep
 func readPushTarget(c *rest.Call) (*storepb.PushTarget, *nodepb.Fault) {
 	var (
 		web, apns, fcm = &storepb.WebPushTarget{}, &storepb.ApnsTarget{}, &storepb.FcmTarget{}
+		target         = &storepb.PushTarget{}
 		p256dh, auth   string
 		expiration     uint64 // ignored: the push service answers 404 or 410 after it
 	)
@@ -66,14 +72,18 @@ func readPushTarget(c *rest.Call) (*storepb.PushTarget, *nodepb.Fault) {
 		"webPush": rest.Fields{"endpoint": &web.Endpoint, "expirationTime": &expiration, "keys": rest.Fields{"p256dh": &p256dh, "auth": &auth}},
 		"apns":    rest.Fields{"token": &apns.Token, "sandbox": &apns.Sandbox},
 		"fcm":     rest.Fields{"token": &fcm.Token},
-	})
+		"shared":  &target.Shared,
+		"badges":  &target.Badges,
+	}, "shared", "badges")
 	switch {
 	case f != nil:
 		return nil, f
 	case given == "apns":
-		return &storepb.PushTarget{Service: &storepb.PushTarget_Apns{Apns: apns}}, nil
+		target.Service = &storepb.PushTarget_Apns{Apns: apns}
+		return target, nil
 	case given == "fcm":
-		return &storepb.PushTarget{Service: &storepb.PushTarget_Fcm{Fcm: fcm}}, nil
+		target.Service = &storepb.PushTarget_Fcm{Fcm: fcm}
+		return target, nil
 	}
 	// Android's encoder breaks lines, which protobuf's JSON mapping would refuse.
 	var err error
@@ -83,5 +93,6 @@ func readPushTarget(c *rest.Call) (*storepb.PushTarget, *nodepb.Fault) {
 	if web.Auth, err = plaintext.Base64(auth); err != nil {
 		return nil, rest.Invalid("webPush.keys.auth", "must be base64url")
 	}
-	return &storepb.PushTarget{Service: &storepb.PushTarget_WebPush{WebPush: web}}, nil
+	target.Service = &storepb.PushTarget_WebPush{WebPush: web}
+	return target, nil
 }

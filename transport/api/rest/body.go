@@ -331,7 +331,8 @@ func DistinctUsers(field string, ids []string, most int) ([]string, *nodepb.Faul
 }
 
 // ReadOneOf reads a body that must have exactly one of the fields, and returns that field's name.
-func (c *Call) ReadOneOf(names string, into Fields) (given string, f *nodepb.Fault) {
+// The fields named in options do not count.
+func (c *Call) ReadOneOf(names string, into Fields, options ...string) (given string, f *nodepb.Fault) {
 	var members []strictjson.Member
 	if f := c.Body(func(data []byte) *nodepb.Fault {
 		if data == nil {
@@ -342,7 +343,7 @@ func (c *Call) ReadOneOf(names string, into Fields) (given string, f *nodepb.Fau
 	}); f != nil {
 		return "", f
 	}
-	members = slices.DeleteFunc(members, func(m strictjson.Member) bool { return strictjson.IsNull(m.Value) })
+	members = slices.DeleteFunc(members, func(m strictjson.Member) bool { return strictjson.IsNull(m.Value) || slices.Contains(options, m.Name) })
 	if len(members) != 1 {
 		return "", Invalid("body", "must have exactly one of "+names)
 	}

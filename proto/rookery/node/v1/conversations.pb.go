@@ -285,6 +285,60 @@ func (x *SetMute) GetGeneration() uint32 {
 	return 0
 }
 
+// Dismiss, from feature level Recovery on, takes messages out of the unread count without
+// reading them. Answered by Done.
+type Dismiss struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
+	Orders        []uint64               `protobuf:"varint,2,rep,packed,name=orders,proto3" json:"orders,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Dismiss) Reset() {
+	*x = Dismiss{}
+	mi := &file_rookery_node_v1_conversations_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Dismiss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Dismiss) ProtoMessage() {}
+
+func (x *Dismiss) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_conversations_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
+func (*Dismiss) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_conversations_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Dismiss) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
+func (x *Dismiss) GetOrders() []uint64 {
+	if x != nil {
+		return x.Orders
+	}
+	return nil
+}
+
 var File_rookery_node_v1_conversations_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_conversations_proto_rawDesc = "" +
@@ -310,7 +364,10 @@ const file_rookery_node_v1_conversations_proto_rawDesc = "" +
 	"\x05until\x18\x03 \x01(\x04R\x05until\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x04 \x01(\rR\n" +
-	"generationB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"generation\"5\n" +
+	"\aDismiss\x12\x12\n" +
+	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x16\n" +
+	"\x06orders\x18\x02 \x03(\x04R\x06ordersB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_conversations_proto_rawDescOnce sync.Once
@@ -324,12 +381,13 @@ func file_rookery_node_v1_conversations_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_conversations_proto_rawDescData
 }
 
-var file_rookery_node_v1_conversations_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_rookery_node_v1_conversations_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_rookery_node_v1_conversations_proto_goTypes = []any{
 	(*ListConversations)(nil),   // 0: rookery.node.v1.ListConversations
 	(*ConversationList)(nil),    // 1: rookery.node.v1.ConversationList
 	(*ConversationSummary)(nil), // 2: rookery.node.v1.ConversationSummary
 	(*SetMute)(nil),             // 3: rookery.node.v1.SetMute
+	(*Dismiss)(nil),             // 4: rookery.node.v1.Dismiss
 }
 var file_rookery_node_v1_conversations_proto_depIdxs = []int32{
 	2, // 0: rookery.node.v1.ConversationList.conversations:type_name -> rookery.node.v1.ConversationSummary
@@ -351,7 +409,7 @@ func file_rookery_node_v1_conversations_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_conversations_proto_rawDesc), len(file_rookery_node_v1_conversations_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1085,6 +1085,10 @@ type Ask struct {
 	//	*Ask_SetMute
 	//	*Ask_PutKeys
 	//	*Ask_GetKeys
+	//	*Ask_ClaimPush
+	//	*Ask_NotePushHost
+	//	*Ask_Dismiss
+	//	*Ask_FailedJobs
 	//	*Ask_GetVault
 	//	*Ask_PutVault
 	//	*Ask_DeleteVault
@@ -1561,6 +1565,42 @@ func (x *Ask) GetGetKeys() *GetKeys {
 	return nil
 }
 
+func (x *Ask) GetClaimPush() *ClaimPush {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ClaimPush); ok {
+			return x.ClaimPush
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetNotePushHost() *NotePushHost {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_NotePushHost); ok {
+			return x.NotePushHost
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetDismiss() *Dismiss {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_Dismiss); ok {
+			return x.Dismiss
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetFailedJobs() *FailedJobs {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_FailedJobs); ok {
+			return x.FailedJobs
+		}
+	}
+	return nil
+}
+
 func (x *Ask) GetGetVault() *GetVault {
 	if x != nil {
 		if x, ok := x.Body.(*Ask_GetVault); ok {
@@ -1788,8 +1828,24 @@ type Ask_GetKeys struct {
 	GetKeys *GetKeys `protobuf:"bytes,111,opt,name=get_keys,json=getKeys,proto3,oneof"`
 }
 
-type Ask_GetVault struct {
+type Ask_ClaimPush struct {
 	// From feature level Recovery on.
+	ClaimPush *ClaimPush `protobuf:"bytes,95,opt,name=claim_push,json=claimPush,proto3,oneof"`
+}
+
+type Ask_NotePushHost struct {
+	NotePushHost *NotePushHost `protobuf:"bytes,96,opt,name=note_push_host,json=notePushHost,proto3,oneof"`
+}
+
+type Ask_Dismiss struct {
+	Dismiss *Dismiss `protobuf:"bytes,97,opt,name=dismiss,proto3,oneof"`
+}
+
+type Ask_FailedJobs struct {
+	FailedJobs *FailedJobs `protobuf:"bytes,98,opt,name=failed_jobs,json=failedJobs,proto3,oneof"` // to a directory
+}
+
+type Ask_GetVault struct {
 	GetVault *GetVault `protobuf:"bytes,130,opt,name=get_vault,json=getVault,proto3,oneof"`
 }
 
@@ -1894,6 +1950,14 @@ func (*Ask_SetMute) isAsk_Body() {}
 func (*Ask_PutKeys) isAsk_Body() {}
 
 func (*Ask_GetKeys) isAsk_Body() {}
+
+func (*Ask_ClaimPush) isAsk_Body() {}
+
+func (*Ask_NotePushHost) isAsk_Body() {}
+
+func (*Ask_Dismiss) isAsk_Body() {}
+
+func (*Ask_FailedJobs) isAsk_Body() {}
 
 func (*Ask_GetVault) isAsk_Body() {}
 
@@ -3946,6 +4010,7 @@ type Answer struct {
 	//	*Answer_Statuses
 	//	*Answer_Push
 	//	*Answer_Conversations
+	//	*Answer_FailedJobs
 	//	*Answer_Keys
 	//	*Answer_Vault
 	Body          isAnswer_Body `protobuf_oneof:"body"`
@@ -4231,6 +4296,15 @@ func (x *Answer) GetConversations() *ConversationList {
 	return nil
 }
 
+func (x *Answer) GetFailedJobs() *FailedJobList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_FailedJobs); ok {
+			return x.FailedJobs
+		}
+	}
+	return nil
+}
+
 func (x *Answer) GetKeys() *Keys {
 	if x != nil {
 		if x, ok := x.Body.(*Answer_Keys); ok {
@@ -4357,6 +4431,10 @@ type Answer_Conversations struct {
 	Conversations *ConversationList `protobuf:"bytes,91,opt,name=conversations,proto3,oneof"`
 }
 
+type Answer_FailedJobs struct {
+	FailedJobs *FailedJobList `protobuf:"bytes,92,opt,name=failed_jobs,json=failedJobs,proto3,oneof"`
+}
+
 type Answer_Keys struct {
 	Keys *Keys `protobuf:"bytes,110,opt,name=keys,proto3,oneof"`
 }
@@ -4416,6 +4494,8 @@ func (*Answer_Statuses) isAnswer_Body() {}
 func (*Answer_Push) isAnswer_Body() {}
 
 func (*Answer_Conversations) isAnswer_Body() {}
+
+func (*Answer_FailedJobs) isAnswer_Body() {}
 
 func (*Answer_Keys) isAnswer_Body() {}
 
@@ -6756,11 +6836,13 @@ func (*ManageUser_Banned) isManageUser_Body() {}
 func (*ManageUser_Delete) isManageUser_Body() {}
 
 type UserSummary struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Created       uint64                 `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
-	Banned        bool                   `protobuf:"varint,4,opt,name=banned,proto3" json:"banned,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	User    string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Name    string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Created uint64                 `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Banned  bool                   `protobuf:"varint,4,opt,name=banned,proto3" json:"banned,omitempty"`
+	// push_unclaimed is set if the account needs a ClaimPush.
+	PushUnclaimed bool `protobuf:"varint,5,opt,name=push_unclaimed,json=pushUnclaimed,proto3" json:"push_unclaimed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6819,6 +6901,13 @@ func (x *UserSummary) GetCreated() uint64 {
 func (x *UserSummary) GetBanned() bool {
 	if x != nil {
 		return x.Banned
+	}
+	return false
+}
+
+func (x *UserSummary) GetPushUnclaimed() bool {
+	if x != nil {
+		return x.PushUnclaimed
 	}
 	return false
 }
@@ -7142,7 +7231,7 @@ var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1erookery/node/v1/contacts.proto\x1a#rookery/node/v1/conversations.proto\x1a\x1arookery/node/v1/keys.proto\x1a\x1brookery/node/v1/media.proto\x1a\x1arookery/node/v1/push.proto\x1a\x1brookery/node/v1/vault.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
+	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1erookery/node/v1/contacts.proto\x1a#rookery/node/v1/conversations.proto\x1a\x1arookery/node/v1/jobs.proto\x1a\x1arookery/node/v1/keys.proto\x1a\x1brookery/node/v1/media.proto\x1a\x1arookery/node/v1/push.proto\x1a\x1brookery/node/v1/vault.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
 	"\x06Origin\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x16\n" +
@@ -7222,7 +7311,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xfe\x18\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xf8\x1a\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -7289,7 +7378,13 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x12list_conversations\x18] \x01(\v2\".rookery.node.v1.ListConversationsH\x00R\x11listConversations\x125\n" +
 	"\bset_mute\x18^ \x01(\v2\x18.rookery.node.v1.SetMuteH\x00R\asetMute\x125\n" +
 	"\bput_keys\x18n \x01(\v2\x18.rookery.node.v1.PutKeysH\x00R\aputKeys\x125\n" +
-	"\bget_keys\x18o \x01(\v2\x18.rookery.node.v1.GetKeysH\x00R\agetKeys\x129\n" +
+	"\bget_keys\x18o \x01(\v2\x18.rookery.node.v1.GetKeysH\x00R\agetKeys\x12;\n" +
+	"\n" +
+	"claim_push\x18_ \x01(\v2\x1a.rookery.node.v1.ClaimPushH\x00R\tclaimPush\x12E\n" +
+	"\x0enote_push_host\x18` \x01(\v2\x1d.rookery.node.v1.NotePushHostH\x00R\fnotePushHost\x124\n" +
+	"\adismiss\x18a \x01(\v2\x18.rookery.node.v1.DismissH\x00R\adismiss\x12>\n" +
+	"\vfailed_jobs\x18b \x01(\v2\x1b.rookery.node.v1.FailedJobsH\x00R\n" +
+	"failedJobs\x129\n" +
 	"\tget_vault\x18\x82\x01 \x01(\v2\x19.rookery.node.v1.GetVaultH\x00R\bgetVault\x129\n" +
 	"\tput_vault\x18\x83\x01 \x01(\v2\x19.rookery.node.v1.PutVaultH\x00R\bputVault\x12B\n" +
 	"\fdelete_vault\x18\x84\x01 \x01(\v2\x1c.rookery.node.v1.DeleteVaultH\x00R\vdeleteVault\x12?\n" +
@@ -7443,7 +7538,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\xe5\f\n" +
+	"\x05Woken\"\xa8\r\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -7474,7 +7569,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\bcontacts\x18? \x01(\v2\x1c.rookery.node.v1.ContactListH\x00R\bcontacts\x129\n" +
 	"\bstatuses\x18@ \x01(\v2\x1b.rookery.node.v1.StatusListH\x00R\bstatuses\x12/\n" +
 	"\x04push\x18Z \x01(\v2\x19.rookery.node.v1.PushViewH\x00R\x04push\x12I\n" +
-	"\rconversations\x18[ \x01(\v2!.rookery.node.v1.ConversationListH\x00R\rconversations\x12+\n" +
+	"\rconversations\x18[ \x01(\v2!.rookery.node.v1.ConversationListH\x00R\rconversations\x12A\n" +
+	"\vfailed_jobs\x18\\ \x01(\v2\x1e.rookery.node.v1.FailedJobListH\x00R\n" +
+	"failedJobs\x12+\n" +
 	"\x04keys\x18n \x01(\v2\x15.rookery.node.v1.KeysH\x00R\x04keys\x12/\n" +
 	"\x05vault\x18\x82\x01 \x01(\v2\x16.rookery.node.v1.VaultH\x00R\x05vaultB\x06\n" +
 	"\x04body\"\x06\n" +
@@ -7641,12 +7738,13 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06unlink\x18\x03 \x01(\rH\x00R\x06unlink\x12\x18\n" +
 	"\x06banned\x18\x04 \x01(\bH\x00R\x06banned\x12\x18\n" +
 	"\x06delete\x18\x05 \x01(\bH\x00R\x06deleteB\x06\n" +
-	"\x04body\"g\n" +
+	"\x04body\"\x8e\x01\n" +
 	"\vUserSummary\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\acreated\x18\x03 \x01(\x04R\acreated\x12\x16\n" +
-	"\x06banned\x18\x04 \x01(\bR\x06banned\"\x82\x02\n" +
+	"\x06banned\x18\x04 \x01(\bR\x06banned\x12%\n" +
+	"\x0epush_unclaimed\x18\x05 \x01(\bR\rpushUnclaimed\"\x82\x02\n" +
 	"\vUserDetails\x126\n" +
 	"\asummary\x18\x01 \x01(\v2\x1c.rookery.node.v1.UserSummaryR\asummary\x12!\n" +
 	"\fhas_password\x18\x02 \x01(\bR\vhasPassword\x128\n" +
@@ -7790,28 +7888,33 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*SetMute)(nil),           // 104: rookery.node.v1.SetMute
 	(*PutKeys)(nil),           // 105: rookery.node.v1.PutKeys
 	(*GetKeys)(nil),           // 106: rookery.node.v1.GetKeys
-	(*GetVault)(nil),          // 107: rookery.node.v1.GetVault
-	(*PutVault)(nil),          // 108: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),       // 109: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),        // 110: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),        // 111: rookery.node.v1.HasAccount
-	(v1.Profile_Privacy)(0),   // 112: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 113: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 114: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 115: rookery.node.v1.UploadsView
-	(*ContactList)(nil),       // 116: rookery.node.v1.ContactList
-	(*StatusList)(nil),        // 117: rookery.node.v1.StatusList
-	(*PushView)(nil),          // 118: rookery.node.v1.PushView
-	(*ConversationList)(nil),  // 119: rookery.node.v1.ConversationList
-	(*Keys)(nil),              // 120: rookery.node.v1.Keys
-	(*Vault)(nil),             // 121: rookery.node.v1.Vault
-	(*v1.DeviceRow)(nil),      // 122: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 123: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 124: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 125: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 126: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 127: rookery.store.v1.GroupMember.Role
-	(*v1.GroupTimer)(nil),     // 128: rookery.store.v1.GroupTimer
+	(*ClaimPush)(nil),         // 107: rookery.node.v1.ClaimPush
+	(*NotePushHost)(nil),      // 108: rookery.node.v1.NotePushHost
+	(*Dismiss)(nil),           // 109: rookery.node.v1.Dismiss
+	(*FailedJobs)(nil),        // 110: rookery.node.v1.FailedJobs
+	(*GetVault)(nil),          // 111: rookery.node.v1.GetVault
+	(*PutVault)(nil),          // 112: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),       // 113: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),        // 114: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),        // 115: rookery.node.v1.HasAccount
+	(v1.Profile_Privacy)(0),   // 116: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 117: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 118: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 119: rookery.node.v1.UploadsView
+	(*ContactList)(nil),       // 120: rookery.node.v1.ContactList
+	(*StatusList)(nil),        // 121: rookery.node.v1.StatusList
+	(*PushView)(nil),          // 122: rookery.node.v1.PushView
+	(*ConversationList)(nil),  // 123: rookery.node.v1.ConversationList
+	(*FailedJobList)(nil),     // 124: rookery.node.v1.FailedJobList
+	(*Keys)(nil),              // 125: rookery.node.v1.Keys
+	(*Vault)(nil),             // 126: rookery.node.v1.Vault
+	(*v1.DeviceRow)(nil),      // 127: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 128: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 129: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 130: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 131: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 132: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),     // 133: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -7869,91 +7972,96 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	104, // 52: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
 	105, // 53: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
 	106, // 54: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
-	107, // 55: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	108, // 56: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	109, // 57: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	110, // 58: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	111, // 59: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
-	112, // 60: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 61: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 62: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 63: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	113, // 64: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 65: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 66: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 67: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	113, // 68: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	36,  // 69: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 70: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 71: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 72: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 73: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 74: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 75: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 76: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 77: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 78: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 79: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 80: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 81: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 82: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 83: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 84: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 85: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	70,  // 86: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	71,  // 87: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	72,  // 88: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	69,  // 89: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	78,  // 90: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	81,  // 91: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	84,  // 92: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	87,  // 93: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	88,  // 94: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	114, // 95: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	115, // 96: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	116, // 97: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	117, // 98: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	118, // 99: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	119, // 100: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	120, // 101: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	121, // 102: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	122, // 103: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	123, // 104: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 105: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	58,  // 106: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	59,  // 107: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	60,  // 108: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	61,  // 109: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	62,  // 110: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	63,  // 111: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	64,  // 112: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	65,  // 113: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	66,  // 114: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	67,  // 115: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	68,  // 116: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	124, // 117: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	125, // 118: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	126, // 119: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	126, // 120: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	127, // 121: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	124, // 122: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	127, // 123: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	128, // 124: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
-	125, // 125: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 126: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 127: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	113, // 128: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	113, // 129: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 130: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	83,  // 131: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	85,  // 132: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	122, // 133: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	83,  // 134: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	135, // [135:135] is the sub-list for method output_type
-	135, // [135:135] is the sub-list for method input_type
-	135, // [135:135] is the sub-list for extension type_name
-	135, // [135:135] is the sub-list for extension extendee
-	0,   // [0:135] is the sub-list for field type_name
+	107, // 55: rookery.node.v1.Ask.claim_push:type_name -> rookery.node.v1.ClaimPush
+	108, // 56: rookery.node.v1.Ask.note_push_host:type_name -> rookery.node.v1.NotePushHost
+	109, // 57: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
+	110, // 58: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
+	111, // 59: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	112, // 60: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	113, // 61: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	114, // 62: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	115, // 63: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	116, // 64: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 65: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 66: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 67: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	117, // 68: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 69: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 70: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 71: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	117, // 72: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	36,  // 73: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 74: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 75: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 76: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 77: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 78: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 79: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 80: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 81: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 82: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 83: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 84: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 85: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 86: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 87: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 88: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 89: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	70,  // 90: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	71,  // 91: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	72,  // 92: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	69,  // 93: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	78,  // 94: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	81,  // 95: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	84,  // 96: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	87,  // 97: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	88,  // 98: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	118, // 99: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	119, // 100: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	120, // 101: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	121, // 102: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	122, // 103: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	123, // 104: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	124, // 105: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
+	125, // 106: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	126, // 107: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	127, // 108: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	128, // 109: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 110: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	58,  // 111: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	59,  // 112: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	60,  // 113: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	61,  // 114: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	62,  // 115: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	63,  // 116: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	64,  // 117: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	65,  // 118: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	66,  // 119: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	67,  // 120: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	68,  // 121: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	129, // 122: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	130, // 123: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	131, // 124: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	131, // 125: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	132, // 126: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	129, // 127: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	132, // 128: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	133, // 129: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	130, // 130: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 131: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 132: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	117, // 133: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	117, // 134: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 135: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	83,  // 136: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	85,  // 137: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	127, // 138: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	83,  // 139: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	140, // [140:140] is the sub-list for method output_type
+	140, // [140:140] is the sub-list for method input_type
+	140, // [140:140] is the sub-list for extension type_name
+	140, // [140:140] is the sub-list for extension extendee
+	0,   // [0:140] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -7963,6 +8071,7 @@ func file_rookery_node_v1_node_proto_init() {
 	}
 	file_rookery_node_v1_contacts_proto_init()
 	file_rookery_node_v1_conversations_proto_init()
+	file_rookery_node_v1_jobs_proto_init()
 	file_rookery_node_v1_keys_proto_init()
 	file_rookery_node_v1_media_proto_init()
 	file_rookery_node_v1_push_proto_init()
@@ -8012,6 +8121,10 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_SetMute)(nil),
 		(*Ask_PutKeys)(nil),
 		(*Ask_GetKeys)(nil),
+		(*Ask_ClaimPush)(nil),
+		(*Ask_NotePushHost)(nil),
+		(*Ask_Dismiss)(nil),
+		(*Ask_FailedJobs)(nil),
 		(*Ask_GetVault)(nil),
 		(*Ask_PutVault)(nil),
 		(*Ask_DeleteVault)(nil),
@@ -8050,6 +8163,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_Statuses)(nil),
 		(*Answer_Push)(nil),
 		(*Answer_Conversations)(nil),
+		(*Answer_FailedJobs)(nil),
 		(*Answer_Keys)(nil),
 		(*Answer_Vault)(nil),
 	}

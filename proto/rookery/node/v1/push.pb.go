@@ -224,6 +224,114 @@ func (x *PushView) GetBadge() uint32 {
 	return 0
 }
 
+// ClaimPush, from feature level Recovery on, claims the tokens of targets that were set below that
+// level. It comes from a node. Done answers it when the claim of device, if there is one, is settled.
+type ClaimPush struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimPush) Reset() {
+	*x = ClaimPush{}
+	mi := &file_rookery_node_v1_push_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimPush) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimPush) ProtoMessage() {}
+
+func (x *ClaimPush) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_push_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimPush.ProtoReflect.Descriptor instead.
+func (*ClaimPush) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_push_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ClaimPush) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+// NotePushHost, from feature level Recovery on, says whether the host of a target's endpoint
+// exists. It comes from a node, and is answered by Done.
+type NotePushHost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	Target        *v1.PushTarget         `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
+	Unresolved    bool                   `protobuf:"varint,3,opt,name=unresolved,proto3" json:"unresolved,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NotePushHost) Reset() {
+	*x = NotePushHost{}
+	mi := &file_rookery_node_v1_push_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NotePushHost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NotePushHost) ProtoMessage() {}
+
+func (x *NotePushHost) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_push_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NotePushHost.ProtoReflect.Descriptor instead.
+func (*NotePushHost) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_push_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *NotePushHost) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *NotePushHost) GetTarget() *v1.PushTarget {
+	if x != nil {
+		return x.Target
+	}
+	return nil
+}
+
+func (x *NotePushHost) GetUnresolved() bool {
+	if x != nil {
+		return x.Unresolved
+	}
+	return false
+}
+
 var File_rookery_node_v1_push_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_push_proto_rawDesc = "" +
@@ -238,7 +346,15 @@ const file_rookery_node_v1_push_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\v2\x19.rookery.store.v1.PushJobR\x03job\"V\n" +
 	"\bPushView\x124\n" +
 	"\x06target\x18\x01 \x01(\v2\x1c.rookery.store.v1.PushTargetR\x06target\x12\x14\n" +
-	"\x05badge\x18\x02 \x01(\rR\x05badgeB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\x05badge\x18\x02 \x01(\rR\x05badge\"#\n" +
+	"\tClaimPush\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\"|\n" +
+	"\fNotePushHost\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\x124\n" +
+	"\x06target\x18\x02 \x01(\v2\x1c.rookery.store.v1.PushTargetR\x06target\x12\x1e\n" +
+	"\n" +
+	"unresolved\x18\x03 \x01(\bR\n" +
+	"unresolvedB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_push_proto_rawDescOnce sync.Once
@@ -252,25 +368,28 @@ func file_rookery_node_v1_push_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_push_proto_rawDescData
 }
 
-var file_rookery_node_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_rookery_node_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_rookery_node_v1_push_proto_goTypes = []any{
 	(*SetPushTarget)(nil),  // 0: rookery.node.v1.SetPushTarget
 	(*DropPushTarget)(nil), // 1: rookery.node.v1.DropPushTarget
 	(*GetPush)(nil),        // 2: rookery.node.v1.GetPush
 	(*PushView)(nil),       // 3: rookery.node.v1.PushView
-	(*v1.PushTarget)(nil),  // 4: rookery.store.v1.PushTarget
-	(*v1.PushJob)(nil),     // 5: rookery.store.v1.PushJob
+	(*ClaimPush)(nil),      // 4: rookery.node.v1.ClaimPush
+	(*NotePushHost)(nil),   // 5: rookery.node.v1.NotePushHost
+	(*v1.PushTarget)(nil),  // 6: rookery.store.v1.PushTarget
+	(*v1.PushJob)(nil),     // 7: rookery.store.v1.PushJob
 }
 var file_rookery_node_v1_push_proto_depIdxs = []int32{
-	4, // 0: rookery.node.v1.SetPushTarget.target:type_name -> rookery.store.v1.PushTarget
-	4, // 1: rookery.node.v1.DropPushTarget.target:type_name -> rookery.store.v1.PushTarget
-	5, // 2: rookery.node.v1.GetPush.job:type_name -> rookery.store.v1.PushJob
-	4, // 3: rookery.node.v1.PushView.target:type_name -> rookery.store.v1.PushTarget
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	6, // 0: rookery.node.v1.SetPushTarget.target:type_name -> rookery.store.v1.PushTarget
+	6, // 1: rookery.node.v1.DropPushTarget.target:type_name -> rookery.store.v1.PushTarget
+	7, // 2: rookery.node.v1.GetPush.job:type_name -> rookery.store.v1.PushJob
+	6, // 3: rookery.node.v1.PushView.target:type_name -> rookery.store.v1.PushTarget
+	6, // 4: rookery.node.v1.NotePushHost.target:type_name -> rookery.store.v1.PushTarget
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_push_proto_init() }
@@ -284,7 +403,7 @@ func file_rookery_node_v1_push_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_push_proto_rawDesc), len(file_rookery_node_v1_push_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

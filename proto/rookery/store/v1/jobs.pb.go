@@ -41,8 +41,11 @@ type Job struct {
 	Expires uint64 `protobuf:"varint,5,opt,name=expires,proto3" json:"expires,omitempty"`
 	// created is set by the host.
 	Created uint64 `protobuf:"varint,6,opt,name=created,proto3" json:"created,omitempty"`
-	// id, from feature level Recovery on, is set when a restore moves the job to another shard.
-	Id            string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
+	// id, from feature level Recovery on, is set when the job moves to another shard or queue.
+	Id string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
+	// From feature level Recovery on: when the job was first set aside, and its last error.
+	SetAside      uint64 `protobuf:"varint,8,opt,name=set_aside,json=setAside,proto3" json:"set_aside,omitempty"`
+	Error         string `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -122,6 +125,20 @@ func (x *Job) GetCreated() uint64 {
 func (x *Job) GetId() string {
 	if x != nil {
 		return x.Id
+	}
+	return ""
+}
+
+func (x *Job) GetSetAside() uint64 {
+	if x != nil {
+		return x.SetAside
+	}
+	return 0
+}
+
+func (x *Job) GetError() string {
+	if x != nil {
+		return x.Error
 	}
 	return ""
 }
@@ -308,7 +325,7 @@ var File_rookery_store_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/store.proto\"\xb0\x01\n" +
+	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/store.proto\"\xe3\x01\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12 \n" +
@@ -317,7 +334,9 @@ const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"not_before\x18\x04 \x01(\x04R\tnotBefore\x12\x18\n" +
 	"\aexpires\x18\x05 \x01(\x04R\aexpires\x12\x18\n" +
 	"\acreated\x18\x06 \x01(\x04R\acreated\x12\x0e\n" +
-	"\x02id\x18\a \x01(\tR\x02id\"c\n" +
+	"\x02id\x18\a \x01(\tR\x02id\x12\x1b\n" +
+	"\tset_aside\x18\b \x01(\x04R\bsetAside\x12\x14\n" +
+	"\x05error\x18\t \x01(\tR\x05error\"c\n" +
 	"\vJobQueueRow\x12\x18\n" +
 	"\adeleted\x18\x01 \x01(\x04R\adeleted\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x12\n" +

@@ -24,7 +24,7 @@ const (
 )
 
 // PushTarget is where a device gets its notifications. It is keyed by the device. The API
-// validates it, and the actor reads only destination.
+// validates it.
 type PushTarget struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Service:
@@ -34,7 +34,14 @@ type PushTarget struct {
 	//	*PushTarget_Fcm
 	Service isPushTarget_Service `protobuf_oneof:"service"`
 	// destination groups jobs by the server that they call: a host, "apns" or "fcm".
-	Destination   string `protobuf:"bytes,4,opt,name=destination,proto3" json:"destination,omitempty"`
+	Destination string `protobuf:"bytes,4,opt,name=destination,proto3" json:"destination,omitempty"`
+	// From feature level Recovery on. shared and badges are the options of PUT /v1/push.
+	Shared bool `protobuf:"varint,5,opt,name=shared,proto3" json:"shared,omitempty"`
+	Badges bool `protobuf:"varint,6,opt,name=badges,proto3" json:"badges,omitempty"`
+	// claimed, Unix milliseconds, identifies the registration. It is 0 until the token's actor is told.
+	Claimed uint64 `protobuf:"varint,7,opt,name=claimed,proto3" json:"claimed,omitempty"`
+	// unresolved, Unix milliseconds, is since when the endpoint's host has not existed, or 0.
+	Unresolved    uint64 `protobuf:"varint,8,opt,name=unresolved,proto3" json:"unresolved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -110,6 +117,34 @@ func (x *PushTarget) GetDestination() string {
 	return ""
 }
 
+func (x *PushTarget) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *PushTarget) GetBadges() bool {
+	if x != nil {
+		return x.Badges
+	}
+	return false
+}
+
+func (x *PushTarget) GetClaimed() uint64 {
+	if x != nil {
+		return x.Claimed
+	}
+	return 0
+}
+
+func (x *PushTarget) GetUnresolved() uint64 {
+	if x != nil {
+		return x.Unresolved
+	}
+	return 0
+}
+
 type isPushTarget_Service interface {
 	isPushTarget_Service()
 }
@@ -132,6 +167,51 @@ func (*PushTarget_Apns) isPushTarget_Service() {}
 
 func (*PushTarget_Fcm) isPushTarget_Service() {}
 
+// PushTokenRow lists the devices that have one token, newest first. From feature level Recovery on.
+type PushTokenRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Claims        []*PushClaim           `protobuf:"bytes,1,rep,name=claims,proto3" json:"claims,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PushTokenRow) Reset() {
+	*x = PushTokenRow{}
+	mi := &file_rookery_store_v1_push_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PushTokenRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PushTokenRow) ProtoMessage() {}
+
+func (x *PushTokenRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_push_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PushTokenRow.ProtoReflect.Descriptor instead.
+func (*PushTokenRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PushTokenRow) GetClaims() []*PushClaim {
+	if x != nil {
+		return x.Claims
+	}
+	return nil
+}
+
 type WebPushTarget struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Endpoint      string                 `protobuf:"bytes,1,opt,name=endpoint,proto3" json:"endpoint,omitempty"`
@@ -143,7 +223,7 @@ type WebPushTarget struct {
 
 func (x *WebPushTarget) Reset() {
 	*x = WebPushTarget{}
-	mi := &file_rookery_store_v1_push_proto_msgTypes[1]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -155,7 +235,7 @@ func (x *WebPushTarget) String() string {
 func (*WebPushTarget) ProtoMessage() {}
 
 func (x *WebPushTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_push_proto_msgTypes[1]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -168,7 +248,7 @@ func (x *WebPushTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushTarget.ProtoReflect.Descriptor instead.
 func (*WebPushTarget) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{1}
+	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *WebPushTarget) GetEndpoint() string {
@@ -202,7 +282,7 @@ type ApnsTarget struct {
 
 func (x *ApnsTarget) Reset() {
 	*x = ApnsTarget{}
-	mi := &file_rookery_store_v1_push_proto_msgTypes[2]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -214,7 +294,7 @@ func (x *ApnsTarget) String() string {
 func (*ApnsTarget) ProtoMessage() {}
 
 func (x *ApnsTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_push_proto_msgTypes[2]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -227,7 +307,7 @@ func (x *ApnsTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApnsTarget.ProtoReflect.Descriptor instead.
 func (*ApnsTarget) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{2}
+	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ApnsTarget) GetToken() string {
@@ -253,7 +333,7 @@ type FcmTarget struct {
 
 func (x *FcmTarget) Reset() {
 	*x = FcmTarget{}
-	mi := &file_rookery_store_v1_push_proto_msgTypes[3]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -265,7 +345,7 @@ func (x *FcmTarget) String() string {
 func (*FcmTarget) ProtoMessage() {}
 
 func (x *FcmTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_push_proto_msgTypes[3]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -278,7 +358,7 @@ func (x *FcmTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FcmTarget.ProtoReflect.Descriptor instead.
 func (*FcmTarget) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{3}
+	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *FcmTarget) GetToken() string {
@@ -302,7 +382,7 @@ type PushedRow struct {
 
 func (x *PushedRow) Reset() {
 	*x = PushedRow{}
-	mi := &file_rookery_store_v1_push_proto_msgTypes[4]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -314,7 +394,7 @@ func (x *PushedRow) String() string {
 func (*PushedRow) ProtoMessage() {}
 
 func (x *PushedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_push_proto_msgTypes[4]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -327,7 +407,7 @@ func (x *PushedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushedRow.ProtoReflect.Descriptor instead.
 func (*PushedRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{4}
+	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PushedRow) GetSeq() uint64 {
@@ -366,17 +446,19 @@ type PushJob struct {
 	// conversation is the other user or the group. For several, it is that of the newest message.
 	Conversation string `protobuf:"bytes,3,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	// seq is the newest entry that the notification stands for; 0 for a call.
-	Seq           uint64 `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
-	Call          bool   `protobuf:"varint,5,opt,name=call,proto3" json:"call,omitempty"`
-	Urgent        bool   `protobuf:"varint,6,opt,name=urgent,proto3" json:"urgent,omitempty"`
-	Expires       uint64 `protobuf:"varint,7,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
+	Seq     uint64 `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
+	Call    bool   `protobuf:"varint,5,opt,name=call,proto3" json:"call,omitempty"`
+	Urgent  bool   `protobuf:"varint,6,opt,name=urgent,proto3" json:"urgent,omitempty"`
+	Expires uint64 `protobuf:"varint,7,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
+	// badge_only, from feature level Recovery on, updates the badge and shows nothing.
+	BadgeOnly     bool `protobuf:"varint,8,opt,name=badge_only,json=badgeOnly,proto3" json:"badge_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PushJob) Reset() {
 	*x = PushJob{}
-	mi := &file_rookery_store_v1_push_proto_msgTypes[5]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -388,7 +470,7 @@ func (x *PushJob) String() string {
 func (*PushJob) ProtoMessage() {}
 
 func (x *PushJob) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_push_proto_msgTypes[5]
+	mi := &file_rookery_store_v1_push_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -401,7 +483,7 @@ func (x *PushJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushJob.ProtoReflect.Descriptor instead.
 func (*PushJob) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{5}
+	return file_rookery_store_v1_push_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PushJob) GetUser() string {
@@ -453,18 +535,33 @@ func (x *PushJob) GetExpires() uint64 {
 	return 0
 }
 
+func (x *PushJob) GetBadgeOnly() bool {
+	if x != nil {
+		return x.BadgeOnly
+	}
+	return false
+}
+
 var File_rookery_store_v1_push_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/store/v1/push.proto\x12\x10rookery.store.v1\"\xdc\x01\n" +
+	"\x1brookery/store/v1/push.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/store.proto\"\xc6\x02\n" +
 	"\n" +
 	"PushTarget\x12<\n" +
 	"\bweb_push\x18\x01 \x01(\v2\x1f.rookery.store.v1.WebPushTargetH\x00R\awebPush\x122\n" +
 	"\x04apns\x18\x02 \x01(\v2\x1c.rookery.store.v1.ApnsTargetH\x00R\x04apns\x12/\n" +
 	"\x03fcm\x18\x03 \x01(\v2\x1b.rookery.store.v1.FcmTargetH\x00R\x03fcm\x12 \n" +
-	"\vdestination\x18\x04 \x01(\tR\vdestinationB\t\n" +
-	"\aservice\"W\n" +
+	"\vdestination\x18\x04 \x01(\tR\vdestination\x12\x16\n" +
+	"\x06shared\x18\x05 \x01(\bR\x06shared\x12\x16\n" +
+	"\x06badges\x18\x06 \x01(\bR\x06badges\x12\x18\n" +
+	"\aclaimed\x18\a \x01(\x04R\aclaimed\x12\x1e\n" +
+	"\n" +
+	"unresolved\x18\b \x01(\x04R\n" +
+	"unresolvedB\t\n" +
+	"\aservice\"C\n" +
+	"\fPushTokenRow\x123\n" +
+	"\x06claims\x18\x01 \x03(\v2\x1b.rookery.store.v1.PushClaimR\x06claims\"W\n" +
 	"\rWebPushTarget\x12\x1a\n" +
 	"\bendpoint\x18\x01 \x01(\tR\bendpoint\x12\x16\n" +
 	"\x06p256dh\x18\x02 \x01(\fR\x06p256dh\x12\x12\n" +
@@ -479,7 +576,7 @@ const file_rookery_store_v1_push_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x04R\x02at\x12\"\n" +
 	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x16\n" +
-	"\x06urgent\x18\x04 \x01(\bR\x06urgent\"\xb1\x01\n" +
+	"\x06urgent\x18\x04 \x01(\bR\x06urgent\"\xd0\x01\n" +
 	"\aPushJob\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\"\n" +
@@ -487,7 +584,9 @@ const file_rookery_store_v1_push_proto_rawDesc = "" +
 	"\x03seq\x18\x04 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04call\x18\x05 \x01(\bR\x04call\x12\x16\n" +
 	"\x06urgent\x18\x06 \x01(\bR\x06urgent\x12\x18\n" +
-	"\aexpires\x18\a \x01(\x04R\aexpiresB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\aexpires\x18\a \x01(\x04R\aexpires\x12\x1d\n" +
+	"\n" +
+	"badge_only\x18\b \x01(\bR\tbadgeOnlyB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_push_proto_rawDescOnce sync.Once
@@ -501,24 +600,27 @@ func file_rookery_store_v1_push_proto_rawDescGZIP() []byte {
 	return file_rookery_store_v1_push_proto_rawDescData
 }
 
-var file_rookery_store_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_rookery_store_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_rookery_store_v1_push_proto_goTypes = []any{
 	(*PushTarget)(nil),    // 0: rookery.store.v1.PushTarget
-	(*WebPushTarget)(nil), // 1: rookery.store.v1.WebPushTarget
-	(*ApnsTarget)(nil),    // 2: rookery.store.v1.ApnsTarget
-	(*FcmTarget)(nil),     // 3: rookery.store.v1.FcmTarget
-	(*PushedRow)(nil),     // 4: rookery.store.v1.PushedRow
-	(*PushJob)(nil),       // 5: rookery.store.v1.PushJob
+	(*PushTokenRow)(nil),  // 1: rookery.store.v1.PushTokenRow
+	(*WebPushTarget)(nil), // 2: rookery.store.v1.WebPushTarget
+	(*ApnsTarget)(nil),    // 3: rookery.store.v1.ApnsTarget
+	(*FcmTarget)(nil),     // 4: rookery.store.v1.FcmTarget
+	(*PushedRow)(nil),     // 5: rookery.store.v1.PushedRow
+	(*PushJob)(nil),       // 6: rookery.store.v1.PushJob
+	(*PushClaim)(nil),     // 7: rookery.store.v1.PushClaim
 }
 var file_rookery_store_v1_push_proto_depIdxs = []int32{
-	1, // 0: rookery.store.v1.PushTarget.web_push:type_name -> rookery.store.v1.WebPushTarget
-	2, // 1: rookery.store.v1.PushTarget.apns:type_name -> rookery.store.v1.ApnsTarget
-	3, // 2: rookery.store.v1.PushTarget.fcm:type_name -> rookery.store.v1.FcmTarget
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	2, // 0: rookery.store.v1.PushTarget.web_push:type_name -> rookery.store.v1.WebPushTarget
+	3, // 1: rookery.store.v1.PushTarget.apns:type_name -> rookery.store.v1.ApnsTarget
+	4, // 2: rookery.store.v1.PushTarget.fcm:type_name -> rookery.store.v1.FcmTarget
+	7, // 3: rookery.store.v1.PushTokenRow.claims:type_name -> rookery.store.v1.PushClaim
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_push_proto_init() }
@@ -526,6 +628,7 @@ func file_rookery_store_v1_push_proto_init() {
 	if File_rookery_store_v1_push_proto != nil {
 		return
 	}
+	file_rookery_store_v1_store_proto_init()
 	file_rookery_store_v1_push_proto_msgTypes[0].OneofWrappers = []any{
 		(*PushTarget_WebPush)(nil),
 		(*PushTarget_Apns)(nil),
@@ -537,7 +640,7 @@ func file_rookery_store_v1_push_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_push_proto_rawDesc), len(file_rookery_store_v1_push_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

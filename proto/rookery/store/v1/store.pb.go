@@ -957,6 +957,7 @@ type Step struct {
 	//	*Step_NameStatus
 	//	*Step_SentNotice
 	//	*Step_DevicesChanged
+	//	*Step_PushClaim
 	Body isStep_Body `protobuf_oneof:"body"`
 	// expires, Unix milliseconds, of a copy.
 	Expires       uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
@@ -1125,6 +1126,15 @@ func (x *Step) GetDevicesChanged() *DevicesChanged {
 	return nil
 }
 
+func (x *Step) GetPushClaim() *PushClaim {
+	if x != nil {
+		if x, ok := x.Body.(*Step_PushClaim); ok {
+			return x.PushClaim
+		}
+	}
+	return nil
+}
+
 func (x *Step) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
@@ -1193,6 +1203,10 @@ type Step_DevicesChanged struct {
 	DevicesChanged *DevicesChanged `protobuf:"bytes,14,opt,name=devices_changed,json=devicesChanged,proto3,oneof"`
 }
 
+type Step_PushClaim struct {
+	PushClaim *PushClaim `protobuf:"bytes,20,opt,name=push_claim,json=pushClaim,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
@@ -1218,6 +1232,8 @@ func (*Step_NameStatus) isStep_Body() {}
 func (*Step_SentNotice) isStep_Body() {}
 
 func (*Step_DevicesChanged) isStep_Body() {}
+
+func (*Step_PushClaim) isStep_Body() {}
 
 // Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
@@ -1428,6 +1444,8 @@ type Message struct {
 	Payloads []*DevicePayload `protobuf:"bytes,10,rep,name=payloads,proto3" json:"payloads,omitempty"`
 	// From feature level Jobs on, and only in a group's log: a rookery.client.v1.Send.Push.
 	Push uint32 `protobuf:"varint,11,opt,name=push,proto3" json:"push,omitempty"`
+	// From feature level Recovery on, and only in a group's log: the order of the message that this one deletes.
+	Deletes uint64 `protobuf:"varint,20,opt,name=deletes,proto3" json:"deletes,omitempty"`
 	// generation of from, see AccountRow. It is set only in the copy of a message from
 	// device 0, which is the server API. From feature level Jobs on.
 	Generation    uint32 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -1538,6 +1556,13 @@ func (x *Message) GetPayloads() []*DevicePayload {
 func (x *Message) GetPush() uint32 {
 	if x != nil {
 		return x.Push
+	}
+	return 0
+}
+
+func (x *Message) GetDeletes() uint64 {
+	if x != nil {
+		return x.Deletes
 	}
 	return 0
 }
@@ -2101,7 +2126,10 @@ type Watermark struct {
 	Wake bool `protobuf:"varint,12,opt,name=wake,proto3" json:"wake,omitempty"`
 	// silent, from feature level Recovery on, is an order up to which the sender has not written to
 	// the recipient: its messages were all of kind CONTROL with push NONE.
-	Silent        uint64 `protobuf:"varint,13,opt,name=silent,proto3" json:"silent,omitempty"`
+	Silent uint64 `protobuf:"varint,13,opt,name=silent,proto3" json:"silent,omitempty"`
+	// dismissed, from feature level Recovery on and in a row, are orders above read whose messages
+	// were deleted or have disappeared.
+	Dismissed     []*Range `protobuf:"bytes,20,rep,name=dismissed,proto3" json:"dismissed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2225,6 +2253,13 @@ func (x *Watermark) GetSilent() uint64 {
 		return x.Silent
 	}
 	return 0
+}
+
+func (x *Watermark) GetDismissed() []*Range {
+	if x != nil {
+		return x.Dismissed
+	}
+	return nil
 }
 
 // SentNotice tells a user that peer has accepted one of its messages.
@@ -2443,6 +2478,8 @@ type AccountRow struct {
 	// has had a push target or a mute.
 	HasPush  bool `protobuf:"varint,20,opt,name=has_push,json=hasPush,proto3" json:"has_push,omitempty"`
 	HasMutes bool `protobuf:"varint,21,opt,name=has_mutes,json=hasMutes,proto3" json:"has_mutes,omitempty"`
+	// push_claimed, from feature level Recovery on, is set once every push target has a claim.
+	PushClaimed bool `protobuf:"varint,22,opt,name=push_claimed,json=pushClaimed,proto3" json:"push_claimed,omitempty"`
 	// has_keys, from feature level Keys on, is set once a device has uploaded keys.
 	HasKeys bool `protobuf:"varint,30,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`
 	// From feature level Recovery on. vault_version is the last that was given, and outlives the vault.
@@ -2590,6 +2627,13 @@ func (x *AccountRow) GetHasPush() bool {
 func (x *AccountRow) GetHasMutes() bool {
 	if x != nil {
 		return x.HasMutes
+	}
+	return false
+}
+
+func (x *AccountRow) GetPushClaimed() bool {
+	if x != nil {
+		return x.PushClaimed
 	}
 	return false
 }
@@ -4740,6 +4784,102 @@ func (x *BlockRow) GetGeneration() uint32 {
 	return 0
 }
 
+// PushClaim says that a device has a push token. It goes from the user to the token's actor. With
+// ended it goes either way: the device has given the token up, or has lost it.
+type PushClaim struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	User   string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Device uint32                 `protobuf:"varint,2,opt,name=device,proto3" json:"device,omitempty"`
+	Time   uint64                 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"` // PushTarget.claimed
+	Shared bool                   `protobuf:"varint,4,opt,name=shared,proto3" json:"shared,omitempty"`
+	Ended  bool                   `protobuf:"varint,5,opt,name=ended,proto3" json:"ended,omitempty"`
+	// fresh is set if the device has registered just now, so the claim is the newest whatever its time.
+	Fresh bool `protobuf:"varint,6,opt,name=fresh,proto3" json:"fresh,omitempty"`
+	// request, unless it is 0, is answered by Done when the claim is settled.
+	Request       uint64 `protobuf:"varint,7,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PushClaim) Reset() {
+	*x = PushClaim{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PushClaim) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PushClaim) ProtoMessage() {}
+
+func (x *PushClaim) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PushClaim.ProtoReflect.Descriptor instead.
+func (*PushClaim) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *PushClaim) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *PushClaim) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *PushClaim) GetTime() uint64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *PushClaim) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *PushClaim) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+func (x *PushClaim) GetFresh() bool {
+	if x != nil {
+		return x.Fresh
+	}
+	return false
+}
+
+func (x *PushClaim) GetRequest() uint64 {
+	if x != nil {
+		return x.Request
+	}
+	return 0
+}
+
 type LogExpiryRow_Span struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	First uint64                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
@@ -4753,7 +4893,7 @@ type LogExpiryRow_Span struct {
 
 func (x *LogExpiryRow_Span) Reset() {
 	*x = LogExpiryRow_Span{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4765,7 +4905,7 @@ func (x *LogExpiryRow_Span) String() string {
 func (*LogExpiryRow_Span) ProtoMessage() {}
 
 func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4860,7 +5000,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xa6\a\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xe4\a\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -4879,7 +5019,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"nameStatus\x12?\n" +
 	"\vsent_notice\x18\r \x01(\v2\x1c.rookery.store.v1.SentNoticeH\x00R\n" +
 	"sentNotice\x12K\n" +
-	"\x0fdevices_changed\x18\x0e \x01(\v2 .rookery.store.v1.DevicesChangedH\x00R\x0edevicesChanged\x12\x18\n" +
+	"\x0fdevices_changed\x18\x0e \x01(\v2 .rookery.store.v1.DevicesChangedH\x00R\x0edevicesChanged\x12<\n" +
+	"\n" +
+	"push_claim\x18\x14 \x01(\v2\x1b.rookery.store.v1.PushClaimH\x00R\tpushClaim\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpiresB\x06\n" +
 	"\x04body\"\xf0\x03\n" +
 	"\x05Entry\x12\x10\n" +
@@ -4896,7 +5038,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\tnotify_at\x18\t \x01(\x04R\bnotifyAt\x12#\n" +
 	"\rnotify_urgent\x18\n" +
 	" \x01(\bR\fnotifyUrgentB\x06\n" +
-	"\x04body\"\xbd\x02\n" +
+	"\x04body\"\xd7\x02\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
@@ -4909,7 +5051,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\apayload\x18\t \x01(\fR\apayload\x12;\n" +
 	"\bpayloads\x18\n" +
 	" \x03(\v2\x1f.rookery.store.v1.DevicePayloadR\bpayloads\x12\x12\n" +
-	"\x04push\x18\v \x01(\rR\x04push\x12\x1e\n" +
+	"\x04push\x18\v \x01(\rR\x04push\x12\x18\n" +
+	"\adeletes\x18\x14 \x01(\x04R\adeletes\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x0f \x01(\rR\n" +
 	"generation\"A\n" +
@@ -4950,7 +5093,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aResults\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x16\n" +
 	"\x06orders\x18\x02 \x03(\x04R\x06orders\x12\x14\n" +
-	"\x05times\x18\x03 \x03(\x04R\x05times\"\xa1\x03\n" +
+	"\x05times\x18\x03 \x03(\x04R\x05times\"\xd8\x03\n" +
 	"\tWatermark\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1c\n" +
 	"\tdelivered\x18\x02 \x01(\x04R\tdelivered\x12\x12\n" +
@@ -4967,7 +5110,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	" \x01(\x04R\x04time\x125\n" +
 	"\tuncounted\x18\v \x03(\v2\x17.rookery.store.v1.RangeR\tuncounted\x12\x12\n" +
 	"\x04wake\x18\f \x01(\bR\x04wake\x12\x16\n" +
-	"\x06silent\x18\r \x01(\x04R\x06silent\"Y\n" +
+	"\x06silent\x18\r \x01(\x04R\x06silent\x125\n" +
+	"\tdismissed\x18\x14 \x03(\v2\x17.rookery.store.v1.RangeR\tdismissed\"Y\n" +
 	"\n" +
 	"SentNotice\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
@@ -4981,7 +5125,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06silent\x18\x04 \x01(\bR\x06silent\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xf0\x04\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x93\x05\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -5005,7 +5149,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\tlooked_up\x18\r \x01(\rR\blookedUp\x12\x1a\n" +
 	"\bstatuses\x18\x0e \x03(\x04R\bstatuses\x12\x19\n" +
 	"\bhas_push\x18\x14 \x01(\bR\ahasPush\x12\x1b\n" +
-	"\thas_mutes\x18\x15 \x01(\bR\bhasMutes\x12\x19\n" +
+	"\thas_mutes\x18\x15 \x01(\bR\bhasMutes\x12!\n" +
+	"\fpush_claimed\x18\x16 \x01(\bR\vpushClaimed\x12\x19\n" +
 	"\bhas_keys\x18\x1e \x01(\bR\ahasKeys\x12\x1b\n" +
 	"\thas_vault\x18( \x01(\bR\bhasVault\x12#\n" +
 	"\rvault_version\x18) \x01(\x04R\fvaultVersion\"\xc0\x01\n" +
@@ -5190,7 +5335,15 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\bBlockRow\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\rR\n" +
-	"generationB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"generation\"\xa9\x01\n" +
+	"\tPushClaim\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\rR\x06device\x12\x12\n" +
+	"\x04time\x18\x03 \x01(\x04R\x04time\x12\x16\n" +
+	"\x06shared\x18\x04 \x01(\bR\x06shared\x12\x14\n" +
+	"\x05ended\x18\x05 \x01(\bR\x05ended\x12\x14\n" +
+	"\x05fresh\x18\x06 \x01(\bR\x05fresh\x12\x18\n" +
+	"\arequest\x18\a \x01(\x04R\arequestB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_store_proto_rawDescOnce sync.Once
@@ -5205,7 +5358,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),      // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),    // 1: rookery.store.v1.GroupSettings.Who
@@ -5267,7 +5420,8 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*CreateAccount)(nil),     // 57: rookery.store.v1.CreateAccount
 	(*NameStatus)(nil),        // 58: rookery.store.v1.NameStatus
 	(*BlockRow)(nil),          // 59: rookery.store.v1.BlockRow
-	(*LogExpiryRow_Span)(nil), // 60: rookery.store.v1.LogExpiryRow.Span
+	(*PushClaim)(nil),         // 60: rookery.store.v1.PushClaim
+	(*LogExpiryRow_Span)(nil), // 61: rookery.store.v1.LogExpiryRow.Span
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -5302,48 +5456,50 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	58, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
 	25, // 30: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
 	54, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
-	15, // 32: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	17, // 33: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	19, // 34: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	33, // 35: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	36, // 36: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
-	15, // 37: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
-	16, // 38: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	18, // 39: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	31, // 40: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 41: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 42: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	18, // 43: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
-	17, // 44: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	29, // 45: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	56, // 46: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	0,  // 47: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 48: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 49: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 50: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 51: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 52: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	34, // 53: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 54: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	34, // 55: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 56: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
-	38, // 57: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
-	39, // 58: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
-	43, // 59: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
-	60, // 60: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	24, // 61: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	35, // 62: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 63: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	46, // 64: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 65: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 66: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 67: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	41, // 68: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	69, // [69:69] is the sub-list for method output_type
-	69, // [69:69] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	60, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
+	15, // 33: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 34: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 35: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	33, // 36: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	36, // 37: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	15, // 38: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
+	16, // 39: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	18, // 40: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	31, // 41: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 42: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 43: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	18, // 44: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
+	18, // 45: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
+	17, // 46: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	29, // 47: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	56, // 48: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	0,  // 49: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 50: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 51: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 52: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 53: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 54: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	34, // 55: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 56: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	34, // 57: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 58: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
+	38, // 59: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	39, // 60: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	43, // 61: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	61, // 62: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	24, // 63: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	35, // 64: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 65: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	46, // 66: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 67: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 68: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 69: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	41, // 70: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	71, // [71:71] is the sub-list for method output_type
+	71, // [71:71] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -5375,6 +5531,7 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Step_NameStatus)(nil),
 		(*Step_SentNotice)(nil),
 		(*Step_DevicesChanged)(nil),
+		(*Step_PushClaim)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),
@@ -5390,7 +5547,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   57,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,51 @@
+package dedup
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// maxDeletion is the size above which a payload is not examined.
+const maxDeletion = 128
+
+// isDeletion reports whether a send is the deletion of docs/content.md, in plaintext.
+func isDeletion(m *nodepb.Send) bool {
+	if m.GetKind() != uint32(clientpb.Kind_CONTROL) || len(m.GetReplyTo()) != 16 || len(m.GetPayload()) > maxDeletion {
+		return false
+	}
+	var content map[string]json.RawMessage
+	return json.Unmarshal(m.GetPayload(), &content) == nil && bytes.HasPrefix(content["delete"], []byte("{"))
+}
+
+// Deleted returns the order of the message that a send deletes. It is 0 unless that message is in
+// the window of one of the sender's own devices.
+func (s *Sender) Deleted(rows actor.Rows, m *nodepb.Send) (order uint64, err error) {
+	if !isDeletion(m) {
+		return 0, nil
+	}
+	target := &nodepb.Send{Id: m.GetReplyTo()}
+	for i := range s.devices { // memory has every result that the store still lacks
+		if r, ok := s.devices[i].Find(target); ok {
+			return r.Order, nil
+		}
+	}
+	err = rows.Scan(byte(mailbox.Result), mailbox.Peer(m.GetOrigin().GetUser()), nil, func(_, value []byte) error {
+		var r storepb.Results
+		err := r.UnmarshalVT(value)
+		var at uint64
+		for i := range min(len(r.GetOrders()), len(r.GetIds())/16) {
+			if at += r.GetOrders()[i]; bytes.HasPrefix(r.GetIds()[16*i:], target.GetId()) {
+				order = at
+				return actor.SkipRest
+			}
+		}
+		return err
+	})
+	return order, err
+}

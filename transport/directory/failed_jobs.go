@@ -1,0 +1,40 @@
+package directory
+
+import (
+	"context"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// FailedJobs applies an action to the webhook events that were set aside, in all shards. Without
+// ids it takes them all. It calls visit once for each.
+func (d *Directory) FailedJobs(ctx context.Context, action nodepb.FailedJobs_Action, ids []string, visit func(*storepb.Job)) *nodepb.Fault {
+	if d.cfg.Shards() == 0 {
+		return fault.New(fault.Unavailable, "", "this node is waiting to join its cluster")
+	}
+	if f := d.cfg.Level().Require(feature.Recovery, "setting events aside"); f != nil {
+		return f
+	}
+	for shard := range d.cfg.Shards() {
+		// A job that fails again moves to the end of its queue, so a page of repeats is the end too.
+		id, seen := d.directoryOf(shard+1), map[string]bool{}
+		for after, more := uint64(0), true; more; {
+			answer, f := d.ask(ctx, &nodepb.Ask{User: id, Body: &nodepb.Ask_FailedJobs{FailedJobs: &nodepb.FailedJobs{Action: action, Ids: ids, After: after}}})
+			if f != nil {
+				return f
+			}
+			page := answer.GetFailedJobs()
+			after, more = page.GetNext(), page.GetNext() != 0 && len(page.GetJobs()) == 0
+			for _, j := range page.GetJobs() {
+				if !seen[j.GetId()] {
+					seen[j.GetId()], more = true, true
+					visit(j)
+				}
+			}
+		}
+	}
+	return nil
+}
