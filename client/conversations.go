@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
+	"strconv"
 	"time"
 )
 
@@ -47,6 +49,25 @@ func (c *Client) Conversations(ctx context.Context) ([]ConversationSummary, erro
 		return nil, err
 	}
 	return list, nil
+}
+
+// Dismiss takes unread messages that were deleted or have disappeared out of the unread count and
+// the badge. Unlike Read, it leaves earlier messages unread and sends no receipt.
+func (c *Client) Dismiss(ctx context.Context, conv Conversation, orders ...uint64) error {
+	const perRequest = 256
+	if err := conv.check("conversation"); err != nil {
+		return fmt.Errorf("client: dismiss: %w", err)
+	}
+	for part := range slices.Chunk(orders, perRequest) {
+		var texts []string
+		for _, order := range part {
+			texts = append(texts, strconv.FormatUint(order, 10))
+		}
+		if err := c.call(ctx, "dismiss", http.MethodPost, "/v1/conversations/"+segment(conv.String())+"/dismiss", map[string]any{"orders": texts}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Mute stops the push notifications of a conversation on all devices, until the given time or,

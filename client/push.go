@@ -5,11 +5,17 @@ import (
 	"net/http"
 )
 
-// PushTarget is where a device gets its push notifications. Exactly one field must be set.
+// PushTarget is where a device gets its push notifications. Exactly one of WebPush, APNs and
+// FCM must be set.
 type PushTarget struct {
 	WebPush *WebPushTarget `json:"webPush,omitempty"`
 	APNs    *APNsTarget    `json:"apns,omitempty"`
 	FCM     *FCMTarget     `json:"fcm,omitempty"`
+	// Shared lets other accounts keep this token, for an app that is logged in to several.
+	// Otherwise the newest registration takes it.
+	Shared bool `json:"shared,omitempty"`
+	// Badges asks for notifications of type "badge", which the app must not show as a message.
+	Badges bool `json:"badges,omitempty"`
 }
 
 // WebPushTarget is a Web Push or UnifiedPush subscription. A browser's PushSubscription

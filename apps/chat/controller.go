@@ -229,7 +229,8 @@ func (d *controller) step(e talk.Event) ([]talk.Effect, error) {
 }
 
 func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err error) {
-	deleted := false
+	deleted, gone := false, map[string][]uint64{}
+	defer d.dismiss(gone)
 	for _, f := range effects {
 		switch f := f.(type) {
 		case talk.Save:
@@ -252,6 +253,8 @@ func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err er
 			}
 		case talk.Purge:
 			deleted = true
+		case talk.Dismiss:
+			gone[f.Conversation] = append(gone[f.Conversation], f.Order)
 		case talk.MarkRead:
 			d.report("mark as read", d.sdk.Read(d.ctx, conversation(f.Conversation), f.Order))
 		case talk.SendTyping:
@@ -271,6 +274,16 @@ func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err er
 		return shown, d.rewrite()
 	}
 	return shown, nil
+}
+
+// dismiss reports the orders that are gone, by conversation.
+func (d *controller) dismiss(gone map[string][]uint64) {
+	for peer, orders := range gone {
+		d.background(func(ctx context.Context) (string, error) {
+			_ = d.sdk.Dismiss(ctx, conversation(peer), orders...) // or else they count until the next read
+			return "", nil
+		})
+	}
 }
 
 func (d *controller) rewrite() error { return d.history.Rewrite(d.model.Events()) }

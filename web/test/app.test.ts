@@ -121,6 +121,18 @@ scenario("a direct message is ticked as sent, delivered and read", async () => {
   for (const app of [alice, bob]) assert.deepEqual(await app.texts(), ["Are you climbing on Saturday?", "Yes! Grüße, 你好 🧗"]);
 });
 
+scenario("the server stops counting an unread message that is deleted in an encrypted chat", async () => {
+  await openDirectChat();
+  await bob.showList();
+  await alice.say("Wrong chat");
+  await bob.chatRow("Alice").filter({ hasText: "Wrong chat" }).getByText("1 unread").waitFor();
+  await alice.waitForTick("Wrong chat", "Delivered");
+  await alice.messageAction("Wrong chat", "Delete for everyone");
+  const [told] = await Promise.all([bob.page.waitForResponse((r) => r.ok() && r.url().endsWith("/alice/dismiss")), alice.button("Delete").click()]);
+  const list = await fetch(`${node.url}/v1/conversations`, { headers: { authorization: told.request().headers().authorization ?? "" } });
+  assert.match(await list.text(), /"user":"alice"\}[^}]*"unread":0/);
+});
+
 scenario("three members of a group see one conversation", async () => {
   const carol = await openGuest();
   await carol.register("carol", "Carol");

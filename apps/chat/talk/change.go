@@ -109,9 +109,10 @@ func (m *Model) change(c *Conversation, e Arrived) []Effect {
 		}
 		l.Body.Text, l.Edited = e.Body.Text, e.Time
 	case KindDeletion:
+		out := m.dismiss(c, l)
 		l.Body, l.Edited, l.Reactions, l.early = Body{Kind: KindDeleted}, 0, nil, nil
 		// The rewritten history has the current draft, so the draft must count as saved.
-		return append(m.saveDraft(m.Open), Changed{c, l, e}, Purge{})
+		return append(append(out, m.saveDraft(m.Open)...), Changed{c, l, e}, Purge{})
 	}
 	return []Effect{Changed{c, l, e}}
 }

@@ -104,3 +104,22 @@ func TestTarget(t *testing.T) {
 	m.Step(Submitted{"bob", "a2", "waits", at(6)})
 	check("/delete", 0, "not sent yet")
 }
+
+// The server counts an unread message until it hears that the message is gone.
+func TestUnreadMessagesAreDismissed(t *testing.T) {
+	m := New("alice")
+	m.Step(fromBob(1, 1, "read"))
+	m.Read("bob")
+	m.Open = "carol"
+	m.Step(fromBob(2, 2, "unread"))
+	for i, id := range []string{"b1", "b2"} {
+		if got := slices.Contains(m.Step(changeBy("bob", KindDeletion, id, 3, "")), Effect(Dismiss{"bob", uint64(i + 1)})); got != (id == "b2") {
+			t.Errorf("%s is dismissed: %v", id, got)
+		}
+	}
+	m.Step(Arrived{Conversation: "bob", ID: "timer", From: "bob", Order: 5, Time: hlc(5), Body: TimerBody(1)})
+	m.Step(fromBob(6, 6, "brief"))
+	if out := m.Step(Aged{at(6).AddDate(0, 0, 1)}); !slices.Contains(out, Effect(Dismiss{"bob", 6})) {
+		t.Errorf("a message that disappears causes %v", out)
+	}
+}

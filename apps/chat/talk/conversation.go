@@ -163,7 +163,7 @@ func (c *Conversation) pending(id string) (int, *Line) {
 func (c *Conversation) Unread(me string) int {
 	n := 0
 	for _, l := range c.Lines {
-		if l.From != me && !l.IsEvent() && l.Body.Kind != KindDeleted && l.Order > c.read {
+		if c.isUnread(l, me) {
 			n++
 		}
 	}

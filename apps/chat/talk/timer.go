@@ -63,12 +63,15 @@ func (m *Model) stepTimers(e Event) []Effect {
 			return m.arrived(e.Arrived)
 		}
 	case Aged:
+		var out []Effect
 		gone := false
 		for _, c := range m.conversations {
-			gone = c.expire(e.At.Add(m.serverAhead)) || gone
+			for _, l := range c.expire(e.At.Add(m.serverAhead)) {
+				out, gone = append(out, m.dismiss(c, l)...), true
+			}
 		}
 		if gone { // as after a deletion
-			return append(m.saveDraft(m.Open), Purge{})
+			return append(append(out, m.saveDraft(m.Open)...), Purge{})
 		}
 	}
 	return nil
@@ -95,18 +98,18 @@ func (c *Conversation) TimerAt(at uint64) time.Duration {
 	return c.timers[c.timersBefore(at)-1].Body.Timer()
 }
 
-// expire removes the messages that are due, and reports whether there were any.
-func (c *Conversation) expire(now time.Time) bool {
-	before := len(c.Lines)
+// expire removes and returns the messages that are due.
+func (c *Conversation) expire(now time.Time) (gone []*Line) {
 	c.Lines = slices.DeleteFunc(c.Lines, func(l *Line) bool {
 		keep := c.TimerAt(l.Time)
 		due := keep > 0 && !l.IsEvent() && l.Body.Kind != KindTimer && !now.Before(l.Wall().Add(keep))
 		if due {
 			delete(c.known, lineKey{l.From, l.ID})
+			gone = append(gone, l)
 		}
 		return due
 	})
-	return len(c.Lines) < before
+	return gone
 }
 
 // linesFrom returns the lines from a time on, after the timer that applies to the first of them.

@@ -126,6 +126,14 @@ export class Conversations {
     }));
   }
 
+  /** Takes unread messages that were deleted or have disappeared out of the unread count and the badge. It sends no receipt. */
+  async dismiss(conversation: Conversation, orders: number[]): Promise<void> {
+    const perRequest = 256;
+    for (let i = 0; i < orders.length; i += perRequest) {
+      await this.#login.json("POST", `/v1/conversations/${userSegment(conversation)}/dismiss`, { orders: orders.slice(i, i + perRequest).map(String) });
+    }
+  }
+
   /** Stops a conversation's push notifications until a time, or until `unmute`. */
   async mute(conversation: Conversation, until?: number): Promise<void> {
     const body = until === undefined ? undefined : { until: new Date(checkCount("until", until, Date.UTC(9999, 0))).toISOString() };

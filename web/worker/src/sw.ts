@@ -56,14 +56,20 @@ function readPush(data: PushMessageData | null): Push {
   }
 }
 
-// Every push shows a notification, because browsers end the subscription of a worker that shows none.
+async function setBadge({ badge }: Push): Promise<void> {
+  if (typeof badge === "number" && "setAppBadge" in navigator) await navigator.setAppBadge(badge).catch(() => undefined);
+}
+
+// Browsers end the subscription of a worker that shows nothing for a push, so the app does not ask
+// for the type `badge`. One that comes anyway is still no message.
 self.addEventListener("push", (event) => {
   const push = readPush(event.data);
+  if (push.type !== "call") event.waitUntil(setBadge(push));
+  if (push.type === "badge") return;
   const chat = push.conversation?.user ?? push.conversation?.group ?? "";
   const type = push.type === "call" ? "call" : "message";
   const body = type === "call" ? "Incoming call" : "New message";
   event.waitUntil(titleOf(chat).then((title) => show({ type, chat, title, body })));
-  if (typeof push.badge === "number" && type === "message" && "setAppBadge" in navigator) navigator.setAppBadge(push.badge).catch(() => undefined);
 });
 
 /** A push has only ids. The names are in the app's history (web/app/src/history/database.ts), if it has met them. */

@@ -1,6 +1,7 @@
 // The local history. All tabs share it, and tell each other which conversations they changed.
 import { openDB, type DBSchema, type IDBPDatabase, type IDBPTransaction } from "idb";
 import { isQuiet, newChat, type Chat, type Message, type Person } from "./model";
+import { markGone } from "./rules";
 import { isMissed } from "./rules";
 
 type Key = [chat: string, id: string];
@@ -93,7 +94,7 @@ export class Writer {
   /** Deletes a message's file, and takes the message from the unread ones. */
   async release(message: Message, me: string): Promise<void> {
     const chat = await this.chat(message.chat);
-    if (message.from !== me) chat.unread = chat.unread.filter((order) => order !== message.order);
+    if (message.from !== me) markGone(chat, message.order);
     await this.#tx.objectStore("files").delete([message.chat, message.id]);
   }
 

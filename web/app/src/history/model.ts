@@ -63,6 +63,8 @@ export interface Chat {
   missed?: Message;
   /** The orders of the unread messages. */
   unread: number[];
+  /** The orders of messages that went unread, until the server has been told. */
+  gone?: number[];
   /** The highest order that this device has received from others. */
   received: number;
   /** The highest order that the user has read, on any device. */

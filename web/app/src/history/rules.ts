@@ -49,6 +49,13 @@ export function markSeen(chat: Chat, order: number): void {
   chat.unread = chat.unread.filter((unread) => unread > chat.seen);
 }
 
+/** Takes a message that was deleted or has disappeared from the unread ones. */
+export function markGone(chat: Chat, order: number): void {
+  if (!chat.unread.includes(order)) return;
+  chat.unread = chat.unread.filter((unread) => unread !== order);
+  if (chat.group?.type !== "CHANNEL") chat.gone = [...(chat.gone ?? []), order];
+}
+
 /** The client reports no placeholder as read, so the message that replaces one has yet to be read. It reports whether that is so. */
 export function markUnseen(chat: Chat, order: number): boolean {
   if (order <= (chat.seenElsewhere ?? 0)) return false;

@@ -95,6 +95,31 @@ const expire = coalesce(async () => {
   if (next) expiryTimer = setTimeout(() => attempt(expire()), Math.min(next - serverTime(), 10_000));
 });
 
+let goneTimer: ReturnType<typeof setTimeout> | undefined;
+
+/** Tells the server which unread messages are gone, so that its counts and the badges agree with this list. */
+const reportGone = coalesce(async () => {
+  clearTimeout(goneTimer);
+  if (!client().state.synced) return;
+  try {
+    for (const id of ids.peek()) {
+      const gone = chats(id).peek()?.gone;
+      if (!gone?.length) continue;
+      await client().conversations.dismiss(id, gone).catch((error: unknown) => {
+        // A cluster that is not fully upgraded keeps counting them.
+        if (!(error instanceof RookeryError && ["not_found", "failed_precondition"].includes(error.code))) throw error;
+      });
+      await write(async (writer) => {
+        const chat = await writer.chat(id);
+        chat.gone = chat.gone?.filter((order) => !gone.includes(order));
+      });
+      await loadChanged();
+    }
+  } catch {
+    goneTimer = setTimeout(() => void reportGone(), 3000);
+  }
+});
+
 /** Marks everything that has arrived in a conversation as read. */
 export async function markRead(id: string): Promise<void> {
   const chat = chats(id).peek();
@@ -220,7 +245,7 @@ async function backfill({ group, order, timers }: Group): Promise<void> {
 export async function startChats(onStored: (events: StoredEvent[]) => void, onUnread: (message: Message) => void): Promise<void> {
   onChange((chats) => {
     for (const id of chats) changed.add(id);
-    attempt(loadChanged());
+    attempt(loadChanged().then(reportGone));
     attempt(expire());
   });
   client().on("state", () => attempt(expire()));
@@ -241,5 +266,7 @@ export async function startChats(onStored: (events: StoredEvent[]) => void, onUn
   });
   client().on("skipped", () => toast("This device was away for so long that some messages reached only your other devices."));
   client().on("state", () => void syncGroups());
+  client().on("state", () => void reportGone());
   void syncGroups();
+  void reportGone();
 }

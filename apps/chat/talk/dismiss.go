@@ -1,0 +1,21 @@
+package talk
+
+// Dismiss tells the server that an unread message is gone.
+type Dismiss struct {
+	Conversation string
+	Order        uint64
+}
+
+func (Dismiss) effect() {}
+
+// dismiss runs before a line is deleted or disappears.
+func (m *Model) dismiss(c *Conversation, l *Line) []Effect {
+	if !c.isUnread(l, m.Me) {
+		return nil
+	}
+	return []Effect{Dismiss{c.Peer, l.Order}}
+}
+
+func (c *Conversation) isUnread(l *Line, me string) bool {
+	return l.From != me && !l.IsEvent() && l.Body.Kind != KindDeleted && l.Order > c.read
+}
