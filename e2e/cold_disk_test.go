@@ -89,7 +89,7 @@ func TestColdDiskDelaysOnlyItsReaders(t *testing.T) {
 		{"the conversations", author, "GET /v1/conversations", ""},
 		{"the prekeys at an unlink", s.groupDevice(t, owner["owner/1"]), "DELETE /v1/devices/2", ""},
 	} {
-		before := s.storeReads("worker")
+		before := s.workerReads()
 		cold.Go(func() {
 			err := c.by.try(c.call, c.body, nil)
 			for tries := 0; tries < 10 && problemCode(err) == "unavailable"; tries++ { // on a slow machine it times out
@@ -102,7 +102,7 @@ func TestColdDiskDelaysOnlyItsReaders(t *testing.T) {
 			}
 		})
 		eventually(t, c.what+" waits for the disk", func() error {
-			if s.storeReads("worker") == before || !held.Load() {
+			if s.workerReads() == before || !held.Load() {
 				return errors.New("no worker reads")
 			}
 			return nil
@@ -120,9 +120,6 @@ func TestColdDiskDelaysOnlyItsReaders(t *testing.T) {
 		}
 		return nil
 	})
-	if n := s.storeReads("loop"); n != 0 {
-		t.Errorf("the loop has read the store %v times", n)
-	}
 }
 
 // holdTables makes every read of the store's tables wait until release. held is set once one does.
@@ -139,10 +136,10 @@ func (f *faultDisk) holdTables() (held *atomic.Bool, release func()) {
 	return held, sync.OnceFunc(func() { close(released) })
 }
 
-func (s *server) storeReads(by string) (sum float64) {
+func (s *server) workerReads() (sum float64) {
 	s.t.Helper()
 	for _, kind := range []string{"get", "scan"} {
-		n, err := s.measure(fmt.Sprintf(`rookery_store_reads_total{by=%q,kind=%q}`, by, kind))
+		n, err := s.measure(fmt.Sprintf(`rookery_store_reads_total{by="worker",kind=%q}`, kind))
 		if err != nil {
 			s.t.Fatal(err)
 		}

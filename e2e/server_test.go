@@ -55,6 +55,7 @@ func newServerIn(t *testing.T, data string, more ...string) *server {
 	s.args = append([]string{"serve", "--data", data, "--listen", s.address, "--admin", filepath.Join(dir, "admin.sock")}, more...)
 	t.Cleanup(func() {
 		if s.alive() {
+			s.expectNoReadsOnLoops()
 			s.kill()
 		}
 		if t.Failed() {
@@ -109,6 +110,24 @@ func (s *server) start() {
 		close(ended)
 	}()
 	s.process, s.ended = cmd, ended
+}
+
+// expectNoReadsOnLoops fails the test if an event loop has read the store. A node that a test has
+// paused or broken need not answer.
+func (s *server) expectNoReadsOnLoops() {
+	client := s.admin()
+	client.Timeout = time.Second
+	response, err := client.Get("http://admin/metrics")
+	if err != nil {
+		return
+	}
+	defer response.Body.Close()
+	text, _ := io.ReadAll(response.Body)
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(line, `rookery_store_reads_total{by="loop"`) && strings.HasSuffix(line, "\n") && !strings.HasSuffix(line, " 0\n") {
+			s.t.Errorf("an event loop has read the store: %s", line)
+		}
+	}
 }
 
 func (s *server) alive() bool {
