@@ -11,7 +11,8 @@
 //
 // A data node signs its own next certificate. A gateway asks a data node as a new node does,
 // but shows its last certificate instead of a token. That certificate may have expired, as long
-// as no operator has removed the gateway. A node keeps its key, so a renewal replaces one file.
+// as the meta group remembers the gateway and no operator has removed it. A node keeps its key, so a
+// renewal replaces one file.
 //
 // A token for gateways gives a certificate with peer.GatewayUnit, which every renewal keeps. Its
 // holder is refused the CA's key here, and the data role by package agent.

@@ -173,21 +173,25 @@ func TestRenewalFollowsMembership(t *testing.T) {
 	}
 }
 
-// A gateway that the cluster has forgotten gets a certificate and no more, until the operator removes it.
-func TestForgottenGatewayRenews(t *testing.T) {
+// A certificate from a leaked token must expire unless its holder joins, where the operator can see and
+// remove it. A forgotten gateway looks the same, and renews once it is a member again.
+func TestUnknownNodeCannotRenew(t *testing.T) {
 	c, token := newCluster(t)
 	c.upgraded.Store(true)
 	dir, node := In(t.TempDir()), uuid.NewString()
 	must(t, dir.Join(t.Context(), token, node, false, Addresses{}))
+	must(t, c.RevokeToken(t.Context(), token))
 	gateway := c.open(dir, false)
+	if _, err := gateway.nextCertificate(t.Context(), false); err == nil || !strings.Contains(err.Error(), "not a member") {
+		t.Errorf("before it has joined: %v", err)
+	}
+	c.roles.Store(node, control.RoleGateway)
 	_, err := gateway.nextCertificate(t.Context(), false)
 	must(t, err)
-	if _, err := gateway.nextCertificate(t.Context(), true); err == nil {
-		t.Error("it gets the CA's key")
-	}
+	c.roles.Delete(node)
 	c.revoked.Store(node, true)
-	if _, err := gateway.nextCertificate(t.Context(), false); err == nil {
-		t.Error("it gets a certificate after its removal")
+	if _, err := gateway.nextCertificate(t.Context(), false); err == nil || !strings.Contains(err.Error(), "permanently removed") {
+		t.Errorf("after its removal: %v", err)
 	}
 }
 

@@ -19,7 +19,6 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/peer"
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // ErrGatewayOnly means that a node claims the data role with a token or certificate for gateways.
@@ -110,25 +109,22 @@ func removedError(node string) error {
 	return fmt.Errorf("node %s was permanently removed from the cluster; start with an empty data directory and a new join token", node)
 }
 
-// checkMember returns the member that holds a certificate.
+// checkMember returns the member that holds a certificate. It refuses an unknown node, which could
+// otherwise keep a valid certificate for ever without appearing in any list.
 func (s *Service) checkMember(ctx context.Context, cert *x509.Certificate, data bool) (string, error) {
 	node, err := s.authority.Load().Holder(cert)
 	if err != nil {
 		return "", err
 	}
-	v := s.cfg.Cluster.View()
-	m, listed := v.Node(node)
+	m, listed := s.cfg.Cluster.View().Node(node)
 	if !listed { // a gateway that was down for long
 		err = s.cfg.Cluster.CheckReturning(ctx, node)
-	}
-	if errors.Is(err, control.ErrNoMember) && v != nil && v.Level >= feature.Recovery {
-		err = nil // the cluster forgets gateways, but none that the operator has removed
 	}
 	switch {
 	case errors.Is(err, control.ErrRemoved):
 		return "", removedError(node)
 	case errors.Is(err, control.ErrNoMember):
-		return "", fmt.Errorf("node %s is not a member; if it was removed, start it with an empty data directory and a new join token", node)
+		return "", fmt.Errorf("node %s is not a member; if it was removed or its certificate has expired, start it with an empty data directory and a new join token", node)
 	case data && !m.Has(control.RoleData):
 		return "", fmt.Errorf("node %s is not known as a data node yet", node)
 	}
