@@ -26,7 +26,7 @@ func TestSummaryOfAReplicatedCluster(t *testing.T) {
 		"UNAVAILABLE: no node serves clients. Add a node":               func(v *control.View, _ Reports) { v.Members = v.Members[:3] },
 		"DEGRADED: node 3: its removal has not finished":                func(v *control.View, _ Reports) { v.Members[2].State = control.Leaving },
 		"DEGRADED: node 4: it is still joining":                         func(v *control.View, _ Reports) { v.Members[3].State = control.Joining },
-		`DEGRADED: zone "west" is short of nodes: it has 1 ready, so the loss of another zone could stop 2 groups.`: func(v *control.View, _ Reports) {
+		`DEGRADED: zone "west": it is short of nodes, with 1 ready, so the loss of another zone could stop 2 groups.`: func(v *control.View, _ Reports) {
 			v.Members[3].Zone, v.Members[3].Roles = "west", []string{control.RoleData, control.RoleGateway}
 		},
 		"DEGRADED: all data has three replicas, but 1 of 4": func(v *control.View, r Reports) {
@@ -46,6 +46,16 @@ func TestSummaryOfAReplicatedCluster(t *testing.T) {
 		if s := Of(v, reports); !strings.HasPrefix(s.Summary(), want) || s.OK != (want == "OK: ") || !s.FullyReplicated {
 			t.Errorf("got %q (OK %v, replicated %v), want %q", s.Summary(), s.OK, s.FullyReplicated, want)
 		}
+	}
+}
+
+// A zone may be short for weeks. The operator must still learn that it is unsafe to stop a node.
+func TestShortZoneDoesNotHideMissingReplicas(t *testing.T) {
+	v := viewOf("abcd", []uint16{1, 2, 3}, []uint16{1, 2, 3})
+	v.Members[3].Zone, v.Members[3].Roles = "west", []string{control.RoleData, control.RoleGateway}
+	s := Of(v, Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc"), led(1, 1, "ab")}}, "b": {}, "c": {}, "d": {}})
+	if !strings.Contains(s.Summary(), "fewer than three replicas") || len(s.OtherProblems()) != 1 {
+		t.Errorf("%q, and also %q", s.Summary(), s.OtherProblems())
 	}
 }
 

@@ -45,11 +45,12 @@ func (s Cluster) Summary() string {
 		}
 	}
 	problems := s.Problems()
+	nodeHasProblem := len(problems) > len(s.ShortZones) // those come last, and must not hide missing replicas
 	advice := func(ifAllReachable string) string {
 		down := fmt.Sprintf("%d of %d nodes", len(unreachable), len(s.Members))
 		switch len(unreachable) {
 		case 0:
-			if len(problems) > len(s.ShortZones) { // those come last, and cause no outage
+			if nodeHasProblem {
 				return "On " + problems[0]
 			}
 			return ifAllReachable
@@ -71,7 +72,7 @@ func (s Cluster) Summary() string {
 		return "UNAVAILABLE: no node serves clients. " + advice("Add a node with the role gateway.")
 	case len(s.Groups) > 0 && !hasLeader(s, s.Groups[0]):
 		return "DEGRADED: the meta group has no leader, so nodes cannot join and invitations do not work. " + advice(electing)
-	case len(problems) > 0 && len(unreachable) == 0:
+	case len(problems) > 0 && len(unreachable) == 0 && (nodeHasProblem || s.FullyReplicated):
 		return "DEGRADED: " + problems[0]
 	case s.FullyReplicated && len(unreachable) > 0:
 		return "DEGRADED: all data has three replicas, but " + advice("")
