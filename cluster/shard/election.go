@@ -57,8 +57,12 @@ func (s *Set) ForgetLeader(node string) {
 	if s.err != nil {
 		return
 	}
-	s.gone[node] = true
 	for _, g := range s.order {
+		for _, holder := range g.replicas {
+			if holder == node { // gateways come and go without limit
+				s.gone[node] = true
+			}
+		}
 		g.cancelTransferTo(node)
 		if g.leader == raft.None || g.leader == g.Replica() || g.LeaderNode() != node {
 			continue

@@ -194,6 +194,9 @@ func TestTransferToDeadNode(t *testing.T) {
 	}
 	n.settle()
 	one.set.ForgetLeader("node-9")
+	if len(one.set.gone) > 0 {
+		t.Error("a node without replicas is remembered, as each gateway that ever stopped would be")
+	}
 	if !one.g.Changing() {
 		t.Error("the evidence was about another node")
 	}

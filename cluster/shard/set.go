@@ -25,7 +25,7 @@ type Set struct {
 	groups  map[uint32]*RaftGroup
 	retired map[uint32]descriptor // groups whose replica here was removed
 
-	gone    map[string]bool // nodes passed to ForgetLeader that have sent nothing since
+	gone    map[string]bool // holders of replicas, passed to ForgetLeader, that have sent nothing since
 	err     error
 	closed  bool
 	dirty   []*RaftGroup // may have a Ready
