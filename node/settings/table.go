@@ -360,7 +360,7 @@ func storage() []Setting {
 		Name: "time-to-live", Doc: "How long a message waits for delivery, and how long a device may stay offline",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.TimeToLive }, least(duration(), time.Millisecond)),
 	}, {
-		Name: "erase-within", Doc: "How long acked messages and deleted accounts may stay on disk. A node that is in use rewrites its store twice in this time",
+		Name: "erase-within", Doc: "How long acked messages and deleted accounts may stay on disk. A node that is in use erases them twice in this time",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.EraseWithin }, least(duration(), time.Second)),
 	}, {
 		Name: "checkpoint-every", Doc: "Interval between checkpoints, which shorten log replay at a restart",
