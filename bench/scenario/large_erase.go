@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/report"
@@ -65,7 +66,28 @@ func (l *largeRun) eraseLeftovers(ctx context.Context) error {
 	if _, err := (&World{env: l.env}).crash(ctx); err != nil {
 		return err
 	}
-	return l.awaitErasure(ctx, "the fill's leftovers")
+	if err := l.awaitErasure(ctx, "the fill's leftovers"); err != nil {
+		return err
+	}
+	return l.awaitCompactions(ctx)
+}
+
+// awaitCompactions waits until the node has stopped writing, so that no later step pays for the fill.
+func (l *largeRun) awaitCompactions(ctx context.Context) error {
+	const quiet, little = 3 * time.Second, 1 << 20
+	l.env.Printf("waiting for the fill's compactions")
+	ctx, cancel := context.WithTimeout(ctx, backlogTimeout)
+	defer cancel()
+	for written := math.Inf(-1); ; {
+		now, err := l.env.look(ctx)
+		if err != nil || float64(now.process.BytesWritten)-written < little {
+			return err
+		}
+		written = float64(now.process.BytesWritten)
+		if err := pass(ctx, quiet); err != nil {
+			return fmt.Errorf("wait for compactions: %w", err)
+		}
+	}
 }
 
 // eraseAcked lets the recipients return and ack, and measures the pass that follows on the idle node.
