@@ -54,6 +54,7 @@ type inspection struct {
 	upTo       uint64 // no reader sees an earlier state
 	keyMayStay func([]byte) bool
 
+	pager  pager
 	latest version // of the last key judged, up to upTo
 	damage error   // if set, the versions yielded may be incomplete
 }
@@ -63,7 +64,7 @@ func (n *inspection) newestElsewhere(key []byte, above, upTo uint64) (newest ver
 	hash := y.Hash(key)
 	for _, r := range n.others {
 		for _, t := range r.within(key, key) {
-			if t.MaxVersion() <= above || t.DoesNotHave(hash) {
+			if t.MaxVersion() <= above || !n.pager.mayHave(t, y.KeyWithTs(key, upTo), hash) {
 				continue
 			}
 			for v := range versions(t, key, upTo) {
@@ -130,7 +131,7 @@ func (n *inspection) all(yield func(version, verdict) bool) {
 func (n *inspection) changedSince(ts uint64) iter.Seq2[version, verdict] {
 	return func(yield func(version, verdict) bool) {
 		for newer := range n.writtenSince(ts) {
-			if n.table.DoesNotHave(y.Hash(newer.key)) {
+			if !n.pager.mayHave(n.table, y.KeyWithTs(newer.key, math.MaxUint64), y.Hash(newer.key)) {
 				continue
 			}
 			for v := range versions(n.table, newer.key, math.MaxUint64) {
@@ -155,6 +156,7 @@ func (n *inspection) writtenSince(ts uint64) iter.Seq[version] {
 				if t.MaxVersion() <= ts {
 					continue
 				}
+				n.pager.beforeRange(t, n.table)
 				for v := range versions(t, first, math.MaxUint64) {
 					if bytes.Compare(v.key, last) > 0 {
 						break

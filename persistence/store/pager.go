@@ -62,12 +62,26 @@ func (p *pager) eachTable(key []byte, some int, visit func(t *table.Table, first
 func (p *pager) beforeGet(key []byte, ts uint64) {
 	versioned, hash := y.KeyWithTs(key, ts), y.Hash(key)
 	p.eachTable(versioned, 1, func(t *table.Table, _ bool) bool {
-		if index := p.index(t); !t.DoesNotHave(hash) {
-			first := index.search(versioned)
-			p.blocks(t, index, first, min(first+2, index.OffsetsLength()))
-		}
+		p.mayHave(t, versioned, hash)
 		return false
 	})
+}
+
+// mayHave asks a table's Bloom filter, and prepares for a seek if the table may have the key.
+func (p *pager) mayHave(t *table.Table, versioned []byte, hash uint32) bool {
+	index := p.index(t)
+	if t.DoesNotHave(hash) {
+		return false
+	}
+	first := index.search(versioned)
+	p.blocks(t, index, first, min(first+2, index.OffsetsLength()))
+	return true
+}
+
+// beforeRange prepares for reading one table within the keys of another.
+func (p *pager) beforeRange(t, within *table.Table) {
+	index := p.index(t)
+	p.blocks(t, index, index.search(within.Smallest()), min(index.search(within.Biggest())+2, index.OffsetsLength()))
 }
 
 // lookahead is by how many blocks Badger's iterator may be ahead of the row that it shows.
