@@ -104,6 +104,18 @@ scenario("a timer holds for a later member with a fast clock, and deleting the a
   assert.equal(await late.page.getByRole("list", { name: "Channels that are deleted" }).textContent(), "Ends");
 });
 
+scenario("a photo that keeps its place is not sent without a warning", async () => {
+  await alice.startChat("bob", "Bob");
+  await alice.button("Attach").click();
+  const [chooser] = await Promise.all([alice.page.waitForEvent("filechooser"), alice.page.getByRole("menuitem", { name: "Photos and videos" }).click()]);
+  const unread = (name: string, mimeType: string) => ({ name, mimeType, buffer: Buffer.from("no browser decodes this") });
+  await chooser.setFiles([await alice.drawPhoto("a.png", 8, 8), unread("b.HEIC", "application/octet-stream"), unread("c", "video/mp4"), unread("d.txt", "text/plain")]);
+  const warning = await alice.page.getByRole("dialog").getByRole("alert").filter({ hasText: "may reveal where" }).textContent();
+  assert.match(warning ?? "", /^\W*b\.HEIC\W+c\W+will be sent unchanged/);
+  await alice.page.keyboard.press("Escape");
+  await alice.page.getByRole("dialog").waitFor({ state: "hidden" });
+});
+
 scenario("a direct message is ticked as sent, delivered and read", async () => {
   await bob.leave();
   await alice.startChat("bob", "Bob");

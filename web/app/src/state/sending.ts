@@ -92,8 +92,9 @@ async function upload(chat: string, id: string, signal: AbortSignal): Promise<vo
     const uploadAs = (type: MediaType) => client().media.upload(file, { type, name, caption, ...details, onProgress, signal });
     const { type } = message.body;
     const content = await uploadAs(type).catch((error: unknown) => {
-      // The server's limit for documents is higher.
-      if (type !== "document" && error instanceof RookeryError && error.code === "payload_too_large") return uploadAs("document");
+      // The server's limit for documents is higher. A photo would keep its place as a document, and the user has had no warning.
+      const unchanged = type === "video" || type === "audio" || (type === "image" && file.type === "image/gif");
+      if (unchanged && error instanceof RookeryError && error.code === "payload_too_large") return uploadAs("document");
       throw error;
     });
     // The user may have cancelled in another tab.

@@ -1,9 +1,10 @@
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { chatTitle } from "../../state/chats";
 import { draftOf, sendDraft, updateDraft } from "../../state/drafts";
 import { sendFile, type Attachment } from "../../state/sending";
 import { safeBlob } from "../../text/files";
 import { formatSize, isolate } from "../../text/format";
+import { mayHoldPlace, placeWarning } from "../../text/place";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { Icon, IconButton } from "../../ui/Icon";
 import { Spinner } from "../../ui/Panel";
@@ -40,17 +41,29 @@ export function SendFiles({ chat, files, asDocuments }: { chat: string; files: F
 
   const { text } = draftOf(chat);
   const tooLong = new TextEncoder().encode(text).length > maxCaptionBytes;
-  const submit = (event: Event) => {
-    event.preventDefault();
-    if (tooLong) return;
+  const revealing = items?.filter(mayHoldPlace).map(({ name }) => isolate(name)) ?? [];
+  const send = (items: Attachment[]) => {
     closeDialog();
     attempt(
       sendDraft(chat, async (draft) => {
-        for (const [i, item] of (items ?? (await inspected)).entries()) {
+        for (const [i, item] of items.entries()) {
           await (i === 0 ? sendFile(chat, { ...item, caption: draft.text.trim() || undefined }, draft.replyTo) : sendFile(chat, item));
         }
       }),
     );
+  };
+  // A user who is faster than the inspection must still see its warning.
+  const submittedEarly = useRef(false);
+  useEffect(() => {
+    if (!items) return;
+    if (submittedEarly.current && revealing.length === 0 && !tooLong) send(items);
+    submittedEarly.current = false;
+  }, [items]);
+  const submit = (event: Event) => {
+    event.preventDefault();
+    if (tooLong) return;
+    submittedEarly.current = !items;
+    if (items) send(items);
   };
   return (
     <Dialog title={`Send to ${isolate(chatTitle(chat))}`}>
@@ -63,6 +76,7 @@ export function SendFiles({ chat, files, asDocuments }: { chat: string; files: F
         ))}
       </ul>
       {!items && <Spinner />}
+      {revealing.length > 0 && <p class="banner" role="alert">{placeWarning(revealing)}</p>}
       {tooLong && <p class="error-text">The caption is too long. The limit is 8 kB.</p>}
       <form class="composer-row" onSubmit={submit}>
         <div class="composer-field">

@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { useObjectUrl } from "../../chat/files";
 import { client, requireConnection } from "../../state/session";
+import { placeWarning } from "../../text/place";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { contacts, refreshLists } from "../lists";
 import { Choices, FileButton, Form, LongList, Person, useLoad } from "../parts";
@@ -39,6 +40,7 @@ export function NewPost({ posted }: { posted: () => void }) {
     <Dialog title="New post">
       <Form action="Post" disabled={!file && text.trim() === ""} submit={submit}>
         {url && (video ? <video class="post-preview" src={url} controls /> : <img class="post-preview" src={url} alt="The chosen photo" />)}
+        {video && <p class="banner" role="alert">{placeWarning(["The video"])}</p>}
         <label class="field">
           {file ? "Caption" : "Text"}
           <textarea rows={file ? 1 : 3} maxLength={700} autofocus value={text} onInput={(event) => setText(event.currentTarget.value)} />

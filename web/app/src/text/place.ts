@@ -1,0 +1,13 @@
+// The app removes metadata only from the photos that it encodes again.
+
+/** Browsers give no type to many formats of cameras. */
+const cameraFile = /\.(hei[cf]s?|hif|avif|jpe?g|jxl|jp2|tiff?|psd|dng|cr[23w]|nef|nrw|arw|raf|orf|rw2|pef|srw|mp4|m4v|mov|3g[p2]|mkv|webm|avi|m2?ts|ins[pv]|360)$/i;
+
+/** Reports whether a file that is sent as `type` may tell where it was taken. */
+export function mayHoldPlace({ type, file, name }: { type: string; file: Blob; name: string }): boolean {
+  return type !== "image" && (/^(image|video)\//.test(file.type) || cameraFile.test(name));
+}
+
+export function placeWarning(names: string[]): string {
+  return `${names.join(", ")} will be sent unchanged, and may reveal where ${names.length > 1 ? "they were" : "it was"} taken.`;
+}
