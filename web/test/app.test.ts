@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, test, type TestContext } from "node:test";
 import type { Browser, BrowserContextOptions } from "playwright-core";
-import { AppPage, viewports } from "./app-page.js";
+import { AppPage, password, viewports } from "./app-page.js";
 import { accessibilityFaults, hasOnlyLoopback, startBrowser } from "./browser.js";
 import { startNode, until, type TestNode } from "./node.js";
 
@@ -73,31 +73,37 @@ scenario("a newcomer registers after loading less than 150 kB", async (t) => {
 });
 
 scenario("a timer holds for a later member with a fast clock, and deleting the account names its channel", async () => {
-  const late = await openGuest();
+  const late = await openGuest({ serviceWorkers: "block" });
   await late.page.clock.setSystemTime(Date.now() + 48 * 3_600_000);
   const lateToken = late.page.waitForRequest("**/v1/prekeys").then((request) => request.headers().authorization ?? "");
   await late.register("late", "Late");
-  const call = (authorization: string, method: string, path: string, body: object) =>
-    fetch(`${node.url}/v1/groups${path}`, { method, headers: { authorization, "content-type": "application/json" }, body: JSON.stringify(body) });
+  const call = async (authorization: string, method: string, path: string, body: object) => {
+    const headers = { "content-type": "application/json", ...(authorization && { authorization }) };
+    const response = await fetch(`${node.url}/v1${path}`, { method, headers, body: JSON.stringify(body) });
+    const text = await response.text();
+    assert.ok(response.ok, `${path}: ${text}`);
+    return JSON.parse(text || "{}") as { token: string; group: string };
+  };
 
-  const [created] = await Promise.all([alice.page.waitForResponse((r) => r.status() === 201 && r.url().endsWith("/v1/groups")), alice.createGroup("Brief", ["bob"])]);
-  await alice.button("Chat menu").click();
-  await alice.page.getByRole("menuitem", { name: "Disappearing messages" }).click();
-  await alice.page.getByRole("dialog").getByText("1 hour").click();
-  await alice.button("Save").click();
-  await alice.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
-  const { group } = (await created.json()) as { group: string };
-  await call(created.request().headers().authorization ?? "", "PUT", `/${group}/members/late`, {});
-  await alice.say("soon gone");
+  const account = { user: "early", password };
+  await call("", "POST", "/users", { ...account, name: "Early" });
+  const early = `Bearer ${(await call("", "POST", "/devices", { ...account, deviceName: "script" })).token}`;
+  const { group } = await call(early, "POST", "/groups", { name: "Brief" });
+  const send = (kind: string, text: string) => call(early, "POST", "/messages", { id: crypto.randomUUID(), to: { group }, kind, payload: btoa(text) });
+  await send("CONTROL", '{"timer":{"seconds":3600}}');
+  await call(early, "PUT", `/groups/${group}/members/late`, {});
+  await send("TEXT", "soon gone");
   await late.openChat("Brief");
   await late.message("soon gone").getByRole("img", { name: "Disappears" }).waitFor();
-  await late.say("still here");
+  await send("TEXT", "still here");
   await late.message("still here").getByRole("img", { name: "Disappears" }).waitFor();
   assert.deepEqual(await late.texts(), ["soon gone", "still here"]);
 
-  await call(await lateToken, "POST", "", { name: "Ends", type: "CHANNEL" });
-  const kept = (await (await call(await lateToken, "POST", "", { name: "Stays", type: "CHANNEL" })).json()) as { group: string };
-  await call(await lateToken, "PUT", `/${kept.group}/members/alice`, { role: "ADMIN" });
+  await call(await lateToken, "POST", "/groups", { name: "Ends", type: "CHANNEL" });
+  const kept = await call(await lateToken, "POST", "/groups", { name: "Stays", type: "CHANNEL" });
+  await call(await lateToken, "PUT", `/groups/${kept.group}/members/early`, { role: "ADMIN" });
+  // A user's list of groups follows the response.
+  await Promise.all([late.chatRow("Ends").waitFor(), late.chatRow("Stays").waitFor()]);
   await late.button("Main menu").click();
   await late.page.getByRole("menuitem", { name: "settings" }).click();
   await late.button("Delete account").click();

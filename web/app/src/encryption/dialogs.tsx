@@ -12,7 +12,7 @@ import { formatDay, formatTime, isolate, plural } from "../text/format";
 import { closeDialog, confirm, Dialog } from "../ui/Dialog";
 import { attempt, toast } from "../ui/toast";
 import { deviceStatus, lockOf, trustChanged, trustChanges } from "./state";
-import { sendHistory } from "./transfer";
+import { sendHistory, sendTimers } from "./transfer";
 
 export function ThisDevice() {
   const { approved, code, problem } = deviceStatus.value ?? {};
@@ -63,9 +63,9 @@ export function NewDevice({ device, code }: { device: number; code: string }) {
     approved.current = true;
     trustChanged();
     try {
-      if (withHistory) await sendHistory(device);
+      await (withHistory ? sendHistory(device) : sendTimers(device));
     } catch (error) {
-      throw new Error(`The device is approved, but the history was not sent. ${describeError(error)}`, { cause: error });
+      throw new Error(`The device is approved, but ${withHistory ? "the history was" : "the disappearing timers were"} not sent. ${describeError(error)}`, { cause: error });
     }
     closeDialog();
     toast("The device is approved.");

@@ -1,10 +1,11 @@
 // Moves the chat history between the user's devices, as an encrypted file.
 import { decodeHistory, encodeHistory, newId, type Media } from "@rookery/client";
 import { database, write } from "../history/database";
-import { isGroup } from "../history/model";
+import { isGroup, type Chat } from "../history/model";
 import { record } from "../history/record";
-import { replay } from "../history/replay";
-import { chatOf, isChannel, refreshGroup } from "../state/chats";
+import { replay, replayTimers } from "../history/replay";
+import { adoptTimers } from "../history/timers";
+import { chatOf, everyChat, isChannel, refreshGroup } from "../state/chats";
 import { client, me } from "../state/session";
 
 /** New messages are stored between two transactions of this many. */
@@ -12,17 +13,41 @@ const batchSize = 200;
 
 /** This device's history, as a history file. */
 export async function storedHistory(): Promise<Blob> {
-  const stored = await (await database()).getAll("messages");
-  return encodeHistory(replay(stored.filter(({ chat }) => !isChannel(chat)), newId));
+  const stored = (await (await database()).getAll("messages")).filter(({ chat }) => !isChannel(chat));
+  return encodeHistory([...replayTimers(sharedChats(), stored), ...replay(stored, newId)].sort((a, b) => a.time - b.time));
+}
+
+function sharedChats(): Chat[] {
+  return everyChat().filter(({ id, left }) => !isChannel(id) && !left);
 }
 
 export async function sendHistory(device: number): Promise<void> {
-  const { media } = await client().media.upload(await storedHistory(), { type: "document", name: "history.jsonl" });
+  await sendFile(device, await storedHistory());
+}
+
+/** A device that gets no history still needs the disappearing timers. */
+export async function sendTimers(device: number): Promise<void> {
+  const timers = replayTimers(sharedChats(), []);
+  if (timers.length > 0) await sendFile(device, encodeHistory(timers));
+}
+
+async function sendFile(device: number, history: Blob): Promise<void> {
+  const { media } = await client().media.upload(history, { type: "document", name: "history.jsonl" });
   await client().encryption.sendHistory(device, media);
 }
 
 export async function importHistory(media: Media): Promise<number> {
-  return importText(await (await client().media.download(media)).text());
+  const history = await (await client().media.download(media)).text();
+  const skipped = await importText(history);
+  // Messages may have overtaken the file that has their timer.
+  await write(async (writer) => {
+    for (const { id } of everyChat()) {
+      const chat = await writer.chat(id);
+      const last = chat.timers.at(-1);
+      if (last?.seconds) await adoptTimers(writer, chat, [], await writer.since(id, last.position));
+    }
+  });
+  return skipped;
 }
 
 /** Adds the messages of a history file that this device lacks, and returns the number of damaged ones. */

@@ -83,6 +83,8 @@ export interface Chat {
   timers: { seconds: number; position: string }[];
   /** The clock from which on the server has yet to name a group's timer. Empty once it has. */
   timerOwed?: string;
+  /** Since the last timer, someone has come who lacks it (`untold`), or this device may have missed a change (`unsure`). */
+  timerState?: "untold" | "unsure";
   /** A message has shown that the conversation is encrypted. */
   encrypted?: boolean;
   /** The other user's latest notice of each kind, for the groups that the two share. */

@@ -4,9 +4,9 @@ import type { Content, GroupChange, Media, Message as Accepted, StoredEvent } fr
 import type { Records } from "./database";
 import { newChat, statusAudience, textOf, type Chat, type Message } from "./model";
 import { record, waitingMessage } from "./record";
-import { replay } from "./replay";
+import { replay, replayTimers } from "./replay";
 import { countReactions, markSeen, tickOf } from "./rules";
-import { adoptTimers, missingTimers } from "./timers";
+import { adoptTimers, missingTimers, untoldTimer } from "./timers";
 
 /** The history of the user "me", in memory. */
 class History implements Records {
@@ -137,6 +137,34 @@ await test("the server names a group's earlier timer once, and not for older mes
   chat.timerOwed = "";
   await history.add(from("ann", 8, text("later")));
   assert.equal(chat.timerOwed, "");
+});
+
+await test("a device without the history gets the timer, which does not undo a later change", async () => {
+  const [old, fresh] = [new History(), new History()];
+  await old.add(from("ann", 1, { type: "timer", seconds: 60 }));
+  const chats = [await old.chat("g_1")];
+  assert.deepEqual(replayTimers(chats, [...old.messages.values()]), []);
+  await fresh.add(from("ann", 3, { type: "timer", seconds: 0 }));
+  await record(fresh, replayTimers(chats, []).map((message) => ({ type: "message", message })), "me", true);
+  await fresh.add(from("ann", 2, text("during")), from("ann", 4, text("after")));
+  assert.deepEqual(fresh.shown().map((id) => fresh.message(id).expiresAt), [undefined, 62_000, undefined, undefined]);
+});
+
+await test("a timer is set again after a reset of keys, unless a change may have been missed", async () => {
+  const history = new History();
+  const chat = await history.chat("ann");
+  const direct = (order: number, more = {}): StoredEvent => ({
+    type: "message",
+    message: { conversation: "ann", id: `d${order}`, from: { user: "ann", device: 1 }, order, ...stamp(order), content: { type: "timer", seconds: 60 }, ...more },
+  });
+  const reset: StoredEvent = { type: "trust", change: "safetyNumberChanged", user: "ann", device: 0 };
+  const unreadable = direct(3, { protection: "unreadable", content: { type: "raw", kind: "ENCRYPTED" } });
+  const untold = [];
+  for (const event of [direct(1), reset, direct(2), unreadable, reset]) {
+    await history.add(event);
+    untold.push(untoldTimer(chat));
+  }
+  assert.deepEqual(untold, [0, 60, 0, 0, 0]);
 });
 
 await test("only others' new messages are unread, until any device has read them", async () => {

@@ -67,6 +67,7 @@ async function recordMessage(records: Records, accepted: Accepted, me: string, p
   const placeholder = stored && isPlaceholder(stored) && stored.from === from && (accepted.replaces || protection === "encrypted") ? stored : undefined;
   const changesOthers = isAmendment(content) || content.type === "timer";
   const unseen = placeholder && from !== me ? markUnseen(chat, placeholder.order) : order > chat.seen;
+  if (protection === "unreadable" || (content.type === "timer" && isSuspect(protection))) chat.timerState = "unsure";
   if (placeholder && changesOthers) await records.remove(placeholder, me);
   if (isSuspect(protection) && (changesOthers || stored?.state)) return undefined;
 
@@ -108,6 +109,7 @@ async function recordGroupEvent(records: Records, event: GroupEvent, me: string,
     if (change.type === "deleted" || (change.type === "removed" && change.users.includes(me))) chat.left = true;
     const joined = change.type === "added" && change.members.some((member) => member.user === me);
     if (joined) chat.left = false;
+    if (change.type === "added") chat.timerState = joined ? "unsure" : (chat.timerState ?? "untold");
     oweTimer(chat, change.type === "created" ? "" : event.clock, joined);
     // This names the group until the server has been asked, and for good if the user has left by then.
     if (change.type === "created" || change.type === "updated") {
@@ -128,6 +130,7 @@ async function recordTrust(records: Records, { change, user, device }: TrustEven
   const id = { unapprovedDevice: `device:${user}/${device}`, certificateReplaced: `certificate:${user}/${time}`, safetyNumberChanged: `key:${user}/${time}` }[change];
   const repeated = change === "unapprovedDevice" ? await records.get(user, id) : change === "safetyNumberChanged" && chat.last && chat.last.id === chat.trustNotices?.[change]?.id;
   if (repeated) return;
+  if (change === "safetyNumberChanged" && user !== me) chat.timerState ??= "untold";
   const notice: Message = { chat: user, id, from: user, order: 0, time, position: localPosition(time) + id, body: { type: "trust", change }, revision: 0 };
   chat.trustNotices = { ...chat.trustNotices, [change]: notice };
   if (chat.time === 0) chat.hidden = true;

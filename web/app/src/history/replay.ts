@@ -1,10 +1,23 @@
 // The reverse of `record`: turns stored messages into those that give another device the same history.
 import type { Content, Message as Accepted } from "@rookery/client";
-import { isContent, isPlaceholder, textOf, type Message } from "./model";
+import { isContent, isPlaceholder, textOf, type Chat, type Message } from "./model";
 
 /** It leaves out notices, placeholders, and messages that are unsent or that disappear. */
 export function replay(messages: Message[], newId: () => string): Accepted[] {
   return [...messages].sort((a, b) => (a.position < b.position ? -1 : 1)).flatMap((message) => replayOne(message, newId));
+}
+
+/** Each conversation's current timer, unless it is off or among `messages`. Clearing a chat removes a timer's message, and leaves the timer on. */
+export function replayTimers(chats: Chat[], messages: Message[]): Accepted[] {
+  const listed = new Set(messages.filter(({ body }) => body.type === "timer").map(({ chat, position }) => chat + position));
+  return chats.flatMap(({ id: conversation, timers }) => {
+    const last = timers.at(-1);
+    if (!last?.seconds || listed.has(conversation + last.position)) return [];
+    // A position is a clock, an order and a sender.
+    const [clock, user] = [last.position.slice(0, 16), last.position.slice(28) || conversation];
+    const id = `00000000-0000-8000-${clock.slice(0, 4)}-${clock.slice(4)}`;
+    return [{ conversation, id, from: { user, device: 0 }, order: 0, time: parseInt(clock.slice(0, 12), 16), clock, content: { type: "timer", seconds: last.seconds } }];
+  });
 }
 
 function replayOne(stored: Message, newId: () => string): Accepted[] {

@@ -37,6 +37,7 @@ export function countReactions(message: Message): { emoji: string; users: string
 
 export function addTimer(chat: Chat, seconds: number, position: string): void {
   chat.timers = [...chat.timers, { seconds, position }].sort((a, b) => (a.position < b.position ? -1 : 1)).slice(-maxTimers);
+  if (chat.timers.at(-1)?.position === position) chat.timerState = undefined;
 }
 
 /** The seconds after which a message at this position disappears, or 0. The default position is a new message's. */

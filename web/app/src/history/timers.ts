@@ -32,3 +32,8 @@ export async function adoptTimers(records: Records, chat: Chat, timers: GroupTim
     if (expiresAt !== message.expiresAt) await records.put({ ...message, expiresAt });
   }
 }
+
+/** The seconds of a timer that someone lacks and cannot get from the server, or 0. */
+export function untoldTimer(chat: Chat | undefined): number {
+  return chat?.timerState === "untold" && !chat.group?.timers?.length ? timerAt(chat) : 0;
+}

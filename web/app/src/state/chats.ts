@@ -253,10 +253,18 @@ export async function startChats(onStored: (events: StoredEvent[]) => void, onUn
   show(await (await database()).getAll("chats"));
 
   client().receiveBatch(async (events: StoredEvent[]) => {
-    const unread = await write((writer) => record(writer, events, me()));
+    const unread = await write(async (writer) => {
+      const unread = await record(writer, events, me());
+      if (events.some(({ type }) => type === "skipped")) {
+        for (const id of ids.peek()) (await writer.chat(id)).timerState = "unsure";
+      }
+      return unread;
+    });
     onStored(events);
     for (const event of events) {
       if (event.type === "group" || event.type === "unsubscribed") staleGroups.add(event.group);
+      const message = event.type === "message" || event.type === "sent" ? event.message : undefined;
+      if (message?.content.type === "timer" && isGroup(message.conversation)) staleGroups.add(message.conversation);
       if (event.type === "skipped") allGroupsStale = true;
     }
     void syncGroups();

@@ -6,6 +6,7 @@ import { isAmendment, isContent, isFile, type Amendment, type Message } from "..
 import { getMessage } from "../history/queries";
 import { failed, waitingMessage } from "../history/record";
 import { timerAt } from "../history/rules";
+import { untoldTimer } from "../history/timers";
 import { describeError } from "../text/errors";
 import { attempt, toast, toastError } from "../ui/toast";
 import { chatOf, chatTitle } from "./chats";
@@ -20,8 +21,21 @@ export const sendCount = keyedSignals(() => 0);
 
 const uploads = new Map<string, AbortController>();
 
+/** For each conversation, the position of the last timer when this tab sent another. */
+const replacedTimers = new Map<string, string | undefined>();
+
+/** Sets the timer again for someone who lacks it. That must not undo a change that is on its way, in either direction. */
+function repeatTimer(chat: string): void {
+  const seconds = untoldTimer(chatOf(chat));
+  if (!seconds || !client().state.synced || replacedTimers.get(chat) === chatOf(chat)?.timers.at(-1)?.position) return;
+  if (client().outbox.some(({ conversation, content }) => conversation === chat && content.type === "timer")) return;
+  attempt(send(chat, { type: "timer", seconds }));
+}
+
 export async function send(chat: string, content: Content, replyTo?: string, id = newId()): Promise<void> {
   const control = isAmendment(content) || content.type === "timer";
+  if (content.type === "timer") replacedTimers.set(chat, chatOf(chat)?.timers.at(-1)?.position);
+  if (!control) repeatTimer(chat);
   const ttlSeconds = content.type === "timer" || content.type === "delete" ? undefined : timerAt(chatOf(chat)) || undefined;
   const outgoing = await client().queue(chat, content, { id, replyTo, ttlSeconds, push: control ? "NONE" : undefined });
   const message = waitingMessage(outgoing, me());

@@ -1,0 +1,76 @@
+// The disappearing timer reaches the devices and members that never got its message.
+
+import { test } from "node:test";
+import { AppPage } from "./app-page.js";
+import { startBrowser } from "./browser.js";
+import { startNode } from "./node.js";
+
+async function setTimer(app: AppPage): Promise<void> {
+  await app.button("Chat menu").click();
+  await app.page.getByRole("menuitem", { name: "Disappearing messages" }).click();
+  await app.page.getByRole("dialog").getByText("1 hour").click();
+  await app.button("Save").click();
+  await app.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
+}
+
+async function expectDisappearing(app: AppPage, chat: string, text: string): Promise<void> {
+  await app.openChat(chat);
+  await app.message(text).getByRole("img", { name: "Disappears" }).waitFor();
+}
+
+test("clients pass on a timer that the server does not know", { skip: process.env.ROOKERY_TORTURE !== "1" }, async (t) => {
+  const node = await startNode({ args: ["--shards", "2"] });
+  t.after(() => node.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  const open = () => AppPage.open(browser, node.url, { serviceWorkers: "block" });
+  const [alice, bob] = await Promise.all([open(), open()]);
+  await Promise.all([alice.register("alice", "Alice"), bob.register("bob", "Bob")]);
+
+  await t.test("to a new member", async () => {
+    for (const { page } of [alice, bob]) {
+      await page.route(/\/v1\/groups\/g_\w+$/, async (route) => {
+        const response = await route.fetch();
+        await route.fulfill({ response, json: { ...((await response.json()) as object), timers: undefined } });
+      });
+    }
+    const [created] = await Promise.all([alice.page.waitForResponse((r) => r.status() === 201 && r.url().endsWith("/v1/groups")), alice.createGroup("Old", [])]);
+    await setTimer(alice);
+    const { group } = (await created.json()) as { group: string };
+    await fetch(`${node.url}/v1/groups/${group}/members/bob`, { method: "PUT", headers: { authorization: created.request().headers().authorization ?? "" } });
+    await alice.page.getByText("2 members").waitFor();
+    await alice.say("welcome");
+    await expectDisappearing(bob, "Old", "welcome");
+    await Promise.all([alice, bob].map(({ page }) => page.unrouteAll({ behavior: "wait" })));
+  });
+
+  await alice.startChat("bob", "Bob");
+  await setTimer(alice);
+  await alice.say("first");
+  await expectDisappearing(bob, "Alice", "first");
+
+  await t.test("to a device that gets no history, and is away meanwhile", async () => {
+    const second = await open();
+    await second.logIn("bob");
+    await bob.button("Review").click();
+    await second.leave();
+    await bob.page.getByLabel("Send it my chat history").uncheck();
+    await bob.button("The codes match").click();
+    await bob.page.getByText("The device is approved.").waitFor();
+    await alice.say("second");
+    await second.enter();
+    await expectDisappearing(second, "Alice", "second");
+    await second.close();
+  });
+
+  await t.test("to a user who has reset the account key", async () => {
+    const third = await open();
+    await third.logIn("bob");
+    for (const name of ["Help", "I have lost my other devices", "Reset", "Done"]) await third.button(name).click();
+    await third.startChat("alice", "Alice");
+    await third.say("new phone");
+    await alice.message("new phone").waitFor();
+    await alice.say("third");
+    await expectDisappearing(third, "Alice", "third");
+  });
+});
