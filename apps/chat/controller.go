@@ -95,7 +95,10 @@ func openController(ctx context.Context, a account, sdk *client.Client) (*contro
 	if damaged > 0 {
 		d.greeting = fmt.Sprintf("%d damaged lines of the history were left out", damaged)
 	}
-	if err := d.reconcile(); err != nil {
+	if kept := d.model.KeepOlder(); kept != nil {
+		_, err = d.perform(kept)
+	}
+	if err := errors.Join(err, d.reconcile()); err != nil {
 		cancel()
 		return nil, errors.Join(err, h.Close())
 	}

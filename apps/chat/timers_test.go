@@ -62,6 +62,28 @@ func TestTimerHoldsForALaterMember(t *testing.T) {
 	}
 }
 
+// A version without timers said that it keeps the messages. Only those that come after the upgrade disappear.
+func TestUpgradeKeepsTheHistory(t *testing.T) {
+	url, _ := startNode(t)
+	p := newPerson(t, url, "alice")
+	_, sdk := p.enter()
+	succeed(t, sdk.Close())
+	alice := p.sit()
+	defer func() { alice.leave() }()
+	timer := fromBob(1, client.Encrypted, client.KindControl, `{"timer":{"seconds":60}}`, "")
+	timer.Body.Text = "this chat still keeps them"
+	succeed(t, alice.history.Append(timer))
+	for i, text := range []string{"old", "new", "new"} { // the last follows a rewrite
+		succeed(t, alice.history.Append(fromBob(uint64(2+i), client.Encrypted, client.KindText, text, "")))
+		alice.leave()
+		alice = p.sit()
+		_, err := alice.step(talk.Aged{At: time.Now()})
+		if succeed(t, err); alice.has("bob", "old") != 1 || alice.has("bob", "new") != 0 {
+			t.Fatalf("start %d has %d old and %d new messages", i, alice.has("bob", "old"), alice.has("bob", "new"))
+		}
+	}
+}
+
 // A timer outlasts its line in the scrollback, and one that may be forged does not count.
 func TestWhichTimerCounts(t *testing.T) {
 	m := modelOf(

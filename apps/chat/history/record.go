@@ -71,6 +71,7 @@ const (
 	isReadability = "readability"
 	isClock       = "clock"
 	isTimerOwed   = "timerOwed"
+	isKept        = "kept"
 	// isComposed is not a kind of isQueued, which older programs would send as text.
 	isComposed = "composed"
 )
@@ -106,6 +107,8 @@ func encode(e talk.Event) ([]byte, error) {
 		r = record{Is: isClock, Ahead: e.Ahead}
 	case talk.TimerOwed:
 		r = record{Is: isTimerOwed, With: e.Conversation, Time: e.From}
+	case talk.Kept:
+		r = record{Is: isKept, With: e.Conversation, Time: e.UpTo}
 	case talk.Named:
 		r = record{Is: isName, From: e.User, Text: string(e.Name)}
 	default:
@@ -165,6 +168,8 @@ func decode(b []byte) (talk.Event, error) {
 		return talk.ClockCompared{Ahead: r.Ahead}, nil
 	case isTimerOwed:
 		return talk.TimerOwed{Conversation: r.With, From: r.Time}, nil
+	case isKept:
+		return talk.Kept{Conversation: r.With, UpTo: r.Time}, nil
 	case isName:
 		return talk.Named{User: r.From, Name: plain.Name(r.Text)}, nil
 	default:

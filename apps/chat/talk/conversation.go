@@ -113,6 +113,7 @@ type Conversation struct {
 	known           map[lineKey]bool
 	numbered        int     // the highest Line.Number
 	timers          []*Line // oldest first; they outlast Lines
+	keptUpTo        uint64  // see Kept
 }
 
 // draft is the text of an input, and its last saved version.

@@ -69,6 +69,9 @@ func (c *Conversation) events(me string, horizon uint64) []Event {
 		events = append(events, Receipt{Conversation: c.Peer, By: c.Peer, Delivered: c.delivered, ReadUpTo: c.seen, Undelivered: c.undelivered})
 	}
 	events = append(events, c.reports()...)
+	if c.keptUpTo > 0 {
+		events = append(events, Kept{c.Peer, c.keptUpTo})
+	}
 	if c.read > 0 {
 		events = append(events, ReadHere{c.Peer, c.read})
 	}

@@ -41,6 +41,13 @@ type TimerOwed struct {
 // TimerAdopted: by the server's word, a group had this timer before the device came.
 type TimerAdopted struct{ Arrived }
 
+// Kept: no timer deletes a conversation's messages up to this time.
+type Kept struct {
+	Conversation string
+	UpTo         uint64
+}
+
+func (Kept) event()          {}
 func (ClockCompared) event() {}
 func (Aged) event()          {}
 func (TimerOwed) event()     {}
@@ -55,6 +62,8 @@ func (m *Model) stepTimers(e Event) []Effect {
 			m.serverAhead = e.Ahead
 			return []Effect{Save{e}}
 		}
+	case Kept:
+		m.at(e.Conversation).keptUpTo = e.UpTo
 	case TimerOwed:
 		m.TimersOwed[e.Conversation] = e.From
 		return []Effect{Save{e}}
@@ -77,10 +86,29 @@ func (m *Model) stepTimers(e Event) []Effect {
 	return nil
 }
 
+// KeepOlder spares the messages that a version without timers has stored. It told the user that it
+// keeps them, and it may have missed the timer's end. Call it once the history is read.
+func (m *Model) KeepOlder() (out []Effect) {
+	for _, c := range m.List() {
+		if c.keptUpTo != 0 || !slices.ContainsFunc(c.timers, func(l *Line) bool { return l.Body.Text != "" }) {
+			continue
+		}
+		for _, l := range c.Lines {
+			if !l.IsEvent() { // a notice may have the device's time
+				c.keptUpTo = l.Time
+			}
+		}
+		out = append(out, Save{Kept{c.Peer, c.keptUpTo}})
+	}
+	return out
+}
+
 // noteTimer makes a line count if it is a timer, unless it may be forged.
 func (c *Conversation) noteTimer(l *Line) {
 	if l.Body.Kind == KindTimer && l.Body.Warning() == "" {
-		l.Body.Text = "" // an older version's remark that it does not obey
+		if l.Body.Text != "" { // the remark of a version that obeys no timers
+			l.Body.Text = "those from before this chat's upgrade are kept"
+		}
 		c.timers = slices.Insert(c.timers, c.timersBefore(l.Time), l)
 	}
 }
@@ -102,7 +130,7 @@ func (c *Conversation) TimerAt(at uint64) time.Duration {
 func (c *Conversation) expire(now time.Time) (gone []*Line) {
 	c.Lines = slices.DeleteFunc(c.Lines, func(l *Line) bool {
 		keep := c.TimerAt(l.Time)
-		due := keep > 0 && !l.IsEvent() && l.Body.Kind != KindTimer && !now.Before(l.Wall().Add(keep))
+		due := keep > 0 && l.Time > c.keptUpTo && !l.IsEvent() && l.Body.Kind != KindTimer && !now.Before(l.Wall().Add(keep))
 		if due {
 			delete(c.known, lineKey{l.From, l.ID})
 			gone = append(gone, l)
