@@ -42,6 +42,10 @@ publish() { # token key...; the key "last" is the last resort
 	call "$1" PUT /prekeys "$(jq -n '{suite: "fixture", identity: ("identity" | @base64), certificate: ("certificate" | @base64), registrationId: 7,
 		prekeys: [$ARGS.positional[] | {kind: "curve", id: ., key: @base64, lastResort: (. == "last")}]}' --args "${@:2}")" >/dev/null
 }
+timer() { # token group digit seconds
+	call "$1" POST /messages "{\"id\":\"01935b3e-6f2c-7a4e-9d1b-00000000000$3\",\"to\":{\"group\":\"$2\"},\"kind\":\"CONTROL\",\"ttl\":\"2000000000s\",
+		\"payload\":\"$(printf '{"timer":{"seconds":%d}}' "$4" | base64)\"}" >/dev/null
+}
 settle() { sleep 2; } # for receipts, which follow the response, and for a checkpoint
 
 start 200ms
@@ -123,6 +127,19 @@ if ((level >= 8)); then
 	call "$sybil" PUT /vault "{\"header\":\"$(printf %s "in Badger" | base64)\",\"media\":[\"$history\"]}" >/dev/null
 fi
 
+# Level 8: a group with a timer, a banned member and an entry that expires before earlier ones;
+# looked-up ids; and a dismissed message. Peggy's push target has a claim on its token.
+if ((level >= 8)); then
+	for user in wendy xavier yves; do register $user; done
+	wendy=$(link wendy phone) xavier=$(link xavier phone)
+	brief=$(call "$wendy" POST /groups '{"name":"Brief","members":["yves"]}' | jq -r .group)
+	timer "$wendy" "$brief" 1 60
+	call "$wendy" POST /contacts/lookup "$(jq -nc '{users: [range(600) | "id\(.)"]}')" >/dev/null
+	for digit in 2 3 4; do send "$wendy" xavier $digit unread; done
+	call "$xavier" POST /conversations/wendy/dismiss '{"orders":["2"]}'
+	"$binary" ctl --admin "$work/admin.sock" user ban yves >/dev/null
+fi
+
 # Level 7: the record of the last backup.
 "$binary" ctl --admin "$work/admin.sock" backup --to "$work/backup" >/dev/null 2>&1
 settle
@@ -150,6 +167,8 @@ fi
 if ((level >= 8)); then
 	"$binary" ctl --admin "$work/admin.sock" setting set media-size 1KiB >/dev/null
 	call "$trent" PUT /prekeys "{\"certificate\":\"$(printf %s another | base64)\"}" >/dev/null
+	timer "$wendy" "$brief" 5 90
+	call "$xavier" POST /conversations/wendy/dismiss '{"orders":["3"]}'
 	send "$uma" victor a "backlog 10"
 	send "$sybil" "$secret" 1 "encrypted in the log"
 	call "$trent" PUT /vault "{\"header\":\"$(printf %s "in the log" | base64)\"}" >/dev/null
