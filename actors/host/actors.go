@@ -89,10 +89,7 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 func (t *actorTable) run(a *activation, in actor.Input) {
 	outer := t.current
 	a.busy = true
-	for {
-		if a.prefetch(in) {
-			break
-		}
+	for !a.prefetch(in) {
 		t.current = a
 		a.process.post(in)
 		if a.state != running || len(a.waiting) == 0 {

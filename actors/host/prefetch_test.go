@@ -79,7 +79,7 @@ type fillingLoader struct {
 }
 
 func (l fillingLoader) Read(prefix []byte, keep bool, work func(Reader), done func()) {
-	note := func(key []byte, scan bool) bool { l.known[fmt.Sprint(key, scan)] = keep; return true }
+	note := func(key []byte, scan bool) bool { l.known[fmt.Sprint(string(key), scan)] = keep; return true }
 	l.shardLoader.Read(prefix, keep, func(r Reader) { work(gate{r, note}) }, done)
 }
 
@@ -90,7 +90,7 @@ func (w *world) coolDown() {
 		stored, known := maps.Clone(r.store.rows), map[string]bool{}
 		r.cfg.Loader = fillingLoader{shardLoader{w.loader, r.store}, known}
 		w.useCache(&r.cfg, func(key []byte, scan bool) bool {
-			return known[fmt.Sprint(key, scan)] || !scan && !bytes.Equal(stored[string(key)], r.store.rows[string(key)])
+			return known[fmt.Sprint(string(key), scan)] || !scan && !bytes.Equal(stored[string(key)], r.store.rows[string(key)])
 		})
 	}
 }

@@ -28,7 +28,7 @@ func (v version) tombstone() bool { return v.value.Meta&deleteBit != 0 }
 func versions(t *table.Table, key []byte, ts uint64) iter.Seq[version] {
 	return func(yield func(version) bool) {
 		it := t.NewIterator(table.NOCACHE)
-		defer it.Close()
+		defer func() { _ = it.Close() }() // only the last reference can fail, and the level has that
 		for it.Seek(y.KeyWithTs(key, ts)); it.Valid(); it.Next() {
 			if !yield(version{t, y.ParseKey(it.Key()), y.ParseTs(it.Key()), it.Value()}) {
 				return

@@ -70,7 +70,7 @@ func TestWorkersTakeNoPageFaults(t *testing.T) {
 			"get":  func(r Reader) { _, _, _ = r.Get(k) },
 			"scan": func(r Reader) { list(t, r, k[:1], k, 100) },
 		} {
-			if faults(read) > 0 && faults(read) > 0 { // the first time may load the test's own code
+			if first := faults(read); first > 0 && faults(read) > 0 { // the first time may load the test's own code
 				t.Errorf("the %s at %s waits in page faults", name, k)
 			}
 		}
