@@ -139,7 +139,7 @@ func correctManifest(cfg Config) error {
 	if differs {
 		cfg.Logger.Warn("correcting Badger's manifest after a failed or interrupted flush or compaction. No acknowledged data is affected", "dir", cfg.Dir)
 		err = v.replaceManifest(set)
-	} else if v.long() {
+	} else if v.long() || v.reusesNumbers(set) {
 		if _, err := manifestTables(cfg, filepath.Join(cfg.Dir, manifestName)); err != nil {
 			return err // a new manifest would hide the damage
 		}

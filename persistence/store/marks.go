@@ -26,6 +26,8 @@ const marksName = "SYNCED"
 type marks struct {
 	Files []mark `json:"files"`
 	Check uint32 `json:"check"`
+	// KnowsProgress is missing after a run of a release that ignores PURGED.
+	KnowsProgress bool `json:"knowsProgress,omitempty"`
 
 	absent bool // SYNCED does not exist
 }
@@ -104,7 +106,7 @@ func writeMarks(dir string, order *logOrder) error {
 	if err != nil {
 		return fmt.Errorf("marks: %w", err)
 	}
-	var m marks
+	m := marks{KnowsProgress: true}
 	for _, path := range append([]string{filepath.Join(dir, manifestName)}, names...) {
 		inode, born, ok := identify(path)
 		if !ok {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,15 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// filler is the key of entries that are no rows. It is too long to be a row's, and is always deleted.
-var filler = make([]byte, maxKey+1)
+// The fillers are the keys of entries that are no rows. They are too long to be a row's, and are
+// always deleted.
+//
+// Each table that the store adds to level 0 has both, so that it overlaps all others. Badger compacts
+// that level up to the first table without an overlap, and does not always keep it in order of age.
+// So a narrow table could let a tombstone leave before the row that it hides.
+var filler, lastFiller = make([]byte, maxKey+1), bytes.Repeat([]byte{0xff}, maxKey+1)
+
+func isFiller(key []byte) bool { return bytes.Equal(key, filler) || bytes.Equal(key, lastFiller) }
 
 // oldestVersion is for entries that the next compaction to the last level may drop.
 const oldestVersion = 1
@@ -40,6 +48,7 @@ func (s *Store) flushMemTableLocked(ctx context.Context) error {
 	// Its version tells the table of this memtable from earlier ones.
 	c, changed := chunk{s: s}, s.changed
 	c.add(filler, nil, dead)
+	c.add(lastFiller, nil, dead)
 	s.ts++
 	if err := c.write(s.ts); err != nil {
 		return s.fail(err)

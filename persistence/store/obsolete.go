@@ -117,7 +117,7 @@ func (n *inspection) judge(v version) verdict {
 func (n *inspection) all(yield func(version, verdict) bool) {
 	var entries uint32
 	for v := range versions(n.table, firstKey(n.table), math.MaxUint64) {
-		if entries++; !bytes.Equal(v.key, filler) && !yield(v, n.judge(v)) {
+		if entries++; !isFiller(v.key) && !yield(v, n.judge(v)) {
 			return
 		}
 	}
@@ -161,7 +161,7 @@ func (n *inspection) writtenSince(ts uint64) iter.Seq[version] {
 					if bytes.Compare(v.key, last) > 0 {
 						break
 					}
-					if v.ts > ts && v.ts <= n.upTo && !bytes.Equal(v.key, filler) && !yield(v) {
+					if v.ts > ts && v.ts <= n.upTo && !isFiller(v.key) && !yield(v) {
 						return
 					}
 				}

@@ -32,6 +32,15 @@ func readProgress(dir string) progress {
 	return p
 }
 
+// dropStaleProgress removes the file after a rollback. A release that ignores it counts on from the
+// newest version in the tables, so it may have written versions below Done.
+func dropStaleProgress(dir string) error {
+	if m, err := readMarks(dir); err != nil || m.KnowsProgress {
+		return err
+	}
+	return os.RemoveAll(filepath.Join(dir, progressName)) // the folder is synced before the next marks
+}
+
 func (s *Store) saveProgress() error {
 	return writeRecord(filepath.Join(s.cfg.Dir, progressName), s.purged)
 }

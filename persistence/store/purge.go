@@ -86,7 +86,32 @@ type purge struct {
 // errCrowded interrupts a purge for the compactors.
 var errCrowded = errors.New("level 0 has too many tables")
 
-func (p *purge) level0() int { return p.db.Levels()[0].NumTables }
+func (s *Store) level0() int { return s.db.Levels()[0].NumTables }
+
+// lockWriter takes the writer while the compactors are stopped. It gives up with errCrowded,
+// because a checkpoint that has the writer may be waiting for them.
+func (s *Store) lockWriter() error {
+	locked, gone := make(chan struct{}), make(chan struct{})
+	defer close(gone)
+	go func() { // TryLock could miss the short gaps between checkpoints for ever
+		s.writer.Lock()
+		select {
+		case locked <- struct{}{}:
+		case <-gone:
+			s.writer.Unlock()
+		}
+	}()
+	for {
+		select {
+		case <-locked:
+			return nil
+		case <-time.After(awaitPause):
+			if s.level0() >= crowdedLevel0 {
+				return errCrowded
+			}
+		}
+	}
+}
 
 func (p *purge) run(ctx context.Context) error {
 	for {

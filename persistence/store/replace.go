@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,15 @@ func (s *Store) rewriteTable(t *tree, level int, n *inspection) error {
 	}
 	b := table.NewTableBuilder(options)
 	defer b.Close()
+	// The fillers also keep a table of level 0 from being dropped, which passedOver relies on.
+	fill := func(key []byte) {
+		if level == 0 {
+			b.Add(y.KeyWithTs(key, oldestVersion), y.ValueStruct{Meta: deleteBit}, 0)
+		}
+	}
+	if bytes.Compare(filler, firstKey(old)) <= 0 { // a shorter key of zeros comes before it
+		fill(filler)
+	}
 	for v, verdict := range n.all {
 		if verdict < obsolete {
 			b.Add(y.KeyWithTs(v.key, v.ts), v.value, 0)
@@ -37,10 +47,8 @@ func (s *Store) rewriteTable(t *tree, level int, n *inspection) error {
 	if n.damage != nil {
 		return n.damage
 	}
-	if b.Empty() && level > 0 {
+	if fill(lastFiller); b.Empty() {
 		return s.dropTable(t, level, old)
-	} else if b.Empty() { // Open relies on tables leaving level 0 in order; see passedOver
-		b.Add(y.KeyWithTs(filler, oldestVersion), y.ValueStruct{Meta: deleteBit}, 0)
 	}
 	data := b.Finish()
 	if err := s.ensureReserve(s.cfg.Reserve/2, int64(len(data))); err != nil {
@@ -80,7 +88,9 @@ func (s *Store) dropTable(t *tree, level int, old *table.Table) error {
 	if err != nil {
 		return err
 	}
-	s.writer.Lock() // no checkpoint may mark a record that is then taken back
+	if err := s.lockWriter(); err != nil { // no checkpoint may mark a record that is then taken back
+		return err
+	}
 	defer s.writer.Unlock()
 	t.manifestLock.Lock()
 	defer t.manifestLock.Unlock()
@@ -146,8 +156,18 @@ func (s *Store) awaitUnlisted(ctx context.Context) error {
 	if err != nil || len(unlisted) == 0 {
 		return errors.Join(err, s.sync(s.cfg.Dir))
 	}
+	if err := s.lockWriter(); err != nil {
+		return err
+	}
+	defer s.writer.Unlock()
+	if s.level0() >= crowdedLevel0 {
+		return errCrowded
+	}
+	if err := s.ensureWritable(ctx); err != nil {
+		return err
+	}
 	// After a flush their readers have ended, and a table that was being written is listed.
-	if err := s.flushMemTable(ctx); err != nil {
+	if err := s.flushMemTableLocked(ctx); err != nil {
 		return err
 	}
 	inUse := keyCounts(s.db)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/dgraph-io/badger/v4"
@@ -18,6 +19,16 @@ func (v *inventory) long() bool {
 		deletions += len(r.deleted)
 	}
 	return deletions > maxDeletions
+}
+
+// reusesNumbers reports whether Badger, which counts on from the highest table in the set, will use
+// the number of a deleted one. After a crash, effective would take the new file for the old.
+func (v *inventory) reusesNumbers(set tableSet) bool {
+	var highest uint64
+	for id := range set {
+		highest = max(highest, id)
+	}
+	return slices.ContainsFunc(v.records, func(r manifestRecord) bool { return len(r.deleted) > 0 && slices.Max(r.deleted) > highest })
 }
 
 // preventRewrites makes Badger only append to its manifest; see "Failures inside Badger" in the

@@ -41,7 +41,7 @@ func verifyAll(cfg Config) error {
 	if err := correctManifest(cfg); err != nil {
 		return err
 	}
-	if err := errors.Join(sweepTemporary(cfg.Dir), finishBlanking(cfg.Dir)); err != nil {
+	if err := errors.Join(sweepTemporary(cfg.Dir), finishBlanking(cfg.Dir), dropStaleProgress(cfg.Dir)); err != nil {
 		return fmt.Errorf("store: open: %w", err)
 	}
 	return verifyTables(cfg)
