@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // newColdScans has Bob attached as 9, with two entries. From then on no scan of shard 1 is cached.
@@ -141,4 +142,17 @@ func TestNewLeaderReadsOffTheLoop(t *testing.T) {
 	}
 	w.after(2 * time.Second)
 	(&talk{world: w}).mustTrace("append eve2/1", "delete bob/[3]")
+}
+
+// A query has no number in the outbox, so a step that fails must not give one back for it.
+func TestUnencodableStepWithAQuery(t *testing.T) {
+	w, s := newColdScans(t)
+	bob := s.actors.find("bob")
+	bob.core = scripted{bob.core, func(actor.Context) actor.Output {
+		return actor.Output{Mutations: []*storepb.Mutation{{}}, Effects: []actor.Effect{actor.ReadRows{Query: storedEntries{0, 2}}}}
+	}}
+	w.tell("bob", &nodepb.Ask{Request: 1})
+	if n := s.relay.outbox.depth(); n != 0 {
+		t.Errorf("the outbox has %d steps", n)
+	}
 }

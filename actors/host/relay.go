@@ -156,7 +156,7 @@ func (r *relay) enqueue(b *batch, from string, e actor.Relay) error {
 // takeBack returns the numbers that enqueue gave to these effects.
 func (r *relay) takeBack(effects []pending) {
 	for _, x := range effects {
-		if x.number != 0 {
+		if _, ok := x.effect.(actor.Relay); ok {
 			r.outbox.takeBack(x.to)
 		}
 	}
