@@ -44,6 +44,7 @@ func TestContactsAndStatusSurviveACrash(t *testing.T) {
 	gone := fmt.Sprint("/v1/statuses/", two.expectStatus(201, "POST /v1/statuses", alice, `{"payload":"Z29uZQ=="}`)["id"])
 	three.expectStatus(204, "DELETE "+gone, alice, "")
 	two.expectStatus(204, "POST "+kept+"/views", bob, "")
+	skipNearMidnight(t)
 	expect(one, "POST /v1/contacts/lookup", carol, lookupBody(0, 996, "bob", "Bob", "bob"), "users", "[bob]")
 
 	for _, s := range c.nodes {
@@ -107,7 +108,15 @@ func TestKeysOfStrangersCountAsLookups(t *testing.T) {
 	members := strings.Fields("m1 m2 m3 m4 m5 m6 m7 m8 m9 alice")
 	tokens := s.people(1, append(strings.Fields("owner writer friend subscriber early stranger"), members...)...)
 	alice := tokens["alice/1"]
-	s.expectStatus(201, "POST /v1/groups", tokens["owner/1"], compact(map[string]any{"members": members}))
+	group := fmt.Sprint(s.expectStatus(201, "POST /v1/groups", tokens["owner/1"], compact(map[string]any{"members": members}))["group"])
+	for _, user := range append([]string{"owner"}, members...) {
+		eventually(t, user+" has the group", func() error {
+			if _, list := s.rest("GET /v1/groups", tokens[user+"/1"], ""); !strings.Contains(fmt.Sprint(list), group) {
+				return fmt.Errorf("its groups are %v", list)
+			}
+			return nil
+		})
+	}
 	s.expectStatus(201, "POST /v1/groups", tokens["owner/1"], `{"type":"CHANNEL","members":["alice","subscriber"]}`)
 	s.expectStatus(204, "PUT /v1/contacts/friend", alice, "")
 	if status, out := s.rest("POST /v1/messages", tokens["writer/1"], fmt.Sprintf(`{"id":%q,"to":{"user":"alice"},"payload":"aGk="}`, newID())); status >= 300 {

@@ -31,6 +31,7 @@ func evictTables(s *Store) bool {
 // many tombstones or a block has a single row.
 func TestWorkersTakeNoPageFaults(t *testing.T) {
 	cfg, random := small(t.TempDir()), rand.New(rand.NewPCG(1, 2))
+	cfg.ChunkBytes = mib
 	for pass := range 2 {
 		s := open(t, cfg)
 		for i := range 3000 {
