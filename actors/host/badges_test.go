@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -100,5 +101,38 @@ func TestBadgeIsUpdated(t *testing.T) {
 	desktop.mute(&nodepb.SetMute{Peer: "ann1", Muted: true})
 	expect(0)
 	desktop.markRead("ann1", 5)
+	c.expectPushes()
+}
+
+// A burst has one notification, whose badge may count only the first message.
+func TestBadgeCountsTheRestOfABurst(t *testing.T) {
+	c := newPushChat(t)
+	c.level = feature.Recovery
+	c.link("bob2").setTarget(fcmTarget("did not ask"))
+	target := fcmTarget("first")
+	target.Badges = true
+	c.bob.setTarget(target)
+	burst := func() {
+		t.Helper()
+		for range 3 {
+			c.ann.sendTo("bob2")
+		}
+		c.expectPushes("bob2/1 ann1", "bob2/2 ann1")
+	}
+	burst()
+	c.jump(limits.PushBurst)
+	if view := c.stillDue(c.expectPushes("bob2/1 badge")); view.GetTarget() == nil || view.GetBadge() != 3 {
+		t.Fatalf("the handler is told %v", view)
+	}
+
+	// A notification carries the count itself, and a device that has fetched knows it.
+	burst()
+	c.cat.sendTo("bob2")
+	c.jump(limits.PushBurst)
+	c.expectPushes("bob2/1 cat2", "bob2/2 cat2")
+	c.jump(limits.PushBurst)
+	burst()
+	c.bob.fetch()
+	c.jump(limits.PushBurst)
 	c.expectPushes()
 }

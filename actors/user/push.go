@@ -44,6 +44,7 @@ type devicePush struct {
 	call         incomingCall
 	callPushedAt uint64
 	badgeAt      uint64 // when the last job for the badge was queued
+	badgeDue     uint64 // the end of a burst whose later messages the badge lacks, or 0
 	badgeWaits   bool   // that job has not read the count yet
 }
 
@@ -76,8 +77,8 @@ func (n *notifier) deadline() (at uint64) {
 		return 0
 	}
 	for _, d := range n.u.devices.list {
-		if d.push != nil && d.push.due != 0 && (at == 0 || d.push.due < at) {
-			at = d.push.due
+		if d.push != nil {
+			at = earliest(at, earliest(d.push.due, d.push.badgeDue))
 		}
 	}
 	return at
@@ -120,6 +121,7 @@ func (n *notifier) addAlert(e *storepb.Entry, peer string) {
 			n.notePoll(d)
 		}
 		if d.inBurst(a, peer) {
+			n.badgeAfterBurst(d, a)
 			continue
 		}
 		at := max(n.u.ctx.Now, d.quietUntil(n.u.ctx.Now, a.urgent))
@@ -227,6 +229,9 @@ func (n *notifier) notifyDue() {
 			p.due = 0
 			n.notify(d)
 		}
+		if p := d.push; p != nil && p.badgeDue != 0 && (p.badgeDue <= n.u.ctx.Now || p.badgeDue > latest) {
+			n.endBurst(d)
+		}
 	}
 }
 
@@ -249,6 +254,7 @@ func (n *notifier) notify(d *device) {
 	default:
 		pushTargetsOf(n.u).setPushed(d, &storepb.PushedRow{Seq: upTo, At: n.u.ctx.Now, Conversation: next.GetConversation(), Urgent: next.GetUrgent()})
 		n.enqueue(d, next)
+		d.push.badgeDue = 0
 	}
 }
 

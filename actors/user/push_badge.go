@@ -7,22 +7,43 @@ import (
 )
 
 // badgeChanged updates the badges after the unread count has changed without a new message. It
-// skips the device that caused the change, if by is not 0. A job reads the count when it runs, so
-// it also stands for the changes until then.
+// skips the device that caused the change, if by is not 0.
 func (n *notifier) badgeChanged(by uint32) {
-	now := n.u.ctx.Now
 	if n.u.ctx.Level < feature.Recovery {
 		return
 	}
 	for _, d := range n.u.devices.list {
-		p := d.push
-		if p == nil || d.number() == by || p.badgeWaits && now-p.badgeAt < millis(limits.BadgeDelay) || !n.takesBadges(d) {
-			continue
+		if d.push != nil && d.number() != by {
+			n.updateBadge(d)
 		}
-		p.badgeAt, p.badgeWaits = now, true
-		e := n.jobFor(d, &storepb.PushJob{BadgeOnly: true, Expires: now + millis(limits.JobLife)})
-		e.Job.NotBefore, e.BestEffort = now+millis(limits.BadgeDelay), true
-		n.u.effect(e)
+	}
+}
+
+// updateBadge queues a job, which reads the count when it runs and so also stands for the changes until then.
+func (n *notifier) updateBadge(d *device) {
+	p, now := d.push, n.u.ctx.Now
+	if p.badgeWaits && now-p.badgeAt < millis(limits.BadgeDelay) || !n.takesBadges(d) {
+		return
+	}
+	p.badgeAt, p.badgeWaits = now, true
+	e := n.jobFor(d, &storepb.PushJob{BadgeOnly: true, Expires: now + millis(limits.JobLife)})
+	e.Job.NotBefore, e.BestEffort = now+millis(limits.BadgeDelay), true
+	n.u.effect(e)
+}
+
+// badgeAfterBurst notes a message that gets no notification of its own. The actor waits for the
+// end of the burst, so that no job has to wait in the shard's queue.
+func (n *notifier) badgeAfterBurst(d *device, a alert) {
+	if d.push.badgeDue == 0 && n.u.ctx.Level >= feature.Recovery && n.takesBadges(d) {
+		d.push.badgeDue = d.quietUntil(a.at, a.urgent)
+	}
+}
+
+// endBurst updates the badge of a device that has slept through a burst.
+func (n *notifier) endBurst(d *device) {
+	d.push.badgeDue = 0
+	if d.acked() < d.push.last.GetSeq() {
+		n.updateBadge(d)
 	}
 }
 
