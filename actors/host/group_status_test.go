@@ -101,7 +101,7 @@ func TestReceiptsDoNotWaitForABot(t *testing.T) {
 
 // A member's removal reaches the group before the report of its ack.
 func TestReceiptCountsTheLastRecipientWhoLeft(t *testing.T) {
-	for _, then := range []string{"nothing", "another joins", "it returns", "a crash"} {
+	for _, then := range []string{"nothing", "another joins", "it returns", "a crash", "its account is gone"} {
 		for _, reads := range []bool{false, true} {
 			c := newChat(t, 100)
 			c.level = feature.Recovery
@@ -115,7 +115,12 @@ func TestReceiptCountsTheLastRecipientWhoLeft(t *testing.T) {
 				bob.read(got)
 			}
 			missed := alice.send("missed").GetSent().GetOrder()
-			c.must(c.remove("bob2", "bob2"))
+			if then == "its account is gone" {
+				c.start("bob2", &nodepb.Ask{Asker: "bob2", Device: 1, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{}}})
+				c.rest()
+			} else {
+				c.must(c.remove("bob2", "bob2"))
+			}
 			want := &storepb.Receipt{Delivered: missed, Undelivered: []*storepb.Range{{First: missed, Last: missed}}}
 			switch then {
 			case "nothing":

@@ -38,10 +38,21 @@ func (f memberships) joined(id string) {
 func (f memberships) answerStatus(id string, account uint64) {
 	s := &storepb.MemberStatus{}
 	if f.u.exists() && account == f.u.account.GetCreated() {
-		c := f.u.convs.get(id)
 		s = f.status()
-		s.Progress = &storepb.Watermark{Delivered: c.delivered, Read: c.read, Undelivered: slices.Clone(c.undelivered)}
+		s.Progress = progressIn(f.u.convs.get(id))
 	}
 	s.Asked = true
 	f.relayStatus(id, account, s)
+}
+
+// tellLastProgress follows the leaving of an account that is being deleted. It answers the group's
+// question in advance, while the answer is known. A conversation with recent acks is in memory.
+func (f memberships) tellLastProgress(id string) {
+	if c := f.u.convs.cached(id); c != nil && f.u.ctx.Level >= feature.Recovery {
+		f.relayStatus(id, f.u.account.GetCreated(), &storepb.MemberStatus{Asked: true, Progress: progressIn(c)})
+	}
+}
+
+func progressIn(c *conv) *storepb.Watermark {
+	return &storepb.Watermark{Delivered: c.delivered, Read: c.read, Undelivered: slices.Clone(c.undelivered)}
 }

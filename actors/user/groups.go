@@ -128,6 +128,7 @@ func (f memberships) end(c *conv) {
 func (f memberships) leaveAll() {
 	for _, id := range f.ids() {
 		f.leave(id, f.u.account.GetCreated())
+		f.tellLastProgress(id)
 	}
 }
 
