@@ -743,7 +743,7 @@ paths:
         required: true
         description: The id of a user or a group.
         example: bob
-        schema: { type: string, pattern: "^[A-Za-z0-9+_.@-]{1,64}$" }
+        schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
     post:
       tags: [conversations]
       operationId: dismiss
@@ -777,7 +777,7 @@ paths:
         required: true
         description: The id of a user or a group.
         example: bob
-        schema: { type: string, pattern: "^(user:)?[A-Za-z0-9+_.@-]{1,64}$" }
+        schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
     put:
       tags: [conversations]
       operationId: mute

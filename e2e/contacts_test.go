@@ -150,23 +150,38 @@ func skipNearMidnight(t *testing.T) {
 }
 
 // A call that protects against a user must not succeed without effect because of an id's case.
-func TestOtherCaseDoesNotFailSilently(t *testing.T) {
+// Nor may it fail, because released programs expect it to succeed.
+func TestOtherCaseNamesTheSameUser(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--shards", "4")
 	alice := s.createUser("alice")
 	register(t, s, "Chief", "correct horse")
 	group := fmt.Sprint(s.expectStatus(201, "POST /v1/groups", alice, `{"members":["Chief"]}`)["group"])
 	s.expectStatus(204, "PUT /v1/contacts/Chief", alice, "")
-	s.expectStatus(400, "POST /v1/statuses", alice, `{"payload":"aGk=","only":["chief"]}`)
-	for _, call := range []string{"PUT /v1/users/alice/blocks/%s", "PUT /v1/conversations/%s/mute", "DELETE /v1/contacts/%s", "DELETE /v1/groups/" + group + "/members/%s"} {
-		for _, user := range []string{"chief", "CHIEF"} {
-			if got := s.expectStatus(400, fmt.Sprintf(call, user), alice, ""); !strings.Contains(fmt.Sprint(got["detail"]), "did you mean Chief?") {
-				t.Errorf("%s: %v", call, got)
-			}
-		}
-		for _, user := range []string{"nobody", "Chief"} {
-			s.expectStatus(204, fmt.Sprintf(call, user), alice, "")
+	s.expectStatus(201, "POST /v1/statuses", alice, `{"payload":"aGk=","only":["chief"]}`)
+	blocks, members := "/v1/users/alice/blocks", "/v1/groups/"+group+"/members"
+	for _, step := range []struct {
+		method, list, rest, text string
+		listed                   bool
+	}{
+		{"PUT", blocks, "/chief", "Chief", true},
+		{"DELETE", blocks, "/CHIEF", "Chief", false},
+		{"PUT", blocks, "/ALICE", "alice", false},
+		{"PUT", "/v1/conversations", "/CHIEF/mute", "Chief] muted:true", true},
+		{"DELETE", "/v1/conversations", "/user:chief/mute", "muted:true", false},
+		{"PUT", "/v1/contacts", "/chief", "chief", true},
+		{"DELETE", "/v1/contacts", "/chief", "[Chief]", true}, // the exact entry goes first
+		{"DELETE", "/v1/contacts", "/CHIEF", "Chief", false},
+		{"DELETE", members, "/nobody", "Chief", true},
+		{"DELETE", members, "/chief", "Chief", false},
+	} {
+		s.expectStatus(204, step.method+" "+step.list+step.rest, alice, "")
+		if got := fmt.Sprint(s.expectStatus(200, "GET "+step.list, alice, "")); strings.Contains(got, step.text) != step.listed {
+			t.Errorf("%v: %s", step, got)
 		}
 	}
-	s.expectStatus(204, "DELETE /v1/conversations/user:Chief/mute", alice, "")
+	for _, conversation := range []string{"user:Chief", "group:" + group} {
+		s.expectStatus(204, "PUT /v1/conversations/"+conversation+"/mute", alice, "")
+		s.expectStatus(204, "POST /v1/conversations/"+conversation+"/dismiss", alice, `{"orders":["1"]}`)
+	}
 }

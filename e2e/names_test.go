@@ -339,7 +339,7 @@ func TestBanWithAnIssuer(t *testing.T) {
 	login := func(user string) (int, map[string]any) {
 		return s.rest("POST /v1/devices", i.token(k, user, 0, time.Hour), "{}")
 	}
-	for _, user := range []string{"Ann", "ann"} {
+	for _, user := range []string{"Ann", "ann", "Bob"} {
 		eventually(t, user+" logs in", func() error { // once the node has fetched the keys
 			if status, out := login(user); status != 201 || out["user"] != user {
 				return fmt.Errorf("%d %v", status, out)
@@ -353,5 +353,10 @@ func TestBanWithAnIssuer(t *testing.T) {
 	}
 	_, _, err := s.hello(i.token(k, "Ann", 1, time.Hour))
 	closed(t, "an issuer's token", err, 4101, "banned")
-	s.expectStatus(200, "GET /v1/devices", i.token(k, "ann", 1, time.Hour), "")
+	ann := i.token(k, "ann", 1, time.Hour)
+	s.expectStatus(200, "GET /v1/devices", ann, "")
+	s.expectStatus(204, "PUT /v1/users/ann/blocks/bob", ann, "")
+	if got := fmt.Sprint(s.expectStatus(200, "GET /v1/users/ann/blocks", ann, "")["users"]); got != "[bob]" {
+		t.Errorf("blocked: %s", got)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -47,11 +46,6 @@ func (f contacts) set(ask *nodepb.Ask) {
 	user := m.GetUser()
 	was, shown := f.has(user), presenceOf(f.u).visibleTo(user)
 	switch {
-	case !m.GetListed() && !was:
-		if refusal := f.refuseOtherCase("user", user); refusal != nil {
-			f.u.fail(ask, refusal)
-			return
-		}
 	case m.GetListed() == was && m.GetGeneration() <= f.rows.get(user).GetGeneration():
 	case !m.GetListed():
 		f.rows.delete(user)
@@ -94,26 +88,4 @@ func (f contacts) list(ask *nodepb.Ask) {
 		list.Contacts = append(list.Contacts, &storepb.Contact{User: user, Generation: generation})
 	}
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Contacts{Contacts: list}})
-}
-
-// refuseOtherCase refuses an id that is not on the list, while another spelling of it is.
-func (f contacts) refuseOtherCase(field string, users ...string) *nodepb.Fault {
-	if len(users) > 1 {
-		f.rows.count() // one scan, instead of a read for each
-	}
-	missing := map[string]string{}
-	for _, user := range users {
-		if !f.has(user) {
-			missing[ident.FoldUser(user)] = user
-		}
-	}
-	if len(missing) == 0 {
-		return nil
-	}
-	for _, contact := range f.rows.keys() {
-		if user, ok := missing[ident.FoldUser(contact)]; ok {
-			return fault.OtherCase(field, user, contact)
-		}
-	}
-	return nil
 }

@@ -85,14 +85,6 @@ func (f statuses) post(ask *nodepb.Ask) {
 		f.u.fail(ask, fault.New(fault.FailedPrecondition, "", "you have reached the limit of %d status posts: delete one, or wait until one expires", limits.Statuses))
 		return
 	}
-	var only []string
-	for _, c := range m.GetRow().GetOnly() {
-		only = append(only, c.GetUser())
-	}
-	if refusal := contactsOf(f.u).refuseOtherCase("only", only...); refusal != nil {
-		f.u.fail(ask, refusal)
-		return
-	}
 	at := f.u.ctx.Now << 16
 	if len(times) > 0 {
 		at = max(at, times[len(times)-1]+1)

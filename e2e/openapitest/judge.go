@@ -167,9 +167,6 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 	allowed["serverSend"] = append(allowed["send"], "id: give a UUID, or any text")
 	allowed["serverCreateGroup"], allowed["serverGroupHistory"] = allowed["createGroup"], allowed["groupHistory"]
 	allowed["serverPutUser"] = []string{`id: must not be "." or ".."`}
-	for _, name := range []string{"block", "removeContact", "postStatus", "removeMember", "serverRemoveMember"} {
-		allowed[name] = append(allowed[name], "ids are case-sensitive")
-	}
 	return slices.ContainsFunc(allowed[c.Name], func(text string) bool { return strings.Contains(p.Detail, text) })
 }
 

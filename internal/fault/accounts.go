@@ -19,8 +19,3 @@ func NameTaken() *nodepb.Fault { return New(AlreadyExists, "", "user: the name i
 func SpellingTaken() *nodepb.Fault {
 	return New(AlreadyExists, "", "user: the name is taken, in another spelling of upper and lower case")
 }
-
-// OtherCase refuses an id that would have no effect on the user who is probably meant.
-func OtherCase(field, given, meant string) *nodepb.Fault {
-	return New(InvalidArgument, "", "%s: ids are case-sensitive; for %s, did you mean %s?", field, given, meant)
-}

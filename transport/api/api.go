@@ -58,7 +58,7 @@ func New(cfg Config) (*API, error) {
 	a.server = rest.NewServer(rest.Config{
 		Env: rest.Env{
 			Backend: cfg.Backend, Directory: cfg.Directory, Level: cfg.Level, Serving: serving, Now: cfg.Now, Log: cfg.Log,
-			DeviceRate: func() Rate { return live().deviceRate() },
+			DeviceRate: func() Rate { return live().deviceRate() }, ExactIDs: cfg.Tokens.External(),
 		},
 		Tokens: cfg.Tokens, APIKeys: cfg.APIKeys, Devices: l.devices, Keys: l.keys, KeyRate: func() Rate { return live().ServerRate },
 		BodyMax: BodyMax, Concurrent: cfg.Concurrent, Metrics: cfg.Metrics.calls,

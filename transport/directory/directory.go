@@ -76,21 +76,21 @@ func (d *Directory) Generation(ctx context.Context, user string) (uint32, *nodep
 	return info.GetGeneration(), f
 }
 
-// Target is Generation for a call that protects against a user. It refuses an id that is registered
-// only in another case, because the call would succeed and protect against nobody.
-func (d *Directory) Target(ctx context.Context, field, user string) (uint32, *nodepb.Fault) {
+// Meant returns the only account whose id differs from user in case, if user itself has never had
+// an account. Otherwise, and with a fault, it returns user.
+func (d *Directory) Meant(ctx context.Context, user string) (string, *nodepb.Fault) {
 	if d.exact() {
-		return 0, nil
+		return user, nil
 	}
 	info, f := d.nameInfo(ctx, user)
-	if f != nil || info.GetExists() {
-		return info.GetGeneration(), f
+	if f != nil || info.GetExists() || info.GetGeneration() > 0 {
+		return user, f
 	}
 	twins, f := d.Twins(ctx, user)
-	if len(twins) > 0 {
-		f = fault.OtherCase(field, user, twins[0])
+	if f != nil || len(twins) != 1 {
+		return user, f
 	}
-	return info.GetGeneration(), f
+	return twins[0], nil
 }
 
 // Twins returns the other ids in use that differ from user only in case.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
@@ -28,14 +29,26 @@ func setBlock(blocked bool) rest.Handler {
 		}
 		m := &nodepb.SetBlock{User: user, Blocked: blocked}
 		if blocked {
-			if m.Generation, f = c.Directory.Target(c.Context(), "user", user); f != nil {
-				return rest.Reply{}, f
+			m.User, m.Generation, f = c.MeantOwner(user)
+		} else if c.Level() >= feature.Accounts {
+			var all *nodepb.BlockList
+			if all, f = ownBlocks(c, &nodepb.ListBlocks{Limit: limits.Blocks}); f == nil {
+				m.User, f = entryToRemove(c, user, all.GetBlocks())
 			}
+		}
+		if f != nil {
+			return rest.Reply{}, f
 		}
 		q := c.OwnRequest()
 		q.Body = &nodepb.Ask_SetBlock{SetBlock: m}
 		return c.Confirm(q)
 	}
+}
+
+func ownBlocks(c *rest.Call, list *nodepb.ListBlocks) (*nodepb.BlockList, *nodepb.Fault) {
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_ListBlocks{ListBlocks: list}
+	return rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetBlockList)
 }
 
 // listBlocks: GET /v1/users/{id}/blocks. It leaves out blocked accounts that were deleted,
@@ -51,9 +64,7 @@ func listBlocks(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	q := c.OwnRequest()
-	q.Body = &nodepb.Ask_ListBlocks{ListBlocks: &nodepb.ListBlocks{After: after, Limit: limit}}
-	page, f := rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetBlockList)
+	page, f := ownBlocks(c, &nodepb.ListBlocks{After: after, Limit: limit})
 	if f != nil {
 		return rest.Reply{}, f
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
@@ -35,14 +36,30 @@ func setContact(listed bool) rest.Handler {
 		}
 		m := &nodepb.SetContact{User: user, Listed: listed}
 		if listed {
-			if m.Generation, f = c.Directory.Generation(c.Context(), user); f != nil {
-				return rest.Reply{}, f
+			m.Generation, f = c.Directory.Generation(c.Context(), user)
+		} else {
+			var all *nodepb.ContactList
+			if all, f = ownContacts(c, &nodepb.ListContacts{Limit: limits.Contacts}); f == nil {
+				m.User, f = entryToRemove(c, user, all.GetContacts())
 			}
+		}
+		if f != nil {
+			return rest.Reply{}, f
 		}
 		q := c.OwnRequest()
 		q.Body = &nodepb.Ask_SetContact{SetContact: m}
 		return c.Confirm(q)
 	}
+}
+
+// entryToRemove returns user if a list has that id, and otherwise the listed id that is meant. So
+// removing a misspelled entry leaves the right one.
+func entryToRemove[O owner](c *rest.Call, user string, list []O) (string, *nodepb.Fault) {
+	if slices.ContainsFunc(list, func(o O) bool { return o.GetUser() == user }) ||
+		!slices.ContainsFunc(list, func(o O) bool { return strings.EqualFold(o.GetUser(), user) }) {
+		return user, nil
+	}
+	return c.Meant(user)
 }
 
 func ownContacts(c *rest.Call, list *nodepb.ListContacts) (*nodepb.ContactList, *nodepb.Fault) {

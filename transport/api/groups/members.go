@@ -3,7 +3,6 @@ package groups
 import (
 	"net/http"
 
-	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -112,12 +111,7 @@ func removeMember(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	out, f := confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMember{RemoveMember: &nodepb.RemoveMember{User: user}}})
-	if f == nil && user != g.Caller.User {
-		// This comes second, so that a removal works while the user's shard has no leader.
-		if _, f := g.Directory.Target(g.Context(), "user", user); rest.HasCode(f, fault.InvalidArgument) {
-			return rest.Reply{}, f
-		}
-	}
-	return out, f
+	return g.RemoveMeant(user, func(user string) (rest.Reply, *nodepb.Fault) {
+		return confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMember{RemoveMember: &nodepb.RemoveMember{User: user}}})
+	})
 }

@@ -123,29 +123,46 @@ func checkPeer(id string) error {
 	return ident.CheckUser(id)
 }
 
+// pathPeer reads the path's conversation: an id, alone or after "user:" or "group:".
+func pathPeer(c *rest.Call) (string, *nodepb.Fault) {
+	if user, f := c.PathUser("conversation"); f == nil {
+		return user, nil
+	}
+	peer, check := c.R.PathValue("conversation"), checkPeer
+	if group, ok := strings.CutPrefix(peer, "group:"); ok {
+		peer, check = group, ident.CheckGroup
+	}
+	if err := check(peer); err != nil {
+		return "", rest.Invalid("conversation", err.Error())
+	}
+	return peer, nil
+}
+
 // setMute also accepts an id without an account.
 func setMute(muted bool) rest.Handler {
 	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-		peer := c.R.PathValue("conversation")
-		if user, f := c.PathUser("conversation"); f == nil {
-			peer = user
+		peer, f := pathPeer(c)
+		if f != nil {
+			return rest.Reply{}, f
+		}
+		set := func(m *nodepb.SetMute) (rest.Reply, *nodepb.Fault) {
+			q := c.OwnRequest()
+			q.Body = &nodepb.Ask_SetMute{SetMute: m}
+			return c.Confirm(q)
+		}
+		if !muted && !frames.IsGroup(peer) {
+			return c.RemoveMeant(peer, func(user string) (rest.Reply, *nodepb.Fault) { return set(&nodepb.SetMute{Peer: user}) })
 		}
 		m := &nodepb.SetMute{Peer: peer, Muted: muted}
-		if err := checkPeer(m.GetPeer()); err != nil {
-			return rest.Reply{}, rest.Invalid("conversation", err.Error())
-		}
-		var f *nodepb.Fault
 		if muted {
-			if m.Until, f = muteEnd(c); f == nil && !frames.IsGroup(m.GetPeer()) {
-				m.Generation, f = c.Directory.Target(c.Context(), "conversation", m.GetPeer())
+			if m.Until, f = muteEnd(c); f == nil && !frames.IsGroup(peer) {
+				m.Peer, m.Generation, f = c.MeantOwner(peer)
 			}
 		}
 		if f != nil {
 			return rest.Reply{}, f
 		}
-		q := c.OwnRequest()
-		q.Body = &nodepb.Ask_SetMute{SetMute: m}
-		return c.Confirm(q)
+		return set(m)
 	}
 }
 

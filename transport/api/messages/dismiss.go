@@ -10,10 +10,11 @@ import (
 
 // dismiss: POST /v1/conversations/{conversation}/dismiss.
 func dismiss(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	m := &nodepb.Dismiss{Peer: c.R.PathValue("conversation")}
-	if err := checkPeer(m.GetPeer()); err != nil {
-		return rest.Reply{}, rest.Invalid("conversation", err.Error())
+	peer, f := pathPeer(c)
+	if f != nil {
+		return rest.Reply{}, f
 	}
+	m := &nodepb.Dismiss{Peer: peer}
 	if f := c.Read(rest.Fields{"orders": rest.Array{Most: limits.DismissOrders, Read: func(item json.RawMessage, path string) *nodepb.Fault {
 		m.Orders = append(m.Orders, 0)
 		return rest.ReadValue(item, &m.Orders[len(m.Orders)-1], path)

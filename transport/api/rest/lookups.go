@@ -16,3 +16,37 @@ func (c *Call) ChargeLookup(users []string) *nodepb.Fault {
 	_, f := c.Confirm(q)
 	return f
 }
+
+// Meant corrects the case of another user's id, for a call that would otherwise succeed and protect
+// against nobody. A backend's ids are exact. With a fault, it returns user.
+func (c *Call) Meant(user string) (string, *nodepb.Fault) {
+	if c.ExactIDs || c.Caller.Device == 0 || user == c.Caller.User {
+		return user, nil
+	}
+	meant, f := c.Directory.Meant(c.Context(), user)
+	if meant == c.Caller.User {
+		return user, f
+	}
+	return meant, f
+}
+
+// MeantOwner is Meant, with the generation of that id.
+func (c *Call) MeantOwner(user string) (meant string, generation uint32, f *nodepb.Fault) {
+	if meant, f = c.Meant(user); f == nil {
+		generation, f = c.Directory.Generation(c.Context(), meant)
+	}
+	return meant, generation, f
+}
+
+// RemoveMeant removes an id, and then the one that is meant if that differs. In this order a
+// removal works while the user's shard has no leader.
+func (c *Call) RemoveMeant(user string, remove func(user string) (Reply, *nodepb.Fault)) (Reply, *nodepb.Fault) {
+	out, f := remove(user)
+	if f != nil {
+		return out, f
+	}
+	if meant, _ := c.Meant(user); meant != user {
+		return remove(meant)
+	}
+	return out, nil
+}

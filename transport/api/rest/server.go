@@ -23,6 +23,7 @@ import (
 type Env struct {
 	Backend    Backend
 	Directory  *directory.Directory
+	ExactIDs   bool                 // ids come from an identity provider, so another case is another person
 	Level      func() feature.Level // the cluster's active feature level
 	DeviceRate func() Rate          // the current rate of each device's requests
 	Serving    context.Context      // ends when the node drains
