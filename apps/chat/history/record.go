@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,6 +46,8 @@ type record struct {
 	Users       []string        `json:"users,omitempty"`
 	Readable    bool            `json:"readable,omitempty"`
 	Ahead       time.Duration   `json:"ahead,omitempty"`
+	// Instead replaces Is. Older programs report an unknown Is as damage, but ignore the name of nobody.
+	Instead string `json:"instead,omitempty"`
 }
 
 func (r *record) setBody(b talk.Body) {
@@ -104,11 +107,11 @@ func encode(e talk.Event) ([]byte, error) {
 	case talk.Dropped:
 		r = record{Is: isDropped, With: e.Conversation, ID: e.ID}
 	case talk.ClockCompared:
-		r = record{Is: isClock, Ahead: e.Ahead}
+		r = record{Is: isName, Instead: isClock, Ahead: e.Ahead}
 	case talk.TimerOwed:
-		r = record{Is: isTimerOwed, With: e.Conversation, Time: e.From}
+		r = record{Is: isName, Instead: isTimerOwed, With: e.Conversation, Time: e.From}
 	case talk.Kept:
-		r = record{Is: isKept, With: e.Conversation, Time: e.UpTo}
+		r = record{Is: isName, Instead: isKept, With: e.Conversation, Time: e.UpTo}
 	case talk.Named:
 		r = record{Is: isName, From: e.User, Text: string(e.Name)}
 	default:
@@ -125,6 +128,7 @@ func decode(b []byte) (talk.Event, error) {
 	if err := json.Unmarshal(b, &r); err != nil {
 		return nil, err
 	}
+	r.Is = cmp.Or(r.Instead, r.Is)
 	if r.Is != isName && r.Is != isClock && (r.Is != isDraft || r.With != "") {
 		if err := talk.CheckPeer(r.With); err != nil {
 			return nil, err
