@@ -168,7 +168,8 @@ hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
 
 .PHONY: torture
-torture: torture-test torture-node torture-loops ## the long runs: torture-test, torture-node and torture-loops
+torture: torture-test torture-node torture-loops ## the long runs: torture-test, torture-node, torture-loops and all browser tests
+	ROOKERY_TORTURE=1 $(MAKE) web-browser-test
 
 .PHONY: torture-test
 torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
