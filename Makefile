@@ -177,6 +177,7 @@ torture-test: build ## unit tests, simulation, fuzzers and hostile clients with 
 	.ci/simulate 2000
 	.ci/fuzz 50000x
 	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -timeout 1h ./bench/hostile
+	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -run TestLongMedia ./e2e
 
 .PHONY: torture-node
 torture-node: build ## faults injected into one real node, for an hour or two (root, /dev/fuse)
@@ -185,7 +186,7 @@ torture-node: build ## faults injected into one real node, for an hour or two (r
 
 .PHONY: torture-cluster
 torture-cluster: build ## mixed faults injected into a real cluster, for an hour or two (root, /dev/fuse, iproute2)
-	E2E_FAULTS=500 E2E_CLUSTER_ROUNDS=100 E2E_CUT_ROUNDS=100 \
+	ROOKERY_TORTURE=1 E2E_FAULTS=500 E2E_CLUSTER_ROUNDS=100 E2E_CUT_ROUNDS=100 \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
 
 .PHONY: torture-loops
@@ -203,9 +204,11 @@ web-lint: web/node_modules ## ESLint and a check for import cycles on all of web
 	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
 	cd web && for project in */tsconfig.json; do npx tsc -p $$project || exit 1; done
+	web/node_modules/.bin/eslint --max-warnings 0 --config web/eslint.config.js --rule 'no-undef: off' examples/marketplace
+	web/node_modules/.bin/tsc -p examples/marketplace
 
 .PHONY: web-test
-web-test: web-sdk-test web-browser-test ## the next two (needs Node 20 and Chromium)
+web-test: web-sdk-test web-browser-test ## the next two (needs Node 20, Chromium and Firefox)
 
 .PHONY: web-sdk-test
 web-sdk-test: build web-wasm web/node_modules ## the TypeScript SDK, alone and against real nodes
@@ -214,9 +217,13 @@ web-sdk-test: build web-wasm web/node_modules ## the TypeScript SDK, alone and a
 # A network namespace that has only loopback keeps the packets of a call on this machine.
 ONLY_LOOPBACK = $(if $(filter Linux,$(shell uname -s)),unshare --map-root-user --net sh -c 'ip link set lo up && exec "$$@"' sh)
 
+.PHONY: marketplace
+marketplace:
+	CGO_ENABLED=0 go build -o bin/marketplace ./examples/marketplace
+
 .PHONY: web-browser-test
-web-browser-test: build web/node_modules ## the web app in Chromium, as the binary serves it (on Linux, needs iproute2 and user namespaces)
-	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-reporter=spec $(WEB_TEST_FLAGS) test/*.test.ts
+web-browser-test: build marketplace web/node_modules ## the web app in Chromium and Firefox, as the binary serves it (on Linux, needs iproute2 and user namespaces)
+	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-concurrency=2 --test-reporter=spec $(WEB_TEST_FLAGS) test/*.test.ts
 
 .PHONY: web-app-test
 web-app-test: web/node_modules ## the web app's unit tests (needs Node 20)

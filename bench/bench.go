@@ -95,7 +95,15 @@ func Run(ctx context.Context, p Program, args []string) error {
 	if err != nil {
 		return err
 	}
-	return o.profiled(func() error { return o.measure(ctx, p, s) })
+	stopHook := func() error { return nil }
+	if o.beforeSend {
+		var flags []string
+		if flags, stopHook, err = scenario.StartHook(); err != nil {
+			return fmt.Errorf("bench: %w", err)
+		}
+		o.serveFlags = append(o.serveFlags, flags...)
+	}
+	return errors.Join(o.profiled(func() error { return o.measure(ctx, p, s) }), stopHook())
 }
 
 // tlsScenarios have the flag --tls.
@@ -104,6 +112,7 @@ var tlsScenarios = []string{"idle", "pairs", "storm"}
 // options are the flags that all scenarios share.
 type options struct {
 	self        bool
+	beforeSend  bool
 	tls         bool
 	nodes       int
 	binary      string
@@ -145,6 +154,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
 	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory in memory; the report notes it")
 	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval; its usual default is longer and writes less")
+	fs.BoolVar(&o.beforeSend, "before-send", false, "with --self: the node asks a before-send hook in this process, which allows everything")
 	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
 		if name, _, _ := strings.Cut(strings.TrimLeft(s, "-"), "="); name == "listen" || name == "admin" {
 			return errors.New("--self chooses the node's addresses; start the node yourself, and give --addr and --admin")
@@ -189,7 +199,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
 	fs.Visit(func(f *flag.Flag) {
 		switch f.Name {
-		case "binary", "dir", "checkpoint-every", "serve-flag", "nodes", "tls":
+		case "binary", "dir", "checkpoint-every", "serve-flag", "nodes", "tls", "before-send":
 			check(o.self, "%s: requires --self", f.Name)
 		case "addr", "admin", "admin-token-file", "admin-ca", "admin-tls-cert", "pid":
 			check(!o.self, "%s: cannot be combined with --self", f.Name)

@@ -36,19 +36,19 @@ type Attachment struct {
 
 	// Kind is KindImage, KindVideo, KindAudio or KindDocument, and chooses the server's
 	// size limit. If it is zero, the file's content decides. An image is turned upright,
-	// reduced, stripped of metadata and given a thumbnail. HEIC and AVIF photos, and MP4
-	// and QuickTime videos, lose their metadata unless Kind is set to KindDocument. Other
+	// reduced, stripped of metadata and given a thumbnail. HEIC and AVIF photos, and MP4, M4A
+	// and QuickTime recordings, lose their metadata unless Kind is set to KindDocument. Other
 	// files are sent as they are, with any location that they record.
 	Kind Kind
-	// RefuseLocation returns ErrMayHoldLocation for a photo or video whose metadata cannot
-	// be removed, such as a camera's raw file. Setting Kind to KindDocument overrides it.
+	// RefuseLocation returns ErrMayHoldLocation for a photo or recording whose metadata cannot
+	// be removed, such as a camera's raw file or an AVI video. Setting Kind to KindDocument overrides it.
 	RefuseLocation bool
 	// Name and ContentType default to what the path and the content suggest.
 	Name, ContentType string
 	// Caption has at most 8 KiB.
 	Caption string
 	// Width, Height, Duration and Thumbnail describe a file that is not an image. The
-	// thumbnail is a JPEG file of at most 16 KiB and 512 pixels a side.
+	// thumbnail is a JPEG file of at most 16 KiB and 512 pixels a side. It loses its metadata.
 	Width, Height int
 	Duration      time.Duration
 	Thumbnail     []byte
@@ -90,6 +90,10 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 	if err := a.check(); err != nil {
 		return nil, err
 	}
+	var err error
+	if a.Thumbnail, err = picture.CleanThumbnail(a.Thumbnail); err != nil {
+		return nil, fmt.Errorf("%w: Thumbnail: %w", ErrInvalidArgument, err)
+	}
 	if a.Path != "" {
 		info, err := os.Stat(a.Path) // before Open, which would wait at a named pipe
 		if err != nil {
@@ -117,7 +121,7 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 		if err != nil {
 			return nil, err
 		}
-	} else if !unchanged && a.Kind != KindAudio {
+	} else if !unchanged {
 		if err := a.removeLocation(c.log); err != nil {
 			return nil, err
 		}
@@ -130,7 +134,6 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 		m.Key = make([]byte, filecrypt.KeySize)
 		_, _ = rand.Read(m.Key) // never fails
 	}
-	var err error
 	m.Id, m.Sha256, err = c.uploadFile(ctx, a, m.GetKey())
 	return m, err
 }
@@ -207,7 +210,7 @@ func (a *Attachment) convertImage() error {
 	return nil
 }
 
-// removeLocation replaces the file of a photo or video with one that lacks its metadata.
+// removeLocation replaces the file of a photo or recording with one that lacks its metadata.
 func (a *Attachment) removeLocation(log *slog.Logger) error {
 	stripped, err := geotag.Strip(a.Data, a.Size)
 	switch {

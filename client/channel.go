@@ -22,6 +22,10 @@ type Post struct {
 	Kind    Kind
 	ReplyTo string
 	Payload []byte
+	// Mentions are the users whom the sender addresses.
+	Mentions []string
+	// RemovedBy is as in Message.
+	RemovedBy string
 }
 
 // Unsubscribed is an Event: the server has ended or refused a subscription, and the client
@@ -82,7 +86,7 @@ func (c *Client) DrainChannels(ctx context.Context) error {
 func postOf(p *clientpb.Post) *Post {
 	return &Post{
 		Group: p.GetGroup(), Order: p.GetOrder(), ID: p.GetId(), From: deviceOf(p.GetFrom()),
-		Time: Time(p.GetTime()), Kind: kind(p.GetKind()), ReplyTo: p.GetReplyTo(), Payload: p.GetPayload(),
+		Time: Time(p.GetTime()), Kind: kind(p.GetKind()), ReplyTo: p.GetReplyTo(), Payload: p.GetPayload(), Mentions: p.GetMentions(), RemovedBy: p.GetRemovedBy(),
 	}
 }
 

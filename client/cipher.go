@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -78,6 +79,12 @@ func (c *cipher) Bind(user string, device uint32) {
 	c.err = errors.Join(err, c.open(nil))
 }
 
+func (c *cipher) SetForbidden(forbidden bool) {
+	if c.machine != nil {
+		c.machine.SetForbidden(forbidden)
+	}
+}
+
 func (c *cipher) Flush() (w core.Flushed) {
 	w.Records, c.writes = c.writes, nil
 	if c.machine == nil {
@@ -119,7 +126,7 @@ func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 	}
 	sealed := c.machine.Encrypt(e2ee.Outgoing{
 		ID: s.GetId(), To: e2ee.Conversation(conversation(s.GetTo())), Kind: int32(kind(s.GetKind())), ReplyTo: s.GetReplyTo(),
-		Payload: s.GetPayload(), TTLMs: s.GetTtl().AsDuration().Milliseconds(),
+		Payload: s.GetPayload(), Mentions: s.GetMentions(), TTLMs: s.GetTtl().AsDuration().Milliseconds(),
 	})
 	switch {
 	case sealed.Wait:
@@ -135,6 +142,7 @@ func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 		return wire, nil
 	}
 	wire := &clientpb.Send{Id: s.GetId(), To: s.GetTo(), Kind: clientpb.Kind(sealed.Kind), Payload: sealed.Payload, Ttl: s.GetTtl(), Push: s.GetPush(), Epoch: sealed.Epoch}
+	wire.Mentions, wire.Media, wire.ReplyTo = s.GetMentions(), s.GetMedia(), sealed.ReplyTo
 	if sealed.Epoch != 0 {
 		wire.Timer = timerOf(s)
 	}
@@ -148,10 +156,10 @@ func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 }
 
 func refusalError(r *e2ee.Refusal) *Error {
-	if r.Code != "" {
+	if r.Code != "" && r.Reason == e2ee.ReasonFailed {
 		return &Error{Code: Code(r.Code), Message: r.Message}
 	}
-	return &Error{Code: ErrFailedPrecondition, Reason: r.Reason, Message: r.Message}
+	return &Error{Code: cmp.Or(Code(r.Code), ErrFailedPrecondition), Reason: r.Reason, Message: r.Message}
 }
 
 func (c *cipher) ReadLimit(conv *clientpb.Conversation, order uint64) uint64 {
@@ -171,6 +179,9 @@ func (c *cipher) Settle(s *clientpb.Send, r core.Result) {
 	if c.machine != nil {
 		c.machine.Settle(s.GetId(), r.Sent != nil)
 		c.recordSent(s, r)
+		if r.Sent != nil && r.Kept {
+			c.machine.RemoveTarget(s.GetId())
+		}
 		c.settled = c.settled || core.IsOwn(s)
 	}
 }
@@ -186,11 +197,22 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 		in = e2ee.Incoming{
 			ID: e.GetId(), From: e2ee.Address(deviceOf(e.GetFrom())), Conversation: e2ee.Conversation(conversation(e.GetConversation())),
 			Kind: int32(kind(e.GetKind())), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(), Order: e.GetOrder(),
+			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(), TimeMs: Time(e.GetTime()).Wall().UnixMilli(),
 		}
 		frame.Body = &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{Seq: e.GetSeq(), Order: e.GetOrder(), Time: e.GetTime()}}
 	case *clientpb.GroupEvent:
 		in = e2ee.Incoming{GroupEvent: true, Conversation: e2ee.Conversation{Group: e.GetGroup()}, Members: memberChange(e)}
 		frame.Body = &clientpb.ServerFrame_GroupEvent{GroupEvent: e}
+	case *clientpb.TypingNotice:
+		if c.machine.IsEncrypted(e2ee.Conversation(conversation(e.GetConversation()))) {
+			e.Id, e.Draft = "", ""
+		}
+		return e, false
+	case *clientpb.Post:
+		if !c.admit(&Post{Group: e.GetGroup()}) {
+			return nil, false
+		}
+		return e, false
 	case *clientpb.Signal:
 		return c.openSignal(e)
 	case *clientpb.Drained:
@@ -222,6 +244,11 @@ func memberChange(e *clientpb.GroupEvent) e2ee.MemberChange {
 		return e2ee.MemberChange{}
 	}
 	c := e2ee.MemberChange{Created: e.GetCreated() != nil, Added: e.GetAdded().GetUsers(), Removed: e.GetRemoved().GetUsers()}
+	for _, member := range e.GetRoleChanged().GetMembers() {
+		if member.GetRole() == clientpb.Role_MEMBER {
+			c.Demoted = append(c.Demoted, member.GetUser())
+		}
+	}
 	for _, member := range e.GetCreated().GetMembers() {
 		c.Added = append(c.Added, member.GetUser())
 	}
@@ -259,6 +286,7 @@ func (c *cipher) Next() core.Event {
 	return &Message{
 		Seq: d.GetSeq(), ID: in.ID, From: Device(in.From), Conversation: Conversation(in.Conversation), Order: d.GetOrder(), Time: Time(d.GetTime()),
 		Kind: Kind(in.Kind), ReplyTo: in.ReplyTo, Payload: in.Payload, Protection: protection(item.Protection), Replaces: item.Replaces,
+		Mentions: in.Mentions, RemovedBy: in.RemovedBy,
 	}
 }
 

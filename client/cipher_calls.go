@@ -95,7 +95,7 @@ func (c *Client) tryCipherCall(call e2ee.Call, in any) (status int, body []byte,
 	case refusal.Retryable && !isLookupLimit(call.Path, refusal) || refusal.Code == ErrUnavailable || refusal.Code == ErrUnauthenticated || refusal.Code == ErrInternal:
 		wait = refusal.RetryAfter
 	default:
-		body, _ = json.Marshal(map[string]string{"code": string(refusal.Code), "detail": refusal.Message})
+		body, _ = json.Marshal(map[string]string{"code": string(refusal.Code), "reason": refusal.Reason, "detail": refusal.Message})
 		return http.StatusBadRequest, body, 0
 	}
 	c.log.Info("a request for encryption failed, and will be repeated", "err", err)

@@ -118,7 +118,7 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 		return nil, nil, fmt.Errorf("%w: %w", ErrStoreDamaged, err)
 	}
 	cfg := core.Config{
-		User: c.cfg.User, HasPassword: c.cfg.Password != "", HasSource: c.cfg.TokenSource != nil,
+		User: c.cfg.User, HasPassword: c.cfg.canLogIn(), HasSource: c.cfg.TokenSource != nil,
 		ClientName: c.cfg.ClientName, Heartbeat: c.cfg.Heartbeat, QueueLimit: c.cfg.QueueLimit,
 		AckDelay: c.cfg.AckDelay, Backoff: c.cfg.Backoff, MaxBackoff: c.cfg.MaxBackoff,
 	}
@@ -131,8 +131,11 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 	}
 	// A login with a password finds the account in any case. An issuer's ids are exact.
 	user := m.Status().User
-	if same := user == c.cfg.User || c.cfg.TokenSource == nil && strings.EqualFold(user, c.cfg.User); c.cfg.User != "" && !same {
+	if same := user == c.cfg.User || c.cfg.TokenSource == nil && c.cfg.IssuerToken == nil && strings.EqualFold(user, c.cfg.User); c.cfg.User != "" && !same {
 		return nil, nil, fmt.Errorf("%w: its user is %s", ErrOtherUser, user)
+	}
+	if c.cfg.IssuerToken != nil {
+		c.cfg.User = user // or another user's token could send the store's messages
 	}
 	var first []core.Effect
 	if m.NeedsLogin() {
@@ -141,7 +144,7 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 			return nil, nil, err
 		}
 		first = m.Step(time.Now(), rand.Float64(), token)
-	} else if m.Bearer() == "" && c.cfg.TokenSource == nil && c.cfg.Password == "" {
+	} else if m.Bearer() == "" && c.cfg.TokenSource == nil && !c.cfg.canLogIn() {
 		return nil, nil, fmt.Errorf("%w: the store holds no token, and there is neither a Password nor a TokenSource", ErrUnauthenticated)
 	}
 	return m, append(first, m.Start(time.Now(), rand.Float64())...), nil

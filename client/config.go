@@ -13,7 +13,7 @@ import (
 )
 
 // Config says where and as whom to connect. URL and User are needed, and one
-// of Password, TokenSource and a Store that holds a token.
+// of Password, IssuerToken, TokenSource and a Store that holds a token.
 type Config struct {
 	// URL is the server: http, https, ws or wss, a host and perhaps a path
 	// before /v1, such as https://chat.example.org.
@@ -40,8 +40,12 @@ type Config struct {
 	// must return when its context ends, because Close waits for it.
 	//
 	// The token must name a device that is already linked; the client does not link
-	// one. docs/accounts.md explains how to.
+	// one. IssuerToken does.
 	TokenSource func(context.Context) (string, error)
+	// IssuerToken returns a token of an external identity provider that names no device.
+	// The client calls it where it would use Password, so normally once, to link the
+	// device. User may then be empty. It must return when its context ends.
+	IssuerToken func(context.Context) (string, error)
 
 	// Store holds the device, the mailbox cursor and unsent messages. Nil means a
 	// new memory store, so that every run is a new device. Close closes it.
@@ -125,7 +129,8 @@ func (cfg Config) validate() (base, error) {
 			faults = append(faults, fmt.Errorf(format, args...))
 		}
 	}
-	fault(cfg.User == "" && cfg.TokenSource == nil, "User: missing")
+	fault(cfg.User == "" && cfg.TokenSource == nil && cfg.IssuerToken == nil, "User: missing")
+	fault(cfg.IssuerToken != nil && cfg.TokenSource != nil, "IssuerToken: excludes TokenSource")
 	for _, text := range []struct{ field, is string }{{"User", cfg.User}, {"DeviceName", cfg.DeviceName}, {"ClientName", cfg.ClientName}} {
 		fault(!utf8.ValidString(text.is), "%s: must be UTF-8", text.field)
 	}

@@ -45,7 +45,7 @@ func ParseContent(kind Kind, payload []byte) (*contentpb.Content, error) {
 	case kind <= KindText:
 		content.Body = &contentpb.Content_Text{Text: strings.ToValidUTF8(string(payload), "\uFFFD")}
 		return content, nil
-	case kind == KindEncrypted || kind > KindControl:
+	case kind == KindEncrypted || kind > KindCustom:
 		return nil, fmt.Errorf("client: %w", ErrUnknownContent)
 	}
 	// The decoder's error would quote the payload, which must not reach a log.
@@ -73,6 +73,7 @@ func ParseContent(kind Kind, payload []byte) (*contentpb.Content, error) {
 // Content is ParseContent of the message. A reaction, an edit or a deletion applies to
 // the message ReplyTo. The SDK keeps no history, so the program must check that this
 // target is in the same conversation and, except for a reaction, from the same user.
+// Message.RemovedBy has the exception for admins.
 func (m *Message) Content() (*contentpb.Content, error) {
 	return parseReply(m.Kind, m.Payload, m.ReplyTo)
 }
@@ -109,6 +110,11 @@ func checkContent(kind Kind, content *contentpb.Content) error {
 		kinds = []Kind{KindContact}
 		if c := body.Contact; c.GetName() == "" && c.GetUser() == "" && len(c.GetPhones())+len(c.GetEmails()) == 0 {
 			err = errors.New("contact: is empty")
+		}
+	case *contentpb.Content_Custom:
+		kinds = []Kind{KindCustom}
+		if body.Custom.GetType() == "" {
+			err = errors.New("custom.type: is empty")
 		}
 	case *contentpb.Content_Reaction:
 		if len(body.Reaction.GetEmoji()) > emojiBytes {
@@ -174,6 +180,21 @@ func ContactDraft(to Conversation, c *contentpb.Contact) (Draft, error) {
 	return ContentDraft(to, KindContact, &contentpb.Content{Body: &contentpb.Content_Contact{Contact: c}})
 }
 
+// CustomDraft is a draft of an application's own message. data is nil, or anything that encoding/json
+// turns into an object. Clients that do not know the type show text.
+func CustomDraft(to Conversation, customType string, data any, text string) (Draft, error) {
+	custom := &contentpb.Custom{}
+	encoded, err := json.Marshal(map[string]any{"type": customType, "data": data, "text": text})
+	if err != nil || protojson.Unmarshal(encoded, custom) != nil {
+		return Draft{}, fmt.Errorf("client: %w: custom.data: must be a JSON object", ErrBadContent)
+	}
+	d, err := ContentDraft(to, KindCustom, &contentpb.Content{Body: &contentpb.Content_Custom{Custom: custom}})
+	if err == nil {
+		_, err = ParseContent(d.Kind, d.Payload) // its recipients refuse deep nesting
+	}
+	return d, err
+}
+
 // ReactionDraft is a draft that replaces the user's reaction to the message with the id
 // target. An empty emoji removes it.
 func ReactionDraft(to Conversation, target, emoji string) (Draft, error) {
@@ -186,6 +207,7 @@ func EditDraft(to Conversation, target, text string) (Draft, error) {
 }
 
 // DeleteDraft is a draft that asks every device to delete one of the user's messages.
+// If it is encrypted, the client then also removes the message from the server's history.
 func DeleteDraft(to Conversation, target string) (Draft, error) {
 	return controlDraft(to, target, &contentpb.Content{Body: &contentpb.Content_Delete{Delete: &contentpb.Delete{}}})
 }

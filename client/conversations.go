@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -21,6 +22,8 @@ type ConversationSummary struct {
 	// Muted conversations cause no push notifications. MutedUntil is zero if the mute has no end.
 	Muted      bool
 	MutedUntil time.Time
+	// Last is the newest message with its latest text, as in a MessagePage. It is nil without history.
+	Last Event
 }
 
 // Conversations returns the user's direct chats and groups, newest first. The list is the same
@@ -31,17 +34,24 @@ func (c *Client) Conversations(ctx context.Context) ([]ConversationSummary, erro
 		var out struct {
 			page
 			Conversations []struct {
-				Conversation Conversation `json:"conversation"`
-				Time         Time         `json:"time,string"`
-				Unread       int          `json:"unread"`
-				Order        uint64       `json:"order,string"`
-				Muted        bool         `json:"muted"`
-				MutedUntil   time.Time    `json:"mutedUntil"`
+				Conversation Conversation    `json:"conversation"`
+				Time         Time            `json:"time,string"`
+				Unread       int             `json:"unread"`
+				Order        uint64          `json:"order,string"`
+				Muted        bool            `json:"muted"`
+				MutedUntil   time.Time       `json:"mutedUntil"`
+				Last         json.RawMessage `json:"last"`
 			} `json:"conversations"`
 		}
 		err := c.call(ctx, "conversations", http.MethodGet, "/v1/conversations"+query, nil, &out)
 		for _, s := range out.Conversations {
-			list = append(list, ConversationSummary(s))
+			last, err := c.lastOf(ctx, s.Last)
+			if err != nil {
+				return page{}, wrap("conversations", err)
+			}
+			list = append(list, ConversationSummary{
+				Conversation: s.Conversation, Time: s.Time, Unread: s.Unread, Order: s.Order, Muted: s.Muted, MutedUntil: s.MutedUntil, Last: last,
+			})
 		}
 		return out.page, err
 	})
@@ -49,6 +59,20 @@ func (c *Client) Conversations(ctx context.Context) ([]ConversationSummary, erro
 		return nil, err
 	}
 	return list, nil
+}
+
+func (c *Client) lastOf(ctx context.Context, frame json.RawMessage) (Event, error) {
+	if frame == nil {
+		return nil, nil
+	}
+	events, err := parseFrames([]json.RawMessage{frame})
+	if err == nil {
+		events, err = c.judge(ctx, events, false)
+	}
+	if len(events) == 0 {
+		return nil, err
+	}
+	return events[0], nil
 }
 
 // Dismiss takes unread messages that were deleted or have disappeared out of the unread count and

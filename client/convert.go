@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -73,7 +74,23 @@ func (d Draft) check() error {
 			return err
 		}
 	}
+	for _, id := range slices.Concat(d.Mentions, d.Media) {
+		if err := checkText("send.mentions and send.media", id); err != nil {
+			return err
+		}
+	}
 	return checkText("send.replyTo", d.ReplyTo)
+}
+
+// files returns Media, and the file that the payload points to.
+func (d Draft) files() []string {
+	ids := slices.Clone(d.Media)
+	if d.Kind >= KindImage && d.Kind <= KindDocument {
+		if content, err := ParseContent(d.Kind, d.Payload); err == nil && !slices.Contains(ids, content.GetMedia().GetId()) {
+			ids = append(ids, content.GetMedia().GetId())
+		}
+	}
+	return ids
 }
 
 // proto is the draft as a frame, with an id.
@@ -83,6 +100,7 @@ func (d Draft) proto() (*clientpb.Send, error) {
 	}
 	s := &clientpb.Send{
 		To: d.To.proto(), Kind: clientpb.Kind(d.Kind), Payload: bytes.Clone(d.Payload), ReplyTo: d.ReplyTo, Push: clientpb.Send_Push(d.Push),
+		Mentions: slices.Clone(d.Mentions), Media: d.files(),
 	} // payloads are copied, so the caller may reuse its buffers
 	if d.TTL != 0 {
 		s.Ttl = durationpb.New(d.TTL)
@@ -112,7 +130,7 @@ func (d Draft) proto() (*clientpb.Send, error) {
 func draft(s *clientpb.Send) Draft {
 	d := Draft{
 		ID: s.GetId(), To: conversation(s.GetTo()), Kind: kind(s.GetKind()), Payload: bytes.Clone(s.GetPayload()), ReplyTo: s.GetReplyTo(),
-		TTL: s.GetTtl().AsDuration(), Push: Push(s.GetPush()),
+		TTL: s.GetTtl().AsDuration(), Push: Push(s.GetPush()), Mentions: slices.Clone(s.GetMentions()), Media: slices.Clone(s.GetMedia()),
 	}
 	for _, p := range s.GetPayloads() {
 		d.Payloads = append(d.Payloads, DevicePayload{Device: Device{User: p.GetUser(), Device: p.GetDevice()}, Payload: bytes.Clone(p.GetPayload())})
@@ -143,7 +161,11 @@ func sentOf(r core.Result) Sent {
 	if s == nil {
 		return Sent{}
 	}
-	return Sent{ID: s.GetId(), To: conversation(s.GetConversation()), Order: s.GetOrder(), Time: Time(s.GetTime()), Duplicate: s.GetDuplicate(), Encrypted: r.Encrypted}
+	sent := Sent{ID: s.GetId(), To: conversation(s.GetConversation()), Order: s.GetOrder(), Time: Time(s.GetTime()), Duplicate: s.GetDuplicate(), Encrypted: r.Encrypted}
+	if m := r.Rewritten; m != nil {
+		sent.Rewritten = &Rewrite{Kind: kind(m.GetKind()), Payload: m.GetPayload(), ReplyTo: m.GetReplyTo()}
+	}
+	return sent
 }
 
 func statusOf(s core.Status) Status {
@@ -152,7 +174,8 @@ func statusOf(s core.Status) Status {
 		err = stopError(s.Reason, s.Err)
 	}
 	return Status{
-		State: State(s.Phase), Err: err, RetryAt: s.RetryAt, Self: Device{User: s.User, Device: s.Device}, Node: s.Node, Unsent: s.Unsent,
+		State: State(s.Phase), Err: err, RetryAt: s.RetryAt, Self: Device{User: s.User, Device: s.Device}, Node: s.Node, Unsent: s.Unsent, History: s.History,
+		Cannot: Rules(s.Cannot),
 		Limits: Limits{
 			Payload: int(s.Limits.GetPayload()), DevicePayloads: int(s.Limits.GetDevicePayloads()), Signal: int(s.Limits.GetSignal()),
 			InFlightPerConversation: int(s.Limits.GetInFlightPerConversation()), InFlight: int(s.Limits.GetInFlight()), Watched: int(s.Limits.GetWatched()),
@@ -169,6 +192,7 @@ func eventOf(e core.Event) Event {
 		return &Message{
 			Seq: e.GetSeq(), ID: e.GetId(), From: deviceOf(e.GetFrom()), Conversation: conversation(e.GetConversation()),
 			Order: e.GetOrder(), Time: Time(e.GetTime()), Kind: kind(e.GetKind()), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(),
+			Mentions: e.GetMentions(), RemovedBy: e.GetRemovedBy(),
 		}
 	case *clientpb.Receipt:
 		r := &Receipt{
@@ -194,7 +218,7 @@ func eventOf(e core.Event) Event {
 	case *clientpb.Presence:
 		return &Presence{User: e.GetUser(), Online: e.GetOnline(), LastSeen: timeOf(e.GetLastSeen())}
 	case *clientpb.TypingNotice:
-		return &Typing{From: deviceOf(e.GetFrom()), Conversation: conversation(e.GetConversation()), On: e.GetOn()}
+		return &Typing{From: deviceOf(e.GetFrom()), Conversation: conversation(e.GetConversation()), On: e.GetOn(), ID: e.GetId(), Draft: e.GetDraft()}
 	case *clientpb.Signal:
 		return &Signal{From: deviceOf(e.GetFrom()), Bytes: e.GetBytes()}
 	case *clientpb.Drained:

@@ -19,7 +19,7 @@ func optionRefused(err error) bool {
 // login links a new device, without the options if the server refuses them.
 func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
 	var t tokenAnswer
-	in := map[string]any{"user": cfg.User, "password": cfg.Password, "deviceName": cfg.DeviceName}
+	in := map[string]any{"deviceName": cfg.DeviceName}
 	options := cfg.Backlog || cfg.ReplaceOldest
 	if options {
 		in["backlog"], in["replaceOldest"] = cfg.Backlog, cfg.ReplaceOldest
@@ -28,7 +28,7 @@ func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
 	if encryptedBacklog {
 		in["encryptedBacklog"] = true
 	}
-	err := r.do(ctx, http.MethodPost, "/v1/devices", "", in, &t)
+	err := r.postAsUser(ctx, cfg, "/v1/devices", in, &t)
 	if encryptedBacklog && optionRefused(err) {
 		cfg.Encrypt = false // only for the request
 		return r.login(ctx, cfg)

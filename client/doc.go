@@ -33,7 +33,7 @@
 // The store also holds the mailbox cursor, unsent messages, and results that the
 // program has not fetched. The client renews tokens before they expire, and
 // afterwards with the refresh token in its store.
-// Config.TokenSource supplies tokens from an external identity provider.
+// With an external identity provider, Config.IssuerToken replaces the password.
 //
 // # Sending
 //
@@ -125,6 +125,16 @@
 // Transfers need the server and are not queued, but they resume after an interruption.
 // LocationDraft, ContactDraft, ReactionDraft, EditDraft, DeleteDraft and TimerDraft make
 // the other kinds of messages. docs/content.md has the formats and the limits.
+//
+// # History, mentions and streaming
+//
+// If Status.History is set, the server keeps delivered messages. Conversations then has each
+// conversation's last message, History reads pages, and Search finds words. ClearHistory deletes the
+// user's own copy, RemoveMessage removes a message for everyone, and Export writes all of a user's data.
+//
+// Draft.Mentions notifies users through a mute, and CustomDraft carries an application's own data.
+// Stream shows a message while it is written; others get its text in Typing events. An older server
+// gets no mentions and no streamed text, and refuses custom messages.
 //
 // # End-to-end encryption
 //

@@ -211,7 +211,9 @@ func (c *Client) IsEncrypted(ctx context.Context, conv Conversation) (bool, erro
 		return false, wrap("is encrypted", err)
 	}
 	sealed, err := c.seal(ctx, func(m *e2ee.Machine) e2ee.Sealed { return m.Lookup(e2ee.Conversation(conv)) })
-	refused := sealed.Refusal != nil && sealed.Refusal.Reason != ReasonEncryptionFailed // which may mean that it is not known
+	// Other refusals may mean that it is not known.
+	r := sealed.Refusal
+	refused := r != nil && (r.Reason == ReasonEncrypt || r.Code == "" && r.Reason != ReasonEncryptionFailed)
 	return sealed.Encrypted || refused, wrap("is encrypted", err)
 }
 

@@ -31,11 +31,14 @@ func (c Code) Error() string { return strings.ReplaceAll(string(c), "_", " ") }
 // Reasons that narrow a code, in Error.Reason. The list may grow.
 const (
 	ReasonDevicesMismatch    = "devices_mismatch"
+	ReasonRefused            = "refused"   // by the before-send hook, whose text is the Message
+	ReasonUnchecked          = "unchecked" // that hook has failed; the client tries again
 	ReasonTooManyDevices     = "too_many_devices"
 	ReasonTokenExpired       = "token_expired"
 	ReasonDeviceUnlinked     = "device_unlinked"
 	ReasonBanned             = "banned"
 	ReasonWrongPassword      = "wrong_password"
+	ReasonOutsideIssuer      = "outside_issuer"
 	ReasonRegistrationClosed = "registration_closed"
 	ReasonInviteRequired     = "invite_required"
 	ReasonTooManyMembers     = "too_many_members"

@@ -27,6 +27,11 @@ type Message struct {
 	Protection Protection
 	// Replaces means that this message was delivered as Unreadable before.
 	Replaces bool
+	// Mentions are the users whom the sender addresses.
+	Mentions []string
+	// RemovedBy is set in a deletion that RemoveMessage may have made: a user, or "*" for the backend.
+	// If the deletion is Encrypted, it comes from an admin, and applies whoever wrote its target.
+	RemovedBy string
 }
 
 // Receipt is an Event: how far a conversation has been delivered and read. Both
@@ -81,6 +86,9 @@ type Typing struct {
 	From         Device
 	Conversation Conversation
 	On           bool
+	// Draft is the whole text so far of the message that will have this ID. No draft follows its
+	// message, and an encrypted conversation has none.
+	ID, Draft string
 }
 
 // Signal is an Event: bytes that another device sent by Signal, at most once.
@@ -178,6 +186,10 @@ type Status struct {
 	Unsent int
 	// Limits are the server's; zero before the first welcome.
 	Limits Limits
+	// History is true if the server keeps delivered messages; false before the first welcome.
+	History bool
+	// Cannot is what the server refuses its users; zero before the first welcome.
+	Cannot Rules
 }
 
 // Limits are what the server allows on a connection; sizes are bytes.

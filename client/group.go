@@ -53,6 +53,9 @@ type Group struct {
 	Channel bool
 	// Encrypted is true once the group's members encrypt their messages. It never returns to false.
 	Encrypted bool
+	// PastVisible lets new members read the history from before they joined.
+	PastVisible bool
+	Data        Data
 }
 
 // GroupDraft is a group to be created. Only Name is needed.
@@ -69,6 +72,9 @@ type GroupDraft struct {
 	Channel bool
 	// Encrypted makes the group encrypted from the start, even if some members have no keys.
 	Encrypted bool
+	// PastVisible lets new members read the history from before they joined.
+	PastVisible bool
+	Data        Data
 }
 
 // NotAdded is a user whom CreateGroup could not add. Code is ErrNotFound for an unknown
@@ -78,6 +84,8 @@ type GroupDraft struct {
 type NotAdded struct {
 	User string `json:"user"`
 	Code Code   `json:"code"`
+	// Reason narrows Code, and may be empty.
+	Reason string `json:"reason"`
 }
 
 // GroupUpdate lists changes to a group's settings; nil fields stay as they are.
@@ -88,7 +96,10 @@ type GroupUpdate struct {
 	WhoMaySend  *Permission `json:"whoMaySend,omitempty"`
 	WhoMayAdd   *Permission `json:"whoMayAdd,omitempty"`
 	// Encrypted can only be set to true. Any member may set it, if it changes nothing else.
-	Encrypted *bool `json:"encrypted,omitempty"`
+	Encrypted   *bool `json:"encrypted,omitempty"`
+	PastVisible *bool `json:"pastVisible,omitempty"`
+	// Data replaces the whole object.
+	Data *Data `json:"data,omitempty"`
 }
 
 type groupAnswer struct {
@@ -104,6 +115,8 @@ type groupAnswer struct {
 	NotAdded    []NotAdded `json:"notAdded"`
 	Type        string     `json:"type"`
 	Encrypted   bool       `json:"encrypted"`
+	PastVisible bool       `json:"pastVisible"`
+	Data        Data       `json:"data"`
 }
 
 const typeChannel = "CHANNEL"
@@ -111,6 +124,7 @@ const typeChannel = "CHANNEL"
 func (a groupAnswer) group() Group {
 	return Group{
 		ID: a.Group, MemberCount: a.MemberCount, Order: a.Order, Role: a.Role, Channel: a.Type == typeChannel, Encrypted: a.Encrypted,
+		PastVisible: a.PastVisible, Data: a.Data,
 		GroupSettings: GroupSettings{Name: a.Name, Description: a.Description, Icon: a.Icon, WhoMaySend: a.WhoMaySend, WhoMayAdd: a.WhoMayAdd},
 	}
 }
@@ -142,7 +156,9 @@ func (c *Client) CreateGroup(ctx context.Context, d GroupDraft) (Group, []NotAdd
 		Members     []string   `json:"members,omitempty"`
 		Type        string     `json:"type,omitempty"`
 		Encrypted   bool       `json:"encrypted,omitempty"`
-	}{d.Name, d.Description, d.Icon, d.WhoMaySend, d.WhoMayAdd, d.Members, kind, d.Encrypted}}
+		PastVisible bool       `json:"pastVisible,omitempty"`
+		Data        Data       `json:"data,omitempty"`
+	}{d.Name, d.Description, d.Icon, d.WhoMaySend, d.WhoMayAdd, d.Members, kind, d.Encrypted, d.PastVisible, d.Data}}
 	if in.key == "" {
 		in.key = uuid.NewString()
 	}

@@ -21,6 +21,8 @@ type GroupEvent struct {
 	Members []Member
 	// Settings are set, all of them, for GroupCreated and GroupUpdated.
 	Settings GroupSettings
+	// Data is set together with Settings.
+	Data Data
 	// Channel is true if the group is a channel. Its members hear of changes of their own
 	// membership only, with Order 0. Subscribers also get GroupUpdated, with Seq 0.
 	Channel bool
@@ -61,6 +63,7 @@ func groupEventOf(e *clientpb.GroupEvent) *GroupEvent {
 	switch c := e.GetChange().(type) {
 	case *clientpb.GroupEvent_Created_:
 		out.Change, out.Settings, out.Members = GroupCreated, settingsOf(c.Created), membersOf(c.Created.GetMembers())
+		out.Data = Data(c.Created.GetDataJson())
 	case *clientpb.GroupEvent_Added_:
 		out.Change = MembersAdded
 		for _, user := range c.Added.GetUsers() {
@@ -74,7 +77,7 @@ func groupEventOf(e *clientpb.GroupEvent) *GroupEvent {
 	case *clientpb.GroupEvent_RoleChanged_:
 		out.Change, out.Members = RolesChanged, membersOf(c.RoleChanged.GetMembers())
 	case *clientpb.GroupEvent_Updated_:
-		out.Change, out.Settings = GroupUpdated, settingsOf(c.Updated)
+		out.Change, out.Settings, out.Data = GroupUpdated, settingsOf(c.Updated), Data(c.Updated.GetDataJson())
 	case *clientpb.GroupEvent_Deleted_:
 		out.Change = GroupDeleted
 	}

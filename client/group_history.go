@@ -5,10 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-
-	"google.golang.org/protobuf/encoding/protojson"
-
-	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
 // HistoryPage is a part of a group's history.
@@ -25,7 +21,8 @@ type HistoryPage struct {
 // GroupHistory returns the messages and events of a group that follow the order after,
 // this device's own included. The history begins with the event that added the user,
 // and lacks what has expired. A limit of 0 leaves the page size to the server. Reading
-// it acknowledges nothing, and does not affect what Next and Receive deliver.
+// it acknowledges nothing, and does not affect what Next and Receive deliver. It sets no
+// Protection: a program that encrypts should use History.
 func (c *Client) GroupHistory(ctx context.Context, group string, after uint64, limit int) (HistoryPage, error) {
 	below := fmt.Sprintf("/messages?after=%d", after)
 	if limit != 0 {
@@ -39,22 +36,8 @@ func (c *Client) GroupHistory(ctx context.Context, group string, after uint64, l
 	if err := c.groupCall(ctx, "group history", http.MethodGet, group, below, nil, &out); err != nil {
 		return HistoryPage{}, err
 	}
-	p := HistoryPage{Next: out.Next, End: out.End}
-	for _, raw := range out.Messages {
-		f := &clientpb.ServerFrame{}
-		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(raw, f); err != nil {
-			return HistoryPage{}, fmt.Errorf("client: group history: %w: %w", ErrProtocol, err)
-		}
-		switch b := f.GetBody().(type) { // a newer server may have other frames
-		case *clientpb.ServerFrame_Deliver:
-			p.Events = append(p.Events, eventOf(b.Deliver))
-		case *clientpb.ServerFrame_Post:
-			p.Events = append(p.Events, postOf(b.Post))
-		case *clientpb.ServerFrame_GroupEvent:
-			p.Events = append(p.Events, groupEventOf(b.GroupEvent))
-		}
-	}
-	return p, nil
+	events, err := parseFrames(out.Messages)
+	return HistoryPage{Events: events, Next: out.Next, End: out.End}, wrap("group history", err)
 }
 
 // GroupReceipts lists the current members who have received a message, and those of

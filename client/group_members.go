@@ -64,7 +64,11 @@ func (c *Client) AddMember(ctx context.Context, group, user string) error {
 // SetRole changes a member's role, or adds a user with that role. Only a member can be
 // given RoleOwner, which makes the previous owner an admin.
 func (c *Client) SetRole(ctx context.Context, group, user string, role Role) error {
-	return c.memberCall(ctx, "set role", http.MethodPut, group, user, map[string]Role{"role": role})
+	err := c.memberCall(ctx, "set role", http.MethodPut, group, user, map[string]Role{"role": role})
+	if err == nil && role != RoleMember {
+		c.tellCipher(ctx, func(m *e2ee.Machine) { m.Promoted(group, user) })
+	}
+	return err
 }
 
 // RemoveMember removes a member and revokes its invitations. Removing a user who is
@@ -91,7 +95,7 @@ func (c *Client) CreateInvite(ctx context.Context, group string, ttl time.Durati
 	return out, err
 }
 
-// RevokeInvite ends an invitation. It is for the invitation's author and for admins.
+// RevokeInvite ends an invitation, by its code or its OpenInvite.ID. It is for the invitation's author and for admins.
 func (c *Client) RevokeInvite(ctx context.Context, group, code string) error {
 	if code == "" {
 		return fmt.Errorf("client: revoke invite: %w: code: must not be empty", ErrInvalidArgument)

@@ -131,7 +131,7 @@ func TestMedia(t *testing.T) {
 	})
 
 	t.Run("only a document keeps its location", func(t *testing.T) {
-		for _, name := range []string{"photo.heic", "keys.mp4", "photo.tiff"} {
+		for _, name := range []string{"photo.heic", "keys.mp4", "memo.m4a", "photo.tiff"} {
 			for _, kind := range []client.Kind{0, client.KindDocument} {
 				m, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/" + name, Kind: kind, RefuseLocation: true})
 				if name == "photo.tiff" && kind == 0 && errors.Is(err, client.ErrMayHoldLocation) {
@@ -143,6 +143,21 @@ func TestMedia(t *testing.T) {
 				if kept := bytes.Contains(data, []byte("Berlin")); err != nil || kept != (kind == client.KindDocument) {
 					t.Errorf("%s as kind %d: location kept: %t, error %v", name, kind, kept, err)
 				}
+			}
+		}
+	})
+
+	t.Run("a program's thumbnail loses its location", func(t *testing.T) {
+		var file bytes.Buffer
+		if err := jpeg.Encode(&file, image.NewGray(image.Rect(0, 0, 200, 8)), nil); err != nil {
+			t.Fatal(err)
+		}
+		clean := file.String()
+		for _, tagged := range []string{clean[:2] + "\xff\xe1\x00\x0eExif\x00\x00Berlin" + clean[2:], clean + "Berlin"} {
+			m, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/keys.mp4", Thumbnail: []byte(tagged)})
+			config, _ := jpeg.DecodeConfig(bytes.NewReader(m.GetThumbnail()))
+			if err != nil || config.Width != 200 || bytes.Contains(m.GetThumbnail(), []byte("Berlin")) {
+				t.Errorf("thumbnail %q: %v", m.GetThumbnail(), err)
 			}
 		}
 	})

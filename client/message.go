@@ -59,6 +59,7 @@ const (
 	KindStatus
 	KindEncrypted
 	KindControl
+	KindCustom
 )
 
 // Push is the urgency of the notification for a recipient who is offline.
@@ -93,6 +94,12 @@ type Draft struct {
 	// TTL is how long the message may wait for a device; 0 leaves it to the server.
 	TTL  time.Duration
 	Push Push
+	// Mentions are users to notify even if they have muted the group. The server sees them, also in an
+	// encrypted conversation.
+	Mentions []string
+	// Media are the ids of files that a server with history keeps as long as the message. The file of
+	// an attachment or a forward is added by itself.
+	Media []string
 }
 
 // DevicePayload is the payload for one device.
@@ -124,4 +131,14 @@ type Sent struct {
 	Duplicate bool
 	// Encrypted is true if the client encrypted the message.
 	Encrypted bool
+	// Rewritten is set if the server's before-send hook has replaced the payload. Show it in
+	// place of what was sent.
+	Rewritten *Rewrite
+}
+
+// Rewrite is a message as its recipients get it. Only Payload differs from the Draft.
+type Rewrite struct {
+	Kind    Kind
+	Payload []byte
+	ReplyTo string
 }

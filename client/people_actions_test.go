@@ -88,6 +88,8 @@ func (s *simulation) say(d *simDevice, u *simUser, g *simGroup) *simMessage {
 		s.tell("%s is refused: %v", m, refusal)
 	} else if err != nil {
 		s.t.Fatalf("%s: %v", m, err)
+	} else if u != nil && !s.mayWrite(d.user, u) {
+		s.t.Fatalf("%s has passed the rules", m)
 	}
 	return m
 }
@@ -274,7 +276,7 @@ func (s *simulation) changeMembers() bool {
 		return pick(s, those(s.devicesOf(those(s.users, suits)...), (*simDevice).online))
 	}
 	own, byOther := actor(func(other *simUser) bool { return other == u }), s.oneIn(2)
-	member := actor(func(other *simUser) bool { return g.members[other] && !u.blocks(other) })
+	member := actor(func(other *simUser) bool { return g.members[other] && !u.blocks(other) && s.mayWrite(other, u) })
 	owner := actor(func(other *simUser) bool { return other == g.owner })
 	switch {
 	case !g.members[u] && byOther && member != nil:
@@ -357,7 +359,11 @@ func (s *simulation) sendAgain() {
 func (s *simulation) lastWords(d *simDevice) {
 	var words []*simMessage
 	for _, u := range s.others(d.user) {
-		words = append(words, s.queue(d, u, nil))
+		if s.mayWrite(d.user, u) {
+			words = append(words, s.queue(d, u, nil))
+		} else {
+			s.say(d, u, nil)
+		}
 	}
 	for _, g := range those(s.groups, func(g *simGroup) bool { return g.members[d.user] }) {
 		words = append(words, s.queue(d, nil, g))

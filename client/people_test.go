@@ -24,6 +24,7 @@ import (
 //
 // ROOKERY_PEOPLE_SEED repeats a schedule, though not its timing. With ROOKERY_PEOPLE_SEEDS, that
 // many run from there on. ROOKERY_PEOPLE_TRACE=1 adds every frame and event to a failure's story.
+// Every fourth seed runs under the operator's rules, and with ROOKERY_PEOPLE_RULES=1 all do.
 func TestPeople(t *testing.T) {
 	t.Parallel()
 	first, count := uint64(1), uint64(4)
@@ -47,6 +48,9 @@ func TestPeople(t *testing.T) {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Logf("ROOKERY_PEOPLE_SEED=%d", seed)
 				s := newSimulation(t, seed)
+				if seed%4 == 0 || os.Getenv("ROOKERY_PEOPLE_RULES") == "1" {
+					s.imposeRules()
+				}
 				s.run(int(numberFrom(t, "ROOKERY_PEOPLE_STEPS", 60)))
 				s.finish()
 			})
@@ -123,6 +127,7 @@ type simulation struct {
 	users    []*simUser    // without the bot
 	bot      *simUser
 	groups   []*simGroup
+	ruled    bool // see imposeRules
 
 	// Owned by the schedule.
 	rng   *rand.Rand
@@ -221,6 +226,23 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		return unless(s.sawPlaintext && len(s.used) > 0 && len(s.devices[1].holds) > 0, "the simulation sees no plaintext, no message key or no stored sender key")
 	})
 	return s
+}
+
+// imposeRules turns on a hook and every rule but encrypt. Only Anna and Ben have a chat, so the keys and repairs
+// of all others travel between strangers.
+func (s *simulation) imposeRules() {
+	s.say(s.devices[0], s.users[1], nil)
+	s.say(s.devices[1], s.users[0], nil)
+	s.ruled = true
+	hook, allow := &moderator{}, `{"allow":true}`
+	hook.fixed.Store(&allow)
+	s.node.args = append(s.node.args, hook.serve(s.t)...)
+	s.node.args = append(s.node.args, "--users-cannot", "start-chats,create-groups,edit-profile,look-up", "--strangers-per-day", "1")
+	s.restartNode()
+}
+
+func (s *simulation) mayWrite(from, to *simUser) bool {
+	return !s.ruled || slices.Contains(s.users[:2], from) && slices.Contains(s.users[:2], to)
 }
 
 // run takes the steps of the schedule. Each has a generator of its own, so that a step whose course

@@ -51,6 +51,7 @@ func (c *cipher) recordSent(s *clientpb.Send, r core.Result) {
 	}
 	c.vault.RecordSent(e2ee.Outgoing{
 		ID: s.GetId(), To: e2ee.Conversation(conversation(s.GetTo())), Kind: int32(kind(s.GetKind())), ReplyTo: s.GetReplyTo(), Payload: s.GetPayload(),
+		Mentions: s.GetMentions(),
 	}, r.Sent.GetOrder(), r.Sent.GetTime(), r.Encrypted)
 }
 

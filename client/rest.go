@@ -20,7 +20,7 @@ import (
 
 const (
 	restTimeout = 15 * time.Second // one call; the server answers within 5 s
-	restBody    = 1 << 20          // bytes of an answer
+	restBody    = 32 << 20         // bytes of an answer; a page of conversations has a message for each
 )
 
 // Paths that repeatable treats specially. pathPassword is relative to the user's
@@ -219,7 +219,7 @@ func (c *Client) requestToken(e core.GetToken) core.Input {
 			return token
 		}
 	case core.ByPassword:
-		err = c.rest.do(c.ctx, http.MethodPost, pathTokens, "", map[string]any{"user": c.cfg.User, "device": e.Device, "password": c.cfg.Password}, &t)
+		err = c.rest.postAsUser(c.ctx, c.cfg, pathTokens, map[string]any{"device": e.Device}, &t)
 	case core.ByRefresh:
 		err = c.rest.do(c.ctx, http.MethodPost, pathTokens, "", map[string]any{"refreshToken": e.Refresh}, &t)
 	case core.ByToken:
@@ -342,8 +342,11 @@ type Profile struct {
 	Online                     bool
 	// LastSeen is zero where it is not shown.
 	LastSeen time.Time
-	// LastSeenFor is set only in the user's own profile.
-	LastSeenFor Privacy
+	// LastSeenFor and WhoMayAdd, to a group, are set only in the user's own profile.
+	LastSeenFor, WhoMayAdd Privacy
+	// Bot and Data are set by the backend.
+	Bot  bool
+	Data Data
 }
 
 // ProfileChange lists changes to the user's own profile; nil fields stay as they
@@ -351,6 +354,7 @@ type Profile struct {
 type ProfileChange struct {
 	Name, Picture, About *string
 	LastSeenFor          *Privacy
+	WhoMayAdd            *Privacy
 }
 
 type profileAnswer struct {
@@ -360,13 +364,16 @@ type profileAnswer struct {
 	About    string    `json:"about"`
 	Online   bool      `json:"online"`
 	LastSeen time.Time `json:"lastSeen"`
+	Bot      bool      `json:"bot"`
+	Data     Data      `json:"data"`
 	Privacy  struct {
 		LastSeen Privacy `json:"lastSeen"`
+		Groups   Privacy `json:"groups"`
 	} `json:"privacy"`
 }
 
 func (p profileAnswer) profile() Profile {
-	return Profile{User: p.User, Name: p.Name, Picture: p.Picture, About: p.About, Online: p.Online, LastSeen: p.LastSeen, LastSeenFor: p.Privacy.LastSeen}
+	return Profile{User: p.User, Name: p.Name, Picture: p.Picture, About: p.About, Online: p.Online, LastSeen: p.LastSeen, LastSeenFor: p.Privacy.LastSeen, WhoMayAdd: p.Privacy.Groups, Bot: p.Bot, Data: p.Data}
 }
 
 // Profile returns a user's profile, or ErrNotFound if the user does not exist or is
@@ -385,8 +392,11 @@ func (c *Client) UpdateProfile(ctx context.Context, change ProfileChange) (Profi
 			in[name] = *value
 		}
 	}
-	if change.LastSeenFor != nil {
-		in["privacy"] = map[string]any{"lastSeen": *change.LastSeenFor}
+	privacy := map[string]Privacy{}
+	for name, value := range map[string]*Privacy{"lastSeen": change.LastSeenFor, "groups": change.WhoMayAdd} {
+		if value != nil {
+			privacy[name], in["privacy"] = *value, privacy
+		}
 	}
 	var p profileAnswer
 	err := c.call(ctx, "update profile", http.MethodPatch, c.self(), in, &p)

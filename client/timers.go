@@ -27,32 +27,49 @@ func (s *serverClock) now() time.Time {
 // machine has slept, it may be behind until the next connection.
 func (c *Client) ServerTime() time.Time { return c.clock.now() }
 
-// GroupTimer is a change of a group's disappearing timer.
-type GroupTimer struct {
+// Timer is a change of a conversation's disappearing timer.
+type Timer struct {
 	// Seconds is 0 if the timer was turned off.
 	Seconds uint32 `json:"seconds"`
 	// Time is that of the message that set it. The timer applies to later ones.
 	Time Time `json:"time,string"`
 }
 
-// GroupTimers returns the latest changes of a group's disappearing timer, oldest first. Ask once, when
-// the user joins or the device first sees the group: the answer is the server's word, and later
-// changes arrive as messages.
-func (c *Client) GroupTimers(ctx context.Context, group string) ([]GroupTimer, error) {
-	var answer struct {
-		Timers []GroupTimer `json:"timers"`
+// Timers is what the server knows of a conversation's disappearing timer.
+type Timers struct {
+	// Changes are the latest ones, oldest first.
+	Changes []Timer `json:"timers"`
+	// EncryptedAt, unless 0, is when a direct chat became encrypted. The server sees no later change.
+	EncryptedAt Time `json:"encryptedAt,string"`
+}
+
+// At returns the seconds after which a message of this time disappears, if the server knows them.
+func (t Timers) At(at Time) (seconds uint32, known bool) {
+	for _, change := range t.Changes {
+		if change.Time < at && (t.EncryptedAt == 0 || at <= t.EncryptedAt) {
+			seconds, known = change.Seconds, true
+		}
 	}
-	err := c.groupCall(ctx, "group timers", http.MethodGet, group, "", nil, &answer)
-	return answer.Timers, err
+	return seconds, known
+}
+
+// Timers asks for a conversation's timers. Adopt one only when the user joins or the device first
+// sees the conversation: the answer is the server's word, and later changes arrive as messages.
+func (c *Client) Timers(ctx context.Context, conv Conversation) (t Timers, err error) {
+	if err := conv.check("conversation"); err != nil {
+		return t, wrap("timers", err)
+	}
+	err = c.call(ctx, "timers", http.MethodGet, "/v1/conversations/"+segment(conv.String())+"/timers", nil, &t)
+	return t, err
 }
 
 // AdoptTimer makes the vault obey a timer whose message this device never got.
-func (c *Client) AdoptTimer(ctx context.Context, group string, t GroupTimer) error {
-	if err := InGroup(group).check("group"); err != nil || c.cipher == nil {
+func (c *Client) AdoptTimer(ctx context.Context, conv Conversation, t Timer) error {
+	if err := conv.check("conversation"); err != nil || c.cipher == nil {
 		return wrap("adopt timer", err)
 	}
 	return wrap("adopt timer", c.withCipher(ctx, func(*e2ee.Machine) (bool, error) {
-		c.cipher.vault.AdoptTimer(group, t.Seconds, uint64(t.Time))
+		c.cipher.vault.AdoptTimer(e2ee.Conversation(conv), t.Seconds, uint64(t.Time))
 		return false, nil
 	}))
 }

@@ -79,6 +79,37 @@ tags:
 
 paths:
   /v1/users:
+    get:
+      tags: [contacts]
+      operationId: searchUsers
+      summary: Search the directory of users
+      description: Without the setting `directory` it gets 409.
+      parameters:
+        - { name: q, in: query, required: true, description: "1 to 16 words, in at most 1,024 bytes. Each must begin a word of the id or the name.", schema: { type: string } }
+      responses:
+        "200":
+          description: The first 20 matches, by id.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [users]
+                properties:
+                  users:
+                    type: array
+                    items:
+                      type: object
+                      required: [user, name]
+                      properties:
+                        user: { $ref: "#/components/schemas/UserId" }
+                        name: { type: string }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
     post:
       tags: [accounts]
       operationId: register
@@ -136,6 +167,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/Profile" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -460,7 +492,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/Sent" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You are not a member of that group, or only its admins may send.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not a member of that group, or only its admins may send; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
         "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`; or `members_changed`, if `epoch` is not the group's.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -650,11 +682,14 @@ paths:
               properties:
                 conversation: { $ref: "#/components/schemas/Conversation" }
                 "on": { type: boolean }
+                id: { $ref: "#/components/schemas/MessageId" }
+                draft: { type: string, description: "The whole text so far of the message `id`, at most 32 KiB." }
             example: { conversation: { user: bob }, "on": true }
       responses:
         "204": { description: "Taken, whether or not anyone gets it." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -684,7 +719,7 @@ paths:
         "204": { description: "Taken, whether or not anyone gets it." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "`to` is a group.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "`to` is a group; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -708,29 +743,80 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
       responses:
         "200":
-          description: A page.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [conversations, next, end]
-                properties:
-                  conversations:
-                    type: array
-                    items:
-                      type: object
-                      required: [conversation, time, order, unread, muted]
-                      properties:
-                        conversation: { $ref: "#/components/schemas/Conversation" }
-                        time: { type: string, format: uint64, description: The time of the last message. }
-                        order: { type: string, format: uint64, description: "Reading up to it makes `unread` 0." }
-                        unread: { type: integer, minimum: 0 }
-                        muted: { type: boolean }
-                        mutedUntil: { type: string, format: date-time, description: Absent if the mute has no end. }
-                  next: { type: string, description: The `after` of the next page. }
-                  end: { type: boolean }
+          $ref: "#/components/responses/Conversations"
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/conversations/{conversation}/messages:
+    parameters:
+      - name: conversation
+        in: path
+        required: true
+        description: The id of a user or a group.
+        example: bob
+        schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
+    get:
+      tags: [conversations]
+      operationId: readHistory
+      summary: Read a page of a conversation's history
+      description: Give one of `before`, `after` and `around`, or none for the newest page. Without the setting `history`, a direct chat gets 409.
+      parameters:
+        - { name: limit, in: query, description: Edits and reactions do not count., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
+        - { name: before, in: query, description: A cursor., schema: { type: string } }
+        - { name: after, in: query, description: A cursor., schema: { type: string } }
+        - { name: around, in: query, schema: { $ref: "#/components/schemas/MessageId" } }
+      responses:
+        "200": { $ref: "#/components/responses/HistoryPage" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [conversations]
+      operationId: clearHistory
+      summary: Clear your own history of a conversation
+      description: It refuses any other query parameter.
+      parameters:
+        - { name: id, in: query, description: Deletes only this message. It needs history., schema: { $ref: "#/components/schemas/MessageId" } }
+      responses:
+        "204": { description: Cleared. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/conversations/{conversation}/messages/{message}:
+    parameters:
+      - name: conversation
+        in: path
+        required: true
+        description: The id of a user or a group.
+        example: bob
+        schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
+      - { name: message, in: path, required: true, example: 01935b3e-7c1a-7000-8000-5a3f1c9d2e41, schema: { $ref: "#/components/schemas/MessageId" } }
+    delete:
+      tags: [conversations]
+      operationId: removeMessage
+      summary: Remove a message for everyone
+      description: For its author, or an admin of the group. It works with or without history, and may be repeated. It gets `mailbox_full` while too many of the author's removals wait for a recipient, or for its own devices.
+      responses:
+        "204": { description: The message is removed. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "404": { $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -766,6 +852,39 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/conversations/{conversation}/timers:
+    parameters:
+      - name: conversation
+        in: path
+        required: true
+        description: The id of a user or a group.
+        example: bob
+        schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
+    get:
+      tags: [conversations]
+      operationId: listTimers
+      summary: List the changes of the disappearing timer
+      description: For a device or member that came after the message that set it. A direct chat lists only those set in plaintext.
+      responses:
+        "200":
+          description: The timers that the server knows.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [timers]
+                properties:
+                  timers: { $ref: "#/components/schemas/Timers" }
+                  encryptedAt: { $ref: "#/components/schemas/Number64", description: "The time of a direct chat's first encrypted message after them. They say nothing about later times." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -988,6 +1107,7 @@ paths:
               additionalProperties: false
               properties:
                 users: { type: array, maxItems: 1000, items: { type: string } }
+                anyCase: { type: boolean, description: "For an id without an account, answer with the accounts that differ from it only in case." }
             example: { users: ["+4915112345678", bob] }
       responses:
         "200":
@@ -1002,6 +1122,7 @@ paths:
                   invalid: { type: array, items: { type: string }, description: "The entries that cannot be user ids, if any. They are not counted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1013,7 +1134,7 @@ paths:
       tags: [contacts]
       operationId: postStatus
       summary: Post a status
-      description: The post is shown to your contacts for 24 hours. `payload` has 1 byte to 64 KiB. `only` and `except` exclude each other.
+      description: The post is shown to your contacts for 24 hours. `payload` has 1 byte to 64 KiB. `only` and `except` exclude each other. A before-send hook may refuse it with 403 and the reason `refused`.
       requestBody:
         required: true
         content:
@@ -1039,8 +1160,10 @@ paths:
                 properties:
                   id: { $ref: "#/components/schemas/StatusId" }
                   expiresAt: { type: string, format: date-time }
+                  payload: { description: "What was stored, if the before-send hook rewrote it.", $ref: "#/components/schemas/Bytes" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "The limit of 32 posts is reached, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1175,6 +1298,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/PrekeyCounts" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "Reason `identity_changed` or `too_many_prekeys`; without a reason, the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1226,6 +1350,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1254,6 +1379,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1273,6 +1399,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -1303,6 +1430,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/DeviceKeyList" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -1339,6 +1467,8 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                pastVisible: { $ref: "#/components/schemas/PastVisible" }
+                data: { $ref: "#/components/schemas/Data" }
                 encrypted: { $ref: "#/components/schemas/Encrypted" }
                 members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
                 type: { type: string, enum: [GROUP, CHANNEL], default: GROUP, description: "A channel's `whoMaySend` must be `ADMINS`, which is also its default for `whoMayAdd`." }
@@ -1354,7 +1484,7 @@ paths:
                   - { required: [notAdded] }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "The key names a group that you have left.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "The key names a group that you have left; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "The key names a group that was deleted.", $ref: "#/components/responses/NotFound" }
         "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself. Without a reason: a channel, while the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -1431,6 +1561,8 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                pastVisible: { $ref: "#/components/schemas/PastVisible" }
+                data: { $ref: "#/components/schemas/Data" }
                 encrypted: { $ref: "#/components/schemas/Encrypted" }
             example: { name: Bouldering, whoMayAdd: ADMINS }
       responses:
@@ -1499,6 +1631,40 @@ paths:
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
+    post:
+      tags: [groups]
+      operationId: addMembers
+      summary: Add several members
+      description: Each user is added as by `PUT .../members/{user}`, in any order. After 429 or 503 some may be members; repeat the call.
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                users: { type: array, maxItems: 256, items: { $ref: "#/components/schemas/UserId" } }
+            example: { users: [bob] }
+      responses:
+        "200":
+          description: The users are members, except those in `notAdded`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [notAdded]
+                properties:
+                  notAdded: { type: array, items: { $ref: "#/components/schemas/NotAdded" } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member, or only admins may add members.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
 
   /v1/groups/{group}/members/{user}:
     parameters:
@@ -1529,7 +1695,7 @@ paths:
         "204": { description: "The user is a member with that role." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Your role does not allow it, or the user has blocked you.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "Your role does not allow it, or the user has blocked you. Reason `banned`: only an admin can add a banned user.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group or user.", $ref: "#/components/responses/NotFound" }
         "409": { description: "Reason `too_many_members` or `too_many_groups`. Without a reason: the group would have no owner, the new owner is not a member, or a channel has 256 admins.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -1540,7 +1706,9 @@ paths:
       tags: [groups]
       operationId: removeMember
       summary: Remove a member, or leave
-      description: Admins remove members, and the owner also admins. Anyone may leave, by naming themselves.
+      description: Admins remove members, and the owner also admins. Anyone may leave, by naming themselves. You cannot ban yourself.
+      parameters:
+        - { name: ban, in: query, description: "Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.", schema: { type: boolean, default: false } }
       responses:
         "204": { description: "The user is not a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -1555,6 +1723,22 @@ paths:
   /v1/groups/{group}/invites:
     parameters:
       - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [groups]
+      operationId: listGroupInvites
+      summary: List invitations
+      responses:
+        "200":
+          description: The unexpired invitations that you may revoke, by expiry.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupInvites" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
     post:
       tags: [groups]
       operationId: createGroupInvite
@@ -1587,6 +1771,7 @@ paths:
                 type: object
                 required: [code, expiresAt]
                 properties:
+                  id: { type: string }
                   code: { type: string }
                   expiresAt: { type: string, format: date-time }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -1609,7 +1794,7 @@ paths:
     delete:
       tags: [groups]
       operationId: revokeGroupInvite
-      summary: Revoke an invitation
+      summary: Revoke an invitation by its code or its id
       responses:
         "204": { description: "The code is not valid." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -1617,6 +1802,77 @@ paths:
         "403": { description: "You are neither its author nor an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
         "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/bans:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [groups]
+      operationId: listGroupBans
+      summary: List the banned users
+      responses:
+        "200":
+          description: All bans, by user id.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupBans" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/bans/{user}:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+      - { name: user, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
+    delete:
+      tags: [groups]
+      operationId: liftGroupBan
+      summary: Lift a ban
+      responses:
+        "204": { description: "The user is not banned." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/preview:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    post:
+      tags: [groups]
+      operationId: previewGroup
+      summary: See where an invitation leads, without joining
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [code]
+              properties:
+                code: { type: string, minLength: 1, description: Case and surrounding white space are ignored. }
+            example: { code: k3v7q2xw5nfh6d4jzr2tmy7cba }
+      responses:
+        "200":
+          description: The group.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupPreview" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "Reason `invite_required` or `banned`, as for `joinGroup`.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1643,7 +1899,7 @@ paths:
         "204": { description: "You are a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `invite_required`: the code is unknown, expired or revoked.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "Reason `invite_required`: the code is unknown, expired or revoked. Reason `banned`: you are banned from the group.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
         "409": { description: "Reason `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -1719,6 +1975,54 @@ paths:
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group, it is a channel, or the order is not a stored message of yours.", $ref: "#/components/responses/NotFound" }
         "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/search:
+    get:
+      tags: [conversations]
+      operationId: search
+      summary: Search your history
+      description: Without the setting `history` it gets 409. 403 and 404 are for a group in `conversation`.
+      parameters:
+        - { name: q, in: query, required: true, description: "1 to 16 words, in at most 1,024 bytes. All must occur.", schema: { type: string } }
+        - name: conversation
+          in: query
+          description: The id of a user or a group.
+          schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
+        - { name: before, in: query, description: A cursor., schema: { type: string } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
+      responses:
+        "200":
+          description: Newest first, with edits applied. A page with a cursor may be short or empty.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [messages]
+                properties:
+                  messages: { type: array, items: { $ref: "#/components/schemas/HistoryFrame" } }
+                  before: { type: string, description: "The cursor that continues the search, unless it has ended." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/export:
+    get:
+      tags: [accounts]
+      operationId: exportAccount
+      summary: Download all that the server holds about you
+      responses:
+        "200": { $ref: "#/components/responses/Export" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2143,6 +2447,10 @@ paths:
               properties:
                 name: { $ref: "#/components/schemas/Name" }
                 password: { $ref: "#/components/schemas/NewPassword" }
+                picture: { type: string, maxLength: 256, format: max-256-bytes, description: An opaque id. }
+                about: { type: string, maxLength: 512, format: max-512-bytes }
+                bot: { type: boolean }
+                data: { $ref: "#/components/schemas/Data" }
             example: { name: Alice }
       responses:
         "200":
@@ -2179,6 +2487,8 @@ paths:
       operationId: serverDeleteUser
       summary: Delete a user and its waiting messages
       security: [{ apiKey: [] }]
+      parameters:
+        - { name: media, in: query, description: "First bans the user and deletes all its uploads. After 503, repeat the call.", schema: { type: boolean, default: false } }
       responses:
         "204": { description: "Deleted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2216,6 +2526,122 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/users/{id}/contacts/{user}:
+    parameters:
+      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: user, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
+    put:
+      tags: [server]
+      operationId: serverAddContact
+      summary: Add a contact, to whom the user may write under the rule start-chats
+      security: [{ apiKey: [] }]
+      responses:
+        "204": { description: "`user` is a contact. It need not be registered yet." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [server]
+      operationId: serverRemoveContact
+      summary: Remove a user's contact
+      security: [{ apiKey: [] }]
+      responses:
+        "204": { description: "`user` is not a contact." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/users/{id}/conversations:
+    parameters:
+      - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
+    get:
+      tags: [server]
+      operationId: serverListConversations
+      summary: List a user's direct chats and groups
+      security: [{ apiKey: [] }]
+      parameters:
+        - name: after
+          in: query
+          description: The `next` of the previous page.
+          allowEmptyValue: true
+          schema: { type: string }
+        - name: limit
+          in: query
+          schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
+      responses:
+        "200": { $ref: "#/components/responses/Conversations" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/users/{id}/conversations/{conversation}/messages:
+    parameters:
+      - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
+      - name: conversation
+        in: path
+        required: true
+        description: The id of a user or a group.
+        example: bob
+        schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
+    get:
+      tags: [server]
+      operationId: serverReadHistory
+      summary: Read a page of history as a user sees it
+      security: [{ apiKey: [] }]
+      parameters:
+        - { name: limit, in: query, description: Edits and reactions do not count., schema: { type: integer, minimum: 1, maximum: 256, default: 50 } }
+        - { name: before, in: query, description: A cursor., schema: { type: string } }
+        - { name: after, in: query, description: A cursor., schema: { type: string } }
+        - { name: around, in: query, schema: { $ref: "#/components/schemas/MessageId" } }
+      responses:
+        "200": { $ref: "#/components/responses/HistoryPage" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/users/{id}/conversations/{conversation}/messages/{message}:
+    parameters:
+      - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
+      - name: conversation
+        in: path
+        required: true
+        description: The id of a user or a group.
+        example: bob
+        schema: { type: string, pattern: "^(user:)?([A-Za-fh-z0-9+_.@-][A-Za-z0-9+_.@-]{0,63}|g([A-Za-z0-9+.@-][A-Za-z0-9+_.@-]{0,62})?)$|^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
+      - { name: message, in: path, required: true, example: 01935b3e-7c1a-7000-8000-5a3f1c9d2e41, schema: { $ref: "#/components/schemas/MessageId" } }
+    delete:
+      tags: [server]
+      operationId: serverRemoveMessage
+      summary: Remove a message for everyone
+      description: Any message of the chat or group, whoever wrote it. The user need not be a member.
+      security: [{ apiKey: [] }]
+      responses:
+        "204": { description: The message is removed. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2299,6 +2725,345 @@ paths:
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
+  /v1/server/users/{id}/export:
+    parameters:
+      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+    get:
+      tags: [server]
+      operationId: serverExportUser
+      summary: Download all that the server holds about a user
+      security: [{ apiKey: [] }]
+      responses:
+        "200": { $ref: "#/components/responses/Export" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/media:
+    post:
+      tags: [server]
+      operationId: serverUploadMedia
+      summary: Upload a file
+      security: [{ apiKey: [] }]
+      description: |
+        The body is the file, with its own content type, or a form. It must not be empty or compressed.
+        By default a document may have 100 MiB, and any other type 16 MiB.
+      parameters:
+        - { $ref: "#/components/parameters/Uploader" }
+        - { name: type, in: query, description: It chooses the size limit., schema: { $ref: "#/components/schemas/MediaType" } }
+        - { name: name, in: query, allowEmptyValue: true, schema: { $ref: "#/components/schemas/FileName" } }
+      requestBody:
+        required: true
+        content:
+          application/octet-stream: {}
+          "*/*": {}
+          multipart/form-data:
+            schema:
+              type: object
+              required: [file]
+              properties:
+                type: { $ref: "#/components/schemas/MediaType", description: It must come before the file. }
+                name: { $ref: "#/components/schemas/FileName" }
+                file: { type: string, contentMediaType: application/octet-stream }
+      responses:
+        "201":
+          description: The file is synced on a majority of its nodes.
+          headers:
+            Location: { $ref: "#/components/headers/Location" }
+          content: { application/json: { schema: { $ref: "#/components/schemas/Media" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    get:
+      tags: [server]
+      operationId: serverFindMedia
+      summary: List a user's uploads
+      security: [{ apiKey: [] }]
+      parameters:
+        - { $ref: "#/components/parameters/Uploader" }
+        - { name: sha256, in: query, schema: { $ref: "#/components/schemas/Sha256" } }
+        - { name: name, in: query, allowEmptyValue: true, schema: { $ref: "#/components/schemas/FileName" } }
+        - { name: after, in: query, allowEmptyValue: true, description: "`next` of the previous page.", schema: { type: string, pattern: "^(m_[a-z2-7]{48})?$" } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 100, default: 100 } }
+      responses:
+        "200":
+          description: A page, in the order of ids.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [media, next, end]
+                properties:
+                  media: { type: array, items: { $ref: "#/components/schemas/Media" } }
+                  next: { type: string }
+                  end: { type: boolean }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/media/{id}:
+    parameters:
+      - { $ref: "#/components/parameters/MediaPath" }
+    get:
+      tags: [server]
+      operationId: serverDownloadMedia
+      summary: Download a file
+      security: [{ apiKey: [] }]
+      parameters:
+        - { name: Range, in: header, description: With more than 16 ranges you get the whole file., schema: { type: string, examples: [bytes=0-1023] } }
+        - { name: If-Range, in: header, schema: { type: string } }
+        - { name: If-Match, in: header, schema: { type: string } }
+        - { name: If-None-Match, in: header, schema: { type: string } }
+      responses:
+        "200":
+          description: The file. A type that a browser could run is replaced by `application/octet-stream`.
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+            Cache-Control: { $ref: "#/components/headers/CacheControl" }
+            Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
+            Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
+            Accept-Ranges: { $ref: "#/components/headers/AcceptRanges" }
+          content: { "*/*": {} }
+        "206":
+          description: One range, or several as `multipart/byteranges`.
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+            Cache-Control: { $ref: "#/components/headers/CacheControl" }
+            Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
+            Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
+            Accept-Ranges: { $ref: "#/components/headers/AcceptRanges" }
+            Content-Range: { $ref: "#/components/headers/ContentRange" }
+          content: { "*/*": {} }
+        "304":
+          description: "`If-None-Match` has the file's ETag."
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+            Cache-Control: { $ref: "#/components/headers/CacheControl" }
+            Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
+            Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "412": { description: "`If-Match` does not have the ETag.", $ref: "#/components/responses/Problem" }
+        "416": { $ref: "#/components/responses/RangeNotSatisfiable" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [server]
+      operationId: serverDeleteMedia
+      summary: Take a file down, with every id of the same bytes
+      security: [{ apiKey: [] }]
+      parameters:
+        - { name: idOnly, in: query, description: "Ends only this id. Other uploads of the same bytes stay.", schema: { type: boolean, default: false } }
+      responses:
+        "204": { description: Every node refuses the ids. The file goes with its last id. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/media/{id}/links:
+    parameters:
+      - { $ref: "#/components/parameters/MediaPath" }
+    post:
+      tags: [server]
+      operationId: serverCreateMediaLink
+      summary: Make a link that needs no token
+      security: [{ apiKey: [] }]
+      responses:
+        "201":
+          description: Everyone gets the same link within one clock hour.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [url, expiresAt]
+                properties:
+                  url: { type: string }
+                  expiresAt: { type: string, format: date-time }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/media/{id}/renew:
+    parameters:
+      - { $ref: "#/components/parameters/MediaPath" }
+    post:
+      tags: [server]
+      operationId: serverRenewMedia
+      summary: Restart a media id's time to live
+      security: [{ apiKey: [] }]
+      description: Anyone with the id may renew it, and should before forwarding it.
+      responses:
+        "200":
+          description: The new expiry.
+          content:
+            application/json:
+              schema: { type: object, required: [expiresAt], properties: { expiresAt: { type: string, format: date-time } } }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/uploads:
+    options:
+      tags: [server, uploads]
+      operationId: serverDescribeUploads
+      summary: Ask which parts of tus the server has
+      security: []
+      responses:
+        "204":
+          description: The version, the extensions, and the largest file of any type.
+          headers:
+            Tus-Version: { $ref: "#/components/headers/TusVersion" }
+            Tus-Extension: { required: true, schema: { type: string, examples: ["creation,creation-with-upload,termination,expiration"] } }
+            Tus-Max-Size: { required: true, schema: { type: integer } }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    post:
+      tags: [server, uploads]
+      operationId: serverCreateUpload
+      summary: Begin a resumable upload
+      security: [{ apiKey: [] }]
+      parameters:
+        - { $ref: "#/components/parameters/Uploader" }
+        - { $ref: "#/components/parameters/TusResumable" }
+        - { name: Upload-Length, in: header, required: true, description: The file's size., schema: { type: string, pattern: "^0*[1-9][0-9]{0,17}$" } }
+        - name: Upload-Metadata
+          in: header
+          description: |
+            Keys, each with a space and its value in base64, separated by commas. The server reads
+            `type`, `name` (or `filename`) and `filetype`, the content type.
+          schema: { type: string, maxLength: 4096, format: max-4096-bytes, examples: ["type aW1hZ2U=,name Y2F0LmpwZw=="] }
+      requestBody:
+        description: The first bytes, or all.
+        content: { application/offset+octet-stream: {} }
+      responses:
+        "201":
+          description: The upload exists.
+          headers:
+            Location: { $ref: "#/components/headers/Location" }
+            Upload-Offset: { $ref: "#/components/headers/UploadOffset" }
+            Upload-Expires: { $ref: "#/components/headers/UploadExpires" }
+            Rookery-Media-Id: { $ref: "#/components/headers/RookeryMediaId" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/WrongTusVersion" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "415": { $ref: "#/components/responses/UnsupportedMediaType" }
+        "423": { $ref: "#/components/responses/Locked" }
+        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/uploads/{upload}:
+    parameters:
+      - { name: upload, in: path, required: true, description: From `Location`., schema: { type: string, pattern: "^u_[a-z2-7]{24}_[0-9a-f-]{36}$" } }
+      - { $ref: "#/components/parameters/TusResumable" }
+    head:
+      tags: [server, uploads]
+      operationId: serverGetUpload
+      summary: Ask where to resume
+      security: [{ apiKey: [] }]
+      description: It displaces an open PATCH. If all bytes are there but storing them failed, it tries again.
+      parameters:
+        - { $ref: "#/components/parameters/Uploader" }
+      responses:
+        "200":
+          description: The upload's state.
+          headers:
+            Upload-Offset: { $ref: "#/components/headers/UploadOffset" }
+            Upload-Expires: { $ref: "#/components/headers/UploadExpires" }
+            Rookery-Media-Id: { $ref: "#/components/headers/RookeryMediaId" }
+            Upload-Length: { required: true, schema: { type: integer } }
+            Upload-Metadata: { description: As it was sent., schema: { type: string } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/WrongTusVersion" }
+        "423": { $ref: "#/components/responses/Locked" }
+        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    patch:
+      tags: [server, uploads]
+      operationId: serverAppendToUpload
+      summary: Send the next bytes
+      security: [{ apiKey: [] }]
+      description: It displaces an open PATCH. If it is cut short, what has arrived is kept.
+      parameters:
+        - { $ref: "#/components/parameters/Uploader" }
+        - { name: Upload-Offset, in: header, required: true, schema: { type: string, pattern: "^[0-9]{1,18}$" } }
+      requestBody:
+        content: { application/offset+octet-stream: {} }
+      responses:
+        "204":
+          description: The bytes are synced.
+          headers:
+            Upload-Offset: { $ref: "#/components/headers/UploadOffset" }
+            Upload-Expires: { $ref: "#/components/headers/UploadExpires" }
+            Rookery-Media-Id: { $ref: "#/components/headers/RookeryMediaId" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The offset is wrong, or a later request has taken over; ask with HEAD.", $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/WrongTusVersion" }
+        "413": { description: "The body goes beyond `Upload-Length`.", $ref: "#/components/responses/PayloadTooLarge" }
+        "415": { $ref: "#/components/responses/UnsupportedMediaType" }
+        "423": { $ref: "#/components/responses/Locked" }
+        "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [server, uploads]
+      operationId: serverDeleteUpload
+      summary: Delete an upload
+      security: [{ apiKey: [] }]
+      parameters:
+        - { $ref: "#/components/parameters/Uploader" }
+      responses:
+        "204": { description: The upload is gone. Its media id stays valid if it has one. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "412": { $ref: "#/components/responses/WrongTusVersion" }
+        "423": { $ref: "#/components/responses/Locked" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
   /v1/server/messages:
     post:
       tags: [server]
@@ -2336,6 +3101,8 @@ paths:
                       device: { $ref: "#/components/schemas/DeviceId" }
                       payload: { $ref: "#/components/schemas/Bytes" }
                 replyTo: { $ref: "#/components/schemas/MessageId" }
+                media: { $ref: "#/components/schemas/SendMedia" }
+                mentions: { $ref: "#/components/schemas/Mentions" }
                 ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
                 push: { type: string, enum: [NONE, NORMAL, URGENT] }
                 epoch: { $ref: "#/components/schemas/SendEpoch" }
@@ -2354,6 +3121,189 @@ paths:
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         "507": { description: "The recipient's mailbox is full, or this sender's share of it.", $ref: "#/components/responses/MailboxFull" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/reports:
+    post:
+      tags: [contacts]
+      operationId: report
+      summary: Report another user to the operator
+      description: |
+        The user need not exist any more, and is not told. A retry with the same content gets the same id.
+        An account may make 20 reports a day, and then gets 429 with the reason `reports`. See docs/moderation.md.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [user]
+              properties:
+                user: { $ref: "#/components/schemas/UserId" }
+                reason: { type: string, maxLength: 1000 }
+                conversation:
+                  oneOf:
+                    - { $ref: "#/components/schemas/Conversation" }
+                    - { $ref: "#/components/schemas/UserId" }
+                    - { $ref: "#/components/schemas/GroupId" }
+                messages: { $ref: "#/components/schemas/ReportedMessages" }
+            example: { user: bob, reason: Spam }
+      responses:
+        "201":
+          description: The report is on disk on a majority.
+          content:
+            application/json:
+              schema: { type: object, required: [id], properties: { id: { type: string } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/reports:
+    get:
+      tags: [server]
+      operationId: serverListReports
+      summary: List the open or the resolved reports
+      security: [{ apiKey: [] }]
+      parameters:
+        - { name: state, in: query, schema: { type: string, enum: [open, resolved], default: open } }
+        - { name: after, in: query, allowEmptyValue: true, schema: { type: string, pattern: "^[0-9]{0,19}$" } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1000, default: 100 } }
+      responses:
+        "200":
+          description: A page, newest first. Large reports make it shorter. Pass `next` as `after` until `end` is true.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [reports, next, end]
+                properties:
+                  reports: { type: array, items: { $ref: "#/components/schemas/Report" } }
+                  next: { type: string }
+                  end: { type: boolean }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/reports/{id}/resolve:
+    parameters:
+      - { name: id, in: path, required: true, schema: { type: string } }
+    post:
+      tags: [server]
+      operationId: serverResolveReport
+      summary: Close a report
+      security: [{ apiKey: [] }]
+      responses:
+        "204": { description: "Resolved, now or earlier." }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/typing:
+    post:
+      tags: [server]
+      operationId: serverTyping
+      summary: Show typing or a draft as any user
+      description: Takes `from` and the fields of the `typing` frame. It is never stored, and a non-member's is dropped.
+      security: [{ apiKey: [] }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [from, conversation]
+              properties:
+                from: { $ref: "#/components/schemas/UserId" }
+                conversation: { $ref: "#/components/schemas/Conversation" }
+                "on": { type: boolean }
+                id: { $ref: "#/components/schemas/MessageId" }
+                draft: { type: string, description: "The whole text so far of the message `id`, at most 32 KiB." }
+            example: { from: shop, conversation: { user: bob }, "on": true }
+      responses:
+        "204": { description: "Taken, whether or not anyone gets it." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The sender is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such sender.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/group-keys/{key}:
+    parameters:
+      - { name: key, in: path, required: true, description: "Any text without control characters.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes, pattern: '^[^\x00-\x1f\x7f-\x9f]+$' } }
+    put:
+      tags: [server]
+      operationId: serverPutGroupKey
+      summary: Find a group by your own key, or create it
+      description: Calls for one key make one group. A group that exists is not changed.
+      security: [{ apiKey: [] }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [owner]
+              properties:
+                owner: { $ref: "#/components/schemas/UserId" }
+                name: { $ref: "#/components/schemas/Name" }
+                description: { $ref: "#/components/schemas/GroupDescription" }
+                icon: { $ref: "#/components/schemas/GroupIcon" }
+                whoMaySend: { $ref: "#/components/schemas/Who" }
+                whoMayAdd: { $ref: "#/components/schemas/Who" }
+                pastVisible: { $ref: "#/components/schemas/PastVisible" }
+                data: { $ref: "#/components/schemas/Data" }
+                encrypted: { $ref: "#/components/schemas/Encrypted" }
+                members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+                type: { type: string, enum: [GROUP, CHANNEL], default: GROUP }
+            example: { owner: alice, name: Climbing, members: [bob] }
+      responses:
+        "200":
+          description: The group that has the key.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupWithoutRole" } } }
+        "201":
+          description: The group as its owner sees it.
+          content: { application/json: { schema: { allOf: [{ $ref: "#/components/schemas/Group" }, { required: [notAdded] }] } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The owner is banned.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such owner.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "Reason `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    get:
+      tags: [server]
+      operationId: serverGetGroupKey
+      summary: Find a group by your own key
+      security: [{ apiKey: [] }]
+      responses:
+        "200":
+          description: The group that has the key.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupWithoutRole" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "No group has this key.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/server/groups:
@@ -2381,6 +3331,8 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                pastVisible: { $ref: "#/components/schemas/PastVisible" }
+                data: { $ref: "#/components/schemas/Data" }
                 encrypted: { $ref: "#/components/schemas/Encrypted" }
                 members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
                 type: { type: string, enum: [GROUP, CHANNEL], default: GROUP }
@@ -2464,6 +3416,8 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                pastVisible: { $ref: "#/components/schemas/PastVisible" }
+                data: { $ref: "#/components/schemas/Data" }
                 encrypted: { $ref: "#/components/schemas/Encrypted" }
       responses:
         "200":
@@ -2522,6 +3476,40 @@ paths:
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
+    post:
+      tags: [server]
+      operationId: serverAddMembers
+      summary: Add several members
+      description: Each user is added as by `PUT .../members/{user}`, in any order. After 429 or 503 some may be members; repeat the call.
+      security: [{ apiKey: [] }]
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                users: { type: array, maxItems: 256, items: { $ref: "#/components/schemas/UserId" } }
+            example: { users: [bob] }
+      responses:
+        "200":
+          description: The users are members, except those in `notAdded`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [notAdded]
+                properties:
+                  notAdded: { type: array, items: { $ref: "#/components/schemas/NotAdded" } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
 
   /v1/server/groups/{group}/members/{user}:
     parameters:
@@ -2558,6 +3546,8 @@ paths:
       operationId: serverRemoveMember
       summary: Remove a member, or the owner
       security: [{ apiKey: [] }]
+      parameters:
+        - { name: ban, in: query, description: "Also bans the user, who need not be a member. With 4,096 bans, the call gets 409.", schema: { type: boolean, default: false } }
       responses:
         "204": { description: "The user is not a member." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2571,6 +3561,22 @@ paths:
   /v1/server/groups/{group}/invites:
     parameters:
       - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [server]
+      operationId: serverListGroupInvites
+      summary: List invitations
+      security: [{ apiKey: [] }]
+      responses:
+        "200":
+          description: The unexpired invitations that you may revoke, by expiry.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupInvites" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
     post:
       tags: [server]
       operationId: serverCreateGroupInvite
@@ -2600,6 +3606,7 @@ paths:
                 type: object
                 required: [code, expiresAt]
                 properties:
+                  id: { type: string }
                   code: { type: string }
                   expiresAt: { type: string, format: date-time }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -2618,7 +3625,7 @@ paths:
     delete:
       tags: [server]
       operationId: serverRevokeGroupInvite
-      summary: Revoke an invitation
+      summary: Revoke an invitation by its code or its id
       security: [{ apiKey: [] }]
       responses:
         "204": { description: "The code is not valid." }
@@ -2626,6 +3633,45 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
         "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/groups/{group}/bans:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [server]
+      operationId: serverListGroupBans
+      summary: List the banned users
+      security: [{ apiKey: [] }]
+      responses:
+        "200":
+          description: All bans, by user id.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupBans" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/groups/{group}/bans/{user}:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+      - { name: user, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
+    delete:
+      tags: [server]
+      operationId: serverLiftGroupBan
+      summary: Lift a ban
+      security: [{ apiKey: [] }]
+      responses:
+        "204": { description: "The user is not banned." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2855,6 +3901,7 @@ components:
       description: Part of the URL that `createMediaLink` returns. Use that URL as it is.
 
   parameters:
+    Uploader: { name: user, in: query, required: true, description: Whose uploads these are., schema: { $ref: "#/components/schemas/UserId" } }
     MediaPath:
       name: id
       in: path
@@ -2878,6 +3925,46 @@ components:
       schema: { $ref: "#/components/schemas/GroupId" }
 
   responses:
+    Conversations:
+      description: A page.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [conversations, next, end]
+            properties:
+              conversations:
+                type: array
+                items:
+                  type: object
+                  required: [conversation, time, order, unread, muted]
+                  properties:
+                    conversation: { $ref: "#/components/schemas/Conversation" }
+                    time: { type: string, format: uint64, description: The time of the last message. }
+                    order: { type: string, format: uint64, description: "Reading up to it makes `unread` 0." }
+                    unread: { type: integer, minimum: 0 }
+                    muted: { type: boolean }
+                    mutedUntil: { type: string, format: date-time, description: Absent if the mute has no end. }
+                    accepted: { type: boolean, description: The user has read or written in this direct conversation. }
+                    last: { $ref: "#/components/schemas/HistoryFrame", description: "With history, the newest message, with its edit applied." }
+              next: { type: string, description: The `after` of the next page. }
+              end: { type: boolean }
+    Export:
+      description: A zip file. After a failure halfway, the response breaks off.
+      headers:
+        Content-Disposition: { $ref: "#/components/headers/ContentDisposition" }
+      content: { application/zip: {} }
+    HistoryPage:
+      description: Oldest first. A message's edit and reactions follow it. A page with a cursor may be short or empty.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [messages]
+            properties:
+              messages: { type: array, items: { $ref: "#/components/schemas/HistoryFrame" } }
+              before: { type: string, description: "The cursor to older messages, if there are any." }
+              after: { type: string, description: "The cursor to newer messages, if there are any." }
     Status:
       description: OK.
       content:
@@ -2979,7 +4066,7 @@ components:
       description: The Bearer challenge.
       required: true
       schema: { type: string, pattern: "^Bearer " }
-    Location: { description: "The path of what was created. Behind a path prefix it may be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/)(media|uploads)/" } }
+    Location: { description: "The path of what was created. Behind a path prefix it may be relative to the request's URL.", required: true, schema: { type: string, pattern: "(^|/v1/(server/)?)(media|uploads)/" } }
     ETag: { description: "The file's SHA-256, in quotes.", required: true, schema: { type: string, pattern: '^"[0-9a-f]{64}"$' } }
     CacheControl: { description: "`private` with a token, and `public` until a link expires.", required: true, schema: { type: string, pattern: "immutable$" } }
     ContentDisposition: { description: "`inline` for raster images, audio and video; with the file's name.", required: true, schema: { type: string } }
@@ -3039,6 +4126,31 @@ components:
         key: { type: string, contentEncoding: base64, minLength: 1, allOf: [{ $ref: "#/components/schemas/Bytes" }] }
         signature: { $ref: "#/components/schemas/Bytes" }
         lastResort: { type: boolean, description: The key is handed out whenever no one-time key of its kind is. }
+    ReportedMessages:
+      type: array
+      maxItems: 20
+      description: The reporter's copies, decrypted if the chat is encrypted. The payloads have at most 64 KiB in all.
+      items:
+        type: object
+        additionalProperties: false
+        required: [id]
+        properties:
+          id: { $ref: "#/components/schemas/MessageId" }
+          kind: { $ref: "#/components/schemas/Kind" }
+          payload: { $ref: "#/components/schemas/Bytes" }
+    Report:
+      type: object
+      required: [id, createdAt, reporter, user, reason, messages, notice]
+      properties:
+        id: { type: string }
+        createdAt: { type: string, format: date-time }
+        resolvedAt: { type: string, format: date-time }
+        reporter: { $ref: "#/components/schemas/UserId" }
+        user: { $ref: "#/components/schemas/UserId" }
+        reason: { type: string }
+        conversation: { $ref: "#/components/schemas/Conversation" }
+        messages: { $ref: "#/components/schemas/ReportedMessages" }
+        notice: { type: string, description: "Says that the messages come from the reporter, and are not proof." }
     PrekeyCounts:
       type: object
       required: [counts]
@@ -3070,7 +4182,7 @@ components:
               prekeys: { type: array, maxItems: 8, items: { $ref: "#/components/schemas/Prekey" }, description: Only in the answer to a claim. }
     Kind:
       type: string
-      enum: [TEXT, IMAGE, VIDEO, AUDIO, DOCUMENT, LOCATION, CONTACT, STATUS, ENCRYPTED, CONTROL]
+      enum: [TEXT, IMAGE, VIDEO, AUDIO, DOCUMENT, LOCATION, CONTACT, STATUS, ENCRYPTED, CONTROL, CUSTOM]
     Conversation:
       description: The other party, from the reader's side.
       oneOf:
@@ -3108,6 +4220,10 @@ components:
       properties:
         user: { $ref: "#/components/schemas/UserId" }
         name: { type: string }
+        picture: { type: string }
+        about: { type: string }
+        bot: { type: boolean }
+        data: { $ref: "#/components/schemas/Data" }
         createdAt: { type: string, format: date-time }
         banned: { type: boolean }
         hasPassword: { type: boolean }
@@ -3144,6 +4260,10 @@ components:
           type: string
           enum: [EVERYONE, CONTACTS, NOBODY]
           description: Who can see your presence and last-seen time. Contacts are the users on your contact list, and those with whom you have exchanged messages in both directions.
+        groups:
+          type: string
+          enum: [EVERYONE, CONTACTS, NOBODY]
+          description: Who may add you to a group or channel. Others get the reason `privacy`.
     Profile:
       type: object
       required: [user]
@@ -3152,6 +4272,8 @@ components:
         name: { type: string }
         picture: { type: string }
         about: { type: string }
+        bot: { type: boolean }
+        data: { $ref: "#/components/schemas/Data" }
         online: { type: boolean }
         lastSeen: { type: string, format: date-time }
         privacy: { $ref: "#/components/schemas/Privacy" }
@@ -3176,6 +4298,8 @@ components:
               device: { $ref: "#/components/schemas/DeviceId" }
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
+        media: { $ref: "#/components/schemas/SendMedia" }
+        mentions: { $ref: "#/components/schemas/Mentions" }
         ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
         push: { type: string, enum: [NONE, NORMAL, URGENT] }
         epoch: { $ref: "#/components/schemas/SendEpoch" }
@@ -3189,6 +4313,7 @@ components:
         order: { $ref: "#/components/schemas/Number64" }
         time: { $ref: "#/components/schemas/Number64" }
         duplicate: { type: boolean, description: True if the id was accepted earlier. }
+        payload: { description: "What the recipients get, if the before-send hook rewrote it.", $ref: "#/components/schemas/Bytes" }
     Frame:
       description: A server frame of the WebSocket, by its name.
       oneOf:
@@ -3210,7 +4335,12 @@ components:
             typing:
               type: object
               required: [from, conversation]
-              properties: { from: { $ref: "#/components/schemas/Device" }, conversation: { $ref: "#/components/schemas/Conversation" }, "on": { type: boolean } }
+              properties:
+                from: { $ref: "#/components/schemas/Sender" }
+                conversation: { $ref: "#/components/schemas/Conversation" }
+                "on": { type: boolean }
+                id: { $ref: "#/components/schemas/MessageId" }
+                draft: { type: string }
         - type: object
           required: [signal]
           properties:
@@ -3219,7 +4349,7 @@ components:
               required: [from]
               properties: { from: { $ref: "#/components/schemas/Device" }, bytes: { $ref: "#/components/schemas/Bytes" } }
     HistoryFrame:
-      description: An entry of a group's log, as a server frame without `seq`.
+      description: An entry of a history or of a group's log, as a server frame without `seq`.
       oneOf:
         - type: object
           required: [deliver]
@@ -3242,6 +4372,8 @@ components:
         time: { $ref: "#/components/schemas/Number64" }
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
+        removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
+        mentions: { $ref: "#/components/schemas/Mentions" }
         payload: { $ref: "#/components/schemas/Bytes" }
     Deliver: { allOf: [{ $ref: "#/components/schemas/Message" }, { required: [seq] }] }
     Message:
@@ -3256,6 +4388,8 @@ components:
         time: { $ref: "#/components/schemas/Number64" }
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
+        removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
+        mentions: { $ref: "#/components/schemas/Mentions" }
         payload: { $ref: "#/components/schemas/Bytes", description: "This device's own payload, if the sender gave one per device." }
     Receipt:
       type: object
@@ -3307,16 +4441,65 @@ components:
     GroupDescription: { type: string, maxLength: 2048, format: max-2048-bytes }
     GroupIcon: { type: string, maxLength: 256, format: max-256-bytes, description: "Any text. A media id must exist, and then does not expire." }
     Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. A new group has `EVERYONE`." }
+    GroupBans:
+      type: object
+      required: [users]
+      properties:
+        users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+    GroupInvites:
+      type: object
+      required: [invites]
+      properties:
+        invites:
+          type: array
+          items:
+            type: object
+            required: [id, by, expiresAt]
+            properties:
+              id: { type: string, description: Revokes the invitation. Nobody can join with it. }
+              by: { type: string, description: Its author. Empty for the server API. }
+              expiresAt: { type: string, format: date-time }
+    GroupPreview:
+      type: object
+      required: [group, type, name, description, icon, memberCount, by, member]
+      properties:
+        group: { type: string }
+        type: { type: string, enum: [GROUP, CHANNEL] }
+        name: { type: string }
+        description: { type: string }
+        icon: { type: string, description: "If it is a media id, you can download it." }
+        memberCount: { type: integer }
+        by: { type: string, description: "Who invites. Empty for the server API, and if a member gives an invalid code." }
+        member: { type: boolean, description: You have joined already. }
     Role: { type: string, enum: [OWNER, ADMIN, MEMBER] }
     Encrypted:
       type: boolean
       description: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
+    Data:
+      type: object
+      additionalProperties: true
+      description: An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it.
+
+    Mentions: { type: array, maxItems: 64, items: { $ref: "#/components/schemas/UserId" }, description: Members who are notified even if they have muted the group. }
+
+    SendMedia: { type: array, maxItems: 32, items: { $ref: "#/components/schemas/MediaId" }, description: The files that the payload points to. }
+
     SendTimer:
       description: The seconds of the disappearing timer that an encrypted payload sets, for the group's `timers`. It is ignored without `epoch`.
       type: integer
       format: int64
       minimum: 0
       maximum: 4294967295
+    Timers:
+      description: The last 16 changes of the disappearing timer, oldest first.
+      type: array
+      items:
+        type: object
+        required: [seconds, time]
+        additionalProperties: false
+        properties:
+          seconds: { type: integer, minimum: 0, description: 0 turns the timer off. }
+          time: { $ref: "#/components/schemas/Number64", description: The time of the message that set it. }
     SendEpoch:
       description: The group's `epoch` as the sender knows it; 0 checks nothing. It is refused for a user or a channel.
       oneOf:
@@ -3330,6 +4513,9 @@ components:
         role: { $ref: "#/components/schemas/Role" }
         epoch: { $ref: "#/components/schemas/Number64", description: "The group's epoch when this member joined, or when its devices or keys may last have changed. Absent unless the group is encrypted." }
     Group: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [role] }] }
+    PastVisible:
+      type: boolean
+      description: Whether members may read the history from before they joined. It is false by default, and then left out.
     GroupWithoutRole:
       type: object
       required: [group, name, description, icon, type, whoMaySend, whoMayAdd, memberCount, order]
@@ -3341,35 +4527,30 @@ components:
         type: { type: string, enum: [GROUP, CHANNEL] }
         whoMaySend: { $ref: "#/components/schemas/Who" }
         whoMayAdd: { $ref: "#/components/schemas/Who" }
+        pastVisible: { $ref: "#/components/schemas/PastVisible" }
+        data: { $ref: "#/components/schemas/Data" }
+        key: { type: string, description: "The application's key. Only for a backend." }
         memberCount: { type: integer, minimum: 1 }
         order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
         encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent where `epoch` is. }
         epoch: { $ref: "#/components/schemas/Number64", description: "Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel." }
         adminCount: { type: integer, minimum: 1, description: "The admins of a channel besides its owner, if it has any. Only for the owner and a backend." }
-        timers:
-          description: The last 16 changes of the disappearing timer, oldest first. Absent if there were none.
-          type: array
-          items:
-            type: object
-            required: [seconds, time]
-            additionalProperties: false
-            properties:
-              seconds: { type: integer, minimum: 0, description: 0 turns the timer off. }
-              time: { $ref: "#/components/schemas/Number64", description: The time of the message that set it. }
+        timers: { $ref: "#/components/schemas/Timers", description: Absent if there were none. }
         role: { $ref: "#/components/schemas/Role", description: Your own. A backend has none. }
         notAdded:
           type: array
           description: Only in the response that creates the group. The requested users who are not members.
-          items:
-            type: object
-            required: [user]
-            properties:
-              user: { $ref: "#/components/schemas/UserId" }
-              code:
-                type: string
-                enum: [not_found, permission_denied, failed_precondition]
-                description: The error that adding the user would get. A repeated call omits it.
-              reason: { type: string, examples: [too_many_groups] }
+          items: { $ref: "#/components/schemas/NotAdded" }
+    NotAdded:
+      type: object
+      required: [user]
+      properties:
+        user: { $ref: "#/components/schemas/UserId" }
+        code:
+          type: string
+          enum: [not_found, permission_denied, failed_precondition, rate_limited]
+          description: The error that adding the user would get. A repeated creation omits it.
+        reason: { type: string, examples: [too_many_groups, privacy, start_chats, strangers] }
     GroupSettings:
       type: object
       description: All settings of a group. An empty text is omitted.
@@ -3380,6 +4561,7 @@ components:
         icon: { $ref: "#/components/schemas/GroupIcon" }
         whoMaySend: { $ref: "#/components/schemas/Who" }
         whoMayAdd: { $ref: "#/components/schemas/Who" }
+        dataJson: { type: string, description: "The group's `data` as JSON text." }
         members: { type: array, items: { $ref: "#/components/schemas/Member" }, description: Only in `created`. }
     GroupEvent:
       type: object
@@ -3440,7 +4622,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, overloaded, vault_changed, vault_full]
+          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, overloaded, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

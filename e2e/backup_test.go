@@ -129,6 +129,13 @@ func (r *restoreStory) talk(s *server, text string) {
 	}
 }
 
+func (r *restoreStory) keeps(texts ...string) {
+	r.t.Helper()
+	r.alice.expectKept("bob", texts...)
+	r.bob.expectKept("alice", texts...)
+	r.carol.expectKept(r.group, texts...)
+}
+
 func (r *restoreStory) claims(want string) {
 	r.t.Helper()
 	var got any
@@ -157,7 +164,7 @@ func clusterIn(t *testing.T, data string) *cluster {
 // Clients have seen more than a backup holds. After each of two restores of it, and after a
 // recovery, none is shown a message twice, misses a new one, or gets a used prekey.
 func TestClientsOutliveTheirCluster(t *testing.T) {
-	c := startCluster(t, 4, "--shards", "4")
+	c := startCluster(t, 4, "--shards", "4", "--history", "forever")
 	s := c.nodes[3]
 	r := beginStory(t, s, c.people(1, "alice", "bob", "carol"))
 	if st, text, err := s.status(); err != nil || slices.ContainsFunc(st.Members, func(m memberStatus) bool { return m.Groups == len(st.Groups) }) {
@@ -184,6 +191,7 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 		s = c.nodes[0]
 		s.groupDevice(t, r.bob.rest.token).history(r.group, r.shown[r.group][:2]...)
 		r.talk(s, fmt.Sprint("restored ", round))
+		r.keeps("first", fmt.Sprint("restored ", round))
 		r.claims("last")
 		for to, first := range map[string]int{"bob": 2, "carol": 1, r.group: 3} {
 			r.alice.gets(" /v1/messages", fmt.Sprintf(`"undelivered":[{"first":"%d","last":"%d"}]`, first, r.orders[to]-1))
@@ -212,6 +220,7 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 	offline(t, 0, "4 of 4 shards and 1 media", "recover", "--from", from, "--data", data, "--yes")
 	s = clusterIn(t, data).nodes[0]
 	r.talk(s, "recovered")
+	r.keeps("first", "restored 1", "replicated", "recovered")
 	r.bob.gets(" /v1/users/erin", "erin")
 }
 

@@ -78,14 +78,7 @@ func newCampaign(t *testing.T, seed uint64, nodes, hosts int) *campaign {
 	ca := filepath.Join(t.TempDir(), "ca")
 	for i := 1; i <= hosts; i++ {
 		h := &host{number: i, clock: &wallClock{t: t}}
-		h.disk = &faultDisk{Disk: faultfs.New(seed + uint64(i)), t: t, dir: t.TempDir()}
-		h.disk.mount()
-		t.Cleanup(func() { // after the server's, which came later
-			h.disk.SetFault(nil)
-			if err := h.disk.unmount(); err != nil {
-				t.Error(err)
-			}
-		})
+		h.disk = newFaultDisk(t, seed+uint64(i))
 		h.server = newServerIn(t, filepath.Join(h.disk.dir, "data"), "--checkpoint-every", "2s", "--hibernate-after", "10ms")
 		if i == 2 {
 			h.server.args = append(h.server.args, "--loops=4")

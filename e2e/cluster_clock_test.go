@@ -4,6 +4,9 @@ package e2e
 
 import (
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -49,5 +52,47 @@ func TestClusterLeadsByRightClocks(t *testing.T) {
 		until(fmt.Sprintf("set by %v it leads nothing", by), func(n int) bool { return n == 0 })
 		clocks[1].set(0)
 		until("set back it leads its share", func(n int) bool { return n > 10 })
+	}
+}
+
+// A node returns with a view in which history is off, and a clock by which all history is too old.
+// The clock is too little ahead for the node's own check. Its shards keep old and new messages.
+func TestClusterKeepsHistoryDespiteOneNode(t *testing.T) {
+	if os.Getenv("ROOKERY_TORTURE") != "1" {
+		t.Skip("set ROOKERY_TORTURE=1")
+	}
+	c, clock := &cluster{t: t}, &wallClock{t: t}
+	first := c.add("--shards", "6")
+	c.add()
+	c.begin = clock.start
+	odd := c.add()
+	c.awaitReplicated()
+	peers := strings.Fields("bob carol dave erin frank grace heidi ivan")
+	tokens := c.people(1, append(peers, "alice")...)
+	clock.set(50 * time.Minute)
+	odd.stop()
+	first.set("history", "10m")
+	alice := first.groupDevice(t, tokens["alice/1"])
+	say := func(text string) {
+		for _, peer := range peers {
+			body := compact(map[string]any{"id": newID(), "to": map[string]string{"user": peer}, "payload": []byte(text)})
+			eventually(t, "the message is sent", func() error { return alice.try("POST /v1/messages", body, nil) })
+		}
+	}
+	say("old")
+	alice.refused("failed_precondition", "GET /v1/conversations/bob/messages", "") // node 3 could return without the setting
+	odd.restart()
+	eventually(t, "node 3 leads a shard, and is named", func() error {
+		st, text, err := first.status()
+		if !strings.Contains(text, "its clock is ahead") || !slices.ContainsFunc(st.Groups[1:], func(g groupStatus) bool { return g.Leader == 3 }) {
+			return fmt.Errorf("%s (%w)", text, err)
+		}
+		return nil
+	})
+	odd.ctlFails("clock is in doubt", "setting", "set", "history", "9m", "--yes")
+	say("new")
+	for _, peer := range peers {
+		alice.expectKept(peer, "old", "new")
+		first.groupDevice(t, tokens[peer+"/1"]).expectKept("alice", "old", "new")
 	}
 }

@@ -25,9 +25,7 @@ import (
 // garbage collection. Those who need the disk wait, and are served afterwards.
 func TestColdDiskDelaysOnlyItsReaders(t *testing.T) {
 	t.Parallel()
-	disk := &faultDisk{Disk: faultfs.New(envSeed(t)), t: t, dir: t.TempDir()}
-	disk.mount()
-	t.Cleanup(func() { _ = disk.unmount() })
+	disk := newFaultDisk(t, envSeed(t))
 	s := newServerIn(t, filepath.Join(disk.dir, "data"), "--shards", "1", "--checkpoint-every", "50ms",
 		"--rate-requests", "10000/10000", "--push-allow-networks", "127.0.0.1")
 	s.restart()

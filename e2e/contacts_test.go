@@ -124,6 +124,8 @@ func TestKeysOfStrangersCountAsLookups(t *testing.T) {
 	}
 	skipNearMidnight(t)
 	s.expectStatus(200, "POST /v1/identities", alice, `{"users":["early"]}`)
+	s.expectStatus(204, "PUT /v1/contacts/guess", alice, "")
+	s.expectStatus(201, "POST /v1/groups", alice, `{"members":["no1","no2"]}`)
 	for range 2 {
 		if got := compact(s.expectStatus(200, "POST /v1/contacts/lookup", alice, lookupBody(0, 999, "*100#"))); got != `{"invalid":["*100#"],"users":[]}` {
 			t.Errorf("the address book gives %s", got)
@@ -133,13 +135,15 @@ func TestKeysOfStrangersCountAsLookups(t *testing.T) {
 		for _, known := range [][]string{members, {"owner"}, append([]string{"writer", "friend", "early"}, members...)} {
 			s.expectStatus(200, call, alice, lookupBody(0, 0, known...))
 		}
-		for _, user := range []string{"stranger", "nobody", "subscriber"} {
+		for _, user := range []string{"stranger", "nobody", "subscriber", "guess"} {
 			// Released SDKs send plaintext after a refusal that is not retryable.
 			if got := s.expectStatus(429, call, alice, lookupBody(0, 0, "m1", user)); got["reason"] != "too_many_lookups" || got["retryable"] != true {
 				t.Errorf("%s for %s: %v", call, user, got)
 			}
 		}
 	}
+	s.expectStatus(201, "POST /v1/groups", alice, `{"members":["stranger","no3","no4"]}`)
+	s.expectStatus(201, "POST /v1/groups", alice, `{"members":["stranger","subscriber","typo"],"encrypted":true}`)
 }
 
 // skipNearMidnight skips the rest of a test that a new day's limits would spoil.

@@ -38,6 +38,10 @@ func crashes(t *testing.T, loops string) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 
 	s := startServer(t, "--loops", loops)
+	keeps := loops != "1"
+	if keeps {
+		s.set("history", "90d")
+	}
 	d := &director{t: t, onlyCrashes: true, server: s, rng: rng}
 	d.cast(6, 2)
 	d.castListeners()
@@ -52,6 +56,9 @@ func crashes(t *testing.T, loops string) {
 	d.settle()
 	stop()
 	d.judgeAtRest()
+	if keeps {
+		d.judgeKept()
+	}
 	d.judgeMedia()
 	d.report(rounds)
 	d.reportGroup()

@@ -27,13 +27,7 @@ func TestFlips(t *testing.T) {
 	flips := envInt(t, "E2E_FLIPS", 64)
 	seed := envSeed(t)
 	random := rand.New(rand.NewPCG(seed, 1))
-	f := &faultDisk{Disk: faultfs.New(seed), t: t, dir: t.TempDir()}
-	f.mount()
-	t.Cleanup(func() {
-		if err := f.unmount(); err != nil {
-			t.Error(err)
-		}
-	})
+	f := newFaultDisk(t, seed)
 	s := newServerIn(t, filepath.Join(f.dir, "data"), "--checkpoint-every", "300ms")
 	s.start()
 	s.waitReady()

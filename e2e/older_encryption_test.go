@@ -255,6 +255,7 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	everywhere("after-the-upgrade")
 	olga.tells("otto", "to-the-older", otto)
 	otto.tells("olga", "from-the-older", olga)
+	olderSDKUnderRules(t, s, older, current)
 }
 
 // readsInAnyOrder is for messages of different conversations.
@@ -270,5 +271,20 @@ func (d *talker) readsInAnyOrder(texts ...string) {
 			d.t.Fatalf("%s %s, want one of %v", d.user, line, missing)
 		}
 		delete(missing, line)
+	}
+}
+
+// The older SDK does not mark its groups as encrypted, and their keys must pass the rules all the same.
+func olderSDKUnderRules(t *testing.T, s *server, older, current string) {
+	var members []*talker
+	for i, program := range []string{older, older, current} {
+		user := fmt.Sprint("stranger", i)
+		register(t, s, user, "correct horse")
+		members = append(members, newTalker(t, s, user, program))
+	}
+	s.set("users-cannot", "start-chats,create-groups,edit-profile,look-up")
+	group := s.expectStatus(201, "POST /v1/server/groups", s.apiKey(), `{"owner":"stranger0","members":["stranger1","stranger2"]}`)["group"]
+	for i, d := range members {
+		d.tells(fmt.Sprint(group), "from-"+d.user, members[(i+1)%3], members[(i+2)%3])
 	}
 }

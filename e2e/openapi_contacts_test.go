@@ -19,6 +19,7 @@ func (w *walk) contacts(t *testing.T) {
 	w.ask(t, 204, "DELETE /v1/contacts/lookup", w.alice, "") // a user of that name
 	w.ask(t, 200, "GET /v1/contacts?after=a&limit=1", w.alice, "")
 	w.ask(t, 200, "POST /v1/contacts/lookup", w.alice, `{"users":["bob","nobody","*100#"]}`)
+	w.ask(t, 409, "GET /v1/users?q=b", w.alice, "")
 	id := w.postStatus(t, w.alice, `{"kind":"TEXT","payload":"aGk","only":["bob"]}`)
 	post := "/v1/statuses/" + id
 	w.ask(t, 200, "GET /v1/statuses?limit=1", w.bob, "")
@@ -39,6 +40,31 @@ func (w *walk) contacts(t *testing.T) {
 	for _, body := range []string{`{}`, `{"payload":"?"}`, `{"payload":"aGk=","only":[]}`, `{"payload":"aGk=","only":["bob"],"except":["bob"]}`} {
 		w.ask(t, 400, "POST /v1/statuses", w.alice, body)
 	}
+}
+
+// directory finds people by a part of their name, and by their id in another case.
+func (w *walk) directory(t *testing.T) {
+	w.server = startServer(t, "--directory", "--shards", "4")
+	w.register(t, "alice")
+	w.register(t, "Marta5")
+	alice, marta := w.login(t, "alice"), w.login(t, "Marta5")
+	w.ask(t, 200, "PATCH /v1/users/Marta5", marta, `{"name":"M. Núñez"}`)
+	finds := func(call, body, want string) {
+		t.Helper()
+		if got := fmt.Sprint(w.ask(t, 200, call, alice, body)["users"]); got != want {
+			t.Errorf("%s %s finds %s, want %s", call, body, got, want)
+		}
+	}
+	finds("POST /v1/contacts/lookup", `{"users":["marta5"]}`, "[]")
+	finds("POST /v1/contacts/lookup", `{"users":["marta5","ALICE","Marta5","nobody"],"anyCase":true}`, "[Marta5 alice]")
+	finds("GET /v1/users?q=nun+mar", "", "[map[name:M. Núñez user:Marta5]]")
+	finds("GET /v1/users?q=arta", "", "[]")
+	w.ask(t, 400, "GET /v1/users?q=+", alice, "")
+	w.server.ctl("user", "ban", "Marta5")
+	finds("GET /v1/users?q=mar", "", "[]")
+	w.ask(t, 401, "GET /v1/users?q=a", marta, "")
+	w.ask(t, 204, "DELETE /v1/devices/1", alice, "")
+	w.ask(t, 401, "GET /v1/users?q=a", alice, "")
 }
 
 // addContactPools makes alice and bob each other's contacts, with posts. She has several,

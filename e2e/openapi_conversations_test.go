@@ -14,6 +14,9 @@ func (w *walk) conversations(t *testing.T) {
 	w.ask(t, 204, "DELETE "+mute, w.alice, "")
 	w.ask(t, 204, "POST /v1/conversations/bob/dismiss", w.alice, `{"orders":["1"]}`)
 	w.ask(t, 400, "POST /v1/conversations/bob/dismiss", w.alice, `{"orders":[]}`)
+	w.ask(t, 200, "GET /v1/conversations/bob/timers", w.alice, "")
+	w.ask(t, 400, "GET /v1/conversations/g_/timers", w.alice, "")
+	w.ask(t, 404, "GET /v1/conversations/g_x/timers", w.alice, "")
 	w.ask(t, 403, "PUT /v1/conversations/g_x/mute", w.alice, "")
 	for _, body := range []string{`{"until":"tomorrow"}`, `{"until":"1970-01-01T00:00:00Z"}`, `{"until":5}`} {
 		w.ask(t, 400, "PUT "+mute, w.alice, body)

@@ -32,7 +32,7 @@ func (w *walk) groups(t *testing.T) {
 	w.ask(t, 204, "PUT"+group+"/members/bob", w.alice, `{"role":"MEMBER"}`)
 	w.ask(t, 204, "DELETE"+group+"/members/bob", w.alice, "")
 
-	bodies := map[string]string{"joinGroup": `{"code":"x"}`}
+	bodies := map[string]string{"joinGroup": `{"code":"x"}`, "previewGroup": `{"code":"x"}`}
 	for _, c := range w.witness.Spec.Calls {
 		if !strings.HasPrefix(c.Path, "/v1/groups/{group}") {
 			continue
@@ -45,9 +45,12 @@ func (w *walk) groups(t *testing.T) {
 		w.ask(t, 403, strings.Replace(line, "g_x", id, 1), w.bob, bodies[c.Name])
 		w.ask(t, 404, line, w.bob, bodies[c.Name])
 	}
+	w.ask(t, 403, "GET /v1/conversations/"+id+"/timers", w.bob, "")
 	w.ask(t, 400, "POST /v1/groups", w.bob, `{"type":"ROOM"}`)
 	w.ask(t, 400, "GET /v1/groups?after=bob", w.bob, "")
 
+	w.bans(t, id)
+	w.addMembers(t)
 	code := w.invite(t, w.alice, id)
 	w.ask(t, 204, "POST"+group+"/join", w.bob, fmt.Sprintf(`{"code":%q}`, code))
 	w.ask(t, 204, "DELETE"+group+"/invites/"+code, w.alice, "")
@@ -82,6 +85,48 @@ func (w *walk) groups(t *testing.T) {
 	w.ask(t, 404, "POST /v1/groups", w.alice, body, key)
 }
 
+// addMembers checks that adding several users follows the roles and the bans.
+func (w *walk) addMembers(t *testing.T) {
+	group := " /v1/groups/" + w.createGroup(t, w.alice, "{}")
+	add := func(token, users, want string) {
+		t.Helper()
+		if got := compact(w.ask(t, 200, "POST"+group+"/members", token, `{"users":[`+users+`]}`)); got != `{"notAdded":[`+want+`]}` {
+			t.Errorf("adding %s: got %s, want %s", users, got, want)
+		}
+	}
+	add(w.alice, `"bob","nobody","nobody","alice"`, `{"code":"not_found","user":"nobody"}`)
+	w.ask(t, 204, "DELETE"+group+"/members/mallory?ban=true", w.alice, "")
+	add(w.bob, `"alice","mallory"`, `{"code":"permission_denied","reason":"banned","user":"mallory"}`)
+	w.ask(t, 200, "PATCH"+group, w.alice, `{"whoMayAdd":"ADMINS"}`)
+	w.ask(t, 403, "POST"+group+"/members", w.bob, `{"users":["nobody"]}`)
+	w.ask(t, 204, "DELETE"+group, w.alice, "")
+}
+
+// bans keeps bob out of a group of alice, who is its only member before and after.
+func (w *walk) bans(t *testing.T, id string) {
+	group, code := " /v1/groups/"+id, fmt.Sprintf(`{"code":%q}`, w.invite(t, w.alice, id))
+	w.ask(t, 204, "POST"+group+"/join", w.bob, code)
+	if got := compact(w.ask(t, 200, "GET"+group+"/invites", w.bob, "")); got != `{"invites":[]}` {
+		t.Errorf("a plain member sees %s", got)
+	}
+	w.ask(t, 400, "DELETE"+group+"/members/bob?ban=yes", w.alice, "")
+	w.ask(t, 204, "DELETE"+group+"/members/Bob?ban=true", w.alice, "")
+	w.ask(t, 403, "POST"+group+"/join", w.bob, code)
+	w.ask(t, 403, "POST"+group+"/preview", w.bob, code)
+	if got := compact(w.ask(t, 200, "GET"+group+"/bans", w.alice, "")); got != `{"users":["bob"]}` {
+		t.Errorf("the bans are %s", got)
+	}
+	w.ask(t, 204, "DELETE"+group+"/bans/bob", w.alice, "")
+	want := `{"by":"alice","description":"Tuesdays","group":"` + id + `","icon":"i","member":false,"memberCount":1,"name":"Climbing","type":"GROUP"}`
+	if got := compact(w.ask(t, 200, "POST"+group+"/preview", w.bob, code)); got != want {
+		t.Errorf("the preview is %s, want %s", got, want)
+	}
+	invite := w.ask(t, 200, "GET"+group+"/invites", w.alice, "")["invites"].([]any)[0].(map[string]any)["id"]
+	w.ask(t, 403, "POST"+group+"/join", w.bob, fmt.Sprintf(`{"code":%q}`, invite))
+	w.ask(t, 204, fmt.Sprint("DELETE", group, "/invites/", invite), w.alice, "")
+	w.ask(t, 403, "POST"+group+"/join", w.bob, code)
+}
+
 // beforeGroups runs this binary on data of the released one. Every call for groups is
 // refused until the operator finalizes the upgrade.
 func (w *walk) beforeGroups(t *testing.T) {
@@ -105,8 +150,10 @@ func (w *walk) beforeGroups(t *testing.T) {
 		}
 	}
 	w.beforeMedia(t, token)
+	w.ask(t, 409, "GET /v1/export", token, "")
 	w.askKeyCalls(t, 409, token)
 	w.askVaultCalls(t, 409, token)
+	w.ask(t, 409, "POST /v1/reports", token, "")
 	w.beforePush(t, token)
 	w.ask(t, 409, "GET /v1/messages?ephemeral=true", token, "")
 	w.ask(t, 403, "GET /v1/messages?conversation=group:g_x", token, "")

@@ -25,12 +25,13 @@ func (w *walk) serverAPI(t *testing.T) {
 
 	bodies := map[string]string{
 		"serverJoinGroup": `{"user":"bob","code":"x"}`, "serverCreateGroup": `{"owner":"nobody"}`,
+		"serverPutGroupKey": `{"owner":"nobody"}`, "serverTyping": `{"from":"nobody","conversation":{"user":"bob"}}`,
 		"serverSend": fmt.Sprintf(`{"id":%q,"from":"nobody","to":{"user":"bob"}}`, newID()),
 	}
 	queries := map[string]string{"serverGroupReceipts": "?order=1", "serverListGroups": "?user=nobody"}
 	ask(201, "PUT /users/bob", "")
 	for _, c := range w.witness.Spec.Calls {
-		if !isServerCall(c) {
+		if !isServerCall(c) || isServerMediaCall(c) || c.Name == "serverResolveReport" {
 			continue
 		}
 		line := w.line(c) + queries[c.Name]
@@ -41,7 +42,7 @@ func (w *walk) serverAPI(t *testing.T) {
 			w.ask(t, 413, line, key, `{"x":"`+strings.Repeat("x", 600<<10)+`"}`)
 		}
 		if strings.Contains(c.Path, "{") {
-			w.ask(t, 400, strings.NewReplacer("alice", "g_x", "g_x", "alice").Replace(line), key, bodies[c.Name])
+			w.ask(t, 400, strings.NewReplacer("alice", "g_x", "g_x", "alice", "group-keys/", "group-keys/%00").Replace(line), key, bodies[c.Name])
 		} else {
 			w.ask(t, 400, w.line(c)+"?limit=0", key, "")
 		}
@@ -58,6 +59,11 @@ func (w *walk) serverAPI(t *testing.T) {
 	group := " /groups/" + id
 	code := fmt.Sprint(ask(201, "POST"+group+"/invites", `{"ttl":"1h"}`)["code"])
 	ask(403, "POST"+group+"/join", bodies["serverJoinGroup"])
+	ask(204, "DELETE"+group+"/members/bob?ban=true", "")
+	ask(403, "POST"+group+"/join", fmt.Sprintf(`{"user":"bob","code":%q}`, code))
+	ask(200, "GET"+group+"/bans", "")
+	ask(200, "GET"+group+"/invites", "")
+	ask(204, "DELETE"+group+"/bans/bob", "")
 	ask(204, "POST"+group+"/join", fmt.Sprintf(`{"user":"bob","code":%q}`, code))
 	ask(204, "DELETE"+group+"/invites/"+code, "")
 	ask(204, "PUT"+group+"/members/bob", `{"role":"ADMIN"}`)
@@ -68,7 +74,16 @@ func (w *walk) serverAPI(t *testing.T) {
 	}
 	ask(200, "GET /groups?user=alice", "")
 	ask(204, "DELETE"+group+"/members/bob", "")
+	ask(200, "POST"+group+"/members", `{"users":["bob","nobody"]}`)
 	ask(204, "DELETE"+group, "")
+
+	ask(200, "PUT /users/bob", `{"bot":true,"about":"a","picture":"p","data":{"a":[1]}}`)
+	ask(200, "GET /users/bob", "")
+	ask(201, "PUT /group-keys/order:1", `{"owner":"alice","data":{"a":[1]}}`)
+	ask(200, "PUT /group-keys/order:1", `{"owner":"alice"}`)
+	ask(200, "GET /group-keys/order:1", "")
+	draft := fmt.Sprintf(`{"from":"alice","conversation":{"user":"bob"},"id":%q,"draft":"Hel"}`, newID())
+	ask(204, "POST /typing", draft)
 
 	for _, want := range []int{200, 200, 507} {
 		ask(want, "POST /messages", fmt.Sprintf(`{"id":%q,"from":"alice","to":{"user":"bob"},"payload":"aGk="}`, newID()))
@@ -78,6 +93,8 @@ func (w *walk) serverAPI(t *testing.T) {
 	ask(204, "PUT /users/alice/ban", "")
 	ask(403, "POST /users/alice/devices", "")
 	ask(403, "POST /users/alice/devices/1/tokens", "")
+	ask(403, "POST /typing", draft)
+	ask(403, "PUT /group-keys/order:2", `{"owner":"alice"}`)
 	ask(403, "POST /groups", `{"owner":"alice"}`)
 	ask(403, "POST /messages", `{"from":"alice","to":{"user":"bob"}}`, "Idempotency-Key: banned")
 	ask(204, "DELETE /users/alice/ban", "")
@@ -101,6 +118,9 @@ func (w *walk) serverOften(t *testing.T, key string) {
 				for n := 0; n < 10 && w.witness.Seen(c.Name, 429) == 0; n++ {
 					w.try(t, client, w.line(c), key, "")
 				}
+				for n := 0; n < 10 && c.Op.Responses.Status(423) != nil && w.witness.Seen(c.Name, 423) == 0; n++ {
+					w.try(t, client, w.line(c), key, "", tusVersion)
+				}
 			})
 		}
 	}
@@ -111,7 +131,7 @@ func (w *walk) serverOften(t *testing.T, key string) {
 func (w *walk) beforeServerAPI(t *testing.T) {
 	w.server.ctlFails("upgrade finalize", "api-key", "create")
 	for _, c := range w.witness.Spec.Calls {
-		if isServerCall(c) {
+		if isServerCall(c) && c.Method != "OPTIONS" {
 			w.ask(t, 409, w.line(c), "x", "")
 		}
 	}
@@ -131,6 +151,7 @@ func (f *fuzz) addServerPools() {
 		}
 	}
 	f.pools["from"], f.pools["owner"], f.pools["serverSend.id"] = users, users, nil
+	f.pools["typing.id"], f.pools["serverTyping.id"] = nil, nil
 	f.pools["serverListUsers.after"], f.pools["serverListMembers.after"], f.pools["serverListGroups.after"] = users, users, []string{"g_m"}
 }
 

@@ -36,10 +36,15 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("contacts", w.contacts)
 	t.Run("push", w.push)
 	t.Run("conversations", w.conversations)
+	t.Run("directHistory", w.directHistory)
 	t.Run("media", w.media)
+	t.Run("searchAndExport", w.searchAndExport)
 	t.Run("keys", w.keys)
+	t.Run("reports", w.reports)
+	t.Run("rules", w.rules)
 	t.Run("vault", w.vault)
 	t.Run("epochs", w.epochs)
+	t.Run("removal", w.removal)
 	t.Run("ice", w.ice)
 	t.Run("serverAPI", w.serverAPI)
 	t.Run("full", w.full)
@@ -50,6 +55,7 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("draining", w.draining)
 	t.Run("closed", w.closed)
 	t.Run("issued", w.issued)
+	t.Run("directory", w.directory)
 	t.Run("beforeGroups", w.beforeGroups)
 	for _, answer := range w.witness.Missing() {
 		t.Errorf("docs/openapi.yaml lists an answer that was never seen: %s", answer)
@@ -246,7 +252,7 @@ func (w *walk) line(c *openapitest.Call) string {
 	if strings.HasPrefix(c.Path, "/v1/devices/") {
 		id = "77"
 	}
-	return c.Method + " " + strings.NewReplacer("{id}", id, "{user}", "mallory", "{conversation}", "mallory", "{group}", "g_x", "{code}", "x", "{device}", "77", "{upload}", "x").Replace(c.Path)
+	return c.Method + " " + strings.NewReplacer("{id}", id, "{user}", "mallory", "{conversation}", "mallory", "{group}", "g_x", "{code}", "x", "{key}", "x", "{message}", newID(), "{device}", "77", "{upload}", "x").Replace(c.Path)
 }
 
 // full: devices, blocks and a mailbox up to their bounds.
@@ -341,7 +347,7 @@ func (w *walk) often(t *testing.T) {
 				t.Fatalf("%s is not limited", c.Name)
 			}
 		}
-		if c.Op.Responses.Status(423) != nil {
+		if c.Op.Responses.Status(423) != nil && !isServerCall(c) {
 			w.ask(t, 423, w.line(c), token, "", tusVersion)
 		}
 	}

@@ -63,18 +63,25 @@ func (f *faultDisk) cut(keep faultfs.Keep) {
 	f.mount()
 }
 
-// onFaultDisk starts a server whose data is on a faultDisk, and creates its devices.
-func onFaultDisk(t *testing.T) (*director, *faultDisk) {
+// newFaultDisk mounts a disk. It is unmounted after the cleanup of any server that is made later.
+func newFaultDisk(t *testing.T, seed uint64) *faultDisk {
 	t.Helper()
-	seed := envSeed(t)
 	f := &faultDisk{Disk: faultfs.New(seed), t: t, dir: t.TempDir()}
 	f.mount()
-	t.Cleanup(func() { // runs after the server's cleanup, which is registered later
+	t.Cleanup(func() {
 		f.SetFault(nil)
 		if err := f.unmount(); err != nil {
 			t.Error(err)
 		}
 	})
+	return f
+}
+
+// onFaultDisk starts a server whose data is on a faultDisk, and creates its devices.
+func onFaultDisk(t *testing.T) (*director, *faultDisk) {
+	t.Helper()
+	seed := envSeed(t)
+	f := newFaultDisk(t, seed)
 	s := newServerIn(t, filepath.Join(f.dir, "data"))
 	s.start()
 	s.waitReady()

@@ -34,13 +34,14 @@ type asker struct {
 	t     *testing.T
 	s     *server
 	token string
+	more  string // further fields of each send
 	after string // the seq up to which it has read its mailbox
 }
 
 func newAsker(t *testing.T, s *server, user string) *asker {
 	t.Helper()
 	register(t, s, user, "correct horse")
-	return &asker{t, s, linkDevice(t, s, user, "correct horse"), "0"}
+	return &asker{t, s, linkDevice(t, s, user, "correct horse"), "", "0"}
 }
 
 // call makes a call that must succeed.
@@ -62,7 +63,7 @@ func (a *asker) createGroup(member string) string {
 func (a *asker) send(kind, peer, text string) any {
 	a.t.Helper()
 	payload := base64.StdEncoding.EncodeToString([]byte(text))
-	return a.call("POST /v1/messages", fmt.Sprintf(`{"id":%q,"to":{%q:%q},"payload":%q}`, newID(), kind, peer, payload))["order"]
+	return a.call("POST /v1/messages", fmt.Sprintf(`{"id":%q,"to":{%q:%q},"payload":%q%s}`, newID(), kind, peer, payload, a.more))["order"]
 }
 
 // ask sends a text, and waits for echo's one answer and for the receipt that its ack causes.
@@ -134,6 +135,11 @@ func TestReleasedSDKInGroup(t *testing.T) {
 			alice.ask("group", group, "after created")
 			alice.call("PUT "+path+"/members/"+bob, `{"role":"ADMIN"}`)
 			alice.ask("user", bob, "after roleChanged")
+			alice.call("PATCH "+path, `{"data":{"a":1}}`)
+			alice.call("POST /v1/typing", fmt.Sprintf(`{"conversation":{"user":%q},"id":%q,"draft":"a"}`, bob, newID()))
+			alice.more = fmt.Sprintf(`,"kind":"CUSTOM","mentions":[%q]`, bob)
+			alice.ask("group", group, `{"custom":{"type":"offer"}}`)
+			alice.more = ""
 			alice.ask("group", group, "bye")
 			wait()
 

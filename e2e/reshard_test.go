@@ -29,6 +29,7 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 	t.Parallel()
 	hooks := newEventReceiver(t, 0)
 	s := startServer(t, append(hooks.flags, "--webhook-events", "message.accepted", unlimitedSends)...)
+	s.set("history", "forever")
 	names := strings.Fields("alice bob Carol dave erin frank grace heidi")
 	tokens, devices := s.people(1, names...), map[string]cursorDevice{}
 	for _, name := range names {
@@ -40,9 +41,14 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 	channel, _ := alice.createChannel(members...)
 	file := s.mediaClient(alice.rest.token).uploadText("kept")
 	vault := s.mediaClient(tokens["bob/1"]).putVault(0, file)
+	shop := s.backend(t, s.apiKey())
+	shop.addUsers("shop")
+	alice.do("POST /v1/reports", `{"user":"bob"}`, nil)
+	keyed := shop.call(201, "PUT /group-keys/order:1", `{"owner":"shop"}`)["group"]
 	shown, direct, accepted := []string{"1 alice created"}, []string{}, 0
+	var said []string
 	say := func(text string) (order uint64) {
-		order = alice.tell(group, text)
+		order, said = alice.tell(group, text), append(said, text)
 		shown, accepted = append(shown, fmt.Sprintf("%d alice: %s", order, text)), accepted+1
 		return order
 	}
@@ -85,6 +91,12 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 			t.Fatal(out)
 		}
 		hooks.awaitEvents(accepted) // also compares the ids with those of the refused attempts
+		if got := s.ctlOutput("report", "list") + s.ctlOutput("audit"); !strings.Contains(got, "alice reports bob") || !strings.Contains(got, "name=history") {
+			t.Errorf("the report or the audit log is missing: %s", got)
+		}
+		if got := shop.call(200, "GET /group-keys/order:1", ""); got["group"] != keyed {
+			t.Errorf("the key finds %v, want %v", got, keyed)
+		}
 
 		alice.moveTo(s)
 		for _, name := range members {
@@ -121,6 +133,10 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 		}
 		leaver.expect(group, leaversLog...)
 		devices["Carol"].expect("", direct...)
+		waits := slices.Repeat([]string{"waits"}, len(direct))
+		devices["Carol"].expectKept("alice", waits...)
+		alice.expectKept("Carol", waits...)
+		devices["dave"].expectKept(group, said...)
 		alice.await(" delivered %d by Carol", sent)
 		alice.await("%s read %d by %[1]s", group, last)
 		s.expectStatus(409, "POST /v1/users", "", `{"user":"carol","name":"C","password":"correct horse"}`)

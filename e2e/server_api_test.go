@@ -100,6 +100,8 @@ func TestServerAPIOnACluster(t *testing.T) {
 	}
 	shop.expect(group, "1 shop created", "2 shop: welcome, "+group)
 	shop.gets(" /v1/messages?conversation=user:frank", `"from":{"user":"shop"}`)
+	checkGroupKeys(t, first, second, third)
+	checkDataAndDrafts(t, first, c.nodes[1])
 
 	c.nodes[0].kill()
 	for to, id := range ids {

@@ -177,7 +177,9 @@ func TestClusterSettingsReachEveryNode(t *testing.T) {
 	hooks := newEventReceiver(t, 1000)
 	c := startCluster(t, 3, "--shards", "2", "--webhook-secret-file", hooks.flags[5])
 	first, down := c.nodes[0], c.nodes[2]
-	gateway := c.add("--roles", "gateway", "--registration", "invite")
+	gateway := c.add("--roles", "gateway", "--registration", "invite", "--history", "90d")
+	gateway.register("first") // no client is served before the other nodes keep history
+	first.expectSetting("history", "90d", "cluster")
 	expectDifference := func(want bool) {
 		t.Helper()
 		if _, text, _ := first.status(); strings.Contains(text, `"setting": "registration"`) != want {
@@ -221,6 +223,7 @@ func TestClusterSettingsReachEveryNode(t *testing.T) {
 		offline(t, 0, "shards", append(command, "--data", data)...)
 		s := newServerIn(t, data)
 		s.startClosed()
+		s.expectSetting("history", "90d", "cluster")
 		s.expectSetting("rate-sends", map[string]string{"cluster": "5/50", "default": "128/1024"}[source], source)
 	}
 }

@@ -22,9 +22,7 @@ import (
 // again with everything, also after a power cut.
 func TestManifestSyncFailsOnce(t *testing.T) {
 	t.Parallel()
-	disk := &faultDisk{Disk: faultfs.New(envSeed(t)), t: t, dir: t.TempDir()}
-	disk.mount()
-	t.Cleanup(func() { _ = disk.unmount() })
+	disk := newFaultDisk(t, envSeed(t))
 	s := newServerIn(t, filepath.Join(disk.dir, "data"), "--shards", "2", "--checkpoint-every", "50ms")
 	s.restart()
 	p := plant(t, s)

@@ -65,6 +65,7 @@ type deviceID struct {
 }
 
 type welcomeFrame struct {
+	Cannot    []string                   `json:"cannot"`
 	User      string                     `json:"user"`
 	Device    uint32                     `json:"device"`
 	Session   string                     `json:"session"`

@@ -60,6 +60,7 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 	if i.Name == "" {
 		check(i.Keys == "", "issuer,issuer-keys", "keys are given, but no issuer")
 		check(i.Audience == "", "issuer,issuer-audience", "an audience is given, but no issuer")
+		check(c.Web.ClientID+c.Web.LoginParameters == "", "issuer,issuer-client-id,issuer-login-parameters", "a login is configured, but no issuer")
 		return
 	}
 	check(i.Name != ownIssuer, "issuer", "%q is the issuer of Rookery's own tokens", ownIssuer)
@@ -68,6 +69,10 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 	if keyset.IsURL(i.Keys) {
 		_, err := callout.Parse(i.Keys)
 		check(err == nil, "issuer-keys", "%v", err)
+	}
+	if c.Web.ClientID != "" {
+		_, err := callout.Parse(i.Name)
+		check(err == nil, "issuer,issuer-client-id", "the web app logs in at the issuer's URL: %v", err)
 	}
 	check(i.UserClaim != "" && i.DeviceClaim != "", "issuer-user-claim,issuer-device-claim", "a name is needed")
 	err := auth.CheckClaims(i.UserClaim, i.DeviceClaim)

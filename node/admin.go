@@ -20,7 +20,7 @@ func (n *Node) adminAPI() *admin.API {
 	a := admin.New(n.monitoring())
 	accounts := admin.Accounts{
 		Actors: n.requests, Tokens: n.auth.tokens, HashPassword: n.auth.passwords.HashForOperator, Level: n.agent.Level, Bench: n.auth.benchTokens,
-		Directory: n.users, External: n.auth.tokens.External(),
+		Directory: n.users, Media: n.media, External: n.auth.tokens.External(),
 	}
 	a.HandleBulkUsers(accounts)
 	a.HandleUsers(accounts)
@@ -47,7 +47,9 @@ func (n *Node) adminAPI() *admin.API {
 		})
 	}
 	cluster("GET /v1/status", http.StatusOK, func(r *http.Request) (any, error) {
-		return n.agent.Status(r.Context())
+		s, err := n.agent.Status(r.Context())
+		s.History = n.history.describe()
+		return s, err
 	})
 	cluster("POST /v1/invites", http.StatusCreated, func(r *http.Request) (any, error) {
 		return n.agent.CreateInvite(r.Context(), n.live.Load().InviteLife)

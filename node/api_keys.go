@@ -18,6 +18,7 @@ func (n *Node) handleAPIKeys(a *admin.API, keys *agent.APIKeys) {
 		}
 		key, err := keys.Create(r.Context(), name)
 		if err == nil {
+			admin.NoteTarget(r, "result", key.ID)
 			n.cfg.Log.Info("created an API key", "id", key.ID, "name", name)
 		}
 		return key, apiKeyStatus(err)

@@ -3,12 +3,15 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"sync"
+	"time"
 
 	records "github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cluster/status"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
@@ -48,7 +51,11 @@ func (n *Node) export(ctx context.Context) (map[uint32]shard.Snapshot, error) {
 	parts, errs := make([]map[uint32]shard.Snapshot, len(n.shardLoops)), make([]error, len(n.shardLoops))
 	var exports sync.WaitGroup
 	for i, l := range n.shardLoops {
-		exports.Go(func() { parts[i], errs[i] = l.replicas.Export(ctx) })
+		exports.Go(func() {
+			if parts[i], errs[i] = l.replicas.Export(ctx); errs[i] == nil && n.history.retention().On() {
+				errs[i] = drainOutboxes(ctx, l, parts[i])
+			}
+		})
 	}
 	exports.Wait()
 	all := map[uint32]shard.Snapshot{}
@@ -62,4 +69,44 @@ func (n *Node) export(ctx context.Context) (map[uint32]shard.Snapshot, error) {
 		return nil, err
 	}
 	return all, nil
+}
+
+// drainTimeout is how long an export waits for other shards to take its shards' steps.
+const drainTimeout = 10 * time.Second
+
+// drainOutboxes waits until the steps in the snapshots' outboxes have arrived. It closes and removes
+// the snapshot of a shard that the loop does not lead until then.
+func drainOutboxes(ctx context.Context, l *loop, snapshots map[uint32]shard.Snapshot) error {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	// The loop owns both maps during a call, and for good after one that has failed.
+	waiting, drained := map[uint32]func() (done, leads bool){}, map[uint32]bool{placement.Control: true}
+	err := l.call(ctx, func() error {
+		for _, h := range l.hosts {
+			waiting[h.Number()] = h.Drain()
+		}
+		return nil
+	})
+	for err == nil && len(waiting) > 0 {
+		time.Sleep(historyPoll)
+		err = l.call(ctx, func() error {
+			for id, check := range waiting {
+				if done, leads := check(); done || !leads {
+					drained[id] = done
+					delete(waiting, id)
+				}
+			}
+			return nil
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("wait for the messages that are on their way between shards: %w", err)
+	}
+	for id, s := range snapshots {
+		if !drained[id] {
+			s.Close()
+			delete(snapshots, id)
+		}
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,7 +18,9 @@ import (
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/conns"
+	"github.com/rookery-im/rookery/transport/rules"
 	"github.com/rookery-im/rookery/transport/session"
+	"github.com/rookery-im/rookery/transport/webhooks"
 )
 
 // MaxShards is the highest shard count of a cluster.
@@ -61,6 +64,8 @@ type Config struct {
 	Registration string
 	Webhook      Webhook
 	Issuer       Issuer
+	// Directory lets every user search all accounts by name.
+	Directory bool
 	// Place configures the node's cluster membership.
 	Place ClusterConfig
 	// Bootstrap configures how the cluster forms and replaces members by itself.
@@ -80,18 +85,25 @@ type Config struct {
 	CheckpointBytes, CheckpointLog int
 	// EraseWithin is how long deleted data may stay on disk. 0 means the default.
 	EraseWithin time.Duration
+	// History is how long delivered messages are kept: 0, at least a second, or HistoryForever.
+	// It can turn on or lengthen the history of the cluster, and never shortens it.
+	History time.Duration
 	// DiskReserve is how many bytes checkpoints leave free on the disk.
 	DiskReserve int64
 	// RowCache is how many bytes of rows the node keeps in memory for waking actors. 0 is the default.
 	RowCache int64
 	// MailboxEntries and MailboxBytes limit one user's mailbox.
 	MailboxEntries, MailboxBytes int
+	// HistoryQuota limits the bytes of one user's history. 0 is no limit.
+	HistoryQuota int64
 	// PushDelay is how long a connected device has to ack a message before it gets a push
 	// notification. 0 means the default.
 	PushDelay time.Duration
 	// GroupMembers is the most members of a group. GroupDeliveries limits a group's
 	// messages times its members, per second. 0 means the default.
 	GroupMembers, GroupDeliveries int
+	// Rules restrict what users may do.
+	Rules rules.Config
 	// Media configures uploaded files.
 	Media MediaConfig
 	// Backup configures scheduled backups.
@@ -102,6 +114,8 @@ type Config struct {
 	Web WebConfig
 	// Events configures the webhooks that report events.
 	Events EventsConfig
+	// BeforeSend configures the hook that judges messages. It signs with Events.SecretFile.
+	BeforeSend webhooks.BeforeSendConfig
 	// IdleActor is how long a user's actor stays in memory without input.
 	IdleActor time.Duration
 	// InviteLife is how long an invitation is valid.
@@ -140,13 +154,16 @@ func DefaultConfig() Config {
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive, DrainTimeout: limits.DrainTimeout,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
 		DiskReserve: store.DefaultReserve, RowCache: store.DefaultCacheBytes, EraseWithin: erasure.DefaultWithin,
-		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay,
+		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay, HistoryQuota: limits.HistoryQuota,
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
-		ACME:      defaultACME(),
-		Media:     MediaConfig{}.withDefaults(),
-		Backup:    BackupConfig{}.withDefaults(),
-		Web:       WebConfig{App: true, TURNLife: defaultTURNLife},
-		Events:    EventsConfig{QueueBytes: limits.WebhookQueue},
+		ACME:   defaultACME(),
+		Media:  MediaConfig{}.withDefaults(),
+		Backup: BackupConfig{}.withDefaults(),
+		Web:    WebConfig{App: true, TURNLife: defaultTURNLife},
+		Events: EventsConfig{QueueBytes: limits.WebhookQueue},
+
+		BeforeSend: webhooks.BeforeSendConfig{Timeout: limits.BeforeSendTimeout, OnFailure: "refuse"},
+
 		IdleActor: host.DefaultIdle, InviteLife: control.InviteLife, PasswordWorkers: auth.PasswordWorkers,
 		Requests: session.Rate{PerSecond: api.RequestsPerSecond, Burst: api.RequestsBurst}, ConcurrentRequests: api.Concurrent,
 		ServerRequests: session.Rate{PerSecond: limits.ServerRate, Burst: limits.ServerBurst},
@@ -191,6 +208,7 @@ func (c Config) Validate() error {
 	c.Push.check(check)
 	c.Web.check(check)
 	c.Events.check(check)
+	c.checkBeforeSend(check)
 	check(c.Shards >= 1 && c.Shards <= MaxShards, "shards", "%d is not from 1 to %d", c.Shards, MaxShards)
 	check(c.Loops >= 0 && c.Loops <= limits.Loops, "loops", "%d is not from 0 to %d", c.Loops, limits.Loops)
 	check(c.TokenLife > 0, "token-life", "%v is not above 0", c.TokenLife)
@@ -199,10 +217,15 @@ func (c Config) Validate() error {
 	check(c.CheckpointEvery > 0, "checkpoint-every", "%v is not above 0", c.CheckpointEvery)
 	check(c.CheckpointBytes > 0, "checkpoint-memory", "%d is not above 0", c.CheckpointBytes)
 	check(c.CheckpointLog > 0, "checkpoint-log", "%d is not above 0", c.CheckpointLog)
+	check(c.History == 0 || c.History >= time.Second, "history", "%v is below 1s", c.History)
 	check(c.EraseWithin == 0 || c.EraseWithin >= time.Second, "erase-within", "%v is below 1s", c.EraseWithin)
 	check(c.RowCache >= 0, "row-cache", "%d is negative", c.RowCache)
 	check(c.DiskReserve > 0, "disk-reserve", "%d is not above 0", c.DiskReserve)
 	check(c.GroupMembers >= 0 && c.GroupMembers <= limits.GroupMembersMax, "group-members", "%d is not between 1 and %d", c.GroupMembers, limits.GroupMembersMax)
+	check(c.Rules.Strangers >= 0 && c.Rules.NewStrangers >= 0, "strangers-per-day,strangers-per-day-new", "a limit is negative")
+	for _, rule := range c.Rules.Cannot {
+		check(slices.Contains(rules.Names(), rule), "users-cannot", "%q is not a rule", rule)
+	}
 	check(c.GroupDeliveries >= 0, "group-deliveries", "%d is negative", c.GroupDeliveries)
 	check(c.IdleActor > 0, "hibernate-after", "%v is not above 0", c.IdleActor)
 	check(c.InviteLife > 0 && c.InviteLife <= control.InviteLifeMax, "invite-life", "%v is not above 0 and up to %v", c.InviteLife, control.InviteLifeMax)
@@ -229,7 +252,10 @@ func (c Config) Validate() error {
 
 // users returns the settings that all user actors share.
 func (c Config) users() user.Settings {
-	return user.Settings{TimeToLive: c.TimeToLive, MailboxEntries: c.MailboxEntries, MailboxBytes: c.MailboxBytes, PushDelay: c.PushDelay}
+	return user.Settings{
+		TimeToLive: c.TimeToLive, MailboxEntries: c.MailboxEntries, MailboxBytes: c.MailboxBytes, PushDelay: c.PushDelay,
+		HistoryBytes: uint64(max(0, c.HistoryQuota)),
+	}
 }
 
 // overlayFactor times CheckpointBytes is the most data that may wait for a

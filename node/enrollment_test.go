@@ -24,7 +24,10 @@ func TestMemberRefusesAnotherClustersToken(t *testing.T) {
 		}
 		tokens[i] = created.Token
 	}
-	gateway := w.start(t.TempDir(), func(c *Config) { c.Place.JoinToken, c.Place.Roles = tokens[0], []string{control.RoleGateway} })
+	gateway := w.start(t.TempDir(), func(c *Config) {
+		c.Place.JoinToken, c.Place.Roles = tokens[0], []string{control.RoleGateway}
+		c.Place.Gossip = "127.0.0.1:0" // or it takes the first node's ports, which any connection may have here
+	})
 	w.until(gateway, "it has not joined", ready(2))
 	w.end(gateway)
 

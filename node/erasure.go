@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/persistence/erasure"
@@ -83,7 +84,7 @@ func (e *erasers) problem() *status.Problem {
 }
 
 // keyMayStay reports whether the key of a deleted row holds only what docs/erasure.md lists as
-// staying for good: an account's name, who wrote to it, and counters.
+// staying for good: an account's name, who wrote to it, counters, times and message ids.
 func keyMayStay(key []byte) bool {
 	space, id, kind, _, err := mailbox.Split(key)
 	if err != nil || space.Shard == 0 { // the meta group has other keys
@@ -95,5 +96,5 @@ func keyMayStay(key []byte) bool {
 	case mailbox.Job:
 		return id == ""
 	}
-	return user.IsPrekey(id, kind)
+	return history.Owns(kind) || user.IsPrekey(id, kind)
 }

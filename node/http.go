@@ -19,6 +19,7 @@ import (
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/conns"
 	"github.com/rookery-im/rookery/transport/directory"
+	"github.com/rookery-im/rookery/transport/moderation"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
@@ -27,6 +28,7 @@ type servers struct {
 	node                          *Node
 	client, admin                 *http.Server
 	clientListener, adminListener net.Listener
+	audit                         *moderation.Audit
 	acme                          *acme.Certificates // nil without acme-domain
 	upgrades                      atomic.Uint64      // see nextLoop
 }
@@ -46,13 +48,21 @@ func (s *servers) open(metrics *auth.Metrics) error {
 	n.users = directory.New(directory.Config{
 		Actors: n.requests, Level: n.agent.Level, Shards: n.routing.shardCount.Load, ShardOf: n.routing.shardOf, Log: n.cfg.Log.With("part", "directory"),
 	})
+	journals := moderation.Journals{Actors: n.requests, Level: n.agent.Level}
+	s.audit = moderation.NewAudit(moderation.AuditConfig{
+		Journals: journals, StoredLevel: n.dir.Level(), Node: n.dir.Node(), Dir: n.cfg.Data, KeyName: keys.Name, Log: n.cfg.Log.With("part", "audit"),
+	})
+	var search *directory.Search
+	if n.cfg.Directory {
+		search = directory.NewSearch(n.users.List)
+	}
 	n.api, err = api.New(api.Config{ // n.live.start adds the settings that can change
 		Backend: n.requests, Tokens: n.auth.tokens, Passwords: n.auth.passwords, Ready: n, Invites: invites{n.agent}, Registrar: registrar,
 		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.routing.endpoints, Origins: n.cfg.Origins, Concurrent: n.cfg.ConcurrentRequests,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest, Tell: n.requests.Tell,
-		Level: n.agent.Level, Directory: n.users, Media: n.mediaAPI(), Push: n.push, ICE: ice,
-		Serving: n.servingClients, APIKeys: keys, Overload: &n.shedder.limiter,
-		Log: n.cfg.Log.With("part", "api"), Metrics: n.apiMetrics(), AuthMetrics: metrics,
+		Level: n.agent.Level, Directory: n.users, Search: search, Media: n.mediaAPI(), Push: n.push, ICE: ice, History: n.history.on, Rules: n.rules,
+		Serving: n.servingClients, APIKeys: keys, Overload: &n.shedder.limiter, Hook: hookOf(n.hook),
+		Audit: s.audit, Log: n.cfg.Log.With("part", "api"), Metrics: n.apiMetrics(), AuthMetrics: metrics,
 	})
 	if err != nil {
 		return err
@@ -72,6 +82,7 @@ func (s *servers) open(metrics *auth.Metrics) error {
 	}
 	adminAPI := n.adminAPI()
 	n.handleAPIKeys(adminAPI, keys)
+	adminAPI.HandleModeration(journals, s.audit, n.cfg.AdminLock.TokenFile != "")
 	return s.openAdmin(adminAPI)
 }
 
@@ -87,6 +98,7 @@ func (s *servers) clientHandler(rest http.Handler) http.Handler {
 				w.Header().Set("Connection", "close")
 			}
 			n.live.hold(r.Context())
+			n.history.hold(r.Context())
 		}
 		switch path := r.URL.EscapedPath(); {
 		case !n.cfg.Place.isGateway() && isClientPath(r.URL.Path):

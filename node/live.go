@@ -39,6 +39,7 @@ func (n *Node) Registration() string { return n.live.Load().Registration }
 // open applies the saved view.
 func (v *live) open(n *Node) {
 	v.node, v.confirmed = n, make(chan struct{})
+	n.history.open(n)
 	v.apply(n.agent.View().Settings())
 	n.checks.Add(v.problem)
 }
@@ -63,12 +64,16 @@ func (v *live) observe(view *control.View) {
 	if m, ok := view.Node(v.node.dir.Node()); ok && m.Incarnation == v.node.dir.Incarnation() {
 		v.confirm()
 	}
+	v.node.history.poke()
 }
 
 // served notes that the node is ready. A cluster of one has then replayed its meta group.
 func (v *live) served() {
 	if len(v.node.agent.View().Members) == 1 {
 		v.confirm()
+	}
+	if why := v.node.history.whyOff(); why != "" {
+		v.node.cfg.Log.Warn("history is " + why)
 	}
 	if v.Load().Events.URL != "" && v.node.agent.Level() < feature.Jobs {
 		v.node.cfg.Log.Warn("webhook-url gets no events until the cluster's feature level is raised; run `rookery ctl upgrade finalize`")
@@ -84,6 +89,10 @@ func (v *live) apply(stored *controlpb.Settings) {
 		c.shared = maps.Clone(c.Place.SharedSettings)
 		maps.DeleteFunc(c.shared, func(name, _ string) bool { return c.applied[name] != "" })
 	}
+	c.timeSeen = time.Now()
+	if was := v.Load(); was != nil && was.stored.GetHistoryTime() == stored.GetHistoryTime() {
+		c.timeSeen = was.timeSeen
+	}
 	was := cmp.Or(v.Swap(c), &liveConfig{Config: n.cfg})
 	if c.applied["log-level"] != "" {
 		v.level.Store(&c.logLevel)
@@ -98,6 +107,9 @@ func (v *live) apply(stored *controlpb.Settings) {
 	}
 	if c.Conns.AcceptRate != was.Conns.AcceptRate {
 		n.first.conns.Gate.SetAcceptRate(max(1, c.Conns.AcceptRate))
+	}
+	if was.History > 0 && c.History == 0 && c.Place.isDataNode() {
+		n.history.stopped.Store(true)
 	}
 	if c.Events.URL != was.Events.URL {
 		n.directWebhooks()
@@ -119,6 +131,7 @@ func (v *live) confirm() {
 	if !v.isConfirmed() {
 		v.configureAPI(true) // before the held requests go on
 		close(v.confirmed)
+		v.node.wake()
 	}
 }
 
@@ -145,8 +158,15 @@ func (v *live) hold(ctx context.Context) {
 	}
 }
 
+// known reports whether shards may run actors. With the saved settings alone, they could accept
+// messages without the history that was turned on meanwhile.
+func (v *live) known() bool { return v.isConfirmed() || !time.Now().Before(v.holdUntil) }
+
 // followSettings gives the loop's sessions and shards the configuration in force.
 func (l *loop) followSettings() {
+	if !l.mayLead && l.node.live.known() {
+		l.mayLead, l.ticked = true, 0
+	}
 	c := l.node.live.Load()
 	if c == l.settings.Load() {
 		return
@@ -166,6 +186,9 @@ func (v *live) Applied() uint64 {
 	}
 	return version
 }
+
+// Clock implements agent.Settings.
+func (v *live) Clock() uint64 { return v.node.clock.LatestMillis() }
 
 // Check implements agent.Settings.
 func (v *live) Check(values map[string]string) string {

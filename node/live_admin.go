@@ -44,6 +44,9 @@ func (v *live) list() []admin.Setting {
 	all := c.Settings.List(c.applied)
 	for i := range all {
 		all[i].Problem = c.problems[all[i].Name]
+		if why := v.node.history.whyOff(); why != "" && all[i].Name == historySetting {
+			all[i].Value, all[i].Problem = "off", why
+		}
 	}
 	return all
 }
@@ -60,7 +63,18 @@ func (v *live) change(r *http.Request) (any, error) {
 	if f := n.agent.Level().Require(feature.Recovery, "a setting for the whole cluster"); f != nil {
 		return nil, admin.WithStatus(http.StatusConflict, errors.New(f.GetMessage()))
 	}
-	pending, err := n.agent.SetSetting(r.Context(), name, value)
+	var pending []uint16
+	switch confirmed := r.URL.Query().Get("yes") == "true"; {
+	case name == historySetting && value != "":
+		pending, err = n.history.set(r.Context(), value, confirmed)
+	case name == quotaSetting && value != "":
+		pending, err = n.history.setQuota(r.Context(), value, confirmed)
+	default:
+		pending, err = n.agent.SetSetting(r.Context(), name, value)
+	}
+	if errors.Is(err, errUnconfirmed) {
+		return nil, admin.WithStatus(http.StatusPreconditionRequired, err)
+	}
 	if errors.Is(err, control.ErrSettings) || errors.Is(err, control.ErrSettingsChanged) {
 		return nil, admin.WithStatus(http.StatusConflict, err)
 	}

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/user"
@@ -24,14 +26,15 @@ func (c *Config) LiveField(name string) any {
 	rates := &c.Session.Limits
 	return map[string]any{
 		"registration": &c.Registration, "invite-life": &c.InviteLife,
+		"users-cannot": &c.Rules.Cannot, "strangers-per-day": &c.Rules.Strangers, "strangers-per-day-new": &c.Rules.NewStrangers,
 		"rate-sends": &rates.Sends, "rate-frames": &rates.Frames, "rate-hello": &rates.Hellos,
 		"rate-typing": &rates.Typing, "rate-watch": &rates.Watch, "rate-signals": &rates.Signals,
 		"rate-login": &c.Login, "rate-requests": &c.Requests, "rate-server": &c.ServerRequests, "newcomers": &c.Conns.AcceptRate,
-		"mailbox-entries": &c.MailboxEntries, "mailbox-size": &c.MailboxBytes, "push-delay": &c.PushDelay,
+		"mailbox-entries": &c.MailboxEntries, "mailbox-size": &c.MailboxBytes, "push-delay": &c.PushDelay, quotaSetting: &c.HistoryQuota,
 		"group-members": &c.GroupMembers, "group-deliveries": &c.GroupDeliveries,
 		"media-size": &c.Media.MaxBytes, "media-document-size": &c.Media.DocumentMaxBytes, "media-quota": &c.Media.Quota, "vault-size": &c.Media.VaultBytes,
 		"webhook-url": &c.Events.URL, "webhook-events": &c.Events.Types, "webhook-users": &c.Events.Users, "webhook-queue-size": &c.Events.QueueBytes,
-		"log-level": &c.logLevel,
+		"log-level": &c.logLevel, historySetting: &c.History,
 	}[name]
 }
 
@@ -56,6 +59,7 @@ type liveConfig struct {
 	applied  map[string]string // the stored values that are in Config
 	problems map[string]string // why each other one is not
 	shared   map[string]string // what `ctl status` compares
+	timeSeen time.Time         // when this run first had stored.HistoryTime
 
 	users  user.Settings
 	groups group.Settings
@@ -64,7 +68,8 @@ type liveConfig struct {
 
 // overlay applies the stored values that suit the node's own configuration.
 func overlay(own Config, stored *controlpb.Settings) *liveConfig {
-	c := &liveConfig{stored: stored, applied: maps.Clone(stored.GetValues()), problems: map[string]string{}}
+	c := &liveConfig{stored: stored, applied: map[string]string{}, problems: map[string]string{}}
+	maps.Copy(c.applied, stored.GetValues())
 	for dropped := true; dropped; dropped = c.dropFaulty() {
 		c.Config = own
 		for name, value := range c.applied {
@@ -80,10 +85,24 @@ func overlay(own Config, stored *controlpb.Settings) *liveConfig {
 	if c.problems["registration"] != "" && c.Issuer.Name == "" { // the node's own mode may admit more than the cluster's
 		c.Registration, c.applied["registration"] = "closed", `"closed"`
 	}
+	if c.History = historyOf(stored, own.History); stored.GetHistory() > 0 && c.History == time.Duration(stored.GetHistory()) {
+		c.applied[historySetting] = strconv.FormatInt(stored.GetHistory(), 10)
+	}
+	if quota := quotaOf(stored, own.HistoryQuota); quota > 0 && quota == stored.GetHistoryQuota() {
+		c.HistoryQuota, c.applied[quotaSetting] = quota, strconv.FormatInt(quota, 10)
+	}
 	c.Media, c.users = c.Media.withDefaults(), c.Config.users()
 	c.groups = group.Settings{Members: cmp.Or(c.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(c.GroupDeliveries, limits.GroupDeliveries)}
+	c.groups.HistoryBytes = c.users.HistoryBytes
 	return c
 }
+
+func (c *liveConfig) historyTime() historyTime {
+	return historyTime{c.stored.GetHistoryTime(), time.Since(c.timeSeen)}
+}
+
+// historyAges reports whether messages grow too old.
+func (c *liveConfig) historyAges() bool { return c.History > 0 && c.History != HistoryForever }
 
 func (c *liveConfig) drop(name, problem string) {
 	delete(c.applied, name)
@@ -101,7 +120,7 @@ func (c *liveConfig) dropFaulty() (found bool) {
 		used.Webhook = Webhook{}
 	}
 	if !used.Place.isDataNode() || used.Events.URL == "" && c.applied["webhook-url"] != "" {
-		used.Events = EventsConfig{}
+		used.Events = EventsConfig{SecretFile: used.Events.SecretFile}
 	}
 	var all interface{ Unwrap() []error }
 	if len(c.applied) == 0 || !errors.As(used.Validate(), &all) {

@@ -83,6 +83,7 @@ type loop struct {
 	ticked      int           // hosts that have had the current tick
 	lag         time.Duration // the longest recent round
 	replayed    bool          // every replica has applied the log it started with
+	mayLead     bool          // see live.known
 	scanning    bool          // a deadline scan is in progress
 	scanned     int           // hosts that have finished a scan
 	polled      time.Time     // when this round had read its sockets

@@ -18,6 +18,7 @@ func (n *Node) startMaintenance(ctx context.Context) {
 		n.checks.Add(calls.problem)
 		n.running.Go(func() { calls.run(ctx) })
 	}
+	n.running.Go(func() { n.history.run(ctx) })
 	e := newErasers(n.cfg.EraseWithin)
 	if !n.light() {
 		for i, l := range n.shardLoops {

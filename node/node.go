@@ -26,6 +26,7 @@ import (
 	"github.com/rookery-im/rookery/transport/events"
 	"github.com/rookery-im/rookery/transport/jobs"
 	"github.com/rookery-im/rookery/transport/push"
+	"github.com/rookery-im/rookery/transport/rules"
 	"github.com/rookery-im/rookery/transport/session"
 	"github.com/rookery-im/rookery/transport/webhooks"
 )
@@ -58,9 +59,12 @@ type Node struct {
 	streams *events.Streams
 	api     *api.API
 	users   *directory.Directory
+	rules   *rules.Checker
 
-	webhooks *webhooks.Sender // nil without webhook-secret-file
-	live     live             // what is in force of cfg
+	webhooks *webhooks.Sender     // nil without webhook-secret-file
+	hook     *webhooks.BeforeSend // nil without before-send-url
+	live     live                 // what is in force of cfg
+	history  historyKeeper
 
 	servers     servers
 	auth        authenticator
@@ -186,15 +190,21 @@ func (n *Node) openTransport() error {
 
 func (n *Node) openSessions() error {
 	metrics := n.sessionMetrics()
+	n.rules = rules.New(n.requests, func() rules.Config { return n.live.Load().Rules }, n.agent.Level, n.registry)
 	var gateways []*session.Gateway
 	for _, l := range n.loops {
 		g, err := session.New(n.cfg.Session.Named(n.dir.Node()), sockets{l.conns, n.streams, n.clock}, l.port, n, time.Now, l.logger("session"), metrics)
 		if err != nil {
 			return err
 		}
+		g.UseRules(n.rules, l.conns.Post)
 		g.UseLevel(n.agent.Level)
+		g.UseHistory(n.history.on)
 		g.UseLimiter(&n.shedder.limiter)
 		g.UseID(func() uint64 { return l.idPrefix().Stream(0) }) // streams are numbered from 1
+		if n.hook != nil {
+			g.UseHook(n.hook, l.conns.Post)
+		}
 		var requests route.Requests
 		if l == n.first {
 			requests = n.requests
@@ -216,6 +226,7 @@ func (n *Node) serve() error {
 	n.startMaintenance(ctx)
 	n.servers.startACME(ctx)
 	n.running.Go(func() { n.users.Run(ctx) })
+	n.running.Go(func() { n.servers.audit.Run(ctx) })
 	n.running.Go(func() { n.saveTimePeriodically(ctx) })
 	if n.auth.issuerKeys != nil {
 		n.running.Go(func() { n.auth.issuerKeys.Run(ctx) })
@@ -266,6 +277,9 @@ func (n *Node) close() error {
 	}
 	if n.jobs != nil {
 		n.jobs.Close()
+	}
+	if n.hook != nil {
+		n.hook.Close()
 	}
 	if n.webhooks != nil {
 		n.webhooks.Close()

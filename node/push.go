@@ -43,7 +43,7 @@ func (n *Node) sendPush(ctx context.Context, j job.Job) job.Result {
 	}
 	r := n.push.Send(ctx, target, push.Notification{
 		User: p.GetUser(), Device: p.GetDevice(), Conversation: p.GetConversation(), Call: p.GetCall(), Urgent: p.GetUrgent(),
-		Badge: view.GetBadge(), BadgeOnly: p.GetBadgeOnly(), Expires: time.UnixMilli(int64(p.GetExpires())),
+		Mention: p.GetMention(), Badge: view.GetBadge(), BadgeOnly: p.GetBadgeOnly(), Expires: time.UnixMilli(int64(p.GetExpires())),
 	})
 	if missing := r.Host == push.HostMissing; missing && n.agent.Level() >= feature.Recovery || r.Host == push.HostExists && target.GetUnresolved() != 0 {
 		note := &nodepb.NotePushHost{Device: p.GetDevice(), Target: target, Unresolved: missing}

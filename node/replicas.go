@@ -6,6 +6,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/actors/journal"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/logrepair"
@@ -13,6 +14,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -71,8 +73,9 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 	kinds := append(group.Kinds(group.Settings{
 		TimeToLive: n.cfg.TimeToLive, ShardOf: n.routing.shardOf,
 		Current: func() *group.Settings { return &n.live.Load().groups },
-	}), user.LiveKind(func() user.Settings { return n.live.Load().users }), user.DirectoryKind(), user.PushTokenKind())
+	}), user.LiveKind(func() user.Settings { return n.live.Load().users }), user.DirectoryKind(), user.PushTokenKind(), journal.Kind())
 	kinds = append(kinds, n.mediaKinds()...)
+	times := clock.NewCache(n.clock)
 	return func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 		id := g.ID()
 		if id == placement.Control {
@@ -83,8 +86,8 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 			ShardOf: n.routing.shardOf,
 			Kinds:   kinds, Loader: l.readers, Cache: l.store.Cache(), OnLead: l.port.BecameLeader, Level: n.agent.Level,
 			Jobs: n.jobs, Webhooks: n.live.Load().filter, WebhookQueue: n.live.Load().Events.QueueBytes,
-			Unreachable: n.routing.hub.Suspect,
-			Now:         n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
+			Unreachable: n.routing.hub.Suspect, History: n.history.retention, MayLead: func() bool { return l.mayLead },
+			Now: times.LatestMillis, Expiry: times.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,
 		})
 		if err != nil {

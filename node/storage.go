@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 	"github.com/rookery-im/rookery/persistence/store"
@@ -34,7 +35,8 @@ func (n *Node) openStorage() error {
 		opening.Go(func() {
 			l.store, errs[2*i+1] = store.Open(store.Config{
 				Dir: n.dir.StoreOf(i), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve, CacheBytes: int(n.cfg.RowCache) / len(n.shardLoops),
-				KeyMayStay: keyMayStay, ReleaseSpace: n.releaseSpace, Stop: n.fail, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
+				KeyMayStay: keyMayStay, SeldomRead: history.SeldomRead,
+				ReleaseSpace: n.releaseSpace, Stop: n.fail, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
 			})
 		})
 	}

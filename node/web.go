@@ -2,7 +2,9 @@ package node
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
+	"os"
 	"slices"
 	"time"
 
@@ -22,6 +24,12 @@ type WebConfig struct {
 	TURNSecretFile string
 	// TURNLife is how long a TURN credential is valid. 0 means the default.
 	TURNLife time.Duration
+	// Name and IconFile replace the app's own name and icon.
+	Name, IconFile string
+	// ClientID is the app's id at the Issuer. The default is the issuer's Audience.
+	ClientID string
+	// LoginParameters is a query that the app adds to its authorization request.
+	LoginParameters string
 }
 
 func (c WebConfig) check(check func(ok bool, settings, problem string, args ...any)) {
@@ -49,5 +57,30 @@ func (s *servers) withWebApp(next http.Handler) (http.Handler, error) {
 	if !s.node.ServesWebApp() {
 		return next, nil
 	}
-	return webapp.New(webapp.Config{MediaURL: s.node.cfg.Media.PublicURL}, next)
+	site, err := s.node.cfg.site()
+	if err != nil {
+		return nil, err
+	}
+	return webapp.New(webapp.Config{MediaURL: s.node.cfg.Media.PublicURL, Site: site}, next)
+}
+
+// site describes the server to the web app, and reads the icon.
+func (c Config) site() (webapp.Site, error) {
+	site := webapp.Site{Name: c.Web.Name, Directory: c.Directory}
+	if i := c.Issuer; i.Name != "" {
+		id := cmp.Or(c.Web.ClientID, i.Audience)
+		// The audience of an ID token is the client.
+		site.Login = &webapp.Login{Issuer: i.Name, ClientID: id, Parameters: c.Web.LoginParameters, IDToken: i.Audience == "" || i.Audience == id}
+	}
+	if c.Web.IconFile == "" {
+		return site, nil
+	}
+	data, err := os.ReadFile(c.Web.IconFile)
+	if err == nil {
+		site.Icon, err = webapp.ParseIcon(data)
+	}
+	if err != nil {
+		return site, fmt.Errorf("web-app-icon: %w", err)
+	}
+	return site, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/review"
 	"github.com/rookery-im/rookery/transport/webhooks"
 )
 
@@ -44,11 +45,30 @@ func (c EventsConfig) check(check func(ok bool, settings, problem string, args .
 	}
 }
 
+func (c Config) checkBeforeSend(check func(ok bool, settings, problem string, args ...any)) {
+	if c.BeforeSend.URL != "" {
+		err := webhooks.CheckURL(c.BeforeSend.URL)
+		check(err == nil, "before-send-url", "%v", err)
+		check(c.Events.SecretFile != "", "before-send-url,webhook-secret-file", "the hook's requests are signed, so it needs a file with a secret (see docs/before-send.md)")
+	}
+}
+
+// hookOf keeps a nil pointer out of the interface.
+func hookOf(h *webhooks.BeforeSend) review.Hook {
+	if h == nil {
+		return nil
+	}
+	return h
+}
+
 // openWebhooks reads the secret. A node may have one without a URL, which the cluster can set later.
 func (n *Node) openWebhooks() (err error) {
 	if file := n.cfg.Events.SecretFile; file != "" {
 		if n.webhooks, err = webhooks.New(webhooks.Config{SecretFile: file, Log: n.cfg.Log.With("part", "webhooks")}); err != nil {
 			return fmt.Errorf("webhook-secret-file: %w", err)
+		}
+		if n.cfg.BeforeSend.URL != "" {
+			n.hook = n.webhooks.BeforeSend(n.cfg.BeforeSend, n.registry)
 		}
 	}
 	return nil

@@ -75,6 +75,11 @@ type Context struct {
 	Level feature.Level
 	// Era gives the floor of the numbers that a step gives.
 	Era Era
+	// History says which delivered messages are kept. It is off below feature.Recovery.
+	History Retention
+	// Joined numbers the last batch that an earlier step of this activation has joined. Rows has the
+	// writes of all batches up to Settled. Both are 0 where that is not known.
+	Joined, Settled uint64
 	// Session is set for an input that starts a session. The shard never gives
 	// a number twice: it is (era+term)<<32 | counter.
 	Session uint64
@@ -95,6 +100,12 @@ type Context struct {
 // Input is a message from a gateway (see package nodepb), or one that the host
 // or another actor makes.
 type Input = nodepb.Input
+
+// Coalescer is an essential input of which any number may arrive while an actor waits for a read.
+type Coalescer interface {
+	// Coalesced returns a comparable input, which stands once for all that do not fit in the queue.
+	Coalesced() Input
+}
 
 // Relayed is the input that another actor sent with a Relay or Post effect.
 type Relayed struct{ Step *storepb.Step }

@@ -37,3 +37,12 @@ type TakeFailed struct {
 }
 
 func (TakeFailed) effect() {}
+
+// DropJob deletes a stored job from the queue job.Webhooks or job.Failed, like TakeFailed.
+type DropJob struct {
+	Queue  job.Queue
+	Number uint64
+	Job    *storepb.Job
+}
+
+func (DropJob) effect() {}

@@ -14,6 +14,8 @@ type Output struct {
 	// up to limits.RideDelay if the step has no effects but Notify and unhurried Posts.
 	Lazy    bool
 	Effects []Effect
+	// Displaced counts the messages that the step has deleted from a history at its quota.
+	Displaced int
 	// Err is a failed read of Context.Rows, and means a damaged store. The output is
 	// otherwise empty, and the core takes no further step.
 	Err error
@@ -41,6 +43,8 @@ type Ephemeral struct {
 type ReadRows struct {
 	Conn  uint64
 	Query Query
+	// OffLoop sends the query to a worker even if its rows are in memory.
+	OffLoop bool
 }
 
 // Query builds a message from rows. It must return the error of any read. Run may be repeated off

@@ -19,8 +19,13 @@ func isDeletion(m *nodepb.Send) bool {
 	if m.GetKind() != uint32(clientpb.Kind_CONTROL) || len(m.GetReplyTo()) != 16 || len(m.GetPayload()) > maxDeletion {
 		return false
 	}
+	return hasObject(m.GetPayload(), "delete")
+}
+
+// hasObject reports whether a payload is JSON with an object in the named member.
+func hasObject(payload []byte, name string) bool {
 	var content map[string]json.RawMessage
-	return json.Unmarshal(m.GetPayload(), &content) == nil && bytes.HasPrefix(content["delete"], []byte("{"))
+	return json.Unmarshal(payload, &content) == nil && bytes.HasPrefix(content[name], []byte("{"))
 }
 
 // Deleted returns the order of the message that a send deletes. It is 0 unless that message is in
@@ -29,23 +34,29 @@ func (s *Sender) Deleted(rows actor.Rows, m *nodepb.Send) (order uint64, err err
 	if !isDeletion(m) {
 		return 0, nil
 	}
-	target := &nodepb.Send{Id: m.GetReplyTo()}
+	found, err := s.Search(rows, m.GetOrigin().GetUser(), m.GetReplyTo())
+	return found.Order, err
+}
+
+// Search looks for an id in the windows of all devices of the sending user. The order is 0 if it is in none.
+func (s *Sender) Search(rows actor.Rows, user string, id []byte) (found Result, err error) {
+	target := &nodepb.Send{Id: id}
 	for i := range s.devices { // memory has every result that the store still lacks
 		if r, ok := s.devices[i].Find(target); ok {
-			return r.Order, nil
+			return r, nil
 		}
 	}
-	err = rows.Scan(byte(mailbox.Result), mailbox.Peer(m.GetOrigin().GetUser()), nil, func(_, value []byte) error {
+	err = rows.Scan(byte(mailbox.Result), mailbox.Peer(user), nil, func(_, value []byte) error {
 		var r storepb.Results
 		err := r.UnmarshalVT(value)
-		var at uint64
-		for i := range min(len(r.GetOrders()), len(r.GetIds())/16) {
-			if at += r.GetOrders()[i]; bytes.HasPrefix(r.GetIds()[16*i:], target.GetId()) {
-				order = at
+		var at Result
+		for i := range min(len(r.GetOrders()), len(r.GetTimes()), len(r.GetIds())/16) {
+			if at.Order, at.Time = at.Order+r.GetOrders()[i], at.Time+r.GetTimes()[i]; bytes.HasPrefix(r.GetIds()[16*i:], id) {
+				found = at
 				return actor.SkipRest
 			}
 		}
 		return err
 	})
-	return order, err
+	return found, err
 }

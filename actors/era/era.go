@@ -9,8 +9,10 @@
 //  2. Make branches and users' lists agree with their groups, remove the members whose
 //     accounts are missing, and raise every log to the era's floor.
 //  3. Make each vault hold the media that it lists.
+//  4. Erase the holds of messages and the lists of each account's files, and build them again.
 //
-// The rows of push tokens are erased first, and built again from the users' targets.
+// The rows of push tokens and group keys are erased first, and built again from the users' targets
+// and from the groups.
 //
 // Before a user takes its first step, its mailbox is raised to the floor and its one-time prekeys
 // are discarded. So only an entry that had its seq in the backup is below the floor, where a
@@ -60,6 +62,7 @@ type converter struct {
 	Config
 	ctx     actor.Context
 	users   actor.Kind
+	media   actor.Kinds
 	shards  map[uint32]actor.ShardRows
 	pending []*storepb.Step   // relayed, and not delivered yet
 	given   map[uint32]uint64 // the last number in each shard's outbox to itself
@@ -76,12 +79,16 @@ func Begin(cfg Config) error {
 		Config: cfg, ctx: actor.Context{Now: now, Expiry: now, Level: feature.Newest, Era: era},
 		// The node's quotas are unknown here, so none may drop an entry.
 		users:  user.Kind(user.Settings{TimeToLive: limits.TimeToLive, MailboxEntries: math.MaxInt / 2, MailboxBytes: math.MaxInt / 2}),
+		media:  media.Kinds(media.Settings{}), // without a time to live, a hold renews nothing
 		shards: map[uint32]actor.ShardRows{}, given: map[uint32]uint64{},
 	}
 	for n := uint32(1); n <= cfg.Shards; n++ {
 		c.shards[n] = host.StoredRows(cfg.Store, mailbox.Space{Shard: n})
 	}
-	for _, step := range []func(uint32) error{c.readOutbox, c.resetShard, c.erasePushTokens, c.deliver, c.eachActor(c.convertGroup), c.eachActor(c.convertUser)} {
+	for _, step := range []func(uint32) error{
+		c.readOutbox, c.resetShard, c.eraseDerived, c.deliver, c.eachActor(c.convertGroup), c.eachActor(c.convertUser),
+		c.eachActor(c.eraseHolds), c.eachActor(c.convertFile), c.eachActor(c.holdFiles),
+	} {
 		for n := uint32(1); n <= cfg.Shards; n++ {
 			if err := step(n); err != nil {
 				return fmt.Errorf("begin a new era in shard %d: %w", n, err)
@@ -107,12 +114,12 @@ func (c *converter) resetShard(n uint32) error {
 	return errors.Join(Erase(c.Store, space.Key("", mailbox.Outbox)), Erase(c.Store, space.Key("", mailbox.OutboxNumber)), Erase(c.Store, space.Key("", mailbox.Inbox)))
 }
 
-func (c *converter) erasePushTokens(n uint32) (err error) {
+func (c *converter) eraseDerived(n uint32) (err error) {
 	for id := ""; err == nil; {
 		if id, err = c.shards[n].NextActor(id); id == "" {
 			break
 		}
-		if isPushToken(id) {
+		if isPushToken(id) || strings.HasPrefix(id, ident.GroupKeyPrefix) {
 			err = cmp.Or(err, Erase(c.Store, mailbox.Space{Shard: n}.User(id)), c.Yield())
 		}
 	}
@@ -173,7 +180,15 @@ func (c *converter) convertGroup(n uint32, id string) error {
 	}
 	c.pending = append(c.pending, unlisted...)
 	out, eraErr := group.BeginEra(c.ctx, id, c.rowsOf(id))
-	return cmp.Or(err, eraErr, c.write(n, out), c.forgetSessions(n, id))
+	return cmp.Or(err, eraErr, c.write(n, out), c.forgetSessions(n, id), c.restoreKey(id))
+}
+
+func (c *converter) restoreKey(id string) error {
+	key, out, err := group.RestoreKey(id, c.rowsOf)
+	if key == "" {
+		return err
+	}
+	return c.write(c.ShardOf(key), out)
 }
 
 func (c *converter) convertBranch(n uint32, id string) error {
@@ -190,8 +205,11 @@ func (c *converter) convertUser(n uint32, id string) error {
 	return cmp.Or(err, c.forgetSessions(n, id), c.holdVault(id))
 }
 
-// load returns a push token or a user.
+// load returns a media actor, a push token or a user.
 func (c *converter) load(id string) (actor.Core, error) {
+	if kind := c.media.Of(id); kind != nil {
+		return kind.Load(id, c.rowsOf(id), nil)
+	}
 	if isPushToken(id) {
 		return user.PushTokenKind().Load(id, c.rowsOf(id), nil)
 	}

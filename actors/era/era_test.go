@@ -120,3 +120,20 @@ func TestPushTokensAreBuiltAgain(t *testing.T) {
 		t.Errorf("targets and claims: %v (%v)", holders, err)
 	}
 }
+
+// The shards of a backup can disagree about a group's key. The newest group that has it decides.
+func TestGroupKeysAreBuiltAgain(t *testing.T) {
+	rows, home := rowMap{}, mailbox.Space{Shard: 1}
+	put := func(key []byte, m proto.Message) { rows[string(key)], _ = proto.Marshal(m) }
+	put(home.Key(ident.ActorOfGroupKey("lost"), '1'), &storepb.GroupKeyRow{Group: "g_lost"})
+	for id, created := range map[string]uint64{"g_a": 1, "g_b": 3, "g_c": 2} {
+		put(home.Key(id, 'G'), &storepb.GroupRow{Created: created, Key: "order"})
+	}
+	err := Begin(Config{Store: rows, Shards: 1, ShardOf: func(string) uint32 { return 1 }, Now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), Yield: func() error { return nil }})
+	for key, want := range map[string]string{"order": "g_b", "lost": ""} {
+		var row storepb.GroupKeyRow
+		if err := errors.Join(err, row.UnmarshalVT(rows[string(home.Key(ident.ActorOfGroupKey(key), '1'))])); err != nil || row.GetGroup() != want {
+			t.Errorf("%s stands for %v: %v", key, &row, err)
+		}
+	}
+}

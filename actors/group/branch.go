@@ -129,6 +129,7 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 			member.reportAt = min(member.reportAt, atOnce) // the clock may have been set back
 		}
 		b.wake(o, Wake{Group: b.group}) // a Push may have been lost with the term
+		b.wakeMentioned(o, b.log.head-1)
 	case actor.Tick:
 		o.out.Lazy = true
 		b.log.trimExpired(o, b.log.last)
@@ -142,6 +143,7 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 // to the members who are in the group at that point.
 func (b *branch) store(o *output, f *storepb.Fanout) {
 	var push Push
+	before, mentions := b.log.last, false
 	flush := func() {
 		if len(push.Entries) > 0 {
 			b.push(o, push)
@@ -164,15 +166,31 @@ func (b *branch) store(o *output, f *storepb.Fanout) {
 			push.Entries = []*storepb.Entry{e}
 			continue
 		}
+		if len(e.GetMessage().GetFormer()) > 0 {
+			if o.ctx.OutboxFull {
+				break
+			}
+			tellFormer(o, e, f.GetShard())
+		}
+		if e.GetSeq() != b.log.last+1 {
+			flush() // the entries between were removed
+		}
+		if len(b.current) == 0 {
+			b.reportSoon(o) // no member's progress will have the entry trimmed
+		}
 		b.noteTime(e)
 		b.log.append(o, e)
 		push.Entries = append(push.Entries, e)
+		mentions = b.noteMentions(o, e) || mentions
 	}
 	if n := len(b.current); n > 0 && n <= offerSize && len(push.Entries) > 0 && len(o.out.Effects) == 0 { // no member has changed
 		o.out.Lazy = true // the batch waits for members that are loading
 		b.push(o, Offer{push})
 	}
 	flush()
+	if mentions {
+		b.wakeMentioned(o, before)
+	}
 	o.effect(actor.Post{Shard: b.set.ShardOf(b.group), Step: &storepb.Step{To: b.group, Body: &storepb.Step_FanoutAck{
 		FanoutAck: &storepb.FanoutAck{Shard: f.GetShard(), Order: b.log.last},
 	}}})

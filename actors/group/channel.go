@@ -115,6 +115,9 @@ func (g *group) usersOf(in actor.Input) []string {
 	case *nodepb.Ask:
 		r := m.GetGroup()
 		users := []string{m.GetAsker(), m.GetSend().GetOrigin().GetUser(), r.GetSetMember().GetUser(), g.invites[string(r.GetJoin().GetHash())].GetBy()}
+		if r.GetPreview() != nil {
+			users = append(users, g.invites[string(r.GetPreview().GetHash())].GetBy())
+		}
 		if r.GetRemoveMember() != nil {
 			users = append(users, r.GetRemoveMember().GetUser())
 		}
@@ -251,7 +254,9 @@ func (t *step) outboxFull() *nodepb.Fault {
 func (t *step) deleteChannel(by string) {
 	t.raiseChannelChange(by, storepb.GroupEvent_DELETED)
 	t.dropInvites(func(*storepb.GroupInviteRow) bool { return true })
-	t.row = &storepb.GroupRow{Deleted: true, Channel: true}
+	bans{t}.clear()
+	t.past().clear()
+	t.row = &storepb.GroupRow{Deleted: true, Rewrites: t.rewrites.discard(t), Channel: true}
 	t.output.put(groupRow, "", t.row)
 	t.answerFollowers(&nodepb.ChannelUpdate{After: t.log.last, Removals: t.channel.counters.GetRemovals(), Recheck: true})
 }

@@ -33,6 +33,9 @@
 // outbox. DevicesChanged raises the epoch of an encrypted group (see epoch.go). It also carries a
 // member's status, and the group's question for it (see status.go and leavers.go).
 //
+// With history on, the group also keeps each entry in package history (past.go). A removal is an
+// entry that deletes earlier ones from every copy of the log (removal.go).
+//
 // # Channels
 //
 // A channel is a group without branches. Its log holds posts and changes of its settings.

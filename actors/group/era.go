@@ -88,8 +88,12 @@ func BeginBranchEra(ctx actor.Context, id string, shard uint32, branchIn func(sh
 // catchUp copies the entries that the shard's members need from the group's log.
 func (b *branch) catchUp(o *output, shard uint32, groupRows actor.Rows) error {
 	return readLog(groupRows, b.log.last, func(e *storepb.Entry) error {
+		if len(e.GetMessage().GetFormer()) > 0 {
+			tellFormer(o, e, shard)
+		}
 		changes := changesMembers(e.GetGroupEvent(), shard)
 		if len(b.current) == 0 && !changes {
+			b.log.erase(o, e) // former members may still wait for the message
 			return nil
 		}
 		b.log.skipTo(o, e.GetSeq()-1)

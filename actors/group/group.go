@@ -6,6 +6,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/internal/hook"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -20,9 +21,12 @@ type group struct {
 	row      *storepb.GroupRow         // nil if the group was never created
 	members  []*storepb.GroupMemberRow // sorted by user; empty in a channel
 	invites  map[string]*storepb.GroupInviteRow
+	banned   map[string]bool          // nil before the first ban
 	senders  map[string]*dedup.Sender // loaded on demand
 	deletes  uint64                   // the order that the prepared send deletes, or 0
 	log      log
+	kept     history.Log // see past.go
+	rewrites rewrites
 	fanout   fanout
 	progress progress
 	channel  *channel // nil unless the group is a channel
@@ -33,6 +37,7 @@ type group struct {
 
 	botsAskedFor *hook.Filter
 	leaversAsked bool
+	removals     removals
 }
 
 // step is one step of a group.
@@ -50,11 +55,14 @@ func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Atta
 	}
 	err = errors.Join(
 		g.log.load(rows),
+		g.kept.Load(rows),
+		loadBans(g, rows),
 		scan(rows, inviteRow, nil, nil, func(hash []byte, invite *storepb.GroupInviteRow) error {
 			g.invites[string(hash)] = invite
 			return nil
 		}),
 	)
+	g.removals.stale = g.log.last
 	if g.row.GetChannel() {
 		return g, errors.Join(err, g.loadChannel(rows, followers))
 	}
@@ -92,6 +100,7 @@ func (g *group) Prepare(in actor.Input, rows actor.Rows) error {
 // Step implements actor.Core.
 func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 	t := &step{group: g, output: output{id: g.id, ctx: ctx}}
+	g.kept.Settle(&t.output.ctx)
 	switch m := in.(type) {
 	case *nodepb.Send:
 		t.send(m, nil)
@@ -118,6 +127,10 @@ func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 	case actor.Tick:
 		t.tick()
 	}
+	t.removals.answer(t)
+	if err := t.output.out.Err; err != nil {
+		return actor.Output{Err: err}
+	}
 	return t.output.out
 }
 
@@ -140,6 +153,8 @@ func (t *step) tick() {
 	o := &t.output
 	o.out.Lazy = true
 	t.fanout.tick(o, t.log.last)
+	t.past().change((*history.Writer).Expire)
+	t.rewrites.expire(t)
 	if t.receiptsAt != 0 && t.receiptsAt <= o.ctx.Now {
 		t.sendReceipts()
 	}
@@ -173,12 +188,14 @@ func (g *group) Deadline() uint64 {
 	if g.erasingMembers() {
 		return g.channel.eraseAt
 	}
-	return earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.log.deadline())
+	return earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.log.deadline(), g.removals.deadline(), g.kept.Deadline(),
+		dedup.RewritesDue(g.row.GetRewrites()))
 }
 
 // Idle implements actor.Core.
 func (g *group) Idle() bool {
-	return g.fanout.deadline() == 0 && g.receiptsAt == 0 && g.progress.saveAt == 0 && !g.erasable() && !g.erasingMembers()
+	return g.fanout.deadline() == 0 && g.receiptsAt == 0 && g.progress.saveAt == 0 && g.removals.deadline() == 0 && g.kept.Deadline() != atOnce &&
+		!g.erasable() && !g.erasingMembers()
 }
 
 // Empty implements actor.Core.
@@ -212,6 +229,7 @@ func (t *step) event(by string, change storepb.GroupEvent_Change, settings *stor
 		Group: t.id, Order: e.GetSeq(), Time: time, By: by, Change: change, Settings: settings, Members: members, Channel: t.channel != nil,
 	}}
 	t.log.append(&t.output, e)
+	t.past().keep(e, 0)
 	t.raiseChange(e.GetGroupEvent())
 	t.publish(e)
 	return e.GetSeq()

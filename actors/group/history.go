@@ -1,9 +1,12 @@
 package group
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -15,9 +18,13 @@ func (t *step) history(me *storepb.GroupMemberRow, request uint64, m *nodepb.Gro
 	if m.GetAfter() > t.log.last {
 		return fault.New(fault.InvalidArgument, "", "after: it is beyond the last entry of the group")
 	}
+	after := max(m.GetAfter(), me.GetJoined()-1, t.log.head-1)
+	if t.channel == nil { // a channel delivers from its log, and clearing ends no delivery
+		after = max(after, me.GetCleared())
+	}
 	t.output.effect(actor.ReadRows{Query: historyQuery{
-		request: request, after: max(m.GetAfter(), me.GetJoined()-1, t.log.head-1), upTo: t.log.last,
-		limit: min(int(m.GetLimit()), limits.PageEntries), expiry: t.output.ctx.Expiry,
+		request: request, after: after, upTo: t.log.last, group: t.id, kept: t.kept.View(t.id, &t.output.ctx),
+		limit: min(int(m.GetLimit()), limits.PageEntries), expiry: t.output.ctx.Expiry, hidden: me.GetHidden(),
 	}})
 	return nil
 }
@@ -29,6 +36,9 @@ type historyQuery struct {
 	after, upTo uint64
 	limit       int
 	expiry      uint64
+	hidden      []uint64
+	group       string
+	kept        history.View // shows the hidden messages too
 }
 
 // Run implements actor.Query.
@@ -41,11 +51,32 @@ func (q historyQuery) Run(rows actor.Rows) (proto.Message, error) {
 			return actor.SkipRest
 		}
 		count++
-		if e.GetExpires() > q.expiry {
+		if e.GetExpires() > q.expiry && !slices.Contains(q.hidden, e.GetSeq()) {
 			page.Entries = append(page.Entries, &storepb.Entry{Body: e.GetBody()})
 		}
 		return nil
 	})
+	if err == nil && len(q.hidden) > 0 {
+		page.Entries, err = q.withoutHiddenChanges(rows, page.GetEntries())
+	}
 	page.End = page.GetUpTo() == q.upTo
 	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_Page{Page: page}}, err
+}
+
+// withoutHiddenChanges drops the edits and reactions of hidden messages. A deletion stays, because a device may have its target.
+func (q historyQuery) withoutHiddenChanges(rows actor.Rows, entries []*storepb.Entry) ([]*storepb.Entry, error) {
+	shown := entries[:0]
+	for _, e := range entries {
+		if m := messageOf(e); isControl(m) && len(m.GetReplyTo()) > 0 && m.GetRemovedBy() == "" {
+			targets, err := q.kept.Find(rows, q.group, m.GetReplyTo())
+			if err != nil {
+				return nil, err
+			}
+			if len(targets) > 0 && slices.Contains(q.hidden, targets[0].Position) && !history.Deletes(m) {
+				continue
+			}
+		}
+		shown = append(shown, e)
+	}
+	return shown, nil
 }

@@ -30,8 +30,8 @@ func (t *step) createInvite(me *storepb.GroupMemberRow, m *nodepb.CreateInvite) 
 }
 
 // spareInvite chooses the invitation that makes way for a new one: the first to expire of
-// the author who has the most, among those of the caller's role or lower. Codes cannot be
-// listed, so a refusal would let one member block all invitations.
+// the author who has the most, among those of the caller's role or lower. A refusal
+// would let one member block all invitations.
 func (g *group) spareInvite(me *storepb.GroupMemberRow) (spare *storepb.GroupInviteRow) {
 	count := map[string]int{}
 	for _, invite := range g.invites {
@@ -58,9 +58,8 @@ func (t *step) revokeInvite(me *storepb.GroupMemberRow, hash string) (*nodepb.An
 
 // join adds the holder of an invitation, if its author may still add members.
 func (t *step) join(user string, account uint64, m *nodepb.JoinGroup) (*nodepb.Answer, *nodepb.Fault) {
-	invite := t.invites[string(m.GetHash())]
-	if invite == nil || invite.GetExpires() <= t.output.ctx.Now || !may(t.author(invite), t.row.GetSettings().GetWhoMayAdd()) {
-		return nil, fault.New(fault.PermissionDenied, fault.ReasonInvite, "code: the invitation is unknown, expired or revoked, or its author may no longer add members")
+	if _, f := (invitations{t}).check(user, m.GetHash()); f != nil {
+		return nil, f
 	}
 	if !m.GetReserved() {
 		account = 0
@@ -75,4 +74,47 @@ func (t *step) dropInvites(match func(*storepb.GroupInviteRow) bool) {
 			t.output.put(inviteRow, hash, nil)
 		}
 	}
+}
+
+// invitations reads a group's invitations.
+type invitations struct{ t *step }
+
+// check returns an invitation if the user may join with it.
+func (i invitations) check(user string, hash []byte) (*storepb.GroupInviteRow, *nodepb.Fault) {
+	t := i.t
+	invite := t.invites[string(hash)]
+	if invite == nil || invite.GetExpires() <= t.output.ctx.Now || !may(t.author(invite), t.row.GetSettings().GetWhoMayAdd()) {
+		return nil, fault.New(fault.PermissionDenied, fault.ReasonInvite, "code: the invitation is unknown, expired or revoked, or its author may no longer add members")
+	}
+	if t.banned[user] {
+		return nil, fault.New(fault.PermissionDenied, fault.ReasonBanned, "group: you are banned from the group")
+	}
+	return invite, nil
+}
+
+// preview describes the group to a member, or to a user who may join.
+func (i invitations) preview(user string, member bool, hash []byte) (*nodepb.Answer, *nodepb.Fault) {
+	invite, f := i.check(user, hash)
+	if f != nil && !member {
+		return nil, f
+	}
+	s := i.t.row.GetSettings()
+	return &nodepb.Answer{Body: &nodepb.Answer_Preview{Preview: &nodepb.InvitePreview{
+		Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(),
+		Channel: i.t.channel != nil, MemberCount: uint32(i.t.size()), By: invite.GetBy(), Member: member,
+	}}}, nil
+}
+
+// list returns the unexpired invitations that a member may revoke, by expiry.
+func (i invitations) list(me *storepb.GroupMemberRow) *nodepb.Answer {
+	var list []*nodepb.InviteList_Invite
+	for hash, invite := range i.t.invites {
+		if invite.GetExpires() > i.t.output.ctx.Now && (roleOf(me) >= roleAdmin || invite.GetBy() == me.GetMember().GetUser()) {
+			list = append(list, &nodepb.InviteList_Invite{Hash: []byte(hash), By: invite.GetBy(), Expires: invite.GetExpires()})
+		}
+	}
+	slices.SortFunc(list, func(a, b *nodepb.InviteList_Invite) int {
+		return cmp.Or(cmp.Compare(a.GetExpires(), b.GetExpires()), slices.Compare(a.GetHash(), b.GetHash()))
+	})
+	return &nodepb.Answer{Body: &nodepb.Answer_Invites{Invites: &nodepb.InviteList{Invites: list}}}
 }

@@ -23,6 +23,7 @@ const (
 	channelRow  mailbox.Kind = 'N' // channel only; no suffix: ChannelRow
 	progressRow mailbox.Kind = 'R' // group only; no suffix: GroupProgress; from feature level Recovery on
 	expiryRow   mailbox.Kind = 'X' // no suffix: LogExpiryRow; from feature level Recovery on
+	banRow      mailbox.Kind = '9' // group only; user: empty; from feature level Recovery on
 	gapRow      mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped; from feature level Operations on
 )
 
@@ -43,9 +44,11 @@ type Settings struct {
 	Members int
 	// DeliveriesPerSecond limits the messages of one group times its members.
 	DeliveriesPerSecond int
+	// HistoryBytes is the quota of a group's history, or 0 for none.
+	HistoryBytes uint64
 	// ShardOf returns the shard of a user or group.
 	ShardOf func(id string) uint32
-	// Current, if set, gives the Members and DeliveriesPerSecond in force. Any goroutine may call it.
+	// Current, if set, gives the Members, DeliveriesPerSecond and HistoryBytes in force. Any goroutine may call it.
 	Current func() *Settings
 }
 
@@ -56,7 +59,7 @@ func (set *Settings) current() *Settings {
 	return set
 }
 
-// Kinds returns the actor kinds of groups and of their branches.
+// Kinds returns the actor kinds of groups, their branches and their keys.
 func Kinds(set Settings) actor.Kinds {
 	return actor.Kinds{
 		{Name: "group", Prefix: ident.GroupPrefix, Resumes: true, Load: func(id string, rows actor.Rows, followers []actor.Attachment) (actor.Core, error) {
@@ -65,6 +68,7 @@ func Kinds(set Settings) actor.Kinds {
 		{Name: "branch", Prefix: branchPrefix, Resumes: true, Load: func(id string, rows actor.Rows, _ []actor.Attachment) (actor.Core, error) {
 			return loadBranch(id, &set, rows)
 		}},
+		{Name: "group key", Prefix: ident.GroupKeyPrefix, Load: loadKey},
 	}
 }
 

@@ -118,6 +118,7 @@ func (l *log) append(o *output, e *storepb.Entry) {
 	o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Append{Append: &storepb.Append{
 		Entry: e, Mailbox: &storepb.MailboxRow{LastSeq: l.last, LastTime: l.lastTime},
 	}}})
+	l.erase(o, e)
 }
 
 // prepareTrim finds the entries that have expired by a time, for the next trimExpired.

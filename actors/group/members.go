@@ -132,6 +132,7 @@ func (t *step) leave(m *storepb.GroupMemberRow, by string) {
 func (t *step) remove(m *storepb.GroupMemberRow, by string) {
 	who := m.GetMember()
 	order := t.event(by, storepb.GroupEvent_REMOVED, nil, who)
+	t.removals.stale = order
 	t.raiseEpoch()
 	t.members = slices.DeleteFunc(t.members, func(other *storepb.GroupMemberRow) bool { return other == m })
 	t.output.put(memberRow, who.GetUser(), nil)
@@ -178,10 +179,12 @@ func (t *step) delete(by string) {
 	t.members = nil
 	t.forgetProgress()
 	t.dropInvites(func(*storepb.GroupInviteRow) bool { return true })
+	bans{t}.clear()
 	for _, c := range t.fanout.cursors {
 		c.until = cmp.Or(c.until, order)
 	}
 	t.fanout.save(&t.output)
-	t.row = &storepb.GroupRow{Deleted: true}
+	t.past().clear()
+	t.row = &storepb.GroupRow{Deleted: true, Rewrites: t.rewrites.discard(t)}
 	t.output.put(groupRow, "", t.row)
 }

@@ -33,8 +33,18 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	if r.GetCreate() != nil && t.row == nil {
 		return t.create(ask.GetAsker(), r.GetAccount(), r.GetCreate())
 	}
+	if r.GetCreate().GetKey() != "" {
+		return nil, fault.New(fault.AlreadyExists, "", "key: another call has created the group")
+	}
+	if r.GetGet().GetOrDeleted() && t.row.GetDeleted() {
+		return &nodepb.Answer{Body: &nodepb.Answer_Group{Group: &nodepb.GroupView{Deleted: true}}}, nil
+	}
 	if !t.exists() {
 		return nil, fault.New(fault.NotFound, "", "group: there is no such group")
+	}
+	if ask.GetHoldsMedia() != nil {
+		t.past().holdsMedia(ask)
+		return nil, nil
 	}
 	if m := ask.GetUsesMedia(); m != nil {
 		if m.GetId() != t.row.GetSettings().GetIcon() {
@@ -46,6 +56,9 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	if r.GetJoin() != nil && me == nil {
 		return t.join(ask.GetAsker(), r.GetAccount(), r.GetJoin())
 	}
+	if r.GetPreview() != nil {
+		return invitations{t}.preview(ask.GetAsker(), me != nil, r.GetPreview().GetHash())
+	}
 	if me == nil {
 		return nil, notMember("group")
 	}
@@ -54,7 +67,11 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 			return nil, f
 		}
 	}
-	switch b := r.GetBody().(type) {
+	return memberRequest(t, me, ask)
+}
+
+func memberRequest(t *step, me *storepb.GroupMemberRow, ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+	switch b := ask.GetGroup().GetBody().(type) {
 	case *nodepb.GroupRequest_Create, *nodepb.GroupRequest_Get:
 		return t.view(me), nil
 	case *nodepb.GroupRequest_Join:
@@ -76,13 +93,20 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	case *nodepb.GroupRequest_SetMember:
 		return t.setMember(me, b.SetMember)
 	case *nodepb.GroupRequest_RemoveMember:
-		return t.removeMember(me, b.RemoveMember.GetUser())
+		return t.removeMember(me, b.RemoveMember)
+	case *nodepb.GroupRequest_ListBans, *nodepb.GroupRequest_LiftBan:
+		return bans{t}.request(me, ask.GetGroup())
+	case *nodepb.GroupRequest_ListInvites:
+		return invitations{t}.list(me), nil
 	case *nodepb.GroupRequest_CreateInvite:
 		return t.createInvite(me, b.CreateInvite)
 	case *nodepb.GroupRequest_RevokeInvite:
 		return t.revokeInvite(me, string(b.RevokeInvite.GetHash()))
 	case *nodepb.GroupRequest_History:
 		return nil, t.history(me, ask.GetRequest(), b.History)
+	case *nodepb.GroupRequest_ReadHistory, *nodepb.GroupRequest_ReadLatest, *nodepb.GroupRequest_ClearHistory,
+		*nodepb.GroupRequest_FindMessage, *nodepb.GroupRequest_RemoveMessage:
+		return t.past().request(me, ask)
 	case *nodepb.GroupRequest_Receipts:
 		return nil, t.whoReceived(me, ask.GetRequest(), b.Receipts.GetOrder())
 	}
@@ -106,7 +130,7 @@ func (g *group) memberLimit(field string) *nodepb.Fault {
 func (t *step) view(me *storepb.GroupMemberRow) *nodepb.Answer {
 	v := &nodepb.GroupView{
 		Settings: t.row.GetSettings(), MemberCount: uint32(t.size()), Order: t.log.last, Role: roleOf(me), Created: t.row.GetCreated(),
-		Channel: t.channel != nil, Encrypted: t.row.GetEncryptedAt() != 0, Timers: t.row.GetTimers(),
+		Channel: t.channel != nil, Encrypted: t.row.GetEncryptedAt() != 0, Timers: t.row.GetTimers(), Key: t.row.GetKey(),
 	}
 	if roleOf(me) >= roleOwner {
 		v.AdminCount = uint32(len(t.row.GetAdmins()))
@@ -133,7 +157,7 @@ func (t *step) create(owner string, account uint64, m *nodepb.CreateGroup) (*nod
 		members = append(members, t.newMember(other.GetUser(), other.GetAccount(), roleMember))
 	}
 	t.log.last = t.output.ctx.Era.Floor() // a restore may have lost a group with this id
-	t.row = &storepb.GroupRow{Settings: m.GetSettings(), Created: t.output.ctx.Now, Channel: m.GetChannel()}
+	t.row = &storepb.GroupRow{Settings: m.GetSettings(), Created: t.output.ctx.Now, Channel: m.GetChannel(), Key: m.GetKey()}
 	t.output.put(groupRow, "", t.row)
 	if m.GetChannel() {
 		t.channel = newChannel(&storepb.ChannelRow{})
@@ -161,8 +185,9 @@ func (t *step) update(me *storepb.GroupMemberRow, m *nodepb.UpdateGroup) (*nodep
 	}
 	was := t.row.GetSettings()
 	settings := &storepb.GroupSettings{
-		Name: or(m.Name, was.GetName()), Description: or(m.Description, was.GetDescription()), Icon: or(m.Icon, was.GetIcon()),
+		Name: or(m.Name, was.GetName()), Description: or(m.Description, was.GetDescription()), Icon: or(m.Icon, was.GetIcon()), Data: or(m.Data, was.GetData()),
 		WhoMaySend: or(m.WhoMaySend, was.GetWhoMaySend()), WhoMayAdd: or(m.WhoMayAdd, was.GetWhoMayAdd()),
+		PastVisible: or(m.PastVisible, was.GetPastVisible()),
 	}
 	if !onlyEncrypted && !proto.Equal(settings, was) {
 		t.row.Settings = settings
@@ -208,6 +233,8 @@ func (t *step) setMember(me *storepb.GroupMemberRow, m *nodepb.SetMember) (*node
 		return nil, fault.New(fault.FailedPrecondition, "", "role: only a member can be made the owner; add the user first")
 	case role > roleOf(me):
 		return nil, denied("role: only admins may appoint admins")
+	case t.banned[m.GetUser()] && roleOf(me) < roleAdmin:
+		return nil, fault.New(fault.PermissionDenied, fault.ReasonBanned, "user: is banned from the group; ask an admin")
 	}
 	return t.admit(me.GetMember().GetUser(), m.GetUser(), m.GetAccount(), m.GetRole())
 }
@@ -225,6 +252,7 @@ func (t *step) admit(by, user string, account uint64, role storepb.GroupMember_R
 		// An account with this name was deleted, and its AccountDeleted is on the way.
 		return nil, fault.New(fault.Unavailable, "", "user: the previous owner of the name is being removed; try again")
 	}
+	bans{t}.lift(user)
 	t.add(by, storepb.GroupEvent_ADDED, nil, t.newMember(user, account, role))
 	return done(), nil
 }
@@ -253,16 +281,20 @@ func (t *step) changeRole(me, other *storepb.GroupMemberRow, role storepb.GroupM
 }
 
 // removeMember lets a member leave, or remove one of a lower role. Removing a user who is
-// not a member changes nothing.
-func (t *step) removeMember(me *storepb.GroupMemberRow, user string) (*nodepb.Answer, *nodepb.Fault) {
-	other := t.named(user)
+// not a member changes nothing, except for the ban.
+func (t *step) removeMember(me *storepb.GroupMemberRow, m *nodepb.RemoveMember) (*nodepb.Answer, *nodepb.Fault) {
+	other := t.named(m.GetUser())
 	switch {
 	case other != me && roleOf(me) < roleAdmin:
 		return nil, denied("user: only admins may remove members")
-	case other == nil:
 	case other != me && roleOf(other) >= roleOf(me):
 		return nil, denied("user: only the owner may remove an admin, and the owner cannot be removed")
-	default:
+	case m.GetBan():
+		if f := (bans{t}).add(me, m.GetUser()); f != nil {
+			return nil, f
+		}
+	}
+	if other != nil {
 		t.leave(other, me.GetMember().GetUser())
 	}
 	return done(), nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -60,20 +61,29 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 			t.output.effect(actor.Refusal(m, ask, denied("to.group: you were not allowed to send when this id was first sent; use a new id")))
 			return
 		}
-		t.output.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true}))
+		t.output.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true, Rewrite: t.rewrites.find(t, d, m)}))
 		return
 	}
 	member := t.memberOf(o.GetUser(), m.GetAccount())
 	f := t.forbidden(member, m)
+	edits := dedup.Edits(m)
+	if member != nil {
+		f = cmp.Or(t.rewrites.refusal(t, d, m), f)
+	}
 	switch {
-	case f.GetCode() == string(fault.PermissionDenied) && t.exists():
+	case f.GetCode() == string(fault.PermissionDenied) && t.exists() && f.GetReason() != fault.ReasonSendRefused:
 		t.rememberRefusal(d, m)
 	case f != nil:
 		d.Pass(m)
 	case !d.InOrder(m):
 		f = dedup.OutOfOrder()
+	case edits && targetRemoved(t, m):
+		f = fault.TargetRemoved()
+		d.Pass(m)
 	case m.GetEpoch() != 0 && m.GetEpoch() != t.epoch(t.output.ctx.Era):
 		f = fault.MembersChanged(ask == nil) // not passed, so the sends behind it are out of order
+	case t.output.ctx.OutboxFull && t.output.ctx.History.On() && history.HasFiles(m):
+		f = fault.New(fault.Unavailable, "", "the shard is behind with its deliveries; try again")
 	default:
 		f = t.spendBudget(budgetBurst)
 	}
@@ -85,7 +95,7 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	e, time := t.next(m.GetTtl(), m.GetAfter())
 	message := &storepb.Message{
 		Id: m.GetId(), From: o.GetUser(), Device: o.GetDevice(), Peer: t.id, Order: e.GetSeq(), Time: time,
-		Kind: m.GetKind(), ReplyTo: m.GetReplyTo(), Payload: m.GetPayload(),
+		Kind: m.GetKind(), ReplyTo: m.GetReplyTo(), Payload: m.GetPayload(), Media: m.GetMedia(), Mentions: m.GetMentions(),
 	}
 	if t.output.ctx.Level >= feature.Jobs {
 		message.Push = m.GetPush()
@@ -103,7 +113,12 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	x.Accept.Entry, x.Mailbox.LastSeq, x.Mailbox.LastTime = e, e.GetSeq(), time
 	t.output.mutate(&x.Mutation)
 	t.log.added(&t.output, e)
+	t.rewrites.keep(t, d, m)
 	t.noteTimer(m, time)
+	if edits {
+		t.removals.noteEdit(m, e.GetSeq())
+	}
+	t.past().accept(e, m, ask)
 	if t.channel == nil {
 		t.awaitReceipts(member, e.GetSeq())
 	}
@@ -173,9 +188,13 @@ func (t *step) typing(m *nodepb.Typing) {
 	if t.spendBudget(budgetBurst/4) != nil {
 		return // the rest is for messages
 	}
-	typing := &storepb.Step{To: BranchID(t.id), Body: &storepb.Step_GroupTyping{
-		GroupTyping: &storepb.GroupTyping{User: o.GetUser(), Device: o.GetDevice(), On: m.GetOn()},
-	}}
+	shown := &storepb.GroupTyping{User: o.GetUser(), Device: o.GetDevice(), On: m.GetOn()}
+	if bytes := len(m.GetDraft()) * t.size(); bytes <= limits.DraftFanout && t.row.GetEncryptedAt() == 0 {
+		shown.Id, shown.Draft = m.GetId(), m.GetDraft()
+		cost := uint64(bytes/limits.DraftDelivery) * 1_000_000 / uint64(t.set.current().DeliveriesPerSecond)
+		t.budgetAt += min(cost, uint64(budgetBurst.Microseconds()/2))
+	}
+	typing := &storepb.Step{To: BranchID(t.id), Body: &storepb.Step_GroupTyping{GroupTyping: shown}}
 	for _, c := range t.fanout.cursors {
 		t.output.effect(actor.Post{Shard: c.shard, Step: typing})
 	}

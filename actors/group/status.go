@@ -9,7 +9,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// A user tells its groups whether it is banned and whether it has a device: when that changes, and
+// A user tells its groups whether it is banned, is a bot and has a device: when that changes, and
 // when it joins. It has not done so below feature level Recovery, so the group also asks where the
 // answer matters: a new owner, and a member that may be a bot.
 
@@ -27,8 +27,8 @@ func (t *step) takeStatus(user string, account uint64, s *storepb.MemberStatus) 
 	if m == nil || s == nil {
 		return
 	}
-	if m.GetBanned() != s.GetBanned() || m.GetNoDevice() != s.GetNoDevice() {
-		m.Banned, m.NoDevice = s.GetBanned(), s.GetNoDevice()
+	if m.GetBanned() != s.GetBanned() || m.GetNoDevice() != s.GetNoDevice() || m.GetBot() != s.GetBot() {
+		m.Banned, m.NoDevice, m.Bot = s.GetBanned(), s.GetNoDevice(), s.GetBot()
 		t.putMember(m)
 		t.receiptsSoon()
 	}
@@ -45,7 +45,7 @@ func (t *step) takeStatus(user string, account uint64, s *storepb.MemberStatus) 
 
 // isBot reports whether a member gets its messages by webhook alone, and so never acks.
 func (t *step) isBot(m *storepb.GroupMemberRow) bool {
-	return m.GetNoDevice() && t.output.ctx.Webhooks.Named(m.GetMember().GetUser())
+	return m.GetNoDevice() && (m.GetBot() || t.output.ctx.Webhooks.Named(m.GetMember().GetUser()))
 }
 
 // findBots asks the members in webhook-users, once for each activation and value of that setting.

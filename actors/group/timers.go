@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// keptTimers lets a new member that stays offline for a while still find the timer of its joining.
-	keptTimers = 16
+	// KeptTimers lets a new member that stays offline for a while still find the timer of its joining.
+	KeptTimers = 16
 	// timerBytes bounds the payloads that are parsed.
 	timerBytes = 256
 )
@@ -24,18 +24,18 @@ const (
 func (t *step) noteTimer(m *nodepb.Send, time uint64) {
 	seconds, sets := m.GetTimer(), m.Timer != nil
 	if !sets && t.row.GetEncryptedAt() == 0 && t.output.ctx.Level >= feature.Recovery {
-		timer := plainTimer(m)
+		timer := PlainTimer(m.GetKind(), m.GetPayload())
 		seconds, sets = timer.GetSeconds(), timer != nil
 	}
 	if sets {
-		t.row.Timers = append(t.row.Timers[max(0, len(t.row.Timers)-keptTimers+1):], &storepb.GroupTimer{Seconds: seconds, Time: time})
+		t.row.Timers = append(t.row.Timers[max(0, len(t.row.Timers)-KeptTimers+1):], &storepb.GroupTimer{Seconds: seconds, Time: time})
 		t.output.put(groupRow, "", t.row)
 	}
 }
 
-func plainTimer(m *nodepb.Send) *contentpb.Timer {
-	payload := m.GetPayload()
-	if m.GetKind() != uint32(clientpb.Kind_CONTROL) || len(payload) > timerBytes || !bytes.Contains(payload, []byte(`"timer"`)) {
+// PlainTimer returns the timer that a message sets in plaintext, or nil.
+func PlainTimer(kind uint32, payload []byte) *contentpb.Timer {
+	if kind != uint32(clientpb.Kind_CONTROL) || len(payload) > timerBytes || !bytes.Contains(payload, []byte(`"timer"`)) {
 		return nil
 	}
 	var content contentpb.Content

@@ -1,17 +1,27 @@
 package group
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Wake is the input that tells a member with a push target that it may have missed a Push.
+// Wake is the input that tells a member that it may have missed a Push.
 type Wake struct{ Group string }
 
 // Traits implements actor.Input.
 func (Wake) Traits() nodepb.Traits {
 	return nodepb.Traits{Essential: true, Brief: true, OvertakesAck: true, ChangesAttachments: true}
 }
+
+// Coalesced implements actor.Coalescer.
+func (w Wake) Coalesced() actor.Input { return w }
+
+// Coalesced implements actor.Coalescer: the member reads the entries from the branch.
+func (p Push) Coalesced() actor.Input { return Wake{Group: p.Group} }
 
 // audience divides a branch's current members by Watermark.wake, which those with a push
 // target set unless they have muted the group. The slices are replaced, never changed.
@@ -37,5 +47,39 @@ func (b *branch) push(o *output, p actor.Input) {
 func (b *branch) wake(o *output, in actor.Input) {
 	if len(b.audience.waking) > 0 {
 		o.effect(actor.Broadcast{To: b.audience.waking, Input: in, Activate: true})
+	}
+}
+
+// Mentions reports whether a message names a user, in any case.
+func Mentions(m *storepb.Message, user string) bool {
+	return slices.ContainsFunc(m.GetMentions(), func(id string) bool { return strings.EqualFold(id, user) })
+}
+
+// noteMentions marks the members that an entry mentions and would not wake, and reports whether
+// there are any. The mark is stored, so that a new leader wakes them too.
+func (b *branch) noteMentions(o *output, e *storepb.Entry) (found bool) {
+	if len(e.GetMessage().GetMentions()) == 0 {
+		return false
+	}
+	for _, user := range b.audience.others {
+		if Mentions(e.GetMessage(), user) {
+			row := b.members[user].row
+			row.Mentioned, found = e.GetSeq(), true
+			o.put(memberRow, user, row)
+		}
+	}
+	return found
+}
+
+// wakeMentioned wakes the members that have not received a mention after an order.
+func (b *branch) wakeMentioned(o *output, after uint64) {
+	var users []string
+	for _, user := range b.audience.others {
+		if m := b.members[user]; m.row.GetMentioned() > max(after, m.progress.GetDone()) {
+			users = append(users, user)
+		}
+	}
+	if len(users) > 0 {
+		o.effect(actor.Broadcast{To: users, Input: Wake{Group: b.group}, Activate: true})
 	}
 }

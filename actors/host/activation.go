@@ -133,7 +133,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 	r.core, r.in, r.traits = a.core, in, in.Traits()
 	r.ctx = actor.Context{
 		Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(),
-		Unreachable: r.unreachable, Rows: &r.rows, Scratch: &r.scratch,
+		Unreachable: r.unreachable, Rows: &r.rows, Scratch: &r.scratch, Joined: a.batch, Settled: s.batches.settled, History: s.cfg.History(),
 	}
 	if r.ctx.Level >= feature.Jobs {
 		r.ctx.Webhooks = s.cfg.Webhooks
@@ -205,7 +205,7 @@ func (a *activation) finish(r *runner) {
 // due reports whether the core needs a tick. Expiry waits for a trusted clock.
 // Work that was put off by a full outbox, during which the core is not idle, does not.
 func (a *activation) due(now uint64) bool {
-	d := a.core.Deadline()
+	d := a.deadline()
 	return d != 0 && d <= now && (!a.core.Idle() || d <= a.shard.cfg.Expiry())
 }
 

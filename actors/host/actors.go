@@ -1,6 +1,8 @@
 package host
 
 import (
+	"slices"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -72,9 +74,15 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 		a = t.activate(id, in)
 	}
 	if a.busy || a.state != running {
-		if (a.state == stopping || !a.hasRoom(in)) && !in.Traits().Essential {
+		full := !a.hasRoom(in)
+		if (a.state == stopping || full) && !in.Traits().Essential {
 			s.cfg.Metrics.dropBusy.Inc()
 			return ErrBusy
+		}
+		if c, ok := in.(actor.Coalescer); ok && full {
+			if in = c.Coalesced(); slices.Contains(a.waiting, in) {
+				return nil
+			}
 		}
 		a.waiting = append(a.waiting, in)
 		return nil
@@ -151,7 +159,7 @@ func (t *actorTable) hibernate(a *activation) bool {
 	if a.core == nil { // not loaded since its activation or restart
 		t.vacate(a, t.records.detach(a.record, nil), 0)
 	} else {
-		t.vacate(a, a.core.Attachments(), a.core.Deadline())
+		t.vacate(a, a.core.Attachments(), a.deadline())
 	}
 	if a.kind.Resumes {
 		s.resumes.remove(a.id)

@@ -92,6 +92,8 @@ type Config struct {
 	Loader Loader
 	// Cache keeps the rows that actors read. Default: the loop reads the Store.
 	Cache Cache
+	// MayLead postpones the start of a term until a Tick at which it reports true. Optional.
+	MayLead func() bool
 	// OnLead is called when the shard begins to take inputs. Optional.
 	OnLead func(shard uint32)
 	// Jobs runs the jobs of the shard's queues. Default: they stay in the store.
@@ -103,6 +105,8 @@ type Config struct {
 	WebhookQueue int
 	// Level is the cluster's active feature level. Default: feature.Base.
 	Level func() feature.Level
+	// History is how long the cluster keeps history. Default: it keeps none.
+	History func() actor.Retention
 	// Unreachable reports whether a connection's node has stopped answering. Optional.
 	Unreachable func(conn uint64) bool
 	// Expiry is the time up to which rows may expire: at most Now, and 0 while the
@@ -125,6 +129,9 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	if c.Level == nil {
 		c.Level = func() feature.Level { return feature.Base }
+	}
+	if c.History == nil {
+		c.History = func() actor.Retention { return actor.Retention{} }
 	}
 	if c.OnLead == nil {
 		c.OnLead = func(uint32) {}

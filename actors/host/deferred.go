@@ -170,7 +170,7 @@ func (d *deferredAcks) applyOverdue(now uint64) {
 // TakePosted takes an early receipt, or the step of a Post, from another shard. If the actor
 // cannot take it now, it is dropped.
 func (s *Shard) TakePosted(src uint32, step *storepb.Step) {
-	if s.broadcasts.full() {
+	if s.broadcasts.full() || step.GetGroupTyping().GetDraft() != "" && len(s.broadcasts.queue) >= limits.DraftsQueued {
 		s.cfg.Metrics.dropBusy.Inc()
 		return
 	}

@@ -26,7 +26,7 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 			if err == nil && !a.applying.durable(m.Step) {
 				err = s.relay.enqueue(b, a.id, m)
 			}
-		case actor.Enqueue, actor.TakeFailed:
+		case actor.Enqueue, actor.TakeFailed, actor.DropJob:
 			hasJobs = true
 		case actor.ReadRows:
 			b.effects = append(b.effects, pendingQuery(a.id, e, traits, out))
@@ -49,6 +49,9 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 	}
 	if a.kind.Resumes && b.count > count {
 		s.resumes.add(a.id, false)
+	}
+	if out.Displaced > 0 {
+		s.cfg.Metrics.displaced.Add(float64(out.Displaced))
 	}
 	if hasJobs { // only now, because a job cannot be taken back
 		for _, e := range out.Effects {

@@ -326,7 +326,7 @@ func TestGroupTypingAndRate(t *testing.T) {
 	}
 }
 
-// Under lost transfers, dropped batches, crashes, hibernation and changing members, each
+// Under lost transfers, dropped batches, crashes, hibernation, removals and changing members, each
 // device must in the end have been shown exactly its part of the log, in order, and the sender
 // must have its last receipt. The feature level rises at any moment.
 func TestGroupChaos(t *testing.T) {
@@ -336,9 +336,23 @@ func TestGroupChaos(t *testing.T) {
 		c.missEvery(rapid.SampledFrom([]int{1, 3, 10, 1000}).Draw(rt, "reads for each miss"))
 		alice, others := phones[0], phones[1:]
 		phone, shard := rapid.SampledFrom(others), rapid.Uint32Range(1, 2)
+		var ids [][]byte
 		rt.Repeat(map[string]func(*rapid.T){
-			"level":  func(*rapid.T) { c.level = feature.Newest },
-			"send":   func(*rapid.T) { c.start(team, alice.message("x", 0)) },
+			"level": func(*rapid.T) { c.level = feature.Newest },
+			"send": func(*rapid.T) {
+				ask := alice.message("x", 0)
+				ids = append(ids, ask.GetSend().GetId())
+				c.start(team, ask)
+			},
+			"removal": func(t *rapid.T) {
+				if len(ids) > 0 && c.level >= feature.Recovery {
+					ask := c.removal("alice", team, rapid.SampledFrom(ids).Draw(t, "id"))
+					if ask.GetGroup().GetRemoveMessage().GetFound().GetOrder() != 0 {
+						c.erasing = true
+						c.start(team, ask)
+					}
+				}
+			},
 			"add":    func(t *rapid.T) { c.set("alice", phone.Draw(t, "who").origin.GetUser(), nil) },
 			"remove": func(t *rapid.T) { c.remove("alice", phone.Draw(t, "who").origin.GetUser()) },
 			"connection": func(t *rapid.T) {
@@ -387,7 +401,19 @@ func TestGroupChaos(t *testing.T) {
 			c.after(1500 * time.Millisecond)
 		}
 		log := c.call("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_History{History: &nodepb.GroupHistory{Limit: 256}}}).GetPage()
+		var erased []uint64
+		for _, e := range log.GetEntries() {
+			erased = append(erased, e.GetMessage().GetErases()...)
+		}
+		for _, order := range erased {
+			for _, s := range c.each() {
+				if e, _ := group.ReadEntry(s.rowsOf(group.BranchID(team)), order); e != nil {
+					rt.Fatalf("a branch keeps the removed %v", e)
+				}
+			}
+		}
 		for _, p := range others {
+			p.orders = slices.DeleteFunc(p.orders, func(order uint64) bool { return slices.Contains(erased, order) })
 			if want := ordersFor(p.origin.GetUser(), log.GetEntries()); !slices.Equal(p.orders, want) {
 				rt.Fatalf("%s was shown %v, want %v", p.origin.GetUser(), p.orders, want)
 			}
@@ -395,7 +421,7 @@ func TestGroupChaos(t *testing.T) {
 		alice.connect()
 		c.after(time.Second)
 		for _, e := range log.GetEntries() {
-			owed := e.GetMessage() != nil && len(c.members("alice")) > 1
+			owed := e.GetMessage() != nil && e.GetMessage().GetRemovedBy() == "" && len(c.members("alice")) > 1
 			if owed && alice.receipt.GetDelivered() < e.GetMessage().GetOrder() {
 				rt.Fatalf("the last receipt is %v, after %v", alice.receipt, e)
 			}
@@ -409,11 +435,11 @@ func TestGroupChaos(t *testing.T) {
 // ordersFor lists the orders of a whole log from each event that adds a user to the next that removes it.
 func ordersFor(user string, log []*storepb.Entry) (orders []uint64) {
 	member := false
-	for i, e := range log {
+	for _, e := range log {
 		event := e.GetGroupEvent()
 		named := slices.ContainsFunc(event.GetMembers(), func(m *storepb.GroupMember) bool { return m.GetUser() == user })
 		if member = member || named; member {
-			orders = append(orders, uint64(i+1))
+			orders = append(orders, max(e.GetMessage().GetOrder(), event.GetOrder()))
 		}
 		member = member && !(named && event.GetChange() == storepb.GroupEvent_REMOVED)
 	}

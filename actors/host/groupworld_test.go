@@ -27,6 +27,7 @@ type chat struct {
 	accounts map[string]uint64
 	phones   map[uint64]*phone // by connection
 	term     uint64
+	erasing  bool // a removal may take entries out of a page before it is read
 }
 
 // phone is a linked device. It records what it is shown.
@@ -34,6 +35,7 @@ type phone struct {
 	chat    *chat
 	origin  *nodepb.Origin // its Conn is 0 while offline
 	written uint64
+	pulling bool
 	shown   []string
 	orders  []uint64
 	receipt *storepb.Receipt // the last one by the group
@@ -226,6 +228,7 @@ func (p *phone) read(order uint64) {
 }
 
 func (p *phone) pull() {
+	p.pulling = true
 	p.tell(&nodepb.Pull{Origin: p.origin, After: p.written, MaxEntries: 3, MaxBytes: 1 << 20})
 }
 
@@ -273,16 +276,22 @@ func (c *chat) Deliver(conn uint64, msg proto.Message) {
 		for _, e := range m.GetEntries() {
 			p.show(e)
 		}
-		if !m.GetEnd() {
+		if p.pulling = false; !m.GetEnd() {
 			p.pull()
 		}
 	case *nodepb.Push:
+		if c.erasing && (p.pulling || m.GetPrevious() > p.written) { // as a gateway does at a gap
+			if !p.pulling {
+				p.pull()
+			}
+			return
+		}
 		if m.GetPrevious() != p.written {
 			c.t.Errorf("%v: a push after %d, but %d was written", p.origin, m.GetPrevious(), p.written)
 		}
 		p.show(m.GetEntry())
 	case *nodepb.Notice:
-		p.shown = append(p.shown, m.GetFrom().GetUser()+" types in "+m.GetGroup())
+		p.shown = append(p.shown, m.GetFrom().GetUser()+" types in "+m.GetGroup()+m.GetDraft())
 	}
 }
 

@@ -28,7 +28,7 @@ type JobRunner interface {
 	Finished(shard uint32, queue job.Queue, most int) (numbers []uint64)
 	// SetAside returns the row that a finished job gets in the queue job.Failed, or nil.
 	SetAside(ref job.Ref) *storepb.Job
-	// Withdraw forgets a job of that queue. Finished may still return it.
+	// Withdraw forgets a job that was deleted. Finished may still return it.
 	Withdraw(ref job.Ref)
 	// Cancel forgets all jobs of a shard.
 	Cancel(shard uint32)
@@ -89,6 +89,7 @@ func (qs *jobQueues) reset(s *Shard) {
 	}
 	hooks, push := &qs[job.Webhooks], &qs[job.Push]
 	hooks.capacity, hooks.windowJobs, hooks.windowSize = uint64(s.cfg.WebhookQueue), limits.WebhookWindow, limits.WebhookWindowSize
+	hooks.taken = map[uint64]bool{}
 	failed := &qs[job.Failed]
 	failed.capacity, failed.windowJobs, failed.windowSize, failed.taken = hooks.capacity, limits.WebhookWindow, limits.FailedWindowSize, map[uint64]bool{}
 	// A push that waits for a retry must not keep later ones out of the window.
@@ -142,6 +143,8 @@ func (qs *jobQueues) change(b *batch, e actor.Effect) {
 	switch e := e.(type) {
 	case actor.Enqueue:
 		qs[e.Queue].enqueue(b, e)
+	case actor.DropJob:
+		qs[e.Queue].take(b, e.Number, e.Job)
 	case actor.TakeFailed:
 		if qs[job.Failed].take(b, e.Number, e.Job) && e.Retry {
 			j := proto.CloneOf(e.Job)
@@ -279,7 +282,7 @@ func (q *jobQueue) deleteFinished() {
 		i, ok := q.find(number)
 		aside := s.cfg.Jobs.SetAside(q.ref(number))
 		if !ok {
-			invariant.Check(q.id == job.Failed, "host: job %d has finished without being started", number)
+			invariant.Check(q.id != job.Push, "host: job %d has finished without being started", number)
 			continue // it was taken
 		}
 		j := &q.window[i]

@@ -23,6 +23,8 @@ type Metrics struct {
 
 	dropBatch, dropBusy, dropInput, dropStep, dropTerm, dropWatch prometheus.Counter
 
+	displaced prometheus.Counter
+
 	jobs, jobBytes [job.Queues]prometheus.Gauge
 }
 
@@ -50,6 +52,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 		Restarts:       counter("restarts_total", "Actors restarted after a panic."),
 		Reads:          counter("reads_total", "Batches that changed nothing and waited for a ReadIndex."),
 		Held:           counter("held_total", "Attempts to propose a batch that Raft refused."),
+		displaced:      counter("history_displaced_total", "Messages deleted from a history at history-quota."),
 		BatchMutations: histogram("batch_mutations", "Mutations per proposed batch.", 1, 2),
 		BatchBytes:     histogram("batch_bytes", "Bytes per proposed batch.", 64, 4),
 		Drops: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -72,7 +75,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 	}
 	if with != nil {
 		with.MustRegister(m.Live, m.Hibernated, m.RowBytes, m.OutboxDepth, m.Activations, m.Hibernations,
-			m.Restarts, m.Reads, m.Held, m.BatchMutations, m.BatchBytes, m.Drops, jobs, jobBytes)
+			m.Restarts, m.Reads, m.Held, m.BatchMutations, m.BatchBytes, m.Drops, m.displaced, jobs, jobBytes)
 	}
 	return m
 }

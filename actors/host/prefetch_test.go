@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -158,6 +159,29 @@ func TestQueueOfAnActorThatWaitsForRows(t *testing.T) {
 		t.Errorf("%d reads, want one for the first sender and one for the rest", reads)
 	}
 	w.mustTrace("30 < sent 1 ", fmt.Sprintf("30 < sent %d ", 2*limits.ActorQueue))
+}
+
+// A group's pushes cannot be refused, and keep coming while a member's read hangs.
+func TestPushesBeyondTheQueueBecomeOneWake(t *testing.T) {
+	w := newColdTalk(t)
+	w.send()
+	w.sendFrom("carol", 1)
+	for range limits.ActorQueue + 2*limits.BatchMutations {
+		for _, id := range []string{"g_a", "g_b"} {
+			if err := w.shards[2].Tell("bob2", group.Push{Group: id}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	waiting := w.shards[2].actors.find("bob2").waiting
+	if most := limits.ActorQueue + limits.BatchMutations + 2; len(waiting) > most {
+		t.Errorf("%d inputs wait, want %d at most", len(waiting), most)
+	}
+	for _, id := range []string{"g_a", "g_b"} {
+		if !slices.Contains(waiting, actor.Input(group.Wake{Group: id})) {
+			t.Errorf("the member will not catch up with %s", id)
+		}
+	}
 }
 
 // An actor that waits for rows may be ahead of a batch that is dropped meanwhile.

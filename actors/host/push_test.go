@@ -32,8 +32,23 @@ type recordingUser struct {
 	chat *pushChat
 }
 
+func (u recordingUser) loses(in actor.Input) bool {
+	switch in.(type) {
+	case group.Push, group.Offer, group.Wake:
+		return u.chat.losePush
+	}
+	return false
+}
+
+func (u recordingUser) Prepare(in actor.Input, rows actor.Rows) error {
+	if u.loses(in) {
+		return nil
+	}
+	return u.State.Prepare(in, rows)
+}
+
 func (u recordingUser) Step(ctx actor.Context, in actor.Input) actor.Output {
-	if _, ok := in.(group.Push); (ok || tentative(in)) && u.chat.losePush {
+	if u.loses(in) {
 		return actor.Output{}
 	}
 	out := u.State.Step(ctx, in)

@@ -81,7 +81,12 @@ func (q *queries) drop(to connActor) {
 // session may wait for one query of each actor.
 func (q *queries) answer(x pending, e actor.ReadRows) {
 	s, to := q.shard, connActor{e.Conn, x.actor}
-	switch msg, ok := q.try(x.actor, e.Query); {
+	var msg proto.Message
+	ok := false
+	if !e.OffLoop || s.cfg.Cache == nil {
+		msg, ok = q.try(x.actor, e.Query)
+	}
+	switch {
 	case s.failed != nil:
 	case ok:
 		q.send(to, msg)

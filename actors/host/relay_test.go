@@ -278,3 +278,24 @@ func TestUnencodableOutputTakesNothing(t *testing.T) {
 		t.Errorf("%d numbers were assigned", got)
 	}
 }
+
+// A drain waits for the steps from before it and for no later one, and ends with the term.
+func TestDrain(t *testing.T) {
+	w := newWorld(t)
+	w.lead(1)
+	s := w.shards[1]
+	send := func(n uint32) {
+		w.tell("alice", sendTo(7, n, "copy bob2 hello"))
+		s.commit()
+	}
+	send(1)
+	check := s.Drain()
+	waiting := fmt.Sprint(check())
+	w.settle()
+	send(2)
+	taken := fmt.Sprint(check())
+	w.lead(2)
+	if deposed := fmt.Sprint(check()); waiting != "false true" || taken != "true true" || deposed != "false false" {
+		t.Errorf("waiting: %s; taken: %s; deposed: %s", waiting, taken, deposed)
+	}
+}

@@ -24,11 +24,12 @@ type Shard struct {
 	prefix   []byte // of its rows
 
 	// State of the replica.
-	failed  error // the store is damaged; the shard does nothing more
-	term    uint64
-	leading bool
-	epoch   uint64 // changes when a term begins or ends, and voids the reads under way
-	era     actor.Era
+	failed    error // the store is damaged; the shard does nothing more
+	term      uint64
+	leading   bool
+	postponed uint64 // the term that waits for Config.MayLead, or 0
+	epoch     uint64 // changes when a term begins or ends, and voids the reads under way
+	era       actor.Era
 
 	// Parts whose state ends with the term.
 	sessions   uint32 // counter of the last Context.Session
@@ -160,6 +161,11 @@ func (s *Shard) Lead(term uint64) {
 	if s.failed != nil {
 		return
 	}
+	if s.cfg.MayLead != nil && !s.cfg.MayLead() {
+		s.postponed = term
+		return
+	}
+	s.postponed = 0
 	s.reset()
 	fetch(s, s.readState, func(stored storedState) {
 		s.term, s.era, s.relay, s.leading = term, stored.era, stored.relay, true
@@ -191,6 +197,7 @@ func (s *Shard) readState(rows *actorRows) (storedState, error) {
 
 // Follow ends the term. The outcome of the batch in flight is unknown.
 func (s *Shard) Follow() {
+	s.postponed = 0
 	if s.epoch++; !s.leading {
 		return
 	}
@@ -225,6 +232,9 @@ const slowTick = 100
 // Tick does a bounded amount of due work: deadlines, hibernation, jobs and repeats of
 // unconfirmed steps. Call it every 10 to 100 ms.
 func (s *Shard) Tick() {
+	if s.postponed != 0 {
+		s.Lead(s.postponed)
+	}
 	if !s.Leading() {
 		return
 	}

@@ -8,13 +8,15 @@ import (
 )
 
 // sweeper scans the store for the deadlines of actors that have no timer. After
-// a change of leader no actor has one.
+// a change of leader no actor has one. After history was shortened their timers are too late.
 type sweeper struct {
 	shard   *Shard
 	busy    bool   // a pass is under way
 	after   string // the last actor that it visited
 	began   uint64
-	reading bool // a worker has its next actors
+	reading bool            // a worker has its next actors
+	history actor.Retention // as last seen
+	all     bool            // the pass also visits actors that have a timer
 }
 
 // swept is an actor whose deadline is looked up.
@@ -32,6 +34,12 @@ func (s *Shard) Sweep(actors int) (more bool) {
 		return false
 	}
 	w.began = min(w.began, now) // the clock may have been set back
+	if history := s.cfg.History(); !w.reading {
+		if history.Stricter(w.history) {
+			w.busy, w.began, w.all = false, 0, true
+		}
+		w.history = history
+	}
 	if !w.busy && (w.began == 0 || now >= w.began+uint64(s.cfg.SweepEvery.Milliseconds())) {
 		w.busy, w.after, w.began = true, "", now
 	}
@@ -62,37 +70,42 @@ func (w *sweeper) visit(ids []string, more bool) {
 		w.after = id
 		if n := t.records.find(id); n == 0 {
 			list = append(list, swept{id: id})
-		} else if w.lacksTimer(n) {
+		} else if a := t.of(n); a != nil {
+			if w.all {
+				t.arm(a)
+			}
+		} else if w.all || t.records.at(n).timer == 0 {
 			list = append(list, swept{id: id, attachments: t.records.attached(n, nil)})
 		}
 	}
-	fetch(s, func(rows *actorRows) ([]swept, error) { return list, readDeadlines(rows, s.cfg.Kinds, list) }, func(list []swept) {
-		w.busy, w.reading = more, false
+	history := w.history
+	fetch(s, func(rows *actorRows) ([]swept, error) { return list, readDeadlines(rows, s.cfg.Kinds, history, list) }, func(list []swept) {
+		w.busy, w.reading, w.all = more, false, w.all && more
 		for _, x := range list {
 			switch n := t.records.find(x.id); {
 			case x.deadline == 0 || x.deadline >= t.horizon():
 			case n == 0:
 				t.wakeAt(t.records.add(x.id), x.deadline)
-			case w.lacksTimer(n):
+			case w.sleepsPast(n, x.deadline):
 				t.wakeAt(n, x.deadline)
 			}
 		}
 	})
 }
 
-func (w *sweeper) lacksTimer(record uint32) bool {
+func (w *sweeper) sleepsPast(record uint32, deadline uint64) bool {
 	r := w.shard.actors.records.at(record)
-	return r.slot == 0 && r.timer == 0
+	return r.slot == 0 && (r.timer == 0 || w.shard.actors.wheel.due(r.timer) > deadline+wheelTick)
 }
 
-func readDeadlines(rows actor.Rows, kinds actor.Kinds, list []swept) error {
+func readDeadlines(rows actor.Rows, kinds actor.Kinds, history actor.Retention, list []swept) error {
 	for i, x := range list {
 		if kind := kinds.Of(x.id); kind != nil {
 			core, err := kind.Load(x.id, rows.Local(x.id), x.attachments)
 			if err != nil {
 				return fmt.Errorf("load %s %q: %w", kind.Name, x.id, err)
 			}
-			list[i].deadline = core.Deadline()
+			list[i].deadline = deadlineOf(core, history)
 		}
 	}
 	return nil

@@ -61,7 +61,7 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 		due = now + retryDelay // a hibernation that was not possible must not delay the deadline
 	}
 	if a.core != nil {
-		if d := a.core.Deadline(); d != 0 {
+		if d := a.deadline(); d != 0 {
 			due = min(due, d)
 		}
 	}
@@ -80,6 +80,22 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 		r.timer = t.wheel.arm(due, a.record)
 	}
 	a.armed = t.wheel.due(r.timer)
+}
+
+func (a *activation) deadline() uint64 { return deadlineOf(a.core, a.shard.cfg.History()) }
+
+// deadlineOf returns when a core needs a tick, for itself or for its history, or 0.
+func deadlineOf(core actor.Core, history actor.Retention) uint64 {
+	d := core.Deadline()
+	if history == (actor.Retention{}) {
+		return d
+	}
+	if k, ok := core.(actor.Keeper); ok {
+		if due := history.Due(k.OldestHistory()); due != 0 && (d == 0 || due < d) {
+			return due
+		}
+	}
+	return d
 }
 
 // brief reports whether the actor is empty or has had only Brief inputs.

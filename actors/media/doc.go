@@ -9,8 +9,15 @@
 // added before it refers to the id, and never reports that it has stopped. Instead the sweep asks
 // the holders whenever the id's time has run out. So no crash can leak a hold, or lose one.
 //
-// A user's uploads actor has the daily quota, and an index for lookups by hash or name. The
-// index may list an id that is gone, so callers ask the file's actor about each result.
+// A message in a history holds an id too, with one numbered row for each copy of the message. The
+// hold leaves through the outbox in the batch that stores the message, so it arrives late. An id
+// that expires therefore only ends at first, and the hold of an earlier message brings it back.
+// The sweep discards an ended id once every shard has said that its outbox has no such hold.
+// Once in each time to live, the sweep asks about every hold, and drops those whose messages are gone.
 //
-// Neither core talks to other actors. Package cluster/media drives them, and stores the bytes.
+// A user's uploads actor has the daily quota, and an index for lookups by hash or name. The
+// index may list an id that is gone, so callers ask the file's actor about each result. For
+// exports it also has a row for every id that exists, which the files add and delete.
+//
+// Package cluster/media drives both cores, and stores the bytes.
 package media

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -41,11 +42,14 @@ func loadIDs(c core, rows actor.Rows) (*file, error) {
 func (f *file) Empty() bool { return f.file == nil }
 
 func (f *file) Step(ctx actor.Context, in actor.Input) actor.Output {
-	return f.step(ctx, in, f.expire, f.handle)
+	return f.step(ctx, in, f)
 }
 
-// held reports whether an id is a picture or in a vault. It then lives until a Release.
-func held(row *storepb.MediaRow) bool { return len(row.GetHolders()) > 0 || row.GetVaults() > 0 }
+// held reports whether an id is a picture, in a vault or in a history, or has ended and waits for
+// late holds. No Tick then removes it.
+func held(row *storepb.MediaRow) bool {
+	return len(row.GetHolders()) > 0 || row.GetVaults() > 0 || inHistory(row) && row.GetEnded() == 0 || row.GetEnded() > deleted
+}
 
 func expired(row *storepb.MediaRow, now uint64) bool { return row.GetExpires() <= now && !held(row) }
 
@@ -58,7 +62,7 @@ func (f *file) schedule(row *storepb.MediaRow) {
 func (f *file) expire(now uint64) {
 	for _, id := range slices.Sorted(maps.Keys(f.ids)) {
 		if row := f.ids[id]; expired(row, now) {
-			f.remove(id)
+			f.end(id)
 		} else {
 			f.schedule(row)
 		}
@@ -69,14 +73,13 @@ func (f *file) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	r := ask.GetFile()
 	id := r.GetId()
 	row := f.ids[id]
-	usable := row != nil && !row.GetPending()
 	var refusal *nodepb.Fault
 	var vaults []string
 	switch {
 	case r.GetDescribe() != nil:
 	case r.GetReserve() != nil:
 		refusal = f.reserve(id, r.GetReserve())
-	case row == nil, !usable && r.GetConfirm() == nil && r.GetDelete() == nil:
+	case !visible(row, r):
 		refusal = fault.New(fault.NotFound, "", "id: there is no such media; it may have expired or been deleted")
 	case r.GetGet() != nil:
 	case r.GetConfirm() != nil:
@@ -89,6 +92,15 @@ func (f *file) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 		refusal = f.holdForVault(id, r.GetHold())
 	case r.GetListVaults() != nil:
 		vaults = slices.Sorted(maps.Keys(f.vaults[id]))
+	case r.GetListMessages() != nil:
+		f.effect(actor.ReadRows{Query: messagesQuery{ask, row}})
+		return nil, nil
+	case r.GetDropMessages() != nil:
+		f.dropMessages(id, r.GetDropMessages())
+	case r.GetDiscard() != nil:
+		f.remove(id)
+	case r.GetTakeDown() != nil:
+		f.takeDown(id)
 	case r.GetDelete() == nil:
 		refusal = unknownRequest()
 	case row.GetOwner() != r.GetDelete().GetOwner() || row.GetAccount() != r.GetDelete().GetAccount():
@@ -97,6 +109,31 @@ func (f *file) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 		f.remove(id)
 	}
 	return &nodepb.Answer{Body: &nodepb.Answer_Media{Media: &nodepb.MediaView{Id: id, File: f.file, Row: f.ids[id], Vaults: vaults}}}, refusal
+}
+
+// visible reports whether an id exists for a request.
+func visible(row *storepb.MediaRow, r *nodepb.FileRequest) bool {
+	switch {
+	case row == nil:
+		return false
+	case r.GetDelete() != nil, r.GetTakeDown() != nil:
+		return true
+	case r.GetDiscard() != nil:
+		return row.GetEnded() != 0 && row.GetEnded() == r.GetDiscard().GetEnded()
+	}
+	return row.GetEnded() == 0 && (!row.GetPending() || r.GetConfirm() != nil)
+}
+
+// takeDown removes the next ids. The named one goes last, so that an interrupted call can be repeated.
+func (f *file) takeDown(id string) {
+	for _, other := range slices.Sorted(maps.Keys(f.ids)) {
+		if other != id && len(f.out.Mutations) < limits.TakeDownRows {
+			f.remove(other)
+		}
+	}
+	if len(f.ids) == 1 {
+		f.remove(id)
+	}
 }
 
 func (f *file) reserve(id string, r *nodepb.FileRequest_Reserve) *nodepb.Fault {
@@ -141,8 +178,8 @@ func (f *file) release(id string, r *nodepb.FileRequest_Release) {
 		f.dropHolds(id, r.GetVaults())
 	}
 	holders := slices.DeleteFunc(slices.Clone(row.GetHolders()), func(h string) bool { return slices.Contains(unused, h) })
-	if len(holders) == 0 && len(f.vaults[id]) == 0 {
-		f.remove(id)
+	if len(holders) == 0 && len(f.vaults[id]) == 0 && !inHistory(row) {
+		f.end(id)
 		return
 	}
 	f.renew(id, holders)
@@ -163,10 +200,16 @@ func (f *file) renewUntil(id string, holders []string, expires uint64) {
 func copyRow(r *storepb.MediaRow) *storepb.MediaRow {
 	return &storepb.MediaRow{
 		Owner: r.GetOwner(), Account: r.GetAccount(), Type: r.GetType(), Name: r.GetName(), ContentType: r.GetContentType(), Created: r.GetCreated(),
+		Expires: r.GetExpires(), Holders: r.GetHolders(), Vaults: r.GetVaults(),
+		FirstMessage: r.GetFirstMessage(), NextMessage: r.GetNextMessage(), Review: r.GetReview(), Ended: r.GetEnded(), Listed: r.GetListed(),
 	}
 }
 
 func (f *file) store(id string, row *storepb.MediaRow) {
+	if !row.GetListed() && !row.GetPending() && f.ctx.Level >= feature.Recovery {
+		row.Listed = true
+		f.tellOwner(id, row, false)
+	}
 	f.ids[id] = row
 	f.schedule(row)
 	f.put(idRow, id, row)
@@ -175,6 +218,12 @@ func (f *file) store(id string, row *storepb.MediaRow) {
 // remove deletes an id, and the file's row with the last one.
 func (f *file) remove(id string) {
 	f.dropHolds(id, slices.Sorted(maps.Keys(f.vaults[id])))
+	if !f.dropAllMessages(id) {
+		return
+	}
+	if row := f.ids[id]; row.GetListed() {
+		f.tellOwner(id, row, true)
+	}
 	delete(f.ids, id)
 	f.put(idRow, id, nil)
 	if len(f.ids) == 0 {
@@ -183,7 +232,7 @@ func (f *file) remove(id string) {
 	}
 }
 
-// ConfirmedIDs reads the usable ids of a file from its actor's rows.
+// ConfirmedIDs reads the confirmed ids of a file from its actor's rows.
 func ConfirmedIDs(rows actor.Rows) (views []*nodepb.MediaView, err error) {
 	f, err := loadIDs(core{}, rows)
 	for id, row := range f.ids {

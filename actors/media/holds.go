@@ -84,7 +84,7 @@ func RestoreHold(rows actor.Rows, id, user string) (actor.Output, error) {
 	_, holds, holdErr := rows.Get(byte(holdRow), []byte(id+user))
 	data, exists, idErr := rows.Get(byte(idRow), []byte(id))
 	row := &storepb.MediaRow{}
-	if err := cmp.Or(holdErr, idErr, row.UnmarshalVT(data)); err != nil || holds || !exists || row.GetPending() {
+	if err := cmp.Or(holdErr, idErr, row.UnmarshalVT(data)); err != nil || holds || !exists || row.GetPending() || row.GetEnded() != 0 {
 		return actor.Output{}, err
 	}
 	c := core{id: ident.ActorOfMedia(id)}

@@ -13,6 +13,7 @@ import (
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // Kinds of rows.
@@ -22,6 +23,10 @@ const (
 	holdRow     mailbox.Kind = 'V' // of a file; media id, user: VaultHoldRow
 	uploaderRow mailbox.Kind = 'Q' // of uploads; no suffix: UploaderRow
 	uploadRow   mailbox.Kind = 'U' // of uploads; media id: UploadRow
+
+	// From feature level Recovery on.
+	messageRow mailbox.Kind = 'Z' // of a file; media id, number 8: MessageHold
+	ownedRow   mailbox.Kind = 'Z' // of uploads; account 8, media id: empty
 )
 
 // Settings apply to all media records.
@@ -46,7 +51,8 @@ func Kinds(set Settings) actor.Kinds {
 	}
 }
 
-// core is what both kinds share. Each loads all its rows at activation.
+// core is what both kinds share. Each loads its rows at activation, except those of kind Z,
+// which only queries read.
 type core struct {
 	id  string
 	set *Settings
@@ -63,27 +69,40 @@ func (*core) Idle() bool                            { return true }
 func (*core) Attachments() []actor.Attachment       { return nil }
 func (c *core) Deadline() uint64                    { return c.deadline }
 
-// step gives a Tick to expire, and a request to handle.
-func (c *core) step(ctx actor.Context, in actor.Input, expire func(now uint64), handle func(*nodepb.Ask) (*nodepb.Answer, *nodepb.Fault)) actor.Output {
+// inputs are what a kind does with a Tick, a relayed step and a request.
+type inputs interface {
+	expire(now uint64)
+	take(step *storepb.MediaStep)
+	// handle returns nothing if a query answers.
+	handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault)
+}
+
+func (c *core) step(ctx actor.Context, in actor.Input, kind inputs) actor.Output {
 	c.ctx, c.out = ctx, actor.Output{}
 	switch m := in.(type) {
 	case actor.Tick:
 		c.deadline = 0
-		expire(m.Expiry)
+		kind.expire(m.Expiry)
+	case actor.Relayed:
+		kind.take(m.Step.GetMedia())
 	case *nodepb.Ask:
 		var a *nodepb.Answer
 		f := ctx.Level.Require(feature.Media, "media")
 		if f == nil {
-			a, f = handle(m)
+			a, f = kind.handle(m)
 		}
 		if f != nil {
 			a = &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: f}}
 		}
-		a.Request = m.GetRequest()
-		c.out.Effects = append(c.out.Effects, actor.ToConn{Msg: a})
+		if a != nil {
+			a.Request = m.GetRequest()
+			c.effect(actor.ToConn{Msg: a})
+		}
 	}
 	return c.out
 }
+
+func (c *core) effect(e actor.Effect) { c.out.Effects = append(c.out.Effects, e) }
 
 func (c *core) expiresAt(t uint64) {
 	if c.deadline == 0 || t < c.deadline {

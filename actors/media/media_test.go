@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,16 +24,21 @@ type stored struct {
 	id   string
 	rows map[string][]byte
 	now  uint64
+
+	history actor.Retention
+	relayed []*storepb.Step
 }
 
 func newStored(t *testing.T, id string) *stored {
 	return &stored{t: t, id: id, rows: map[string][]byte{}, now: 100 * dayMillis}
 }
 
-func (s *stored) Scan(kind byte, _, _ []byte, fn func(suffix, value []byte) error) error {
+func (s *stored) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
 	for _, key := range slices.Sorted(maps.Keys(s.rows)) {
-		if key[0] == kind {
-			if err := fn([]byte(key[1:]), s.rows[key]); err != nil {
+		if key[0] == kind && strings.HasPrefix(key[1:], string(prefix)) && key[1:] >= string(from) {
+			if err := fn([]byte(key[1:]), s.rows[key]); err == actor.SkipRest {
+				break
+			} else if err != nil {
 				return err
 			}
 		}
@@ -49,7 +55,12 @@ func (s *stored) load() actor.Core {
 }
 
 func (s *stored) step(in actor.Input) actor.Output {
-	out := s.load().Step(actor.Context{Now: s.now, Expiry: s.now, Level: feature.Recovery}, in)
+	out := s.load().Step(actor.Context{Now: s.now, Expiry: s.now, Level: feature.Recovery, History: s.history}, in)
+	for _, e := range out.Effects {
+		if relay, ok := e.(actor.Relay); ok {
+			s.relayed = append(s.relayed, relay.Step)
+		}
+	}
 	for _, m := range out.Mutations {
 		if row := m.GetRow(); row.Value == nil {
 			delete(s.rows, string(row.GetKey()))
@@ -70,7 +81,16 @@ func (s *stored) after(d time.Duration) {
 
 func (s *stored) ask(code string, ask *nodepb.Ask) *nodepb.Answer {
 	s.t.Helper()
-	a := s.step(ask).Effects[0].(actor.ToConn).Msg.(*nodepb.Answer)
+	var a *nodepb.Answer
+	for _, e := range s.step(ask).Effects {
+		switch e := e.(type) {
+		case actor.ToConn:
+			a = e.Msg.(*nodepb.Answer)
+		case actor.ReadRows:
+			m, _ := e.Query.Run(s)
+			a = m.(*nodepb.Answer)
+		}
+	}
 	if a.GetFault().GetCode() != code {
 		s.t.Fatalf("%v: got %v, want the code %q", ask, a, code)
 	}

@@ -35,7 +35,7 @@ func loadUploads(c core, rows actor.Rows) (*uploads, error) {
 func (u *uploads) Empty() bool { return u.uploader == nil }
 
 func (u *uploads) Step(ctx actor.Context, in actor.Input) actor.Output {
-	return u.step(ctx, in, u.expire, u.handle)
+	return u.step(ctx, in, u)
 }
 
 // dayEnd is when the quota in the uploader's row starts again.
@@ -101,6 +101,10 @@ func (u *uploads) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	case *nodepb.UploadsRequest_Find_:
 		if own {
 			view = u.find(b.Find)
+		}
+		if b.Find.GetAll() {
+			u.effect(actor.ReadRows{Query: ownedQuery{ask, view}})
+			return nil, nil
 		}
 	default:
 		refusal = unknownRequest()

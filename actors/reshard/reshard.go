@@ -2,7 +2,7 @@
 // era, which has made groups and branches agree, on stores that no node has opened.
 //
 // Most rows belong to one actor and name no shard. They move with their actor's id: those of
-// users, media records, push tokens and directories. The others need work:
+// users, media records, push tokens, group keys and directories. The others need work:
 //
 //	group, channel   its members' shard numbers change, and it gets new fan-out cursors
 //	branch           it is divided by member, and merged with the parts of other branches

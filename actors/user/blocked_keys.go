@@ -23,7 +23,7 @@ func mayBeKey(m *nodepb.Send) bool { return isSilent(m) && len(m.GetPayloads()) 
 func isWrapped(m *storepb.Message) bool { return string(m.GetPayload()) == blockedEnvelope }
 
 func wrapBlocked(m *storepb.Message) {
-	m.Payload = []byte(blockedEnvelope)
+	m.Payload, m.Media, m.Mentions = []byte(blockedEnvelope), nil, nil
 	for _, p := range m.GetPayloads() {
 		p.Payload = slices.Concat([]byte(blockedEnvelope), p.GetPayload())
 	}

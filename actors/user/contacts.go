@@ -26,7 +26,7 @@ func contactFeature() userFeature {
 		of:     contactsOf,
 		tables: []tableSpec{{kind: contactRow, inUse: (*storepb.AccountRow).GetHasContacts}},
 		handlers: []handler[contacts]{
-			{body: (*nodepb.Ask_SetContact)(nil), level: feature.Media, run: contacts.set},
+			{body: (*nodepb.Ask_SetContact)(nil), from: ownDeviceOrServer, level: feature.Media, run: contacts.set},
 			{body: (*nodepb.Ask_ListContacts)(nil), level: feature.Media, run: contacts.list},
 		},
 		newOwner: contacts.newOwner,
@@ -46,7 +46,7 @@ func (f contacts) set(ask *nodepb.Ask) {
 	user := m.GetUser()
 	was, shown := f.has(user), presenceOf(f.u).visibleTo(user)
 	switch {
-	case m.GetListed() == was && m.GetGeneration() <= f.rows.get(user).GetGeneration():
+	case m.GetListed() == was && m.GetGeneration() <= f.rows.get(user).GetGeneration() && (!was || !ask.GetServer()):
 	case !m.GetListed():
 		f.rows.delete(user)
 	case user == f.u.id:
@@ -56,7 +56,11 @@ func (f contacts) set(ask *nodepb.Ask) {
 		f.u.fail(ask, fault.New(fault.FailedPrecondition, "", "user: you have reached the limit of %d contacts", limits.Contacts))
 		return
 	default:
-		f.rows.set(user, &storepb.ContactRow{Generation: m.GetGeneration()})
+		row := &storepb.ContactRow{Generation: m.GetGeneration(), ByBackend: ask.GetServer()}
+		if f.u.ctx.Level >= feature.Recovery {
+			row.Uncounted = !ask.GetServer() && !lookupsOf(f.u).countedToday(user)
+		}
+		f.rows.set(user, row)
 		if !f.u.account.GetHasContacts() {
 			f.u.account.HasContacts = true
 			f.u.putAccount()

@@ -58,6 +58,22 @@ func viewRequest(at uint64) *nodepb.Ask {
 	return &nodepb.Ask{Body: &nodepb.Ask_ViewStatus{ViewStatus: &nodepb.ViewStatus{Time: at}}}
 }
 
+// Adding an id as a contact must not make its first lookup free, on any day.
+func TestContactsCountOnce(t *testing.T) {
+	w := contactWorld(t, "released")
+	w.level = feature.Recovery
+	w.setContact("before", true)
+	w.setContact("new", true)
+	w.cold("bob", 0, &nodepb.Ask{Body: &nodepb.Ask_ChargeLookup{ChargeLookup: &nodepb.ChargeLookup{Users: []string{"before", "after"}}}})
+	w.setContact("after", true)
+	w.now += dayMillis
+	find := &nodepb.FindStrangers{Users: []string{"released", "before", "after", "new", "other"}}
+	list := w.cold("bob", 0, &nodepb.Ask{Body: &nodepb.Ask_FindStrangers{FindStrangers: find}}).GetContacts()
+	if len(list.GetContacts()) != 1 || !slices.Equal(list.GetUncounted(), []string{"new"}) {
+		t.Errorf("got %v", list)
+	}
+}
+
 // A long contact list must not make messages, or requests about other things, read more.
 func TestContactsAreReadSingly(t *testing.T) {
 	w := contactWorld(t, "u1", "u2", "u3")

@@ -29,7 +29,7 @@ func conversationFeature() userFeature {
 		of:     convListOf,
 		tables: []tableSpec{{kind: muteRow, inUse: (*storepb.AccountRow).GetHasMutes}},
 		handlers: []handler[convList]{
-			{body: (*nodepb.Ask_ListConversations)(nil), level: feature.Jobs, run: convList.list},
+			{body: (*nodepb.Ask_ListConversations)(nil), from: ownDeviceOrServer, level: feature.Jobs, run: convList.list},
 			{body: (*nodepb.Ask_SetMute)(nil), level: feature.Jobs, run: convList.setMute},
 			{body: (*nodepb.Ask_Dismiss)(nil), level: feature.Recovery, run: convList.dismiss},
 		},
@@ -38,7 +38,9 @@ func conversationFeature() userFeature {
 }
 
 func (f convList) list(ask *nodepb.Ask) {
-	f.u.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: f.owner(f.u.ctx.Now), after: ask.GetListConversations().GetAfter()}})
+	owner := f.owner(f.u.ctx.Now)
+	owner.history = historyOf(f.u).view()
+	f.u.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: owner, after: ask.GetListConversations().GetAfter()}})
 }
 
 // peerKey sorts like the keys of a conversation's other rows.

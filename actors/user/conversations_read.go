@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -26,6 +27,7 @@ type listOwner struct {
 	created, startTime uint64 // as in storepb.AccountRow
 	now                uint64
 	lastRefs           map[string]uint64 // by group: the newest order that the mailbox refers to
+	history            history.View      // empty for a badge
 }
 
 func (f convList) owner(now uint64) listOwner {
@@ -256,16 +258,24 @@ func (r *listReader) fillDirect(c *nodepb.ConversationSummary, w *storepb.Waterm
 	}
 	if last > 0 && (r.startTime == 0 || received > r.startTime) { // or else they were for a former owner of the name
 		c.Time, c.Order = received, last
+		c.Accepted = ranges.LastOutside(w.GetUncounted(), w.GetRead()) > 0
 		if read := w.GetRead(); last > read && peer != r.id {
 			c.Unread = countUnread(never, w.GetDismissed(), read, last)
 		}
 	}
+	if len(w.GetUndelivered()) > 0 { // the history also has the messages that no device got
+		kept, err := r.history.Latest(r.rows, peer)
+		if err != nil {
+			return false, err
+		}
+		c.Time = max(c.GetTime(), kept.GetMessage().GetTime())
+	}
 	sent, sentErr := getRow[storepb.SentRow](r.rows, mailbox.Sent, mailbox.Peer(peer))
 	if sent == nil || sent.GetAccount() != r.created {
-		return c.GetOrder() > 0 || c.GetMuted(), sentErr
+		return c.GetOrder() > 0 || c.GetTime() > 0 || c.GetMuted(), sentErr
 	}
 	receipt, err := getRow[storepb.ReceiptRow](r.rows, mailbox.Receipt, mailbox.ReceiptSuffix(peer, peer))
-	c.Time = max(c.GetTime(), sent.GetTime(), receipt.GetTime())
+	c.Time, c.Accepted = max(c.GetTime(), sent.GetTime(), receipt.GetTime()), true
 	return true, err
 }
 

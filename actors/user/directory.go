@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/invariant"
@@ -49,8 +50,13 @@ func (d *directory) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 	case *nodepb.Ask_ListUsers:
 		out.Effects = append(out.Effects, actor.ReadRows{Query: userQuery{request: ask.GetRequest(), after: m.ListUsers.GetAfter()}})
 		return out
+	case *nodepb.Ask_CheckHolds:
+		out.Effects = append(out.Effects, actor.ReadRows{Query: history.OutboxQuery{Ask: ask}, OffLoop: true})
+		return out
 	case *nodepb.Ask_FailedJobs:
 		return failedJobs(ctx.Rows.Local(""), ask)
+	case *nodepb.Ask_DropEvents:
+		return dropEvents(ctx.Rows.Local(""), ask)
 	case *nodepb.Ask_NameIndex:
 		if m.NameIndex.GetComplete() && !d.indexed {
 			row, err := mailbox.RowOf(d.id, indexedRow, nil, &emptypb.Empty{})

@@ -1,10 +1,13 @@
 package user
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -34,6 +37,35 @@ func failedJobs(own actor.Rows, ask *nodepb.Ask) actor.Output {
 		}
 		return nil
 	})
+	if err != nil {
+		return actor.Output{Err: err}
+	}
+	st.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_FailedJobs{FailedJobs: list}})
+	return st.out
+}
+
+// dropEvents deletes the webhook events of a removed message from one page of a queue.
+func dropEvents(own actor.Rows, ask *nodepb.Ask) actor.Output {
+	var st step
+	m, list, size := ask.GetDropEvents(), &nodepb.FailedJobList{}, 0
+	prefix := []byte{byte(m.GetQueue())}
+	queue, err := getRow[storepb.JobQueueRow](own, mailbox.JobQueue, prefix)
+	if err == nil && queue.GetJobs() > 0 {
+		from := slices.Concat(prefix, mailbox.U64(max(m.GetAfter(), queue.GetDeleted())+1))
+		err = own.Scan(byte(mailbox.Job), prefix, from, func(suffix, value []byte) error {
+			number := binary.BigEndian.Uint64(suffix[len(prefix):])
+			j, e := &storepb.Job{}, &storepb.WebhookEvent{}
+			if bytes.Contains(value, m.GetId()) && j.UnmarshalVT(value) == nil && e.UnmarshalVT(j.GetBody()) == nil &&
+				cmp.Or(e.GetGroup(), e.GetUser()) == m.GetTo() && e.GetMessage().GetFrom() == m.GetAuthor() && bytes.Equal(dedup.Subject(e.GetMessage()), m.GetId()) {
+				st.effect(actor.DropJob{Queue: job.Queue(m.GetQueue()), Number: number, Job: j})
+			}
+			if size += len(value); size >= limits.PageBytes {
+				list.Next = number
+				return actor.SkipRest
+			}
+			return nil
+		})
+	}
 	if err != nil {
 		return actor.Output{Err: err}
 	}

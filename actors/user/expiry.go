@@ -44,10 +44,17 @@ func (cs *conversations) loadExpiring(now uint64) {
 // expire deletes the entries that have expired by a time.
 func (ix *index) expire(now uint64) {
 	ix.u.convs.loadExpiring(now)
+	ix.dropWhere(func(it item) bool {
+		return it.expires != 0 && it.expires <= now && !(ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked)
+	})
+}
+
+// dropWhere deletes entries, whose conversations must be in memory. Those that no device has acked are undelivered.
+func (ix *index) dropWhere(match func(item) bool) {
 	var gone []uint64
 	var moved []string
 	ix.items = slices.DeleteFunc(ix.items, func(it item) bool {
-		if it.expires == 0 || it.expires > now || ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked {
+		if !match(it) {
 			return false
 		}
 		gone = append(gone, it.seq)

@@ -15,9 +15,9 @@ import (
 // features registers the features. Each is one type, in a file of its own.
 func features() []userFeature {
 	return []userFeature{
-		accountFeature(), deviceFeature(), skipFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(),
-		operatorFeature(), contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(), vaultFeature(),
-		lookupFeature(),
+		accountFeature(), deviceFeature(), skipFeature(), profileFeature(), messageFeature(), rewriteFeature(), blockFeature(), groupFeature(), nameFeature(),
+		operatorFeature(), removalFeature(), contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(), vaultFeature(),
+		lookupFeature(), relationFeature(), historyFeature(), timerFeature(), exportFeature(),
 	}
 }
 

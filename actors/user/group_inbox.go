@@ -161,6 +161,7 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 		if e.GetSeq() <= c.lastOrder {
 			continue
 		}
+		removalsOf(g.u).dropRefs(c, e.GetMessage().GetErases())
 		c.lastOrder = e.GetSeq()
 		m := e.GetMessage()
 		ref := &storepb.GroupRef{Group: c.peer, Order: e.GetSeq(), Size: uint32(e.SizeVT()), Receipted: m != nil && m.GetFrom() != g.u.id}
@@ -174,6 +175,7 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 			g.u.convs.uncountEntry(c, e)
 		}
 		switch {
+		case group.OnlyErases(m):
 		case e.GetExpires() <= g.u.ctx.Expiry:
 			if ref.GetReceipted() {
 				c.lose(e.GetSeq())

@@ -10,7 +10,7 @@ import (
 // A group needs its members' status to choose a new owner, and to tell whose acks to wait for.
 
 func (f memberships) status() *storepb.MemberStatus {
-	return &storepb.MemberStatus{Banned: f.u.account.GetBanned(), NoDevice: len(f.u.devices.list) == 0}
+	return &storepb.MemberStatus{Banned: f.u.account.GetBanned(), NoDevice: len(f.u.devices.list) == 0, Bot: f.u.account.GetProfile().GetBot()}
 }
 
 func (f memberships) relayStatus(id string, account uint64, s *storepb.MemberStatus) {

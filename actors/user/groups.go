@@ -57,6 +57,9 @@ func (f memberships) reserve(ask *nodepb.Ask) {
 	case !f.u.exists():
 		f.u.fail(ask, fault.New(fault.NotFound, "", "user: there is no such user"))
 		return
+	case !ask.GetServer() && ask.GetAsker() != f.u.id && !presenceOf(f.u).admits(f.u.account.GetProfile().GetGroups(), ask.GetAsker()):
+		f.u.fail(ask, fault.New(fault.PermissionDenied, fault.ReasonPrivacy, "user: this user's privacy setting does not let you add them; send an invitation instead"))
+		return
 	case f.u.ignores(ask.GetAsker()) && !ask.GetServer():
 		f.u.fail(ask, fault.New(fault.PermissionDenied, "", "user: you cannot add this user; send an invitation instead"))
 		return

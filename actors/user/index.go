@@ -5,6 +5,8 @@ import (
 	"sort"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/actors/group"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -40,10 +42,13 @@ type item struct {
 	acked   bool // by any device
 	group   bool // a reference into the log of the group peer; it counts only in the quota for those
 
+	encrypted bool // a direct message of kind ENCRYPTED
 	perDevice bool // a message with a payload for each device
 	wrapped   bool // such a message from a blocked user; see blocked_keys.go
+	exempt    bool // see byBackend
 
 	encryptedAt uint64 // see keyless.go
+	subject     uint64 // see subjectOf
 }
 
 // needsConv reports whether the entry's conversation must be in memory to remove it.
@@ -70,7 +75,11 @@ func itemOf(user string, e *storepb.Entry) item {
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
 		it.perDevice = len(b.Message.GetPayloads()) > 0
 		it.wrapped = it.perDevice && isWrapped(b.Message)
-		if b.Message.GetFrom() != user || b.Message.GetPeer() == user {
+		it.exempt = byBackend(b.Message)
+		it.subject, it.encrypted = subjectOf(dedup.Subject(b.Message)), dedup.IsEncrypted(b.Message)
+		if group.IsGroup(it.peer) { // see takeFormer
+			it.kind, it.exempt = itemEvent, true
+		} else if b.Message.GetFrom() != user || b.Message.GetPeer() == user {
 			it.kind = itemInbound
 		}
 	case *storepb.Entry_GroupRef:
@@ -98,7 +107,7 @@ func (x *usage) count(it item, by int) {
 	case it.kind == itemCopy:
 		x.copies.entries += by
 		x.copies.bytes += by * int(it.size)
-	default:
+	case !it.exempt:
 		x.entries += by
 		x.bytes += by * int(it.size)
 	}

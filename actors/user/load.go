@@ -30,6 +30,7 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 		}
 	}
 	u.header.load(&l)
+	historyOf(u).load(&l)
 	for _, tb := range k.tables {
 		// An empty table is complete, so a user without blocks or groups pays for no further read.
 		if tb.inUse != nil && tb.inUse(u.account) || slices.Contains(u.header.tables, byte(tb.kind)) {

@@ -55,6 +55,24 @@ func (f lookups) digest(user string) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
+func (f lookups) countedToday(user string) bool {
+	_, _, digests := f.today()
+	_, counted := slices.BinarySearch(digests, f.digest(user))
+	return counted
+}
+
+// markContacts makes the contacts among these users free from now on.
+func (f lookups) markContacts(users []string) {
+	rows := contactsOf(f.u).rows
+	rows.count() // one scan, instead of a read for each id
+	for _, user := range users {
+		if row := rows.get(user); row.GetUncounted() {
+			row.Uncounted = false
+			rows.set(user, row)
+		}
+	}
+}
+
 func (f lookups) charge(ask *nodepb.Ask) {
 	m := ask.GetChargeLookup()
 	day, used, digests := f.today()
@@ -77,6 +95,7 @@ func (f lookups) charge(ask *nodepb.Ask) {
 	if ids > 0 {
 		if remembers {
 			f.counted.set("", &storepb.LookupRow{Digests: digests})
+			f.markContacts(m.GetUsers())
 		}
 		f.u.account.LookupDay, f.u.account.LookedUp = day, used+ids
 		f.u.putAccount()
@@ -92,7 +111,11 @@ func (f lookups) findStrangers(ask *nodepb.Ask) {
 	contacts.rows.count() // one scan, instead of a read and a remembered key for each id
 	for _, user := range ask.GetFindStrangers().GetUsers() {
 		_, counted := slices.BinarySearch(digests, f.digest(user))
-		if !counted && user != f.u.id && !contacts.has(user) && !f.heardFrom(user) {
+		switch contact := contacts.rows.get(user); {
+		case counted || user == f.u.id || contact != nil && !contact.GetUncounted() || f.heardFrom(user):
+		case contact != nil:
+			list.Uncounted = append(list.Uncounted, user)
+		default:
 			list.Contacts = append(list.Contacts, &storepb.Contact{User: user})
 		}
 	}

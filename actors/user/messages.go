@@ -36,7 +36,7 @@ func (f messages) list(ask *nodepb.Ask) {
 	if m.GetPeer() == "" && len(m.GetId()) == 0 {
 		skipsOf(f.u).confirm(d, after)
 	}
-	upTo, end := f.u.index.page(d, after, int(m.GetLimit()), limits.PageBytes)
+	upTo, end := removalsOf(f.u).page(d, after, int(m.GetLimit()), limits.PageBytes)
 	ephemeral := f.u.polls.take(d, m)
 	if m.GetPark() != nil {
 		f.u.push.notePoll(d)

@@ -58,6 +58,9 @@ func (f operator) inspect(ask *nodepb.Ask) {
 		Summary: summaryOf(f.u.id, f.u.account), HasPassword: f.u.account.GetPassword() != "",
 		Entries: uint32(f.u.index.entries), Bytes: uint64(f.u.index.bytes), Blocks: uint32(blocksOf(f.u).rows.count()), //nolint:gosec // bounded by quotas
 	}
+	if f.u.ctx.Level >= feature.Recovery {
+		out.Profile = publicPart(f.u.account.GetProfile())
+	}
 	for _, id := range membershipsOf(f.u).ids() {
 		if membershipsOf(f.u).isMember(id) {
 			out.Groups++

@@ -3,6 +3,7 @@ package user
 import (
 	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // A deleted name can be registered again, and its next owner is a stranger to everyone.
@@ -17,7 +18,8 @@ func (cs *conversations) meetSender(in actor.Input) {
 	case *nodepb.Send:
 		cs.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), true)
 	case *nodepb.Ask:
-		if m.GetGetProfile() != nil {
+		if m.GetGetProfile() != nil || cs.u.exists() && m.GetGetRelation() != nil ||
+			m.GetReserveGroup() != nil && !m.GetServer() && cs.u.account.GetProfile().GetGroups() == storepb.Profile_CONTACTS {
 			cs.get(m.GetAsker()) // the answer depends on whose conversation it is
 		}
 		if cs.u.handlerOf(m).from == anyUser {

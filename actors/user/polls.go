@@ -48,6 +48,7 @@ func (ps *polls) keep(d *device, m proto.Message) {
 	switch m := m.(type) {
 	case *nodepb.Notice:
 		e.Body = &nodepb.Ephemeral_Notice{Notice: m}
+		d.polled.dropDraft(m)
 	case *nodepb.Ring:
 		e.Body = &nodepb.Ephemeral_Ring{Ring: m}
 	}
@@ -60,6 +61,18 @@ func (ps *polls) keep(d *device, m proto.Message) {
 	if ps.isParked(d) {
 		p.until = ps.polledUntil()
 		ps.wake(own)
+	}
+}
+
+// dropDraft removes the draft that a notice replaces, so that drafts do not crowd out signals.
+func (p *polled) dropDraft(next *nodepb.Notice) {
+	i := slices.IndexFunc(p.list, func(e *nodepb.Ephemeral) bool {
+		old := e.GetNotice()
+		return old.GetDraft() != "" && slices.Equal(old.GetId(), next.GetId()) && old.GetFrom().GetUser() == next.GetFrom().GetUser() && old.GetGroup() == next.GetGroup()
+	})
+	if i >= 0 {
+		p.bytes -= p.list[i].SizeVT()
+		p.list = slices.Delete(p.list, i, i+1)
 	}
 }
 

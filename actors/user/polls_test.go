@@ -44,6 +44,14 @@ func TestSignalsWaitForTheNextPoll(t *testing.T) {
 	s.ctx.Now = s.polls.polledUntil()
 	poll("too late", 0)
 
+	signal(1, 0)
+	for _, text := range []string{"a", "ab"} {
+		s.polls.keep(d, &nodepb.Notice{Id: []byte{1}, Draft: text})
+	}
+	if got := poll("a draft replaces the one before", 2)[1]; got.GetNotice().GetDraft() != "ab" {
+		t.Errorf("the draft is %v", got)
+	}
+
 	// After hibernation only the waiting poll is known.
 	d.polled, s.polls.parked = nil, []actor.Attachment{{Conn: 7, Device: 1}}
 	signal(2, 0)

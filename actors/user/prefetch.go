@@ -43,6 +43,9 @@ func (u *State) Reads(in actor.Input) actor.Reads {
 			w.other = append(w.other, readSender(l))
 		}
 	}
+	if read := historyOf(u).reads(in); read != nil {
+		w.other = append(w.other, read)
+	}
 	if len(w.convs)+len(w.rows)+len(w.other) == 0 {
 		return actor.Reads{}
 	}
@@ -158,6 +161,7 @@ func (u *State) eachUnknownRow(peer string, visit func(rowKey)) {
 	} else {
 		check(blockRow, peer)
 		check(contactRow, peer)
+		check(timersRow, peer)
 	}
 	if u.rows.partial.has(muteRow) {
 		check(muteRow, peerKey(peer))

@@ -19,10 +19,12 @@ func (pr presence) visibleTo(user string) bool {
 	if user == pr.u.id {
 		return true
 	}
-	if !pr.u.exists() || pr.u.ignores(user) {
-		return false
-	}
-	switch pr.u.account.GetProfile().GetLastSeen() {
+	return pr.u.exists() && !pr.u.ignores(user) && pr.admits(pr.u.account.GetProfile().GetLastSeen(), user)
+}
+
+// admits reports whether a privacy setting includes another user.
+func (pr presence) admits(who storepb.Profile_Privacy, user string) bool {
+	switch who {
 	case storepb.Profile_EVERYONE:
 		return true
 	case storepb.Profile_CONTACTS:
@@ -49,8 +51,11 @@ func isSilent(m *nodepb.Send) bool {
 func (c *conv) theirsCounts() bool { return c.theirs.seq > c.since && !c.theirs.silent }
 
 // hasWritten reports whether this user has accepted a message from the peer that was not silent.
-func (cs *conversations) hasWritten(c *conv) bool {
-	if c.lastOrder <= c.silent {
+func (cs *conversations) hasWritten(c *conv) bool { return c.lastOrder > c.silent && cs.hasSent(c) }
+
+// hasSent is hasWritten for any message.
+func (cs *conversations) hasSent(c *conv) bool {
+	if c.lastOrder == 0 {
 		return false
 	}
 	start := cs.u.account.GetStartTime()
@@ -77,7 +82,7 @@ func (pr presence) noteContact(peer string, before bool) {
 
 func (pr presence) typing(m *nodepb.Typing) {
 	pr.forwardEphemeral(m.GetOrigin(), func() actor.Ephemeral {
-		return actor.Ephemeral{Msg: &nodepb.Notice{From: m.GetOrigin(), On: m.GetOn()}}
+		return actor.Ephemeral{Msg: &nodepb.Notice{From: m.GetOrigin(), On: m.GetOn(), Id: m.GetId(), Draft: m.GetDraft()}}
 	})
 }
 
@@ -121,7 +126,7 @@ func (pr presence) groupTyping(m group.Typing) {
 	from := &nodepb.Origin{User: m.Typing.GetUser(), Device: m.Typing.GetDevice()}
 	if from.GetUser() != pr.u.id && membershipsOf(pr.u).isMember(m.Group) {
 		pr.forwardEphemeral(from, func() actor.Ephemeral {
-			return actor.Ephemeral{Msg: &nodepb.Notice{From: from, On: m.Typing.GetOn(), Group: m.Group}}
+			return actor.Ephemeral{Msg: &nodepb.Notice{From: from, On: m.Typing.GetOn(), Group: m.Group, Id: m.Typing.GetId(), Draft: m.Typing.GetDraft()}}
 		})
 	}
 }

@@ -7,7 +7,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// profiles is a user's name, picture, about text and privacy setting.
+// profiles is a user's name, picture, about text and privacy setting, and what a backend adds.
 type profiles struct{ u *State }
 
 func profilesOf(u *State) profiles { return profiles{u} }
@@ -43,6 +43,16 @@ func (f profiles) patch(ask *nodepb.Ask) {
 	if m.About != nil {
 		p.About = m.GetAbout()
 	}
+	if m.Groups != nil {
+		p.Groups = m.GetGroups()
+	}
+	if m.Data != nil {
+		p.Data = m.GetData()
+	}
+	if m.Bot != nil && m.GetBot() != p.GetBot() {
+		p.Bot = m.GetBot()
+		membershipsOf(f.u).tellStatus(membershipsOf(f.u).ids()...)
+	}
 	if m.LastSeen != nil && m.GetLastSeen() != p.GetLastSeen() {
 		p.LastSeen = m.GetLastSeen()
 		f.u.effect(actor.Rewatch{})
@@ -59,12 +69,17 @@ func (f profiles) get(ask *nodepb.Ask) {
 	}
 	own := ask.GetAsker() == f.u.id
 	p := f.u.account.GetProfile()
-	v := &nodepb.ProfileView{Profile: &storepb.Profile{Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout()}}
+	v := &nodepb.ProfileView{Profile: publicPart(p)}
 	if own {
-		v.Profile.LastSeen = p.GetLastSeen()
+		v.Profile.LastSeen, v.Profile.Groups = p.GetLastSeen(), p.GetGroups()
 	}
 	if presenceOf(f.u).visibleTo(ask.GetAsker()) {
 		v.Online, v.LastSeen = f.u.devices.online(), f.u.devices.lastSeen()
 	}
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Profile{Profile: v}})
+}
+
+// publicPart copies what every user may see of a profile.
+func publicPart(p *storepb.Profile) *storepb.Profile {
+	return &storepb.Profile{Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout(), Data: p.GetData(), Bot: p.GetBot()}
 }

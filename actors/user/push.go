@@ -29,9 +29,10 @@ type notifier struct {
 
 // alert is an entry that is marked for notification. It may have left the mailbox.
 type alert struct {
-	seq    uint64
-	at     uint64 // its arrival, in Unix milliseconds
-	urgent bool
+	seq     uint64
+	at      uint64 // its arrival, in Unix milliseconds
+	urgent  bool
+	mention bool // it is notified through a mute
 }
 
 // devicePush is the state of a device that has a target.
@@ -92,18 +93,22 @@ func (n *notifier) silenced(peer string) bool {
 // markEntry marks the new entry of a message if it deserves a notification. push is the
 // sender's choice, and m is nil for a group event.
 func (n *notifier) markEntry(e *storepb.Entry, m *storepb.Message, push uint32) {
-	if !n.hasTargets() || m == nil || m.GetFrom() == n.u.id || n.u.ignores(m.GetFrom()) || n.silenced(m.GetPeer()) {
+	if !n.hasTargets() || m == nil || m.GetFrom() == n.u.id || n.u.ignores(m.GetFrom()) {
+		return
+	}
+	mention := group.IsGroup(m.GetPeer()) && group.Mentions(m, n.u.id)
+	if !mention && n.silenced(m.GetPeer()) {
 		return
 	}
 	choice := clientpb.Send_Push(push)
 	if choice == clientpb.Send_NONE || choice == clientpb.Send_PUSH_UNSPECIFIED && isControl(m) {
 		return
 	}
-	e.NotifyAt, e.NotifyUrgent = n.u.ctx.Now, choice == clientpb.Send_URGENT
+	e.NotifyAt, e.NotifyUrgent, e.NotifyMention = n.u.ctx.Now, choice == clientpb.Send_URGENT, mention
 }
 
 func alertOf(e *storepb.Entry) alert {
-	return alert{seq: e.GetSeq(), at: e.GetNotifyAt(), urgent: e.GetNotifyUrgent()}
+	return alert{seq: e.GetSeq(), at: e.GetNotifyAt(), urgent: e.GetNotifyUrgent(), mention: e.GetNotifyMention()}
 }
 
 // addAlert schedules the notifications of a marked entry. It runs before the entry ends the long polls.
@@ -201,7 +206,12 @@ func (n *notifier) stale(it *item) bool {
 		return true
 	}
 	c := n.u.convs.get(it.peer)
-	return it.order <= c.read || ranges.Contains(c.dismissed, it.order) || n.silenced(it.peer)
+	return it.order <= c.read || ranges.Contains(c.dismissed, it.order) || n.silenced(it.peer) && !n.isMention(it.seq)
+}
+
+func (n *notifier) isMention(seq uint64) bool {
+	from := n.alertsAfter(seq - 1)
+	return len(from) > 0 && from[0].seq == seq && from[0].mention
 }
 
 // waitsFor reports whether a marked entry up to seq still waits for the device.
@@ -241,6 +251,7 @@ func (n *notifier) notify(d *device) {
 	var upTo uint64
 	n.eachOwed(d, func(a alert, it *item) {
 		if upTo = a.seq; !n.stale(it) {
+			next.Mention = a.mention || next.GetMention() && next.GetConversation() == it.peer
 			next.Seq, next.Conversation = a.seq, it.peer
 			next.Urgent, next.Expires = next.GetUrgent() || a.urgent, max(next.GetExpires(), it.expires)
 		}

@@ -153,7 +153,7 @@ func (f pushTargets) stillDue(d *device, job *storepb.PushJob) bool {
 	if job.GetBadgeOnly() {
 		return n.takeBadgeJob(d, job)
 	}
-	return !n.silenced(job.GetConversation()) && (job.GetCall() || n.waitsFor(d, job.GetSeq()) && !n.superseded(d, job))
+	return (job.GetMention() || !n.silenced(job.GetConversation())) && (job.GetCall() || n.waitsFor(d, job.GetSeq()) && !n.superseded(d, job))
 }
 
 func (f pushTargets) setPushed(d *device, row *storepb.PushedRow) {

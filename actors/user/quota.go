@@ -59,7 +59,9 @@ func (q *quota) eachDroppable(match func(*item) bool, visit func(i int) bool) {
 // The entries that count in each quota, see usage.count.
 func isGroupRef(it *item) bool { return it.group }
 func isCopy(it *item) bool     { return it.kind == itemCopy }
-func isDirect(it *item) bool   { return !it.group && (it.kind == itemInbound || it.kind == itemEvent) }
+func isDirect(it *item) bool {
+	return !it.group && !it.exempt && (it.kind == itemInbound || it.kind == itemEvent)
+}
 
 // exceeded reports whether an excess over a quota is left.
 func (x sum) exceeded() bool { return x.entries > 0 || x.bytes > 0 }
@@ -97,7 +99,9 @@ func (q *quota) makeSpace(c *conv, size int) *nodepb.Fault {
 	own := q.pick(&share, fromPeer)
 	var lastOwn uint64
 	for _, i := range own {
-		total.subtract(&q.u.index.items[i])
+		if it := &q.u.index.items[i]; isDirect(it) {
+			total.subtract(it)
+		}
 		lastOwn = q.u.index.items[i].seq
 	}
 	others := q.pick(&total, func(it *item) bool { return isDirect(it) && (it.seq > lastOwn || !fromPeer(it)) })
@@ -205,7 +209,7 @@ func (q *quota) groupSpace() int {
 func (q *quota) takesNotice() bool {
 	events := 0
 	for _, it := range q.u.index.items {
-		if it.kind == itemEvent && !it.group {
+		if it.kind == itemEvent && !it.group && !it.exempt {
 			events++
 		}
 	}

@@ -1,6 +1,7 @@
 package user
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -29,7 +30,7 @@ func (in intake) send(m *nodepb.Send, ask *nodepb.Ask) {
 		if row := snd.PassDuplicate(in.u.id, m); row != nil {
 			in.u.mutate(row)
 		}
-		in.u.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true}))
+		in.u.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true, Rewrite: rewritesOf(in.u).find(snd, m)}))
 		return
 	}
 	var f *nodepb.Fault
@@ -39,8 +40,11 @@ func (in intake) send(m *nodepb.Send, ask *nodepb.Ask) {
 		snd.Pass(m)
 	case !snd.InOrder(m):
 		f = dedup.OutOfOrder()
+	case dedup.Edits(m) && removalsOf(in.u).removed(c, m.GetReplyTo()):
+		f = fault.TargetRemoved()
+		snd.Pass(m)
 	default:
-		if f = in.mismatch(m); f != nil {
+		if f = cmp.Or(rewritesOf(in.u).refusal(snd, m), in.mismatch(m)); f != nil {
 			snd.Pass(m)
 		} else {
 			f = in.checkQuota(c, m)
@@ -107,10 +111,13 @@ func (in intake) checkQuota(c *conv, m *nodepb.Send) *nodepb.Fault {
 
 // maxEntrySize is an upper bound for the stored size of a message.
 func maxEntrySize(m *nodepb.Send) int {
-	const overhead, each = 112, 20 // tags, lengths, numbers, the id
+	const overhead, each, eachID = 112, 20, 3 // tags, lengths, numbers, the id
 	size := overhead + 2*len(m.GetOrigin().GetUser()) + len(m.GetReplyTo()) + len(m.GetPayload())
 	for _, p := range m.GetPayloads() {
 		size += each + len(p.GetPayload())
+	}
+	for _, id := range slices.Concat(m.GetMedia(), m.GetMentions()) {
+		size += eachID + len(id)
 	}
 	return size
 }
@@ -145,10 +152,12 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 	x, out := in.u.scratch.acceptRows(), &delivery{}
 	snd.Accept(m, order, time, in.u.ctx.Level, x)
 	in.u.convs.listSenders(c)
+	rewritesOf(in.u).keep(snd, m)
 	a, msg := &x.Accept, &out.message
 	msg.Id, msg.From, msg.Device, msg.Peer = m.GetId(), c.peer, o.GetDevice(), c.peer
 	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = order, time, m.GetKind(), m.GetReplyTo()
 	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, in.u.id)
+	msg.Media, msg.Mentions = m.GetMedia(), m.GetMentions()
 	expires := in.u.ttl(m.GetTtl())
 	if wrapped {
 		wrapBlocked(msg)
@@ -180,10 +189,12 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 		c.advance()
 		in.u.index.progress(nil, nil, o.GetUser())
 	}
-	copied := o.GetUser() != in.u.id && (m.GetCopy() || len(m.GetOthers()) > 0)
+	timed := timersOf(in.u).note(msg, ignored)
+	keepUntil := historyOf(in.u).accept(m, ask, msg, ignored)
+	copied := o.GetUser() != in.u.id && (timed || keepUntil != 0 || m.GetCopy() || len(m.GetOthers()) > 0)
 	in.u.convs.listAccepted(c, m, msg, copied, discard)
 	if copied {
-		in.u.relay(copyStep(msg, m, in.u.id, expires))
+		in.u.relay(copyStep(msg, m, in.u.id, expires, keepUntil))
 	}
 }
 
@@ -199,15 +210,16 @@ func (in intake) dropUnwanted(e *storepb.Entry) {
 }
 
 // copyStep is the message as the sender's other devices see it.
-func copyStep(msg *storepb.Message, m *nodepb.Send, to string, expires uint64) *storepb.Step {
+func copyStep(msg *storepb.Message, m *nodepb.Send, to string, expires, keepUntil uint64) *storepb.Step {
 	from := m.GetOrigin().GetUser()
 	var generation uint32
 	if msg.GetDevice() == 0 {
 		generation = m.GetOrigin().GetGeneration()
 	}
-	return &storepb.Step{To: from, Expires: expires, Body: &storepb.Step_Copy{Copy: &storepb.Message{
+	return &storepb.Step{To: from, Expires: expires, KeepUntil: keepUntil, Body: &storepb.Step_Copy{Copy: &storepb.Message{
 		Id: msg.GetId(), From: from, Device: msg.GetDevice(), Peer: to, Order: msg.GetOrder(), Time: msg.GetTime(),
 		Kind: msg.GetKind(), ReplyTo: msg.GetReplyTo(), Payload: m.GetPayload(), Payloads: payloadsOf(m, from), Generation: generation,
+		Media: m.GetMedia(), Mentions: m.GetMentions(),
 	}}}
 }
 

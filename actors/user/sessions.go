@@ -163,7 +163,7 @@ func (ss *sessions) pull(m *nodepb.Pull) {
 	}
 	// A REST ack can be ahead of this session. Those entries are not sent again.
 	from := max(m.GetAfter(), d.acked())
-	upTo, end := ss.u.index.page(d, from, int(m.GetMaxEntries()), int(m.GetMaxBytes()))
+	upTo, end := removalsOf(ss.u).page(d, from, int(m.GetMaxEntries()), int(m.GetMaxBytes()))
 	if upTo == from {
 		upTo = m.GetAfter()
 	}

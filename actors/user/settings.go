@@ -16,6 +16,8 @@ type Settings struct {
 	// MailboxEntries and MailboxBytes limit a mailbox. One sender may use
 	// 1/limits.SenderShare of each.
 	MailboxEntries, MailboxBytes int
+	// HistoryBytes is the quota of a history, or 0 for none.
+	HistoryBytes uint64
 	// PushDelay is how long a connected device has to ack a message before it is
 	// notified. 0 means the default.
 	PushDelay time.Duration

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/internal/invariant"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -40,6 +42,9 @@ type State struct {
 	convs    conversations
 	inbox    groupInbox
 	push     notifier
+	history  history.Log
+
+	rewrites *dedup.Rewrites // nil until it is needed
 }
 
 func newState(id string, k *kind) *State {
@@ -62,7 +67,8 @@ func (u *State) Deadline() uint64 {
 	if u.inbox.catchingUp() {
 		return 1 // at once
 	}
-	return earliest(earliest(u.deadline, u.push.deadline()), earliest(u.answers.deadline(), u.convs.noticeDeadline()))
+	stored := earliest(u.deadline, u.history.Deadline())
+	return earliest(earliest(stored, u.push.deadline()), earliest(u.answers.deadline(), u.convs.noticeDeadline()))
 }
 
 // earliest returns the lower of two times, of which 0 means never.

@@ -111,6 +111,7 @@ func (u *State) begin(ctx actor.Context) {
 	u.step = u.kind.scratchFor(ctx).begin(u.id, ctx)
 	u.rows.store, u.stepped, u.quota.keepsAll = ctx.Rows, true, ctx.Level < feature.Accounts
 	u.refreshSettings()
+	u.history.Settle(&u.ctx)
 }
 
 // endStep must be deferred. It discards the output of a step in which a read has failed. That step
@@ -222,17 +223,29 @@ func (u *State) takeRelayed(m *storepb.Step) {
 	if claim := m.GetPushClaim(); claim != nil {
 		pushTargetsOf(u).lose(claim)
 	}
+	if m.GetCopy().GetRemovedBy() != "" {
+		removalsOf(u).takeCopy(m)
+		return
+	}
+	if m.GetCopy() != nil && m.GetRequest() != 0 { // see awaitCopies
+		u.done(&nodepb.Ask{Request: m.GetRequest()})
+		return
+	}
 	if !u.exists() {
 		return
 	}
 	u.convs.listSent(m)
 	switch b := m.GetBody().(type) {
 	case *storepb.Step_Copy:
+		timersOf(u).note(b.Copy, u.sentByFormerOwner(b.Copy))
+		historyOf(u).takeCopy(m)
 		if len(u.devices.others(b.Copy.GetDevice())) == 0 || u.sentByFormerOwner(b.Copy) {
 			return
 		}
 		u.index.nextTimeSeen(b.Copy.GetTime())
 		u.index.append(&storepb.Entry{Skip: b.Copy.GetDevice(), Expires: m.GetExpires(), Body: &storepb.Entry_Message{Message: b.Copy}}, 0, nil)
+	case *storepb.Step_FormerNotice:
+		removalsOf(u).takeFormer(b.FormerNotice)
 	case *storepb.Step_Watermark:
 		w := b.Watermark
 		u.out.Lazy = true

@@ -109,7 +109,7 @@ func (s *summary) isPassedBy(in actor.Input) bool {
 	case *nodepb.Ask:
 		switch b := m.GetBody().(type) {
 		case *nodepb.Ask_Send, *nodepb.Ask_GetKeys, *nodepb.Ask_GetProfile, *nodepb.Ask_ReadStatuses, *nodepb.Ask_ListConversations,
-			*nodepb.Ask_GetCredentials, *nodepb.Ask_GetDevices, *nodepb.Ask_GetName, *nodepb.Ask_HasAccount:
+			*nodepb.Ask_GetCredentials, *nodepb.Ask_GetDevices, *nodepb.Ask_GetName, *nodepb.Ask_HasAccount, *nodepb.Ask_GetTimers:
 			return true
 		case *nodepb.Ask_List, *nodepb.Ask_AckUpTo, *nodepb.Ask_Read, *nodepb.Ask_Dismiss:
 			return s.isBehind(m.GetDevice())

@@ -82,5 +82,6 @@ func (st *step) raisePresence() {
 // A bot needs no device, and then nothing empties its mailbox.
 func (in intake) webhookOnly(refusal *nodepb.Fault) bool {
 	hooks := in.u.ctx.Webhooks
-	return len(in.u.devices.list) == 0 && refusal.GetCode() == string(fault.MailboxFull) && hooks.Wants(hook.MessageAccepted) && hooks.Named(in.u.id)
+	return len(in.u.devices.list) == 0 && refusal.GetCode() == string(fault.MailboxFull) && hooks.WantsFor(hook.MessageAccepted, in.u.id) &&
+		(hooks.Named(in.u.id) || in.u.account.GetProfile().GetBot())
 }

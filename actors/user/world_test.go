@@ -29,6 +29,7 @@ type world struct {
 	now        uint64 // Unix milliseconds
 	outboxFull bool
 	level      feature.Level
+	history    actor.Retention
 	unchecked  bool // skip the comparison with a reload, which is linear
 	touched    map[string]bool
 	counter    uint64
@@ -218,7 +219,7 @@ func (w *world) step1(user string, s *State, in actor.Input) {
 	// There is no Prepare, because no step may depend on it.
 	rows := &lazyRows{load: func() userRows { return w.rowsOf(user) }}
 	w.counter++
-	out := s.Step(actor.Context{Now: w.now, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}, in)
+	out := s.Step(actor.Context{Now: w.now, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}, in)
 	if out.Err != nil {
 		w.fail("step: %v", out.Err)
 	}

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -24,6 +25,7 @@ type options struct {
 	server, user, state string
 	passwordFile        string
 	tokenFile           string
+	issuerTokenFile     string
 	password, invite    string
 	register            bool
 	changePassword      bool
@@ -31,6 +33,9 @@ type options struct {
 	line, stay          bool
 	wait                time.Duration
 }
+
+// anyTokenFile is the file that replaces the password, if any.
+func (o options) anyTokenFile() string { return cmp.Or(o.tokenFile, o.issuerTokenFile) }
 
 // Run is `rookery chat` with these arguments. It ends with ctx, or when the
 // person leaves.
@@ -109,7 +114,8 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs.BoolVar(&o.changePassword, "change-password", false, "choose a new password, log out all other devices, and exit")
 	fs.StringVar(&o.state, "state", "", "directory for logins and scrollback (default: $XDG_STATE_HOME/rookery/chat)")
 	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
-	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token, for servers that use an external identity provider")
+	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token of a device that is linked already")
+	fs.StringVar(&o.issuerTokenFile, "issuer-token-file", "", "file whose first line is a token of the server's identity provider, in place of the password")
 	fs.BoolVar(&o.noEncryption, "no-encryption", false, "make no keys for end-to-end encryption; a device that has keys keeps encrypting")
 	fs.BoolVar(&o.line, "line", false, "use line mode, as in a pipe")
 	fs.BoolVar(&o.stay, "stay", false, "line mode: keep running after the input ends")
@@ -122,6 +128,9 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	}
 	if fs.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q: %w", fs.Arg(0), ErrUsage)
+	}
+	if o.issuerTokenFile != "" && (o.tokenFile != "" || o.register || o.changePassword) {
+		return o, fmt.Errorf("--issuer-token-file excludes --token-file, --register and --change-password: %w", ErrUsage)
 	}
 	var err error
 	if o.state, err = plaintext.Path(o.state); err != nil {

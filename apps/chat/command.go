@@ -26,6 +26,12 @@ func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, erro
 	switch c.Name {
 	case "send", "doc":
 		return nil, d.upload(c)
+	case "chats":
+		d.listChats(true)
+	case "search":
+		return nil, d.search(c.Text)
+	case "clear":
+		return nil, d.clear(peer, c.To != "")
 	case "cancel":
 		return nil, d.cancelTransfers()
 	case "to":
@@ -35,10 +41,16 @@ func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, erro
 			return nil, errors.New("/read needs a conversation, as in /read bob")
 		}
 		return d.perform(d.model.Read(peer))
-	case "group", "channel", "groups", "members", "add", "remove", "invite", "join", "leave":
+	case "group", "channel", "groups", "members", "add", "remove", "invite", "join", "leave", "ban", "unban", "bans", "invites", "revoke":
 		return nil, d.groupCommand(c, now)
 	case "devices", "approve", "share", "safety", "verify", "accept", "reset":
 		return nil, d.trustCommand(c, peer)
+	case "report":
+		return nil, moderation{d}.report(c.Text)
+	case "addme":
+		return nil, moderation{d}.whoMayAdd(c.Text)
+	case "plaintext":
+		return nil, moderation{d}.allowPlaintext()
 	case "recovery", "recover":
 		d.recoveryCommand(c)
 	case "logout":
@@ -50,22 +62,33 @@ func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, erro
 	case "back", "drop":
 		return d.refused(c.Name)
 	case "name":
-		d.background(func(ctx context.Context) (string, error) {
+		startCommand(d, func(ctx context.Context) (string, error) {
 			p, err := d.sdk.UpdateProfile(ctx, client.ProfileChange{Name: &c.Text})
 			return "others see you as " + string(plain.Name(p.Name)), err
 		})
 	case "block":
-		d.background(func(ctx context.Context) (string, error) {
+		startCommand(d, func(ctx context.Context) (string, error) {
 			return "blocked " + c.To + "; /unblock " + c.To + " undoes it", d.sdk.Block(ctx, c.To)
 		})
 	case "unblock":
-		d.background(func(ctx context.Context) (string, error) {
+		startCommand(d, func(ctx context.Context) (string, error) {
 			return "unblocked " + c.To, d.sdk.Unblock(ctx, c.To)
 		})
 	default:
 		return nil, fmt.Errorf("/%s is not available in this mode", c.Name)
 	}
 	return nil, nil
+}
+
+// startCommand runs a command whose outcome is one notice. Line mode waits for it, and counts a refusal.
+func startCommand(d *controller, call func(context.Context) (string, error)) {
+	d.startCall(callTimeout, func(ctx context.Context) groupResult {
+		notice, err := call(ctx)
+		if err != nil {
+			return groupResult{err: errors.New(explain(err))}
+		}
+		return groupResult{finish: func(*groupResult) { d.tell(notice) }}
+	})
 }
 
 // refused moves the newest refused line back into the input, or drops it.
@@ -106,7 +129,7 @@ func (d *controller) who(user string, now time.Time) {
 		d.startGroupCall(func(ctx context.Context) groupResult { return d.listMembers(ctx, user) })
 		return
 	}
-	d.background(func(ctx context.Context) (string, error) {
+	startCommand(d, func(ctx context.Context) (string, error) {
 		p, err := d.sdk.Profile(ctx, user)
 		if err != nil {
 			return "", err
@@ -114,6 +137,9 @@ func (d *controller) who(user string, now time.Time) {
 		s := p.User
 		if p.Name != "" && p.Name != p.User {
 			s += " (" + string(plain.Name(p.Name)) + ")"
+		}
+		if p.Bot {
+			s += ", a bot"
 		}
 		if p.About != "" {
 			s += ": " + string(plain.Clean(p.About).OneLine())

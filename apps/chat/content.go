@@ -45,6 +45,8 @@ func richBody(kind client.Kind, payload []byte, replyTo string) (talk.Body, bool
 			user = "@" + user
 		}
 		b.Text = list(slices.Concat([]string{c.Contact.GetName(), user}, c.Contact.GetPhones(), c.Contact.GetEmails())...)
+	case *contentpb.Content_Custom:
+		b.Label, b.Text = plain.Name(c.Custom.GetType()), plain.Clean(c.Custom.GetText())
 	case *contentpb.Content_Reaction:
 		b.Kind, b.Text = talk.KindReaction, plain.Name(c.Reaction.GetEmoji())
 	case *contentpb.Content_Edit:
@@ -53,6 +55,9 @@ func richBody(kind client.Kind, payload []byte, replyTo string) (talk.Body, bool
 		b.Kind = talk.KindDeletion
 	case *contentpb.Content_Timer:
 		b = talk.TimerBody(c.Timer.GetSeconds())
+	}
+	if content.GetForwarded() && kind != client.KindControl {
+		b.Label = list(string(b.Label), "forwarded")
 	}
 	return b, true
 }
@@ -101,6 +106,11 @@ func (d *controller) actOn(c talk.Command, now time.Time) ([]talk.Effect, error)
 	case "edit":
 		draft, err = client.EditDraft(to, l.ID, text)
 	case "delete":
+		// A queued encrypted deletion removes the server's copy only later, maybe in the next run.
+		if s := d.sdk.Status(); l.From != d.model.Me || l.Body.Protection != "" && s.History && s.State == client.StateOnline {
+			d.remove(l)
+			return nil, nil
+		}
 		draft, err = client.DeleteDraft(to, l.ID)
 	default:
 		if draft, err = client.ReactionDraft(to, l.ID, text); errors.Is(err, client.ErrBadContent) {
@@ -115,6 +125,9 @@ func (d *controller) actOn(c talk.Command, now time.Time) ([]talk.Effect, error)
 
 // compose is say for a draft. typed is the command that made it.
 func (d *controller) compose(draft client.Draft, typed string, now time.Time) (shown []talk.Effect, err error) {
+	if draft.Kind != client.KindControl {
+		d.repeatTimer(draft.To.String(), now)
+	}
 	if draft.ID, err = d.newMessageID(len(draft.Payload)); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rookery-im/rookery/apps/chat/talk"
 	"github.com/rookery-im/rookery/client"
@@ -23,6 +24,7 @@ func TestContentAsText(t *testing.T) {
 		{client.KindContact, `{"contact":{"name":"Carol","user":"carol","phones":["+1\u001b[2J"],"emails":["c@example.org"]}}`, "[contact] Carol, @carol, +1, c@example.org"},
 		{client.KindControl, `{"timer":{"seconds":60}}`, "[disappearing messages after 1m0s]"},
 		{client.KindControl, `{"delete":{}}`, "[change of a message, 13 bytes]"}, // it has no target
+		{client.KindCustom, `{"custom":{"type":"offer\u001b[2J","data":{"a":1},"text":"\u001b]0;x\u0007ten"}}`, "[custom offer] ten"},
 		{client.KindImage, "raw", "[image, 3 bytes]"},
 	} {
 		if got := body(c.kind, []byte(c.payload), "").Display(); string(got) != c.want {
@@ -91,4 +93,13 @@ func TestChangesAndHistory(t *testing.T) {
 		t.Errorf("after a crash the history holds\n%s", read(path))
 	}
 	b.leave()
+}
+
+// The sender sees what the before-send hook made of its line.
+func TestRewrittenLine(t *testing.T) {
+	sent := client.Sent{Order: 1, Rewritten: &client.Rewrite{Kind: client.KindText, Payload: []byte("\x1b[2J****")}}
+	m := modelOf(talk.Queued{Conversation: "bob", ID: "1", Text: "darn"}, translate(&client.Settled{ID: "1", To: client.With("bob"), Sent: sent}, time.Now()))
+	if got := m.Conversation("bob").Lines[0].Body.Text; got != "****" {
+		t.Errorf("got %q", got)
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -30,6 +29,7 @@ type update struct {
 	transfer *transferReport
 	taken    chan<- error
 	snapshot chan<- []talk.Event
+	timerFor string // a group whose timer the server lacks
 }
 
 // controller connects the model to its history and the SDK. The loop owns it, unless
@@ -51,7 +51,9 @@ type controller struct {
 	// postsDrained is closed once the posts that waited then have been applied.
 	postsDrained chan struct{}
 	encryption
-	logout logout
+	logout   logout
+	past     serverHistory
+	profiled map[string]bool // the users whom this run has asked about, to find bots
 	// deliver passes an update to the loop, from any goroutine. It gives up when ctx
 	// ends.
 	deliver func(context.Context, update)
@@ -78,7 +80,7 @@ func (d *controller) spawn(f func()) {
 // openController reads the history and reconciles it with the SDK's queue.
 func openController(ctx context.Context, a account, sdk *client.Client) (*controller, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, postsDrained: make(chan struct{}), model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
+	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, profiled: map[string]bool{}, postsDrained: make(chan struct{}), model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
 	deleted := false
 	h, damaged, err := history.Open(a.history(), func(e talk.Event) {
 		for _, f := range d.model.Step(e) {
@@ -91,7 +93,7 @@ func openController(ctx context.Context, a account, sdk *client.Client) (*contro
 		cancel()
 		return nil, err
 	}
-	d.history = h
+	d.history, d.past.fresh = h, len(d.model.List()) == 0
 	if damaged > 0 {
 		d.greeting = fmt.Sprintf("%d damaged lines of the history were left out", damaged)
 	}
@@ -148,11 +150,11 @@ func (d *controller) reconcile() error {
 // the client closes.
 func (d *controller) receive() {
 	names := newGroupNames(d.sdk, d.model)
-	timers := &groupTimers{d: d, owed: maps.Clone(d.model.TimersOwed)}
+	timers := newLateTimers(d)
 	d.spawn(func() { d.receiving(names, timers) })
 }
 
-func (d *controller) receiving(names *groupNames, timers *groupTimers) {
+func (d *controller) receiving(names *groupNames, timers *lateTimers) {
 	ctx := d.ctx
 	err := d.sdk.Receive(ctx, func(ctx context.Context, e client.Event) error {
 		if r, ok := e.(*client.Refused); ok {
@@ -200,13 +202,17 @@ func (d *controller) apply(ctx context.Context, e talk.Event) error {
 func (d *controller) take(n update) []talk.Effect {
 	if n.result != nil {
 		d.finishGroupCall(n.result)
-		return nil
+		return n.result.shown
 	}
 	if n.transfer != nil {
 		return d.takeTransfer(n.transfer)
 	}
 	if n.snapshot != nil {
 		n.snapshot <- d.model.Events()
+		return nil
+	}
+	if n.timerFor != "" {
+		d.repeatTimer(n.timerFor, time.Now())
 		return nil
 	}
 	if n.event == nil {
@@ -228,6 +234,11 @@ func (d *controller) take(n update) []talk.Effect {
 func (d *controller) step(e talk.Event) ([]talk.Effect, error) {
 	effects := d.model.Step(e)
 	d.checkLock(e)
+	d.checkBot(e)
+	offerTimers(d, e)
+	if _, drained := e.(talk.Drained); drained && !d.past.listed && d.sdk.Status().History {
+		d.listChats(d.past.fresh && d.model.ByLines)
+	}
 	return d.perform(effects)
 }
 
@@ -306,6 +317,9 @@ func (d *controller) post(p talk.Post) error {
 	if c := p.Content; c != nil {
 		m.Kind, m.Payload, m.ReplyTo = client.Kind(c.Kind), c.Payload, c.Body.ReplyTo
 	}
+	if m.Kind == client.KindText && m.To.Group != "" {
+		m.Mentions = talk.Mentions(string(m.Payload))
+	}
 	_, err := d.sdk.Queue(d.ctx, m)
 	if errors.Is(err, client.ErrAlreadyExists) {
 		return nil // already queued; its result will arrive
@@ -319,6 +333,7 @@ func (d *controller) say(to, text string, at time.Time) ([]talk.Effect, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("there is nothing to send")
 	}
+	d.repeatTimer(to, at)
 	id, err := d.newMessageID(len(text))
 	if err != nil {
 		return nil, err
@@ -387,6 +402,38 @@ func (d *controller) learn(user string) {
 		}
 		if err == nil {
 			d.deliver(ctx, update{event: talk.Named{User: user, Name: plain.Name(p.Name)}})
+		}
+		return "", nil
+	})
+}
+
+// checkBot asks once whether a user is a bot: the open conversation's peer, or one that streams or
+// sends through the server API. Asking about every member of a group would take too many calls.
+func (d *controller) checkBot(e talk.Event) {
+	var user string
+	switch e := e.(type) {
+	case talk.Opened:
+		user = e.Conversation
+	case talk.Arrived:
+		if e.Device == 0 {
+			user = e.From
+		}
+	case talk.Typing:
+		if e.Draft != "" {
+			user = e.From
+		}
+	case talk.Paged:
+		for _, a := range e.Messages {
+			d.checkBot(a)
+		}
+	}
+	if talk.CheckUser(user) != nil || d.profiled[user] {
+		return
+	}
+	d.profiled[user] = true
+	d.background(func(ctx context.Context) (string, error) {
+		if p, err := d.sdk.Profile(ctx, user); err == nil && p.Bot {
+			d.deliver(ctx, update{event: talk.IsBot{User: user}})
 		}
 		return "", nil
 	})

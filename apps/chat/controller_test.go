@@ -23,7 +23,7 @@ const testTimeout = time.Minute
 
 // startNode starts a node in this process; its address stays when it is
 // started again.
-func startNode(t *testing.T) (url string, stop func()) {
+func startNode(t *testing.T, changes ...func(*node.Config)) (url string, stop func()) {
 	t.Helper()
 	cfg := node.DefaultConfig()
 	dir, err := os.MkdirTemp("", "chat") // a socket's path must be short
@@ -32,6 +32,9 @@ func startNode(t *testing.T) (url string, stop func()) {
 	}
 	cfg.Data, cfg.Listen, cfg.Admin, cfg.Shards = filepath.Join(dir, "d"), "127.0.0.1:0", filepath.Join(dir, "a"), 4
 	cfg.PasswordWorkers = 4 // a single worker pauses between logins that come this fast
+	for _, change := range changes {
+		change(&cfg)
+	}
 	n, err := node.Start(cfg)
 	if err != nil {
 		t.Fatal(err)

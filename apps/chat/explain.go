@@ -48,7 +48,7 @@ var reasons = []struct {
 	{os.ErrDeadlineExceeded, "no answer in time"},
 }
 
-// refusals gives the reasons of the encryption a text that names the chat's commands.
+// refusals gives the reasons of the encryption and of the server's rules a text that names the chat's commands.
 var refusals = map[string]string{
 	client.ReasonDeviceNotApproved: "this device is not approved yet; /devices shows what to do",
 	client.ReasonMistypedKey:       "that key has a typo; a recovery key has 8 groups of 4 characters",
@@ -56,6 +56,15 @@ var refusals = map[string]string{
 	client.ReasonNoVault:           "this account has no vault, so there is nothing to recover",
 	client.ReasonVaultDamaged:      "the vault is damaged, and no key opens it; /devices shows other ways",
 	client.ReasonVaultLocked:       "this device cannot open your vault; type /recover KEY",
+
+	client.ReasonStartChats:   "on this server you can reach only the contacts that it gave you, and those who wrote first",
+	client.ReasonCreateGroups: "this server does not let users create groups or channels",
+	client.ReasonEditProfile:  "this server does not let users change their profiles",
+	client.ReasonLookUp:       "this server does not let users look people up",
+	client.ReasonEncrypt:      "this server no longer allows encryption; /plaintext goes on here without it",
+	client.ReasonPrivacy:      "that user does not let you add them; /invite makes an invitation",
+	client.ReasonStrangers:    "you have written to too many new people today; try again tomorrow",
+	client.ReasonReports:      "you have made too many reports today; try again tomorrow",
 }
 
 // reasonOf returns the reason of a refusal, or an empty string.

@@ -143,6 +143,9 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	}
 	f.updateFocus()
 	f.updateView()
+	if c := f.model.Conversation(f.model.Open); c != nil && f.model.Link.State == talk.Online {
+		f.loadAbove(c, f.view.At.Line, 2*max(1, f.view.Height), func() {})
+	}
 	return f, cmd
 }
 
@@ -204,6 +207,7 @@ func (f *fullScreen) showResult(r *groupResult) {
 
 // cover shows a list in place of the conversation, or the help if rows is nil.
 func (f *fullScreen) cover(rows []string) {
+	f.view.Hidden = hiddenCommands(f.sdk.Status().Cannot)
 	f.view.Help, f.view.HelpRow, f.view.Listing = screen.Shown, 0, rows
 }
 
@@ -406,7 +410,7 @@ func (f *fullScreen) runCommand(c talk.Command) bool {
 	case "to":
 		f.open(c.To)
 		return true
-	case "history":
+	case "history", "more":
 		f.notify("PgUp shows what was before", screen.Calm)
 		return true
 	case "list":

@@ -22,6 +22,9 @@ type groupResult struct {
 	err       error          // may accompany a partial success
 	shownOnce bool           // the rows cannot be asked for again, so a stray key must not close them
 	retype    string         // a command to put back into the input, for correction
+	// finish runs on the loop, once the names are stored. It may add rows and effects to show.
+	finish func(*groupResult)
+	shown  []talk.Effect
 }
 
 // groupCommand starts a group command. Its result arrives as an update.
@@ -42,6 +45,8 @@ func (d *controller) groupCommand(c talk.Command, now time.Time) error {
 			return groupResult{err: d.sdk.AddMember(ctx, group, c.To)}
 		case "remove":
 			return d.removeMember(ctx, group, c.To)
+		case "ban", "unban", "bans", "invites", "revoke":
+			return moderation{d}.inGroup(ctx, group, c, now)
 		case "leave":
 			return groupResult{err: d.sdk.LeaveGroup(ctx, group)}
 		case "invite":
@@ -77,8 +82,11 @@ func (d *controller) finishGroupCall(r *groupResult) {
 	for _, g := range r.groups {
 		if _, err := d.step(talk.Named{User: g.ID, Name: plain.Name(g.Name)}); err != nil {
 			r.err = err
-			return
+			break
 		}
+	}
+	if r.finish != nil {
+		r.finish(r)
 	}
 }
 
@@ -92,6 +100,8 @@ func (d *controller) createGroup(ctx context.Context, draft client.GroupDraft) g
 	for _, n := range notAdded {
 		if n.Code == client.ErrNotFound {
 			n.User += " (" + explain(n.Code) + ")"
+		} else if says := refusals[n.Reason]; says != "" {
+			n.User += " (" + says + ")"
 		}
 		refused = append(refused, n.User)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,8 @@ type lineMode struct {
 	refused int           // lines of this run
 	drained bool          // the backlog from the server has arrived
 	told    talk.Link
+	oldest  map[string]*talk.Line // the first line that /history or /more printed last, by conversation
+	draftAt time.Time             // when a draft was last printed
 }
 
 // errUnsent is returned if the input ended and messages are still unsent.
@@ -33,7 +36,7 @@ var errUnsent = errors.New("not everything was sent; it is kept, and goes out wh
 
 // run serves until ctx ends, or the input has ended and its messages are sent.
 func (l *lineMode) run(ctx context.Context) error {
-	l.model.ByLines = true
+	l.model.ByLines, l.oldest = true, map[string]*talk.Line{}
 	inbox := make(chan update)
 	l.deliver = func(ctx context.Context, n update) {
 		select {
@@ -193,8 +196,12 @@ func (l *lineMode) react(n update) error {
 		if e.Link.State == talk.Refused {
 			return fmt.Errorf("%s: %s", e.Link.Why, e.Link.Advice)
 		}
+	case talk.IsBot:
+		l.tell(e.User + " is a bot")
 	case talk.Typing:
-		if e.On && l.model.Conversation(e.Conversation) != nil && l.console.interactive() {
+		if e.Draft != "" {
+			l.showDraft(e)
+		} else if e.On && l.model.Conversation(e.Conversation) != nil && l.console.interactive() {
 			l.print("* " + e.From + " is typing" + screen.InGroup(l.model, e.Conversation))
 		}
 	case talk.Presence:
@@ -203,6 +210,14 @@ func (l *lineMode) react(n update) error {
 		}
 	}
 	return nil
+}
+
+// showDraft prints the text so far of a message, at most once a second.
+func (l *lineMode) showDraft(e talk.Typing) {
+	if c := l.model.Conversation(e.Conversation); c != nil && e.On && !c.Knows(e.From, e.ID) && e.At.Sub(l.draftAt) >= time.Second {
+		l.draftAt = e.At
+		l.tell(e.From + " is writing" + screen.InGroup(l.model, e.Conversation) + ": " + string(e.Draft.OneLine()))
+	}
 }
 
 // showResult prints the outcome of a group command.
@@ -265,9 +280,12 @@ func (l *lineMode) show(f talk.Effect) {
 	}
 }
 
-// warn prints a message's warning as a note before it, so that its own line stays as scripts
+// warn prints a message's warning and mention as notes before it, so that its own line stays as scripts
 // expect it.
 func (l *lineMode) warn(line *talk.Line) {
+	if l.model.MentionsMe(line) {
+		l.tell("the next message mentions you")
+	}
 	if w := line.Body.Warning(); w != "" {
 		l.tell("warning: the next message is " + w)
 	}
@@ -300,11 +318,11 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 		return true, nil
 	case "help":
 		l.print("* a line goes to the user or group chosen with /to; @NAME LINE goes to NAME")
-		for _, h := range talk.Help() {
+		for _, h := range talk.Help(hiddenCommands(l.sdk.Status().Cannot)...) {
 			l.print("* " + h)
 		}
-	case "history", "list":
-		l.history(c.To, c.Name == "list", now)
+	case "history", "list", "more":
+		l.history(cmp.Or(c.To, l.model.Open), c.Name, now)
 	default:
 		if shown, err = l.command(c, now); err == nil && c.Name == "to" {
 			l.print("* talking" + cmp.Or(screen.InGroup(l.model, c.To), " with "+c.To))
@@ -316,19 +334,38 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 	return false, err
 }
 
-// history prints the last lines of a conversation.
-func (l *lineMode) history(peer string, numbers bool, now time.Time) {
+// history prints the last lines of a conversation, or for /more those before the ones that it printed.
+func (l *lineMode) history(peer, verb string, now time.Time) {
 	const most = 20
 	l.expire(now)
-	if peer == "" {
-		peer = l.model.Open
-	}
 	c := l.model.Conversation(peer)
 	if c == nil {
 		l.print("* nothing yet")
 		return
 	}
-	lines := append(append([]*talk.Line{}, c.Lines[max(0, len(c.Lines)-most):]...), c.Pending...)
+	if verb != "more" {
+		delete(l.oldest, peer)
+	}
+	from := l.oldest[peer]
+	l.loadAbove(c, from, most, func() {
+		lines := c.Above(from)
+		if lines = lines[max(0, len(lines)-most):]; len(lines) > 0 {
+			l.oldest[peer] = lines[0]
+		} else if l.sdk.Status().History && !c.Past.Complete() {
+			l.tell("the server's history is out of reach; try again later")
+		} else if verb == "more" {
+			l.tell("nothing earlier")
+		} else if len(c.Pending) == 0 {
+			l.print("* nothing yet")
+		}
+		if from == nil {
+			lines = slices.Concat(lines, c.Pending)
+		}
+		l.printLines(c, lines, verb != "history", now)
+	})
+}
+
+func (l *lineMode) printLines(c *talk.Conversation, lines []*talk.Line, numbers bool, now time.Time) {
 	for _, one := range lines {
 		number := ""
 		if numbers && one.Number > 0 {

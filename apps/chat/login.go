@@ -28,6 +28,8 @@ const requestTimeout = 20 * time.Second
 // errNoPassword is returned when there is no terminal to prompt on.
 var errNoPassword = errors.New("a password is needed: set ROOKERY_PASSWORD or give --password-file")
 
+var errNoIssuerToken = errors.New("this server uses an identity provider in place of passwords: give a token of it with --issuer-token-file")
+
 // enter opens the account's client, and registers or logs in if needed. If the last
 // account is open in another terminal, it offers to use another.
 func (d *loginFlow) enter(ctx context.Context) (account, *client.Client, error) {
@@ -89,7 +91,7 @@ func (d *loginFlow) choose(ctx context.Context) (account, error) {
 			return account{}, err
 		}
 		a := d.state.account(server, user)
-		if a.known() || d.password != "" || d.given.tokenFile != "" || !d.console.interactive() {
+		if a.known() || d.password != "" || d.given.anyTokenFile() != "" || !d.console.interactive() {
 			return a, d.registerQuietly(ctx, a)
 		}
 		return a, d.introduce(ctx, a, false) // --user usually names an existing account
@@ -131,7 +133,7 @@ func (d *loginFlow) welcome(ctx context.Context, server string) (account, error)
 			continue
 		}
 		a := d.state.account(server, name)
-		if a.known() {
+		if a.known() || d.given.issuerTokenFile != "" {
 			return a, nil
 		}
 		err = d.introduce(ctx, a, !taken[name])
@@ -217,6 +219,8 @@ func (d *loginFlow) register(ctx context.Context, a account, shown string) error
 		return nil
 	case errors.As(err, &server) && server.Reason == client.ReasonRegistrationClosed:
 		return errors.New("this server takes no new accounts: ask its operator, or log in to an existing one with --user NAME")
+	case errors.As(err, &server) && server.Reason == client.ReasonOutsideIssuer:
+		return errNoIssuerToken
 	case errors.Is(err, client.ErrAlreadyExists):
 		return fmt.Errorf("the name %s is taken: %w", a.User, err)
 	case errors.As(err, &server):
@@ -243,7 +247,7 @@ func (e *loginError) Unwrap() error { return e.cause }
 // open opens the client. It prompts for the password if the device has no token or
 // an expired one.
 func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error) {
-	if d.password == "" && d.given.tokenFile == "" && !a.known() {
+	if d.password == "" && d.given.anyTokenFile() == "" && !a.known() {
 		if err := d.askPassword(ctx, a); err != nil {
 			return nil, err
 		}
@@ -251,7 +255,7 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 	for refused, linkAnew := 0, false; ; {
 		sdk, err := d.openOnce(ctx, a)
 		if err == nil {
-			err = awaitLogin(ctx, sdk)
+			err = awaitLogin(ctx, d.loginTimeout(), sdk.Status)
 			if err == nil {
 				return sdk, nil
 			}
@@ -264,10 +268,14 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 		switch {
 		case errors.As(err, &server) && server.Reason == client.ReasonBanned:
 			return nil, &loginError{"The operator of this server has banned " + a.User + ".", err}
-		case errors.Is(err, client.ErrUnlinked) && d.password != "" && !linkAnew:
+		case errors.Is(err, client.ErrUnlinked) && (d.password != "" || d.given.issuerTokenFile != "") && !linkAnew:
 			linkAnew = true // the store knows now that its device is gone, and the password links another
-		case again && d.given.tokenFile != "":
-			return nil, &loginError{"the token in " + d.given.tokenFile + " is not accepted, or not " + a.User + "'s", err}
+		case errors.As(err, &server) && server.Reason == client.ReasonOutsideIssuer:
+			return nil, errNoIssuerToken
+		case errors.As(err, new(*loginError)):
+			return nil, err
+		case (again || errors.Is(err, client.ErrPermissionDenied)) && d.given.anyTokenFile() != "":
+			return nil, &loginError{"the token in " + d.given.anyTokenFile() + " is not accepted, or not " + a.User + "'s", err}
 		case again && d.console.interactive() && d.given.password == "":
 			d.say("%s", whyAgain(err, d.password != ""))
 			if d.password != "" {
@@ -333,21 +341,43 @@ func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, er
 		// it expires.
 		cfg.Password, cfg.TokenSource = "", func(context.Context) (string, error) { return readSecret(path) }
 	}
+	if path := d.given.issuerTokenFile; path != "" {
+		cfg.IssuerToken = func(context.Context) (string, error) {
+			token, err := readSecret(path)
+			if err != nil {
+				return "", &loginError{"--issuer-token-file: " + err.Error(), err}
+			}
+			return token, nil
+		}
+	}
 	return d.openReplacing(ctx, a, cfg)
 }
 
-// awaitLogin waits briefly to learn whether the token is valid, so that any prompt
+// loginTimeout is short, unless the user has just typed a password that may be wrong.
+func (d *loginFlow) loginTimeout() time.Duration {
+	if d.password != d.given.password {
+		return requestTimeout
+	}
+	return 4 * time.Second
+}
+
+// awaitLogin waits to learn whether the token is valid, so that any prompt
 // comes before the full screen. It does not wait if the client is offline.
-func awaitLogin(ctx context.Context, sdk *client.Client) error {
-	const moment = 4 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, moment)
+func awaitLogin(ctx context.Context, timeout time.Duration, status func() client.Status) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		switch s := sdk.Status(); s.State {
-		case client.StateOnline, client.StateWaiting:
+		switch s := status(); s.State {
+		case client.StateOnline:
 			return nil
+		case client.StateWaiting:
+			// The client also passes through this state, without a delay, after a refused token.
+			var answer *client.Error
+			if time.Until(s.RetryAt) > 0 && !errors.As(s.Err, &answer) {
+				return nil
+			}
 		case client.StateStopped:
 			return s.Err
 		}

@@ -126,7 +126,7 @@ func (r recoveryCall) restore(ctx context.Context, key string) groupResult {
 	defer r.checkApproval(ctx)
 	messages, damaged, err := decodeHistory(got.History)
 	if err == nil {
-		err = r.importMessages(ctx, messages, r.names)
+		err = r.importMessages(ctx, messages, decodeReceipts(got.History), r.names)
 	}
 	if err != nil {
 		return groupResult{err: fmt.Errorf("the history was not stored (/recover tries again): %s", explain(err))}

@@ -20,7 +20,6 @@ import (
 
 // docs/encryption.md specifies the history file, which the web app reads and writes too.
 const (
-	historyHeader  = `{"history":1}` + "\n"
 	historyBytes   = 64 << 20
 	historyTimeout = 5 * time.Minute
 	plainOnWire    = "plain"
@@ -87,8 +86,12 @@ func encodeHistory(events []talk.Event) ([]byte, error) {
 		}
 	}
 	slices.SortStableFunc(messages, func(a, b talk.Arrived) int { return cmp.Compare(a.Time, b.Time) })
+	header, err := encodeHeader(events)
+	if err != nil {
+		return nil, err
+	}
 	var lines [][]byte
-	size := len(historyHeader)
+	size := len(header)
 	for _, a := range slices.Backward(messages) {
 		draft, err := draftOf(a)
 		if err != nil {
@@ -105,7 +108,7 @@ func encodeHistory(events []talk.Event) ([]byte, error) {
 		}
 		lines = append(lines, append(line, '\n'))
 	}
-	lines = append(lines, []byte(historyHeader))
+	lines = append(lines, header)
 	slices.Reverse(lines)
 	return slices.Concat(lines...), nil
 }
@@ -136,7 +139,7 @@ func draftOf(a talk.Arrived) (client.Draft, error) {
 		return client.DeleteDraft(to, b.ReplyTo)
 	case talk.KindTimer: // the vault needs it, to drop the messages that follow
 		return client.TimerDraft(to, b.Timer())
-	case "", kinds[client.KindLocation], kinds[client.KindContact]:
+	case "", kinds[client.KindLocation], kinds[client.KindContact], kinds[client.KindCustom]:
 		return client.Draft{Kind: client.KindText, Payload: []byte(b.Display())}, nil
 	}
 	for kind, name := range kinds {
@@ -156,16 +159,17 @@ func draftOf(a talk.Arrived) (client.Draft, error) {
 // importHistory stores another device's history. The SDK delivers its pointer again after a crash,
 // and the model skips the messages that it has.
 func (d *controller) importHistory(ctx context.Context, e *client.TrustChanged, names *groupNames) error {
-	messages, damaged, err := d.downloadHistory(ctx, e.History)
+	file, err := d.downloadHistory(ctx, e.History)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err != nil {
+	messages, damaged, formatErr := decodeHistory(file)
+	if err = cmp.Or(err, formatErr); err != nil {
 		d.deliver(ctx, update{notice: fmt.Sprintf("the history did not arrive (/share %d on the other device sends it again): %s",
 			d.sdk.Status().Self.Device, explainTransfer(err, false))})
 		return nil
 	}
-	if err := d.importMessages(ctx, messages, names); err != nil {
+	if err := d.importMessages(ctx, messages, decodeReceipts(file), names); err != nil {
 		return err
 	}
 	notice := fmt.Sprintf("the history of device %d has arrived", e.Device.Device)
@@ -176,13 +180,15 @@ func (d *controller) importHistory(ctx context.Context, e *client.TrustChanged, 
 	return nil
 }
 
-func (d *controller) importMessages(ctx context.Context, messages []importedMessage, names *groupNames) error {
+func (d *controller) importMessages(ctx context.Context, messages []importedMessage, receipts map[string]talk.Receipt, names *groupNames) error {
 	for _, m := range messages {
 		if err := d.apply(ctx, names.before(ctx, m.Message)); err != nil {
 			return err
 		}
 	}
-	return d.apply(ctx, importOf(messages))
+	e := importOf(messages)
+	e.Receipts = receipts
+	return d.apply(ctx, e)
 }
 
 func importOf(messages []importedMessage) (e talk.Imported) {
@@ -195,21 +201,17 @@ func importOf(messages []importedMessage) (e talk.Imported) {
 	return e
 }
 
-func (d *controller) downloadHistory(ctx context.Context, pointer []byte) (messages []importedMessage, damaged int, err error) {
+func (d *controller) downloadHistory(ctx context.Context, pointer []byte) ([]byte, error) {
 	content, err := client.ParseContent(client.KindDocument, pointer)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if content.GetMedia().GetSize() > historyBytes {
-		return nil, 0, fmt.Errorf("it is larger than %s", fileSize(historyBytes))
+		return nil, fmt.Errorf("it is larger than %s", fileSize(historyBytes))
 	}
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
-	file, err := d.sdk.ReadMedia(ctx, content.GetMedia(), nil)
-	if err != nil {
-		return nil, 0, err
-	}
-	return decodeHistory(file)
+	return d.sdk.ReadMedia(ctx, content.GetMedia(), nil)
 }
 
 // decodeHistory parses a history file, and counts the lines that it skips.
@@ -248,6 +250,6 @@ func decodeMessage(line []byte) *importedMessage {
 	return &importedMessage{&client.Message{
 		ID: f.GetId(), Conversation: conversation(peer), From: client.Device{User: f.GetFrom().GetUser(), Device: f.GetFrom().GetDevice()},
 		Order: f.GetOrder(), Time: client.Time(f.GetTime()), ReplyTo: f.GetReplyTo(), Payload: f.GetPayload(), Protection: extra.Protection,
-		Kind: client.Kind(min(max(f.GetKind(), clientpb.Kind_TEXT), 255)),
+		Kind: client.Kind(min(max(f.GetKind(), clientpb.Kind_TEXT), 255)), Mentions: f.GetMentions(), RemovedBy: f.GetRemovedBy(),
 	}, extra.UnreadableFor}
 }

@@ -114,3 +114,25 @@ func TestHistoryIsImportedOnce(t *testing.T) {
 		t.Error("a newer format was accepted")
 	}
 }
+
+func TestHistoryKeepsTicks(t *testing.T) {
+	want := []talk.State{talk.Seen, talk.Expired, talk.Delivered, talk.Sent}
+	old := modelOf(talk.Receipt{Conversation: "bob", By: "bob", Delivered: 3, ReadUpTo: 1, Undelivered: []talk.Range{{First: 2, Last: 2}}})
+	for i := range uint64(4) {
+		old.Step(talk.Arrived{Conversation: "bob", ID: "abcd"[i:], From: old.Me, Order: i + 1, Time: i + 1})
+	}
+	file, err := encodeHistory(old.Events())
+	if err != nil || !strings.HasPrefix(string(file), `{"history":1,"marks":[["bob","undelivered:2",2],["bob","delivered",3],["bob","read",1]]}`) {
+		t.Fatalf("%v in\n%s", err, file)
+	}
+	file = []byte(strings.Replace(string(file), `[[`, `[7,["bob","pin",9],["bob","read",-1],[`, 1))
+	messages, _, _ := decodeHistory(file)
+	imported := importOf(messages)
+	imported.Receipts = decodeReceipts(file)
+	c := modelOf(imported).Conversation("bob")
+	for i, state := range want {
+		if got := c.State(c.Lines[i], old.Me); got != state {
+			t.Errorf("line %d is %s, want %s", i, got, state)
+		}
+	}
+}

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
-	"slices"
+	"math/rand/v2"
 	"time"
 
 	"github.com/rookery-im/rookery/apps/chat/talk"
@@ -34,43 +35,99 @@ func (d *controller) ttl(p talk.Post) time.Duration {
 	return d.model.Conversation(p.Conversation).TimerAt(math.MaxUint64)
 }
 
-// groupTimers finds the timer that a group had when the user joined, or when the device first saw
-// it. It asks no more after that, so the server cannot end older messages. The receiving goroutine
-// owns it.
-type groupTimers struct {
-	d       *controller
-	owed    map[string]uint64 // as Model.TimersOwed
-	retryAt time.Time
+// repeatTimer sets the timer again if someone lacks it.
+func (d *controller) repeatTimer(to string, now time.Time) {
+	if after := d.model.UntoldTimer(to); after > 0 {
+		draft, err := client.TimerDraft(conversation(to), after)
+		if err == nil {
+			_, err = d.compose(draft, "", now)
+		}
+		d.report("set the disappearing timer again", err)
+	}
+}
+
+// offerTimers gives the server the timers of groups that it lacks, without waiting for the user to write.
+func offerTimers(d *controller, e talk.Event) {
+	gap, untold := e.(talk.TimerUntold)
+	if _, drained := e.(talk.Drained); !untold && !drained {
+		return
+	}
+	for _, c := range d.model.List() {
+		if id := c.Peer; talk.IsGroup(id) && (!untold || id == gap.Conversation) && d.model.UntoldTimer(id) > 0 {
+			d.background(func(ctx context.Context) (string, error) {
+				if shouldOfferTimer(ctx, d.sdk, id) {
+					d.deliver(ctx, update{timerFor: id})
+				}
+				return "", nil
+			})
+		}
+	}
+}
+
+// shouldOfferTimer waits at random, because all members see a joining at once, and one timer is enough.
+func shouldOfferTimer(ctx context.Context, sdk *client.Client, id string) bool {
+	const perMember, longest = 100 * time.Millisecond, 5 * time.Second
+	g, err := sdk.Group(ctx, id)
+	if err != nil || g.Role == client.RoleMember && g.WhoMaySend != client.AllMembers {
+		return false
+	}
+	select {
+	case <-time.After(rand.N(1 + min(time.Duration(g.MemberCount)*perMember, longest))): //nolint:gosec // no secret
+	case <-ctx.Done():
+	}
+	timers, err := sdk.Timers(ctx, client.InGroup(id))
+	return err == nil && len(timers.Changes) == 0
+}
+
+// lateTimers finds the timer that a conversation had when the user joined, or when the device first
+// saw it. It adopts none after that, so the server cannot end older messages. It also notices who
+// else lacks a timer. The receiving goroutine owns it.
+type lateTimers struct {
+	d         *controller
+	owed      map[string]uint64 // as Model.TimersOwed
+	unchecked []string          // conversations whose timer the server may lack
+	settled   map[string]bool   // groups for which a new member needs no further call
+	retryAt   time.Time
+}
+
+func newLateTimers(d *controller) *lateTimers {
+	g := &lateTimers{d: d, owed: maps.Clone(d.model.TimersOwed), settled: map[string]bool{}}
+	for _, c := range d.model.List() {
+		if c.HasTimers() && !talk.IsGroup(c.Peer) {
+			g.owed[c.Peer] = 0
+		}
+		if c.ServerNeedsTimer() {
+			g.unchecked = append(g.unchecked, c.Peer)
+		}
+	}
+	return g
 }
 
 // before runs before an event is applied.
-func (g *groupTimers) before(ctx context.Context, e client.Event) error {
-	var group string
-	var at client.Time
-	joined := false
-	switch e := e.(type) {
-	case *client.Message:
-		group, at = e.Conversation.Group, e.Time
-	case *client.Post:
-		group, at = e.Group, e.Time
-	case *client.Settled:
-		if e.Err == nil {
-			group, at = e.To.Group, e.Sent.Time
-		}
-	case *client.GroupEvent:
-		group, joined = e.Group, e.Change == client.MembersAdded && hasMember(e.Members, g.d.model.Me)
-		if e.Change != client.GroupCreated {
-			at = e.Time
-		}
-	}
-	if from, seen := g.owed[group]; group != "" && (!seen || joined && from == 0) {
-		if err := g.owe(ctx, group, uint64(at)); err != nil {
+func (g *lateTimers) before(ctx context.Context, e client.Event) error {
+	peer, at, joined := entryOf(e, g.d.model.Me)
+	if from, seen := g.owed[peer]; peer != "" && (!seen || joined && from == 0) {
+		if err := g.owe(ctx, peer, g.afterEncrypted(ctx, peer, uint64(at))); err != nil {
 			return err
 		}
 	}
-	for group, from := range g.owed {
-		if from != 0 && time.Now().After(g.retryAt) && g.d.sdk.Status().State == client.StateOnline {
-			if err := g.ask(ctx, group, from); err != nil {
+	if err := g.d.apply(ctx, g.timerGap(ctx, e, joined)); err != nil {
+		return err
+	}
+	for peer, from := range g.owed {
+		if from != 0 {
+			if err := g.adopt(ctx, peer, from); err != nil {
+				return err
+			}
+		}
+	}
+	for ; len(g.unchecked) > 0; g.unchecked = g.unchecked[1:] {
+		timers, answered := g.ask(ctx, g.unchecked[0])
+		if !answered {
+			break
+		}
+		if timers != nil && len(timers.Changes) == 0 { // it was set before the server kept timers
+			if err := g.d.apply(ctx, talk.TimerUntold{Conversation: g.unchecked[0]}); err != nil {
 				return err
 			}
 		}
@@ -78,28 +135,112 @@ func (g *groupTimers) before(ctx context.Context, e client.Event) error {
 	return nil
 }
 
-func (g *groupTimers) owe(ctx context.Context, group string, from uint64) error {
-	g.owed[group] = from
-	return g.d.apply(ctx, talk.TimerOwed{Conversation: group, From: from})
+// afterEncrypted moves an entry's time past the encrypted messages that are here already. The server
+// chooses that time, and may forge a joining.
+func (g *lateTimers) afterEncrypted(ctx context.Context, peer string, at uint64) uint64 {
+	if at == 0 {
+		return 0
+	}
+	snapshot := make(chan []talk.Event, 1)
+	g.d.deliver(ctx, update{snapshot: snapshot})
+	select {
+	case events := <-snapshot:
+		for _, e := range events {
+			if a, ok := e.(talk.Arrived); ok && a.Conversation == peer && a.Body.Protection == talk.Encrypted && a.Time > at {
+				at = a.Time + 1
+			}
+		}
+	case <-ctx.Done():
+	}
+	return at
 }
 
-func (g *groupTimers) ask(ctx context.Context, group string, from uint64) error {
+// entryOf returns the conversation and time of an entry, and whether it adds the user.
+func entryOf(e client.Event, me string) (peer string, at client.Time, joined bool) {
+	switch e := e.(type) {
+	case *client.Message:
+		return e.Conversation.String(), e.Time, false
+	case *client.Post:
+		return e.Group, e.Time, false
+	case *client.Settled:
+		if e.Err == nil {
+			return e.To.String(), e.Sent.Time, false
+		}
+	case *client.GroupEvent:
+		if e.Change != client.GroupCreated {
+			at = e.Time
+		}
+		return e.Group, at, e.Change == client.MembersAdded && hasMember(e.Members, me)
+	}
+	return "", 0, false
+}
+
+// timerGap returns an event if someone else or this device may lack a timer after e, or else nil.
+func (g *lateTimers) timerGap(ctx context.Context, e client.Event, joined bool) talk.Event {
+	switch e := e.(type) {
+	case *client.Drained:
+		if e.Skipped > 0 {
+			return talk.TimerUnsure{}
+		}
+	case *client.TrustChanged:
+		if e.Change == client.SafetyNumberChanged && e.Device.User != g.d.model.Me {
+			return talk.TimerUntold{Conversation: e.Device.User}
+		}
+	case *client.GroupEvent:
+		if joined {
+			return talk.TimerUnsure{Conversation: e.Group}
+		}
+		if e.Change == client.MembersAdded && !g.settled[e.Group] {
+			timers, _ := g.ask(ctx, e.Group)
+			g.settled[e.Group] = timers != nil
+			if timers == nil || len(timers.Changes) == 0 {
+				return talk.TimerUntold{Conversation: e.Group}
+			}
+		}
+	}
+	return nil
+}
+
+func (g *lateTimers) owe(ctx context.Context, peer string, from uint64) error {
+	g.owed[peer] = from
+	return g.d.apply(ctx, talk.TimerOwed{Conversation: peer, From: from})
+}
+
+// ask returns nil with an answer if the user has left, or the server keeps no timers.
+func (g *lateTimers) ask(ctx context.Context, peer string) (_ *client.Timers, answered bool) {
 	const timeout, pause = 3 * time.Second, 15 * time.Second // later events wait meanwhile
+	if time.Now().Before(g.retryAt) || g.d.sdk.Status().State != client.StateOnline {
+		return nil, false
+	}
 	call, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	timers, err := g.d.sdk.GroupTimers(call, group)
-	if err != nil && !errors.Is(err, client.ErrNotFound) && !errors.Is(err, client.ErrPermissionDenied) {
-		g.retryAt = time.Now().Add(pause)
+	switch timers, err := g.d.sdk.Timers(call, conversation(peer)); {
+	case err == nil:
+		return &timers, true
+	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrPermissionDenied),
+		errors.Is(err, client.ErrFailedPrecondition), errors.Is(err, client.ErrInvalidArgument):
+		return nil, true
+	}
+	g.retryAt = time.Now().Add(pause)
+	return nil, false
+}
+
+func (g *lateTimers) adopt(ctx context.Context, peer string, from uint64) error {
+	timers, answered := g.ask(ctx, peer)
+	if !answered {
 		return nil
 	}
-	if timers = slices.DeleteFunc(timers, func(t client.GroupTimer) bool { return uint64(t.Time) >= from }); len(timers) > 0 {
-		seconds, at := timers[len(timers)-1].Seconds, from-1
+	if timers == nil {
+		return g.owe(ctx, peer, 0)
+	}
+	if seconds, known := timers.At(client.Time(from)); known {
+		at := from - 1
 		id := fmt.Sprintf("00000000-0000-8000-%04x-%012x", at>>48, at&(1<<48-1)) // as in the vault
-		line := talk.Arrived{Conversation: group, ID: id, From: group, Time: at, Body: talk.TimerBody(seconds)}
-		err := g.d.sdk.AdoptTimer(ctx, group, client.GroupTimer{Seconds: seconds, Time: client.Time(at)})
+		line := talk.Arrived{Conversation: peer, ID: id, From: peer, Time: at, Body: talk.TimerBody(seconds)}
+		err := g.d.sdk.AdoptTimer(ctx, conversation(peer), client.Timer{Seconds: seconds, Time: client.Time(at)})
 		if err = errors.Join(err, g.d.apply(ctx, talk.TimerAdopted{Arrived: line})); err != nil {
 			return err
 		}
 	}
-	return g.owe(ctx, group, 0)
+	return g.owe(ctx, peer, 0)
 }

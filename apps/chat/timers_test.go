@@ -1,7 +1,10 @@
 package chat
 
 import (
+	"context"
+	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +61,81 @@ func TestTimerHoldsForALaterMember(t *testing.T) {
 		}
 		if ttl := bob.ttl(talk.Post{Conversation: g.ID}); ttl != time.Hour {
 			t.Errorf("%s: sends with a ttl of %v", name, ttl)
+		}
+	}
+}
+
+// Without keys, no other device passes a direct chat's timer on. And the server lacks a timer from
+// before its upgrade, until a client that is sure of it sets it again.
+func TestTimerReachesALaterDeviceAndTheServer(t *testing.T) {
+	url, _ := startNode(t)
+	ctx, first, later := t.Context(), newPerson(t, url, "alice"), newPerson(t, url, "alice")
+	peer := newPerson(t, url, "bob")
+	first.o.noEncryption, later.o.noEncryption, peer.o.noEncryption = true, true, true
+	_, bob := peer.enter()
+	defer bob.Close()
+	_, sdk := first.enter()
+	timer, _ := client.TimerDraft(client.With("bob"), time.Hour)
+	_, err := sdk.Send(ctx, timer)
+	succeed(t, err)
+	wait, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for known, poll := (client.Timers{}), time.Tick(20*time.Millisecond); len(known.Changes) == 0; <-poll {
+		known, err = sdk.Timers(wait, timer.To)
+		succeed(t, err)
+	}
+	g, _, err := sdk.CreateGroup(ctx, client.GroupDraft{Name: "news", Channel: true})
+	succeed(t, errors.Join(err, sdk.Close()))
+	_, sdk = later.enter()
+	succeed(t, sdk.Close())
+	alice := later.sit()
+	defer func() { alice.leave() }()
+	_, err = bob.Send(ctx, client.Draft{To: client.With("alice"), Payload: []byte("secret")})
+	succeed(t, err)
+	alice.until("it arrives", func() bool { return alice.has("bob", "secret") == 1 })
+	if _, err := alice.step(talk.Aged{At: time.Now().Add(2 * time.Hour)}); err != nil || alice.has("bob", "secret") != 0 {
+		t.Errorf("the message is kept: %v", err)
+	}
+
+	succeed(t, alice.history.Append(talk.Arrived{Conversation: g.ID, ID: "old", From: "bob", Time: 1, Body: talk.TimerBody(3600)}))
+	alice.leave()
+	alice = later.sit()
+	alice.until("the timer is set again", func() bool {
+		return slices.ContainsFunc(alice.model.Conversation(g.ID).Lines, func(l *talk.Line) bool { return l.From == "alice" && l.Body.Kind == talk.KindTimer })
+	})
+	for range 3 {
+		_, err = alice.say(g.ID, "post", time.Now())
+		succeed(t, err)
+	}
+	alice.until("sent", alice.settled)
+	if known, err := alice.sdk.Timers(ctx, client.InGroup(g.ID)); len(known.Changes) != 1 || alice.model.UntoldTimer(g.ID) != 0 {
+		t.Errorf("the server has %v: %v", known, err)
+	}
+}
+
+// A peer with a new account key lacks the timer. Setting it again must not undo a change that this device has missed.
+func TestWhenATimerIsSetAgain(t *testing.T) {
+	timer := func(n uint64) talk.Event {
+		return fromBob(n, client.Encrypted, client.KindControl, `{"timer":{"seconds":60}}`, "")
+	}
+	late := &lateTimers{d: &controller{model: talk.New("alice")}}
+	reset := late.timerGap(t.Context(), &client.TrustChanged{Change: client.SafetyNumberChanged, Device: client.Device{User: "bob"}}, false)
+	skipped := late.timerGap(t.Context(), &client.Drained{Skipped: 1}, false)
+	for i, c := range []struct {
+		events []talk.Event
+		want   time.Duration
+	}{
+		{[]talk.Event{timer(1), reset}, time.Minute},
+		{[]talk.Event{timer(1), reset, timer(2)}, 0},
+		{[]talk.Event{timer(1), skipped, reset}, 0},
+		{[]talk.Event{timer(1), skipped, timer(2), reset}, time.Minute},
+		{[]talk.Event{timer(1), reset, fromBob(2, client.Unreadable, client.KindEncrypted, "", "")}, 0},
+	} {
+		m := modelOf(modelOf(c.events...).Events()...)
+		offline := m.UntoldTimer("bob")
+		m.Link.State = talk.Online
+		if got := m.UntoldTimer("bob"); got != c.want || offline != 0 {
+			t.Errorf("case %d: %v, and offline %v", i, got, offline)
 		}
 	}
 }
@@ -123,5 +201,20 @@ func TestLineModePrintsWaitingPosts(t *testing.T) {
 		if out := run(); strings.Count(out, ": post\n") != 2 {
 			t.Errorf("printed:\n%s", out)
 		}
+	}
+}
+
+// A forged joining with an old time must not put the server's timer before the history.
+func TestAnAdoptedTimerBeginsAfterTheEncryptedMessages(t *testing.T) {
+	url, _ := startNode(t)
+	s := newPerson(t, url, "alice").sit()
+	defer s.leave()
+	s.model.Step(talk.Arrived{Conversation: "g_1", ID: "b1", From: "bob", Order: 1, Time: 500, Body: talk.Body{Text: "kept", Protection: talk.Encrypted}})
+	timers := newLateTimers(s.controller)
+	joined := &client.GroupEvent{Group: "g_1", Time: 100, Change: client.MembersAdded, Members: []client.Member{{User: "alice"}}}
+	s.spawn(func() { _ = timers.before(s.ctx, joined) })
+	s.until("a timer is owed", func() bool { return s.model.TimersOwed["g_1"] != 0 })
+	if from := s.model.TimersOwed["g_1"]; from != 501 {
+		t.Errorf("it is owed from %d", from)
 	}
 }

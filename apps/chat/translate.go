@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -13,7 +14,7 @@ import (
 var kinds = map[client.Kind]string{
 	client.KindImage: "image", client.KindVideo: "video", client.KindAudio: "audio", client.KindDocument: "document",
 	client.KindLocation: "location", client.KindContact: "contact", client.KindStatus: "status",
-	client.KindEncrypted: "encrypted message", client.KindControl: "change of a message",
+	client.KindEncrypted: "encrypted message", client.KindControl: "change of a message", client.KindCustom: "custom",
 }
 
 // translate converts an SDK event to a talk.Event, or nil if the chat does not show
@@ -23,8 +24,8 @@ func translate(e client.Event, now time.Time) talk.Event {
 	case *client.Message:
 		return arrived(e)
 	case *client.Post:
-		return talk.Arrived{Conversation: e.Group, ID: e.ID, From: e.From.User, Device: e.From.Device,
-			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload, e.ReplyTo)}
+		return arrived(&client.Message{Conversation: client.InGroup(e.Group), ID: e.ID, From: e.From,
+			Order: e.Order, Time: e.Time, Kind: e.Kind, Payload: e.Payload, ReplyTo: e.ReplyTo, Mentions: e.Mentions, RemovedBy: e.RemovedBy})
 	case *client.GroupEvent:
 		return eventLine(e)
 	case *client.Receipt:
@@ -39,6 +40,9 @@ func translate(e client.Event, now time.Time) talk.Event {
 			s.Refusal = explainRefusal(e.Err, e.To)
 		} else if e.Sent.Encrypted {
 			s.Protection = talk.Encrypted
+		} else if r := e.Sent.Rewritten; r != nil {
+			b := body(r.Kind, r.Payload, r.ReplyTo)
+			s.Rewritten = &b
 		}
 		return s
 	case *client.Readability:
@@ -50,7 +54,7 @@ func translate(e client.Event, now time.Time) talk.Event {
 	case *client.Presence:
 		return talk.Presence{User: e.User, Online: e.Online, LastSeen: e.LastSeen}
 	case *client.Typing:
-		return talk.Typing{Conversation: e.Conversation.String(), From: e.From.User, On: e.On, At: now}
+		return talk.Typing{Conversation: e.Conversation.String(), From: e.From.User, On: e.On, ID: e.ID, Draft: plain.Clean(e.Draft), At: now}
 	case *client.Drained:
 		return talk.Drained{}
 	case *client.StateChanged:
@@ -68,7 +72,11 @@ func arrived(m *client.Message) talk.Arrived {
 	if m.Protection != client.Unreadable {
 		b = body(m.Kind, m.Payload, m.ReplyTo)
 	}
-	b.Protection = talk.Protection(m.Protection)
+	b.Protection, b.Mentions = talk.Protection(m.Protection), strings.Join(m.Mentions, " ")
+	if b.RemovedBy = plain.Name(m.RemovedBy); m.RemovedBy == "*" {
+		b.RemovedBy = "the server"
+	}
+	b.ByAdmin = b.Kind == talk.KindDeletion && m.Protection == client.Encrypted && m.RemovedBy != ""
 	return talk.Arrived{Conversation: m.Conversation.String(), ID: m.ID, From: m.From.User, Device: m.From.Device,
 		Order: m.Order, Time: uint64(m.Time), Body: b}
 }

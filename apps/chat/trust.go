@@ -84,9 +84,12 @@ func (d *controller) checkApproval(ctx context.Context) (s client.EncryptionStat
 		return s
 	}
 	d.firstStatus.Do(func() {
-		if lacksKeys(s) {
+		switch {
+		case d.sdk.Status().Cannot.Encrypt:
+			d.deliver(ctx, update{notice: "this server does not allow encryption"})
+		case lacksKeys(s):
 			d.deliver(ctx, update{notice: "nothing is encrypted, and the server may need an upgrade: " + string(list(s.Problem))})
-		} else if d.noEncryption {
+		case d.noEncryption:
 			d.deliver(ctx, update{notice: "this device has keys already, so --no-encryption has no effect"})
 		}
 	})
@@ -95,6 +98,9 @@ func (d *controller) checkApproval(ctx context.Context) (s client.EncryptionStat
 }
 
 func (d *controller) approvalAdvice(ctx context.Context, s client.EncryptionStatus) string {
+	if d.sdk.Status().Cannot.Encrypt {
+		return ""
+	}
 	var vault client.VaultStatus
 	if !s.Approved && s.Problem == "" {
 		vault, _ = d.sdk.VaultStatus(ctx) // without it, the advice leaves the recovery key out
@@ -159,7 +165,7 @@ func (d *controller) lock(ctx context.Context, peer string) (talk.Lock, error) {
 	switch reason := reasonOf(err); {
 	case err == nil && !encrypted:
 		return talk.Unlocked, nil
-	case err == nil, encrypted && (reason == client.ReasonDeviceNotApproved || reason == client.ReasonSafetyNumberChanged || reason == client.ReasonNoReadableDevice):
+	case err == nil, reason == client.ReasonEncrypt, encrypted && (reason == client.ReasonDeviceNotApproved || reason == client.ReasonSafetyNumberChanged || reason == client.ReasonNoReadableDevice):
 		return talk.Locked, nil
 	default:
 		return talk.LockUnknown, err

@@ -36,6 +36,14 @@ func (c *call) confirmRemoval(ctx context.Context, name string) error {
 		return nil
 	}
 	fmt.Fprintf(c.prompt, "%sA removed node can return only with an empty data directory.\nRemove node %d? [y/N] ", cost, s.Members[at].Number)
+	if !c.agrees(ctx) {
+		return errors.New("nothing was removed")
+	}
+	return nil
+}
+
+// agrees reads the answer to a question from the terminal.
+func (c *call) agrees(ctx context.Context) bool {
 	answer := make(chan string, 1)
 	go func() { // a read cannot be cancelled, but the process exits
 		line, _ := bufio.NewReader(c.terminal).ReadString('\n') // no line means no
@@ -43,13 +51,11 @@ func (c *call) confirmRemoval(ctx context.Context, name string) error {
 	}()
 	select {
 	case a := <-answer:
-		if a == "y" || a == "yes" {
-			return nil
-		}
+		return a == "y" || a == "yes"
 	case <-ctx.Done():
 	case <-time.After(inputTimeout):
 	}
-	return errors.New("nothing was removed")
+	return false
 }
 
 func removalCost(s status.Cluster, m status.Member, force bool) (cost string) {

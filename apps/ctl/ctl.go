@@ -57,6 +57,7 @@ Commands:
        [--key-file F]        encrypt the backup with the key in this file
   setting list [--json]      show this node's settings, and where each value comes from
   setting set NAME VALUE     change a setting on every node, while they run
+       [--yes]               do not ask before it deletes history
   setting unset NAME         let each node use its own value again
   user list [--json]         list the accounts
   user show ID [--json]      show an account and its devices, but no messages
@@ -65,7 +66,14 @@ Commands:
   user unlink ID DEVICE      unlink a device
   user ban|unban ID          end a user's sessions and refuse its logins, or allow them again
   user delete ID             delete an account and its waiting messages permanently
+       [--media]             also delete all its uploads
+  media delete ID            take a file down permanently, with every id of the same bytes
   invite                     create an invitation for one user
+  report list [resolved]     show users' open reports, or the resolved ones, newest first
+       [--limit 100] [--json]
+  report resolve ID          close a report
+  audit [operator|api-key]   show what operators and API keys did, newest first
+       [--limit 100] [--json]
   api-key create [NAME]      print a new key for the server API; it is shown only once
   api-key list [--json]      list the API keys
   api-key revoke ID          make every node refuse an API key, permanently
@@ -91,7 +99,9 @@ type call struct {
 	force bool
 	yes   bool
 	all   bool
+	media bool
 	ttl   string
+	limit int
 	role  *string // nil without the flag, so that an empty value is an error
 	wait  time.Duration
 	pause time.Duration // between polls of a removal's progress
@@ -139,6 +149,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.list(ctx)
 	case len(words) == 3 && strings.HasPrefix(line, "node remove "):
 		return c.remove(ctx, words[2])
+	case len(words) == 3 && strings.HasPrefix(line, "media delete "):
+		return c.deleteMedia(ctx, words[2])
 	case line == "drain":
 		return c.drain(ctx)
 	case line == "undrain":
@@ -163,6 +175,10 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":
 		return c.key(ctx, words[1:])
+	case len(words) > 0 && (words[0] == "report" || words[0] == "reports"):
+		return c.report(ctx, words[1:])
+	case len(words) > 0 && words[0] == "audit":
+		return c.audit(ctx, words[1:])
 	case line == "":
 		return fmt.Errorf("%w: a command is required\n\n%s", ErrUsage, Usage)
 	default:
@@ -178,10 +194,12 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.StringVar(&c.passwordFile, "password-file", "", "")
 	c.backup.add(f)
 	f.BoolVar(&c.json, "json", false, "")
+	f.IntVar(&c.limit, "limit", 100, "")
 	f.StringVar(&c.ttl, "ttl", "", "")
 	f.Func("role", "", func(role string) error { c.role = &role; return nil })
 	f.BoolVar(&c.force, "force", false, "")
 	f.BoolVar(&c.all, "all", false, "")
+	f.BoolVar(&c.media, "media", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
 	f.BoolVar(&c.check, "check", false, "")
 	f.BoolVar(&c.whenSafe, "when-safe", false, "")
@@ -212,10 +230,14 @@ func (c *call) parse(args []string) (words []string, err error) {
 // checkFlags refuses a flag that would otherwise be ignored at a cost.
 func (c *call) checkFlags(line string) error {
 	switch {
+	case c.limit < 1:
+		return errors.New("--limit must be at least 1")
 	case c.check && line != "status":
 		return errors.New("--check belongs to status")
 	case c.all && line != "webhooks retry" && line != "webhooks drop":
 		return errors.New("--all belongs to webhooks retry and webhooks drop, without ids")
+	case c.media && !strings.HasPrefix(line, "user delete "):
+		return errors.New("--media belongs to user delete")
 	case c.whenSafe && line != "drain":
 		return errors.New("--when-safe belongs to drain")
 	case c.metrics != "" && (!c.check || c.json):

@@ -1,11 +1,15 @@
 package ctl
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/ident"
 )
 
 // showMedia prints the nodes' media files, if there are any.
@@ -22,4 +26,32 @@ func showMedia(out io.Writer, s status.Cluster) {
 			}
 		}
 	})
+}
+
+// deleteMedia runs `rookery ctl media delete`.
+func (c *call) deleteMedia(ctx context.Context, id string) error {
+	if err := ident.CheckMediaID(id); err != nil {
+		return fmt.Errorf("%w: the id %w", ErrUsage, err)
+	}
+	if err := c.checkTakedowns(ctx); err != nil {
+		return err
+	}
+	if err := c.send(ctx, http.MethodDelete, "/v1/media/"+id, nil, nil); err != nil {
+		return err
+	}
+	if c.json {
+		return c.print(map[string]string{"media": id, "done": "delete"})
+	}
+	fmt.Fprintf(c.out, "file %s was taken down; a cache may serve its signed links for up to two hours\n", id)
+	return nil
+}
+
+// checkTakedowns refuses a node without the route, which would delete an account and keep its
+// uploads. A node with the route responds to a GET with 405.
+func (c *call) checkTakedowns(ctx context.Context) error {
+	err := c.send(ctx, http.MethodGet, "/v1/media/any", nil, nil)
+	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
+		return fmt.Errorf("the node at %s runs a version that cannot delete files: upgrade the cluster", c.admin)
+	}
+	return nil // the call that follows reports any other error
 }

@@ -63,7 +63,7 @@ func (c *call) listSettings(ctx context.Context) error {
 
 func (c *call) changeSetting(ctx context.Context, method, name string, body any) error {
 	var s admin.SettingChange
-	if err := c.send(ctx, method, settingsPath+"/"+url.PathEscape(plaintext.Trim(name)), body, &s); err != nil {
+	if err := c.sendConfirmed(ctx, method, settingsPath+"/"+url.PathEscape(plaintext.Trim(name)), body, &s); err != nil {
 		return err
 	}
 	if c.json {
@@ -71,6 +71,8 @@ func (c *call) changeSetting(ctx context.Context, method, name string, body any)
 	}
 	if name = cmp.Or(s.Alias, s.Name); method == http.MethodPut {
 		fmt.Fprintf(c.out, "%s is %q for the whole cluster.\n", name, s.Value)
+	} else if s.Source == "cluster" {
+		fmt.Fprintf(c.out, "%s stays %q, and nothing is deleted. A node's own value can now lengthen it.\n", name, s.Value)
 	} else {
 		fmt.Fprintf(c.out, "Each node uses its own %s. Here that is %q (%s).\n", name, s.Value, s.Source)
 	}
@@ -78,4 +80,20 @@ func (c *call) changeSetting(ctx context.Context, method, name string, body any)
 		fmt.Fprintf(c.out, "Node %d has not confirmed the change. It applies it when it reaches the cluster again.\n", number)
 	}
 	return nil
+}
+
+// sendConfirmed is send for a change that the node may refuse until it is confirmed.
+func (c *call) sendConfirmed(ctx context.Context, method, path string, in, answer any) error {
+	if !c.yes {
+		err := c.send(ctx, method, path, in, answer)
+		r, ok := errors.AsType[*responseError](err)
+		if !ok || r.status != http.StatusPreconditionRequired || c.terminal == nil {
+			return err
+		}
+		cost, _, _ := strings.Cut(r.message, ";") // the rest is for scripts
+		if fmt.Fprintf(c.prompt, "WARNING: %s.\nContinue? [y/N] ", cost); !c.agrees(ctx) {
+			return errors.New("nothing was changed")
+		}
+	}
+	return c.send(ctx, method, path+"?yes=true", in, answer)
 }

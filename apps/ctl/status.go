@@ -71,6 +71,9 @@ func show(out io.Writer, s status.Cluster) {
 		}
 	})
 	showDifferences(out, s.SettingDifferences)
+	if s.History != "" {
+		fmt.Fprintf(out, "\nHistory: %s.\n", s.History)
+	}
 	showMedia(out, s)
 	showBackup(out, s.Backup)
 	fmt.Fprint(out, "\nLosing a node now would lose\n")

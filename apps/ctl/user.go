@@ -74,6 +74,12 @@ func (c *call) user(ctx context.Context, words []string) error {
 		}
 		body = map[string]string{"new": password}
 	}
+	if c.media {
+		if err := c.checkTakedowns(ctx); err != nil {
+			return err
+		}
+		change.path, change.result, c.http.Timeout = "?media=true", "was deleted, with its uploads", c.wait
+	}
 	if err := c.askUsers(ctx, change.method, path+change.path, body, nil); err != nil {
 		return err
 	}

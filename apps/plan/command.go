@@ -43,6 +43,7 @@ func Run(args []string, out io.Writer) error {
 	number(&l.messagesPerDay, counts, "messages-per-day", "", "messages of all users in a day, a group message once for each recipient (default 50 for each user)")
 	number(&l.messageBytes, sizes, "message-bytes", "100", "mean size of a payload")
 	add("retention", "30d", "how long a message is kept", func(text string) (err error) { l.retention, err = parseRetention(text); return err })
+	add("history", "off", "the setting history: how long delivered messages are kept", func(text string) (err error) { l.history, err = parseHistory(text); return err })
 	number(&l.connectionsPerServer, counts, "connections-per-server", "10M", "connections that one server holds")
 	number(&l.peak, counts, "peak", "", "messages per second at the peak (default three times the mean)")
 	add("latency", "20ms", "how long a message is in flight", func(text string) (err error) {
@@ -104,6 +105,9 @@ func printResult(out io.Writer, l load, r Result) error {
 	fmt.Fprintf(w, "  resource\tneed\tservers\n")
 	for _, resource := range m.Resources {
 		fmt.Fprintf(w, "  %s\t%s\t%d\n", resource.Name, short(resource.Need, resource.Unit), resource.Servers)
+	}
+	if m.HistoryBytes > 0 {
+		fmt.Fprintf(w, "History takes %s of the disk space.\n", short(m.HistoryBytes, "B"))
 	}
 	fmt.Fprintln(w)
 	for _, source := range m.Sources {

@@ -52,6 +52,16 @@ func parseRetention(text string) (time.Duration, error) {
 	return 0, errors.New("must be a time up to 100 years, such as 30d or 720h")
 }
 
+func parseHistory(text string) (time.Duration, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "off":
+		return 0, nil
+	case "forever":
+		return 0, errors.New("it then grows without end: give the time to plan for, such as 5y")
+	}
+	return parseRetention(text)
+}
+
 // short writes three significant digits, with a decimal prefix before the unit.
 func short(n float64, unit string) string {
 	prefixes := []string{"", "k", "M", "G", "T", "P", "E"}

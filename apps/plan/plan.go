@@ -16,12 +16,14 @@ const (
 	// A node does nearly all its work on one event loop, so further cores add little.
 	usableCores = 1.5
 	replicas    = 3
+	// A direct message is in two histories. The costs are the targets of `rookery bench history`.
+	histories, historyRowBytes, historyCPU = 2, 200, 1.3
 )
 
 // load is what the deployment must carry, and what one server has.
 type load struct {
 	users, messagesPerDay, messageBytes, connectionsPerServer float64
-	retention, latency                                        time.Duration
+	retention, history, latency                               time.Duration
 	peak                                                      float64 // messages per second
 	online, waiting                                           float64 // shares of the users and of the messages
 	memory, disk, diskWrites, network                         float64 // of one server: bytes, bytes/s, bits/s
@@ -44,6 +46,8 @@ type Measured struct {
 	LimitedBy string     `json:"limitedBy"`
 	Resources []Resource `json:"resources"`
 	Sources   []string   `json:"sources"`
+	// HistoryBytes is the part of the disk space that history takes.
+	HistoryBytes float64 `json:"historyBytes,omitempty"`
 }
 
 // Resource is the need for one resource, and the servers that it alone would take.
@@ -71,6 +75,12 @@ func compute(l load, c costs) Result {
 
 	sessions, stored := l.users*l.online, l.messageBytes+c.rowBytes
 	waiting := l.messagesPerDay * l.waiting * days * replicas
+	kept := (l.messageBytes + historyRowBytes) * histories * replicas
+	history := math.Ceil(l.messagesPerDay * kept * (float64(l.history) / float64(day)))
+	if l.history > 0 {
+		c.cpuSeconds *= historyCPU
+		c.writtenBytes += 2 * kept // to the log and to the store
+	}
 	resource := func(name, unit string, need, each float64) Resource {
 		return Resource{Name: name, Unit: unit, Need: math.Ceil(need), Servers: servers(need, each)}
 	}
@@ -78,13 +88,13 @@ func compute(l load, c costs) Result {
 		resource("CPU", "cores", l.peak*c.cpuSeconds, usableCores*headroom),
 		resource("connections", "sessions", sessions, l.connectionsPerServer),
 		resource("memory", "B", sessions*c.sessionBytes+waiting*c.waitingBytes, l.memory*headroom),
-		resource("disk space", "B", waiting*stored, l.disk*headroom),
+		resource("disk space", "B", waiting*stored+history, l.disk*headroom),
 		resource("disk writes", "B/s", l.peak*(c.writtenBytes+l.messageBytes*replicas), l.diskWrites*headroom),
 		// A message is sent to its leader, to each follower, to its recipient's node, and to the client.
 		resource("network", "b/s", l.peak*stored*(replicas+2)*8, l.network*headroom),
 	}
 	limit := slices.MaxFunc(resources, func(a, b Resource) int { return cmp.Compare(a.Servers, b.Servers) })
-	r.Measured = Measured{Servers: limit.Servers, LimitedBy: limit.Name, Resources: resources, Sources: c.sources}
+	r.Measured = Measured{Servers: limit.Servers, LimitedBy: limit.Name, Resources: resources, Sources: c.sources, HistoryBytes: history}
 	if limit.Servers < replicas {
 		r.Measured.Servers, r.Measured.LimitedBy = replicas, "replication"
 	}

@@ -113,3 +113,10 @@ func TestDefaultsFollowTheUsers(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// History is stored for both users on three replicas, and soon outweighs all else.
+func TestHistoryIsCounted(t *testing.T) {
+	if m := run(t, "--users", "1M", "--history", "1y").Measured; m.HistoryBytes != 50e6*365*300*6 || m.LimitedBy != "disk space" {
+		t.Errorf("%+v", m)
+	}
+}

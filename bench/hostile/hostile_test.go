@@ -48,8 +48,11 @@ func TestMemoryStaysBounded(t *testing.T) {
 			continue
 		}
 		delete(attacks, b.attack)
-		t.Run(a.Name, func(t *testing.T) { withstand(t, startServer(t), a, b) })
-		if os.Getenv("ROOKERY_TORTURE") == "1" || slices.Contains(quickOverTLS, a.Name) {
+		torture := os.Getenv("ROOKERY_TORTURE") == "1"
+		if torture || !slices.Contains(onlyInTorture, a.Name) {
+			t.Run(a.Name, func(t *testing.T) { withstand(t, startServer(t), a, b) })
+		}
+		if torture || slices.Contains(quickOverTLS, a.Name) {
 			t.Run(a.Name+"-over-TLS", func(t *testing.T) { withstand(t, startTLSServer(t), a, b.overTLS()) })
 		}
 	}

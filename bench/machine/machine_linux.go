@@ -188,6 +188,20 @@ func FreeBytes(dir string) (int64, error) {
 	return int64(s.Bavail) * int64(s.Frsize), nil
 }
 
+// DiskWritten returns the bytes that all processes have written to the device of a folder, or 0 if
+// it has no counter. A process's own count charges a whole folio, up to 2 MiB, for one changed page.
+func DiskWritten(dir string) int64 {
+	const sectorsWritten, sectorBytes = 6, 512
+	var info unix.Stat_t
+	if unix.Stat(dir, &info) != nil {
+		return 0
+	}
+	flush()
+	stat, _ := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(info.Dev), unix.Minor(info.Dev)))
+	counters := strings.Fields(string(stat))
+	return sectorBytes * int64(leadingNumber(counters[min(sectorsWritten, len(counters)):]))
+}
+
 // DropCache removes the files under dir from the page cache. Pages that a process has mapped stay.
 func DropCache(dir string) error {
 	return filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {

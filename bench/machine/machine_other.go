@@ -30,6 +30,9 @@ func ReadFileSystem(string) (FileSystem, error) { return FileSystem{}, errLinux 
 // FreeBytes needs Linux.
 func FreeBytes(string) (int64, error) { return 0, errLinux }
 
+// DiskWritten is 0 on this system.
+func DiskWritten(string) int64 { return 0 }
+
 // DropCache needs Linux.
 func DropCache(string) error { return errLinux }
 

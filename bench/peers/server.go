@@ -128,6 +128,7 @@ type server struct {
 	tools   tools
 	dir     string
 	config  string
+	ports   target.Ports
 	address string // of clients
 	api     string // of administration, if there is one
 	cmd     *exec.Cmd
@@ -142,10 +143,10 @@ func startServer(ctx context.Context, p peer, t tools, dir string) (_ *server, e
 	if s.dir, err = os.MkdirTemp(dir, "peer-"+p.name+"-"); err != nil {
 		return nil, fmt.Errorf("server: %w", err)
 	}
-	if s.address, err = target.FreeAddress(); err != nil {
+	if s.address, err = s.ports.Reserve(); err != nil {
 		return nil, err
 	}
-	if s.api, err = target.FreeAddress(s.address); err != nil {
+	if s.api, err = s.ports.Reserve(); err != nil {
 		return nil, err
 	}
 	text, err := configs.ReadFile("conf/" + p.config)
@@ -231,6 +232,7 @@ func (s *server) close() error {
 			err = nil
 		}
 	}
+	s.ports.Release()
 	return errors.Join(err, os.RemoveAll(s.dir))
 }
 

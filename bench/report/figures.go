@@ -77,6 +77,7 @@ func figures(r *Result) []place {
 	for _, f := range r.StoreRatios.figures() {
 		add("storeRatios."+f.Name, f.at, "times", f.Better)
 	}
+	r.addHistory(add)
 	add("highestRate", &r.HighestRate, "deliveries/s", Higher)
 	chat("direct", &r.Direct)
 	chat("groups8", &r.Groups8)

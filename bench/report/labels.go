@@ -24,8 +24,10 @@ var partLabels = map[string]string{
 	"wokeShare": "recipients woken", "activations": "actors activated", "entries": "Raft entries", "mutations": "mutations",
 	"tableBytes": "size on disk", "messageMicros": "CPU per message", "restartSeconds": "restart after kill -9",
 	"anonymousBytes": "anonymous memory", "fillAnonymousBytes": "anonymous memory while filling",
-	"passBytes": "disk writes of an erasure pass", "passTableBytes": "tables written by an erasure pass", "passCpuSeconds": "CPU of an erasure pass",
+	"passBytes": "page cache changed by an erasure pass", "passDiskBytes": "disk writes during an erasure pass",
+	"passTableBytes": "tables written by an erasure pass", "passCpuSeconds": "CPU of an erasure pass",
 	"passP99Ms": "time until delivered during erasure, 99th percentile", "passP99Ratio": "slowdown during erasure",
+	"ratio": "growth", "lessMicros": "with little or no history", "moreMicros": "with history",
 	"rate": "speed", "share": "relative speed", "baseline": "speed without the node",
 	"heap": "heap", "freeHeap": "free heap", "stacks": "stacks", "runtime": "Go runtime", "files": "mapped files", "offHeap": "other",
 }
@@ -33,6 +35,11 @@ var partLabels = map[string]string{
 var labels = map[string]string{
 	"highestRate":                 "Highest rate with a 99th percentile under 100 ms",
 	"storeRatios":                 "Last store over the first",
+	"historyCpu":                  "CPU per delivery",
+	"historyPage":                 "Reading a page",
+	"historyWake":                 "Waking a user of a short conversation",
+	"historyWakeLong":             "Waking a user of the long conversation",
+	"historyBytes":                "Disk space per message in one history",
 	"atHighest":                   "At the highest rate",
 	"direct":                      "Direct chats",
 	"groups8":                     "Groups of 8",

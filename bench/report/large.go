@@ -12,7 +12,8 @@ type Store struct {
 	RestartSeconds     float64 `json:"restartSeconds"`
 
 	// Of the pass that erases 1,000 messages.
-	PassBytes      float64 `json:"passBytes"`                // as the kernel counts them
+	PassBytes      float64 `json:"passBytes"`                // as the kernel counts them for the process
+	PassDiskBytes  float64 `json:"passDiskBytes,omitempty"`  // as the device does
 	PassTableBytes float64 `json:"passTableBytes,omitempty"` // as the node does
 	PassCPUSeconds float64 `json:"passCpuSeconds"`
 
@@ -33,6 +34,7 @@ func (s *Store) figures() []place {
 		figure("anonymousBytes", &s.AnonymousBytes, "B"),
 		figure("fillAnonymousBytes", &s.FillAnonymousBytes, "B"),
 		figure("passBytes", &s.PassBytes, "B"),
+		figure("passDiskBytes", &s.PassDiskBytes, "B"),
 		figure("passTableBytes", &s.PassTableBytes, "B"),
 		figure("passCpuSeconds", &s.PassCPUSeconds, "s"),
 		figure("restartSeconds", &s.RestartSeconds, "s"),

@@ -76,6 +76,12 @@ type Result struct {
 	Stores      []Store `json:"stores,omitempty"`
 	StoreRatios Store   `json:"storeRatios,omitzero"` // the last over the first
 
+	HistoryCPU      Growth  `json:"historyCpu,omitzero"`
+	HistoryPage     Growth  `json:"historyPage,omitzero"`
+	HistoryWake     Growth  `json:"historyWake,omitzero"`
+	HistoryWakeLong Growth  `json:"historyWakeLong,omitzero"`
+	HistoryBytes    float64 `json:"historyBytes,omitempty"`
+
 	// saturate
 	Maximum       float64 `json:"maximum,omitempty"`       // messages/s
 	AcceptedShare float64 `json:"acceptedShare,omitempty"` // accepted rate over the maximum

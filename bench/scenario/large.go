@@ -171,7 +171,7 @@ func (l *largeRun) measure(ctx context.Context) (err error) {
 		return err
 	}
 	l.store.Summarize(without, during, l.restarts)
-	return l.audit(ctx, active.World)
+	return active.audit(ctx, l.result)
 }
 
 // restart kills the node, drops its files from the page cache, and times its start.
@@ -204,9 +204,9 @@ func (l *largeRun) reconnect(ctx context.Context, w *phoneWorld, eraseWithin tim
 	return err
 }
 
-// audit adds the account of a world's messages to the result.
-func (l *largeRun) audit(ctx context.Context, w *World) error {
-	r, part := l.result, report.New(l.Name())
+// audit adds the account of a world's messages to a result that has several worlds.
+func (w *World) audit(ctx context.Context, r *report.Result) error {
+	part := report.New(r.Scenario)
 	err := w.Finish(ctx, part)
 	r.Account(r.Tally.Plus(part.Tally))
 	r.Problems, r.Notes = append(r.Problems, part.Problems...), append(r.Notes, part.Notes...)

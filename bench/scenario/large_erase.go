@@ -1,12 +1,14 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"time"
 
+	"github.com/rookery-im/rookery/bench/machine"
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/target"
 )
@@ -60,16 +62,23 @@ func (l *largeRun) awaitErasure(ctx context.Context, what string) error {
 	})
 }
 
-// eraseLeftovers erases the rows that the fill has overwritten.
+// eraseLeftovers erases the rows that the fill has overwritten. The fill's last tables wait in
+// Badger's level 0 until that has five. Each pass adds one, so five passes get them compacted.
 func (l *largeRun) eraseLeftovers(ctx context.Context) error {
+	const level0Tables = 5
 	l.env.Node.SetFlag("erase-within", hurriedErasure.String())
-	if _, err := (&World{env: l.env}).crash(ctx); err != nil {
-		return err
+	for range level0Tables {
+		if _, err := (&World{env: l.env}).crash(ctx); err != nil {
+			return err
+		}
+		if err := l.awaitErasure(ctx, "the fill's leftovers"); err != nil {
+			return err
+		}
+		if err := l.awaitCompactions(ctx); err != nil {
+			return err
+		}
 	}
-	if err := l.awaitErasure(ctx, "the fill's leftovers"); err != nil {
-		return err
-	}
-	return l.awaitCompactions(ctx)
+	return nil
 }
 
 // awaitCompactions waits until the node has stopped writing, so that no later step pays for the fill.
@@ -109,6 +118,7 @@ func (l *largeRun) eraseAcked(ctx context.Context, w *World) error {
 	if err != nil {
 		return err
 	}
+	disk := machine.DiskWritten(l.env.Node.About.Data)
 	if err := l.awaitErasure(ctx, "the acked messages"); err != nil {
 		return err
 	}
@@ -119,10 +129,11 @@ func (l *largeRun) eraseAcked(ctx context.Context, w *World) error {
 	s := &l.store
 	s.TableBytes = tableBytes(l.env.Node.About.Data)
 	s.PassBytes = float64(after.process.BytesWritten - before.process.BytesWritten)
+	s.PassDiskBytes = float64(machine.DiskWritten(l.env.Node.About.Data) - disk)
 	s.PassTableBytes = after.metrics[metricErasureBytes] - before.metrics[metricErasureBytes]
 	s.PassCPUSeconds = (after.process.CPU - before.process.CPU).Seconds()
-	l.env.Printf("the pass wrote %.0f MB (%.0f MB by the node's metric) in a store of %.0f MB", s.PassBytes/1e6, s.PassTableBytes/1e6, s.TableBytes/1e6)
-	return errors.Join(l.audit(ctx, w), w.Cut(ctx, 0, Everybody))
+	l.env.Printf("the pass wrote %.0f MB (%.0f MB by the node's metric) in a store of %.0f MB", cmp.Or(s.PassDiskBytes, s.PassBytes)/1e6, s.PassTableBytes/1e6, s.TableBytes/1e6)
+	return errors.Join(w.audit(ctx, l.result), w.Cut(ctx, 0, Everybody))
 }
 
 // eraseUnderLoad measures the traffic while a pass rewrites the tables that the earlier phases have changed.

@@ -61,7 +61,7 @@ func SettingsOf(s Scenario) Settings {
 
 // All scenarios, each new, in the order they are listed.
 func All() []Scenario {
-	return []Scenario{&Empty{}, &Idle{}, &Million{}, &Phones{}, &Large{}, &Pairs{}, &Devices{}, &Offline{}, &Storm{}, &Mixed{}, &Saturate{}, &Recover{}, &Join{}, &Cold{}, &Groups{}, &Media{}, &Webhooks{}, &Hostile{}}
+	return []Scenario{&Empty{}, &Idle{}, &Million{}, &Phones{}, &Large{}, &History{}, &Pairs{}, &Devices{}, &Offline{}, &Storm{}, &Mixed{}, &Saturate{}, &Recover{}, &Join{}, &Cold{}, &Groups{}, &Media{}, &Webhooks{}, &Hostile{}}
 }
 
 // Find a scenario by its name.

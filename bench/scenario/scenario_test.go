@@ -171,7 +171,7 @@ func TestParameters(t *testing.T) {
 			}
 		}
 	}
-	if len(names) != 18 {
+	if len(names) != 19 {
 		t.Errorf("%d scenarios: %v", len(names), names)
 	}
 }

@@ -58,7 +58,7 @@ func (h *Webhooks) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 		return nil, errors.New("the scenario restarts one node with other flags: use --self, without --nodes")
 	}
 	r := report.New(h.Name())
-	receiver, err := startReceiver()
+	receiver, err := startReceiver("--webhook-url", "", "--webhook-events=message.accepted")
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +143,16 @@ type receiver struct {
 	serving sync.WaitGroup
 }
 
-func startReceiver() (*receiver, error) {
+// StartHook starts a before-send hook that allows everything, and returns the flags that point a node to it.
+func StartHook() (flags []string, stop func() error, err error) {
+	r, err := startReceiver("--before-send-url", `{"allow":true}`)
+	if err != nil {
+		return nil, nil, err
+	}
+	return r.flags, func() error { return errors.Join(r.stop(), os.RemoveAll(r.dir)) }, nil
+}
+
+func startReceiver(urlFlag, answer string, flags ...string) (*receiver, error) {
 	dir, err := os.MkdirTemp("", "rookery-webhooks-")
 	if err != nil {
 		return nil, err
@@ -156,10 +165,11 @@ func startReceiver() (*receiver, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	r := &receiver{dir: dir, flags: []string{"--webhook-url=http://" + l.Addr().String(), "--webhook-secret-file=" + secret, "--webhook-events=message.accepted"}}
-	r.server.Handler = http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+	r := &receiver{dir: dir, flags: append(flags, urlFlag+"=http://"+l.Addr().String(), "--webhook-secret-file="+secret)}
+	r.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if _, err := io.Copy(io.Discard, request.Body); err == nil {
 			r.events.Add(1)
+			_, _ = io.WriteString(w, answer) // the node counts a failure
 		}
 	})
 	r.serving.Go(func() { _ = r.server.Serve(l) }) // it returns when stop closes the server

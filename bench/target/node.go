@@ -45,6 +45,7 @@ type own struct {
 	binary  string
 	args    []string
 	dir     string
+	ports   Ports
 	log     *os.File
 	known   bool // the caller knows that the process has ended, from Kill or Start
 	process *exec.Cmd
@@ -129,7 +130,8 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("target: %w", err)
 	}
-	address, err := FreeAddress()
+	var reserved Ports
+	address, err := reserved.Reserve()
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
@@ -151,7 +153,7 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 	n := &Node{
 		Admin: NewAdmin(admin), Address: address, Here: true, Lifted: lifted,
 		Set: []string{fmt.Sprintf("checkpoint every %v", cfg.CheckpointEvery)},
-		own: &own{binary: cfg.Binary, dir: dir, log: log, args: append(command, cfg.Extra...)},
+		own: &own{binary: cfg.Binary, dir: dir, ports: reserved, log: log, args: append(command, cfg.Extra...)},
 	}
 	if len(cfg.VirtualCommand) > 0 {
 		n.VirtualSocket = admin
@@ -176,7 +178,7 @@ func (n *Node) begin(ctx context.Context, cfg SelfConfig) error {
 	gossip := ""
 	if cfg.Nodes > 1 || cfg.Joinable {
 		var err error
-		if gossip, err = FreeAddress(n.Address); err != nil {
+		if gossip, err = n.own.ports.Reserve(); err != nil {
 			return err
 		}
 		n.own.args = append(n.own.args, "--gossip", gossip)
@@ -332,6 +334,7 @@ func (n *Node) Close() error {
 			errs = append(errs, errors.New("target: the node did not end when asked to"), n.Kill())
 		}
 	}
+	n.own.ports.Release()
 	return errors.Join(append(errs, n.own.log.Close(), os.RemoveAll(n.own.dir))...)
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"slices"
 )
 
 // Servers get ports below the ephemeral range, so that no outgoing connection takes one before its
@@ -14,16 +13,29 @@ const (
 	ports     = 3000
 )
 
-// FreeAddress returns a loopback address whose port is free, and that is not among those taken.
-func FreeAddress(taken ...string) (string, error) {
+// Ports are a server's reserved ports. To reserve one, it listens on the next.
+type Ports struct{ reservations []net.Listener }
+
+// Release lets other benches have the ports.
+func (p *Ports) Release() {
+	for _, l := range p.reservations {
+		_ = l.Close() // it has no connections
+	}
+	p.reservations = nil
+}
+
+// Reserve returns a loopback address whose port is free, and that no other bench will get.
+func (p *Ports) Reserve() (string, error) {
 	offset := rand.IntN(ports) //nolint:gosec // only keeps two benches apart
-	for i := range ports {
-		address := fmt.Sprintf("127.0.0.1:%d", firstPort+(offset+i)%ports)
-		if slices.Contains(taken, address) {
+	for i := range ports / 2 {
+		port := firstPort + 2*(offset+i)%ports
+		reservation, err := net.Listen("tcp4", fmt.Sprintf("127.0.0.1:%d", port+1))
+		if err != nil {
 			continue
 		}
-		if l, err := net.Listen("tcp4", address); err == nil {
-			return address, l.Close()
+		p.reservations = append(p.reservations, reservation)
+		if l, err := net.Listen("tcp4", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			return l.Addr().String(), l.Close()
 		}
 	}
 	return "", fmt.Errorf("target: cannot listen on any port from %d to %d", firstPort, firstPort+ports-1)

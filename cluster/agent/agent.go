@@ -167,12 +167,14 @@ type Agent struct {
 	removedAt     time.Time // zero while the node is a member
 
 	// Shared with other goroutines.
-	view         atomic.Pointer[control.View]
-	sharedLinks  atomic.Pointer[peer.Links]
-	freshUntil   atomic.Int64 // time since start until which view is current
-	peersChanged atomic.Bool
-	displaced    atomic.Pointer[error]
-	unsaved      chan *control.View // the newest view that is not on disk yet
+	view atomic.Pointer[control.View]
+	// savedSettings is the version of the settings in the saved view.
+	savedSettings atomic.Uint64
+	sharedLinks   atomic.Pointer[peer.Links]
+	freshUntil    atomic.Int64 // time since start until which view is current
+	peersChanged  atomic.Bool
+	displaced     atomic.Pointer[error]
+	unsaved       chan *control.View // the newest view that is not on disk yet
 }
 
 // New returns an Agent with the view that the last run saved. Before the loop

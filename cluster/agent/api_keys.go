@@ -140,6 +140,16 @@ func (k *APIKeys) Check(ctx context.Context, key string) (bool, error) {
 // WasValid reports whether a key was valid when Check last read the list. It does not wait.
 func (k *APIKeys) WasValid(key string) bool { return k.cached.Load().has(key) }
 
+// Name returns the name that a key had when Check last read the list.
+func (k *APIKeys) Name(id string) string {
+	for _, key := range k.cached.Load().keys {
+		if key.GetId() == id {
+			return key.GetName()
+		}
+	}
+	return ""
+}
+
 func (l *apiKeyList) has(key string) bool {
 	id, ok := ident.APIKeyID(key)
 	return ok && slices.ContainsFunc(l.keys, func(valid *controlpb.APIKey) bool {

@@ -102,7 +102,10 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 		})
 	case *controlpb.Request_CheckSettings:
 		s := a.cfg.Settings
-		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Reason: s.Check(req.GetCheckSettings().GetValues()), SettingsVersion: s.Applied()})
+		done(&controlpb.Response{
+			Outcome: controlpb.Outcome_DONE, Reason: s.Check(req.GetCheckSettings().GetValues()), SettingsVersion: s.Applied(), Clock: s.Clock(),
+			SavedSettings: a.savedSettings.Load(),
+		})
 	case *controlpb.Request_RecordLevel:
 		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))
 	case *controlpb.Request_View:

@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -25,20 +26,34 @@ type Settings interface {
 	Check(values map[string]string) string
 	// Applied returns the version of the settings that the whole node obeys.
 	Applied() uint64
+	// Clock returns the node's time in Unix milliseconds.
+	Clock() uint64
 }
 
 // SetSetting stores a setting for the whole cluster, or removes it if the value is empty, unless a
 // reachable member objects. It returns the members that have not confirmed that they obey it.
 // Any goroutine but the loop may call it, from level feature.Recovery on.
 func (a *Agent) SetSetting(ctx context.Context, name, value string) (pending []uint16, err error) {
+	return a.ChangeSettings(ctx, func(next *controlpb.Settings) error {
+		if next.Values[name] = value; value == "" {
+			delete(next.Values, name)
+		}
+		return nil
+	})
+}
+
+// ChangeSettings is SetSetting for a change that depends on what is stored. It calls change with a
+// copy of the settings, and again if others have changed them meanwhile. An error stores nothing.
+func (a *Agent) ChangeSettings(ctx context.Context, change func(next *controlpb.Settings) error) (pending []uint16, err error) {
 	var next *controlpb.Settings
 	var waiting []control.Member
 	poll(ctx, func() bool {
 		now := a.View().Settings()
-		next = &controlpb.Settings{Version: now.GetVersion() + 1, Values: map[string]string{}}
-		maps.Copy(next.Values, now.GetValues())
-		if next.Values[name] = value; value == "" {
-			delete(next.Values, name)
+		next = &controlpb.Settings{Values: map[string]string{}}
+		proto.Merge(next, now)
+		next.Version++
+		if err = change(next); err != nil {
+			return true
 		}
 		waiting, err = a.putSettings(ctx, next)
 		return !errors.Is(err, control.ErrSettingsChanged)
@@ -61,6 +76,39 @@ func (a *Agent) SetSetting(ctx context.Context, name, value string) (pending []u
 		}
 	}
 	return pending, nil
+}
+
+// Witness is what a replica of the meta group has said of itself. It is zero if that did not answer.
+type Witness struct{ SettingsVersion, Clock uint64 }
+
+// Witnesses asks each replica of the meta group. Any goroutine but the loop may call it, from level
+// feature.Recovery on.
+func (a *Agent) Witnesses(ctx context.Context) (all []Witness) {
+	v := a.View()
+	members := slices.DeleteFunc(slices.Clone(v.Members), func(m control.Member) bool { return !slices.Contains(v.Of(0), m.Number) })
+	responses, _ := a.checkSettings(ctx, members, &controlpb.Settings{}) // then nobody has answered
+	for _, m := range members {
+		all = append(all, Witness{responses[m.Node].GetSettingsVersion(), responses[m.Node].GetClock()})
+	}
+	return all
+}
+
+// AllSaved reports whether every node that may lead a shard obeys a version of the settings, and
+// would after a restart. It waits for those that answer. Call it as Witnesses.
+func (a *Agent) AllSaved(ctx context.Context, version uint64) bool {
+	v := a.View()
+	waiting := slices.DeleteFunc(slices.Clone(v.Members), func(m control.Member) bool {
+		placed := slices.ContainsFunc(v.Replicas, func(nodes []uint16) bool { return slices.Contains(nodes, m.Number) })
+		return !m.Has(control.RoleData) || !placed && (m.State == control.Lost || m.State == control.Joining)
+	})
+	poll(ctx, func() bool {
+		responses, _ := a.checkSettings(ctx, waiting, &controlpb.Settings{}) // then nobody has answered
+		waiting = slices.DeleteFunc(slices.Clone(waiting), func(m control.Member) bool {
+			return min(responses[m.Node].GetSettingsVersion(), responses[m.Node].GetSavedSettings()) >= version
+		})
+		return !slices.ContainsFunc(waiting, func(m control.Member) bool { return responses[m.Node] != nil })
+	})
+	return len(waiting) == 0
 }
 
 func poll(ctx context.Context, done func() bool) {

@@ -149,6 +149,7 @@ func (a *Agent) loadView() error {
 		return nil
 	}
 	a.view.Store(v)
+	a.savedSettings.Store(v.Settings().GetVersion())
 	return a.upgrade.Observe(v)
 }
 
@@ -161,6 +162,8 @@ func (a *Agent) saveViews() {
 		}
 		if err != nil {
 			a.log.Warn("cannot save the cluster view; the next start will use an older one", "err", err)
+		} else {
+			a.savedSettings.Store(v.Settings().GetVersion())
 		}
 	}
 }

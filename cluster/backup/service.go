@@ -56,7 +56,8 @@ type FileLister interface {
 	Row(key, value []byte) (*storepb.MediaFile, error)
 }
 
-// Config configures a Service. Every field but Schedule must be set.
+// Config configures a Service. Every field but Schedule must be set. While history is on, Export
+// returns only once the steps in its shards' outboxes have arrived.
 type Config struct {
 	Node      string
 	Cluster   Cluster

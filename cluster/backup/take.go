@@ -41,20 +41,14 @@ func (s *Service) take(ctx context.Context, w io.Writer) error {
 	beat := startHeartbeat(w)
 	defer beat.stop()
 	c := &collector{Service: s, w: beat}
-	copyRows := func() (err error) {
-		if err = c.copyRows(ctx); err != nil {
-			err = cmp.Or(s.checkVersions(ctx, v), err)
-		}
-		return err
+	var err error
+	if v.Settings().GetHistory() > 0 {
+		// A sender's shard could be captured before a message's copy arrives, and the recipient's after it
+		// has left the outbox. After one export of every shard, no copy from before the backup is on its way.
+		err = c.retry(ctx, v, false)
 	}
-	err := copyRows()
-	for errors.Is(err, errNoLeader) && time.Since(started) < leaderTimeout {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(time.Second):
-			err = copyRows()
-		}
+	if err == nil {
+		err = c.retry(ctx, v, true)
 	}
 	if err == nil && s.cfg.Cluster.View().Level != v.Level {
 		err = errors.New("the feature level was raised during the backup; run it again")
@@ -103,8 +97,27 @@ type source struct {
 	err    error
 }
 
-// copyRows copies every group from its leader. After errNoLeader it has written nothing.
-func (c *collector) copyRows(ctx context.Context) error {
+// retry repeats copyRows while a group has no leader.
+func (c *collector) retry(ctx context.Context, v *control.View, keep bool) error {
+	for started := time.Now(); ; {
+		err := c.copyRows(ctx, keep)
+		if err != nil {
+			err = cmp.Or(c.checkVersions(ctx, v), err)
+		}
+		if !errors.Is(err, errNoLeader) || time.Since(started) >= leaderTimeout {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// copyRows has every group's leader export it, and copies the rows if keep is set. After errNoLeader
+// it has written nothing.
+func (c *collector) copyRows(ctx context.Context, keep bool) error {
 	var asking, copying sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -135,6 +148,9 @@ func (c *collector) copyRows(ctx context.Context) error {
 		for _, id := range from.groups {
 			leaders[id] = from // after a transfer two nodes offer a group, and either will do
 		}
+	}
+	if !keep {
+		return nil
 	}
 	for _, from := range sources {
 		copying.Go(func() {

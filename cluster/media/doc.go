@@ -6,7 +6,7 @@
 //  1. spool the body to the local disk, and hash it
 //  2. reserve a pending id at the file's actor, which names the file
 //  3. sync the file under that name on a majority of its nodes
-//  4. charge the owner's quota, and list the id among its uploads
+//  4. charge the owner's quota, list the id among its uploads, and check that it is not banned
 //  5. confirm the id, and answer the client
 //
 // A crash before step 5 leaves at most a pending id. That expires, and then a sweep deletes the

@@ -134,6 +134,9 @@ func (s *Service) Upload(ctx context.Context, row *storepb.MediaRow, body io.Rea
 			Add: &nodepb.UploadsRequest_Add{Id: id, Size: file.GetSize(), Row: &storepb.UploadRow{Sha256: file.GetSha256(), Name: row.GetName()}},
 		}})
 	}
+	if f == nil {
+		f = s.records.checkOwner(ctx, row)
+	}
 	if f != nil {
 		_ = s.delete(context.WithoutCancel(ctx), id, name, row.GetOwner(), row.GetAccount()) // or else the pending id expires
 		return nil, f

@@ -18,6 +18,9 @@ import (
 // A sweep that left work undone is repeated after a delay that doubles between these bounds.
 const retryMin, retryMax = time.Second, 30 * time.Second
 
+// reviewFor is how long a sweep begins reviews, so that a shard without a leader cannot hold up repairs.
+const reviewFor = time.Minute
+
 // sweeper compares this node's files with their records and with the other nodes' files.
 type sweeper struct {
 	cfg      Config
@@ -102,19 +105,29 @@ func (s *sweeper) sweepFolder(ctx context.Context, v *control.View, report *cont
 	return err
 }
 
-// recorded returns the size of each file in this node's shards by name, and has the holders of
-// expired ids asked.
+// recorded returns the size of each file in this node's shards by name. It also has the holders of
+// expired ids asked, and discards the ids that have ended.
 func (s *sweeper) recorded(ctx context.Context, v *control.View) (map[string]int64, error) {
 	sizes, now := map[string]int64{}, uint64(s.cfg.Now().UnixMilli())
-	return sizes, s.cfg.Records(ctx, func(id *nodepb.MediaView) {
+	began := time.Now()
+	ended := map[string]uint64{}
+	err := s.cfg.Records(ctx, func(id *nodepb.MediaView) {
 		name, row := id.GetFile().GetName(), id.GetRow()
 		if slices.Contains(s.replicas.homes(v, name), s.cfg.Node) {
 			sizes[name] = int64(id.GetFile().GetSize())
+			if row.GetFirstMessage() < row.GetNextMessage() && row.GetReview() <= now && time.Since(began) < reviewFor {
+				s.records.review(ctx, id)
+			}
 			if (len(row.GetHolders()) > 0 || row.GetVaults() > 0) && row.GetExpires() <= now {
 				s.records.release(ctx, id)
 			}
+			if row.GetEnded() != 0 && row.GetExpires() <= now {
+				ended[id.GetId()] = row.GetEnded()
+			}
 		}
 	})
+	s.discard(ctx, v, ended)
+	return sizes, err
 }
 
 // reconcile repairs each file on which the folder and the local records differ. It returns the

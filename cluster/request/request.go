@@ -119,7 +119,7 @@ func (t *Table) send(ask *nodepb.Ask, w *waiter) {
 	if err := t.tell(ask.GetUser(), ask); errors.Is(err, fault.ErrShardMoved) {
 		t.complete(ask.GetRequest(), &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Fault{Fault: fault.ShardMoved()}})
 	} else if err != nil {
-		t.complete(ask.GetRequest(), unavailable(ask, "the user's shard has no leader"))
+		t.complete(ask.GetRequest(), unavailable(ask, "the shard for this request has no leader"))
 	}
 }
 

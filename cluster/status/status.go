@@ -23,6 +23,8 @@ type Cluster struct {
 	Shards  uint32 `json:"shards"`
 	// Replicas is how many each group should have.
 	Replicas int `json:"replicas"`
+	// History says for a person how long history is kept. It is absent if nobody has turned it on.
+	History string `json:"history,omitempty"`
 	// Backup is absent unless a node has backup-to.
 	Backup *Backup `json:"backup,omitempty"`
 	// OK is true if users are served and nothing needs the operator. Summary then begins with OK,

@@ -22,13 +22,14 @@ Usage:
 // config prints the configuration that serve would run with.
 func config(_ context.Context, args []string, std streams) error {
 	defaults := settings.Switch{Name: "defaults", Doc: "Print a starter file with every setting at its default, commented out."}
+	secrets := settings.Switch{Name: "show-secrets", Doc: "Print whole URLs, with their secrets, in a terminal too."}
 	environ := os.Environ()
 	if slices.Contains(args, "--"+defaults.Name) {
 		environ = nil // the environment must not affect the defaults
 	}
-	e, err := settings.Load(args, environ, defaults)
+	e, err := settings.Load(args, environ, defaults, secrets)
 	if errors.Is(err, flag.ErrHelp) {
-		settings.WriteHelp(std.out, configHelp, defaults)
+		settings.WriteHelp(std.out, configHelp, defaults, secrets)
 		return nil
 	}
 	if err != nil {
@@ -37,13 +38,30 @@ func config(_ context.Context, args []string, std streams) error {
 	for _, warning := range e.Warnings {
 		fmt.Fprintln(std.err, "rookery: warning:", warning)
 	}
-	text, err := e.YAML()
-	if e.Switch(defaults.Name) {
-		text, err = settings.Template()
+	render := e.RedactedYAML
+	switch {
+	case e.Switch(defaults.Name):
+		render = settings.Template
+	case e.Switch(secrets.Name):
+		render = e.YAML
+	case isRedirected(std.out) && e.HasSecrets(): // scripts make a node's file in this way
+		fmt.Fprintln(std.err, "rookery: warning: the output has whole URLs, with any secrets in them")
+		render = e.YAML
 	}
+	text, err := render()
 	if err != nil {
 		return err
 	}
 	_, err = io.WriteString(std.out, text)
 	return err
+}
+
+// isRedirected reports whether the output goes to a file or to another program.
+func isRedirected(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice == 0
 }

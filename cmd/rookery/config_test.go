@@ -51,6 +51,44 @@ func TestConfigCommand(t *testing.T) {
 	}
 }
 
+// A terminal must not show a URL's secret. Scripts rely on getting it through a file or a pipe.
+func TestConfigHidesSecrets(t *testing.T) {
+	const url = "https://me:hush@issuer.example/keys?code=hush"
+	args := []string{"config", "--issuer", "https://issuer.example", "--issuer-audience", "chat", "--issuer-keys", url}
+	code, out, stderr := call(t, args...)
+	if code != 0 || strings.Contains(out+stderr, "hush") || !strings.Contains(out, "(hidden)@issuer.example/keys") {
+		t.Fatalf("exit code %d: %s%s", code, stderr, out)
+	}
+	path := filepath.Join(t.TempDir(), "rookery.yaml")
+	if err := os.WriteFile(path, []byte(out), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, stderr := call(t, "config", "--config", path); code != 2 || !strings.Contains(stderr, "--show-secrets") {
+		t.Errorf("reading a hidden URL: exit code %d: %s", code, stderr)
+	}
+	file, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	run(t.Context(), args, streams{nil, file, io.Discard})
+	if _, out, stderr := call(t, "config", "--config", path, "--show-secrets"); !strings.Contains(out, url) {
+		t.Errorf("the file lacks the URL: %s", stderr)
+	}
+	from, to, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	go func() {
+		defer to.Close()
+		run(t.Context(), args, streams{nil, to, io.Discard})
+	}()
+	if piped, _ := io.ReadAll(from); !strings.Contains(string(piped), url) {
+		t.Error("the pipe lacks the URL")
+	}
+}
+
 // Both help and an unknown command list all commands.
 func TestUsageNamesEveryCommand(t *testing.T) {
 	code, asked, _ := call(t, "help")

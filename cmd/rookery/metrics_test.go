@@ -103,7 +103,7 @@ func exportedMetrics(t *testing.T) []string {
 	for _, args := range [][]string{
 		{"--data=a", "--registration=webhook", "--registration-webhook=" + refuse.URL, "--registration-webhook-secret-file=secret",
 			"--gossip=127.0.0.1:0", "--cluster-key=a/tls/cluster.key", "--node-cert=a/tls/node.pem", "--node-key=a/tls/node-key.pem", "--node-ca=a/tls/ca.pem"},
-		{"--data=b", "--issuer=test", "--issuer-keys=keys"},
+		{"--data=b", "--issuer=test", "--issuer-keys=keys", "--before-send-url=" + refuse.URL, "--webhook-secret-file=secret"},
 		{"--data=c", "--tls-cert=a/tls/node.pem", "--tls-key=a/tls/node-key.pem"},
 	} {
 		e, err := settings.Load(append(args, "--listen=127.0.0.1:0", "--admin=./admin.sock", "--shards=1"), nil)

@@ -171,7 +171,7 @@ Stop every node of the old cluster, then start this one with your usual settings
   rookery serve --data %[1]s
 
 For several machines, first run rookery init. Other nodes join it with empty directories.
-Repeat later unlinks, bans, password changes and revocations.
+Repeat later unlinks, bans, password changes, revocations and deletions, also of files.
 `, data, cluster)
 	return nil
 }

@@ -146,13 +146,16 @@ type server struct {
 	stop func()
 }
 
-func start(t *testing.T, dir string) *server {
+func start(t *testing.T, dir string, changes ...func(*node.Config)) *server {
 	t.Helper()
 	cfg := node.DefaultConfig()
 	cfg.Loops = 1 // so that a new directory has the same format on any machine
 	cfg.Data, cfg.Listen, cfg.Admin = filepath.Join(dir, "data"), "127.0.0.1:0", "127.0.0.1:0"
 	cfg.TimeToLive, cfg.DiskReserve, cfg.Log = century, 1<<20, slog.New(slog.DiscardHandler)
 	cfg.PasswordWorkers = 4 // a single worker pauses between logins that come this fast
+	for _, change := range changes {
+		change(&cfg)
+	}
 	n, err := node.Start(cfg)
 	check(t, err)
 	s := &server{Node: n, t: t, stop: sync.OnceFunc(func() { check(t, n.Drain()) })}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/apps/ctl"
+	"github.com/rookery-im/rookery/node"
 )
 
 func (s *server) expectCtl(command, want string) {
@@ -28,11 +29,13 @@ func expectFormat(t *testing.T, dir, format string) {
 func TestReleasedDirectoryRisesOnlyOnFinalize(t *testing.T) {
 	t.Parallel()
 	dir := unpack(t, released)
-	s := start(t, dir)
+	s := start(t, dir, func(c *node.Config) { c.History = node.HistoryForever })
 	s.expectCtl("upgrade status", "at feature level 0")
 	expectFormat(t, dir, "3")
+	s.expectCtl("status", "History: off until the cluster's feature level is raised")
 
 	s.expectCtl("upgrade finalize", "Raised the feature level")
+	s.expectCtl("status", "History: forever")
 	expectFormat(t, dir, "4")
 	s.stop()
 

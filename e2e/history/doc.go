@@ -42,6 +42,9 @@
 //   - a group's receipt covers a message only when every other user who was a member at
 //     its order has acked or read it, or has been removed
 //
+// With the setting history, every accepted message is in both users' history, or the group's: once,
+// unchanged and in order. Nothing else is. See [Checker.CheckKept].
+//
 // Across restores, every message that was confirmed before the backup began or after the last restore
 // reaches all devices of its recipients, in order, and a direct one under one seq. No receipt lists
 // it as undelivered, and none calls a message delivered that a recipient never got.

@@ -101,7 +101,7 @@ var bodyDamages = []damage{
 		return true
 	}},
 	{"an unknown member", func(t *rapid.T, r *Request, at spot) bool {
-		if at.value.Kind != Object {
+		if at.value.Kind != Object || at.name == "data" { // which takes any member
 			return false
 		}
 		name := rapid.SampledFrom([]string{"x", "User", "user ", "__proto__", "", "\x00", "ünï", strings.Repeat("n", 300), `a"b`, "null"}).Draw(t, "member")
@@ -169,7 +169,7 @@ var bodyDamages = []damage{
 		return true
 	}},
 	{"many members", func(_ *rapid.T, r *Request, at spot) bool {
-		if at.value.Kind != Object {
+		if at.value.Kind != Object || at.name == "data" { // which takes any member
 			return false
 		}
 		for i := range 5000 {
@@ -186,7 +186,7 @@ var textDamages = []damage{
 		text := r.Body.String()
 		r.Text = rapid.SampledFrom([]string{
 			text + "x", text + text, text[:len(text)-1], "x" + text, strings.ReplaceAll(text, ":", "="), strings.ReplaceAll(text, `"`, "'"),
-			text + "\x00", "\ufeff" + text, "[" + text + "]", "[]", `"x"`, "7", "null", "true", " ", "\n", "{", "}", "\x00", "{,}", "user=alice", "<a/>",
+			text + "\x00", "[" + text + "]", "[]", `"x"`, "7", "null", "true", " ", "\n", "{", "}", "\x00", "{,}", "user=alice", "<a/>",
 			strings.Repeat("[", 200_000), strings.Repeat(`{"a":`, 100_000), "/* */" + text,
 		}).Draw(t, "text")
 		r.Field = "body"

@@ -144,10 +144,24 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"unblock":      {"user: you cannot block yourself"},
 		"connect":      {"Upgrade: ", "Connection: ", "Sec-WebSocket-Key: ", "Sec-WebSocket-Version: "}, // RFC 6455's, which OpenAPI has no parameters for
 
+		"serverDownloadMedia":  {"Range: must lie within"},
+		"serverCreateUpload":   {"Content-Type: must be", "Upload-Metadata: "},
+		"serverAppendToUpload": {"Content-Type: must be"},
+		"search":               {"q: must have", "before: must be a cursor", "conversation: "},
+		"searchUsers":          {"q: must have"},
+		"exportAccount":        {"unknown parameter"},
+		"serverExportUser":     {"unknown parameter"},
+
 		"listConversations": {"after: must be the next"},
 		"mute":              {"until: must be", "conversation: "}, // "g_" alone is neither a user nor a group
 		"dismiss":           {"conversation: "},
+		"listTimers":        {"conversation: "},
+		"readHistory":       {"conversation: ", "must be a cursor", "query: give only one", "the nil UUID"},
+		"clearHistory":      {"conversation: ", "unknown parameter", "is given twice", "query: "},
 		"unmute":            {"conversation: "},
+
+		"report":            {"user: must be another user", "the nil UUID"},
+		"serverListReports": {"after: must be the next"},
 
 		"setPushTarget": {"must have exactly one of", "webPush.endpoint: ", "webPush.keys.p256dh: must be", "webPush.keys.auth: must"},
 		"putPrekeys":    {"is required in a device's first upload", ".key: is required", "must be at most 2048 bytes"},
@@ -166,8 +180,13 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 	}
 	allowed["serverSend"] = append(allowed["send"], "id: give a UUID, or any text")
 	allowed["serverCreateGroup"], allowed["serverGroupHistory"] = allowed["createGroup"], allowed["groupHistory"]
+	allowed["serverReadHistory"], allowed["serverListConversations"] = allowed["readHistory"], allowed["listConversations"]
 	allowed["serverPutUser"] = []string{`id: must not be "." or ".."`}
-	return slices.ContainsFunc(allowed[c.Name], func(text string) bool { return strings.Contains(p.Detail, text) })
+	allowed["removeMember"] = []string{"ban: you cannot ban yourself"}
+	allowed["typing"] = []string{"id: a draft needs", "the nil UUID"}
+	allowed["serverTyping"], allowed["serverPutGroupKey"] = allowed["typing"], allowed["createGroup"]
+	anyCall := []string{"must be true or false, and given once", "data: must be at most", "data: has a name twice", ": is nested deeper than", "key: must be a text in UTF-8"}
+	return slices.ContainsFunc(append(anyCall, allowed[c.Name]...), func(text string) bool { return strings.Contains(p.Detail, text) })
 }
 
 // judgeUnknownRoute checks the response to a path or method that the spec does not have.
@@ -276,8 +295,10 @@ func unknownQuery(in *openapi3filter.RequestValidationInput) error {
 	if err != nil {
 		return err
 	}
+	// Released programs may send any query with these calls.
+	lenient := slices.Contains([]string{"removeMember", "serverRemoveMember", "serverDeleteUser"}, in.Route.Operation.OperationID)
 	for name, values := range query {
-		if len(values) > 1 || !known[name] {
+		if known[name] && len(values) > 1 || !known[name] && !lenient {
 			return fmt.Errorf("query: %q is not known, or given twice", name)
 		}
 	}

@@ -183,6 +183,9 @@ func (s *Spec) find(method, path string) (call *Call, params map[string]string, 
 
 func (c *Call) match(path string) (map[string]string, bool) {
 	segments := strings.Split(path, "/")
+	if strings.HasSuffix(c.Path, "{key}") && !strings.Contains(path, "//") && !slices.ContainsFunc(segments, dots) { // a key is the rest of the path
+		segments = strings.SplitN(path, "/", len(c.segments))
+	}
 	if len(segments) != len(c.segments) {
 		return nil, false
 	}
@@ -191,7 +194,7 @@ func (c *Call) match(path string) (map[string]string, bool) {
 		got, err := url.PathUnescape(segments[i])
 		name, isParam := strings.CutPrefix(want, "{")
 		switch {
-		case err != nil, isParam && got == "", !isParam && got != want, dots(segments[i]):
+		case err != nil, isParam && got == "" && want != "{key}", !isParam && got != want, dots(segments[i]):
 			return nil, false
 		case isParam:
 			params[strings.TrimSuffix(name, "}")] = got

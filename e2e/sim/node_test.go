@@ -410,7 +410,7 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	r.host, err = host.New(host.Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: unreadable{n.rows, w}, Gateway: shardGateway{r}, Router: router{n.routing},
 		ShardOf: w.shardOf,
-		Loader:  loader{r}, OnLead: r.started, Cache: cache{n.rows, w}, Kinds: w.kinds(), Level: n.level,
+		Loader:  loader{r}, OnLead: r.started, Cache: cache{n.rows, w}, Kinds: w.kinds(), Level: n.level, History: w.retention,
 		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: w.idleTime(),
 		Metrics: w.fence.metrics.host,
 	})

@@ -238,6 +238,7 @@ func (s *stats) add(o stats) {
 	s.denied += o.denied
 	s.receipts += o.receipts
 	s.skips += o.skips
+	s.kept += o.kept
 	s.repaired = max(s.repaired, o.repaired)
 }
 

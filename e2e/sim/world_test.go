@@ -32,6 +32,7 @@ type shape struct {
 	chaos micros
 	// mailbox is a user's quota of entries, and deliveries a group's rate limit.
 	mailbox, deliveries int
+	history             bool
 }
 
 // world is one run.
@@ -80,6 +81,8 @@ type stats struct {
 	fanned, changes, denied, receipts int
 	// skips counts the drained frames that reported dropped entries.
 	skips int
+	// kept counts the messages that were read from history.
+	kept int
 }
 
 // timed is something that happens at a time.
@@ -287,7 +290,10 @@ func (w *world) run() {
 func (w *world) rest() {
 	var missing []error
 	for range 30 {
-		if missing = w.judge.CheckAtRest(); len(missing) == 0 || !w.until(second, nil) {
+		if missing = w.judge.CheckAtRest(); len(missing) == 0 {
+			missing = w.checkKept()
+		}
+		if len(missing) == 0 || !w.until(second, nil) {
 			break
 		}
 	}

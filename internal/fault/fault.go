@@ -43,6 +43,8 @@ const (
 	ReasonClosed            = "registration_closed"    // permission_denied
 	ReasonWrongPassword     = "wrong_password"         // permission_denied: the token is valid, but the password or proof in the body is not
 	ReasonRefused           = "registration_refused"   // permission_denied: the registration webhook refused
+	ReasonSendRefused       = "refused"                // permission_denied: the before-send hook refused, and the message is its text
+	ReasonUnchecked         = "unchecked"              // unavailable: the before-send hook gave no verdict
 	ReasonOutsideIssuer     = "outside_issuer"         // permission_denied: an external identity provider manages accounts
 	ReasonSenderShare       = "sender_share"           // mailbox_full: the sender's share of the recipient's mailbox is full
 	ReasonOwnCopies         = "own_copies"             // mailbox_full: the sender's own mailbox is full of copies for an offline device
@@ -50,6 +52,8 @@ const (
 	ReasonGroupLimit        = "too_many_groups"        // failed_precondition
 	ReasonSubscriptionLimit = "too_many_subscriptions" // failed_precondition
 	ReasonLookupLimit       = "too_many_lookups"       // rate_limited: the user's daily limit of looked-up ids
+	ReasonStrangers         = "strangers"              // rate_limited, not retryable: the user's daily limit on strangers
+	ReasonPrivacy           = "privacy"                // permission_denied: privacy.groups does not let the caller add the user
 	ReasonUploadLimit       = "too_many_uploads"       // rate_limited: the user's unfinished uploads
 	ReasonMediaQuota        = "media_quota"            // rate_limited, payload_too_large: the user's daily upload quota
 	ReasonDiskFull          = "disk_full"              // unavailable: the space that is left is kept for messages
@@ -90,9 +94,19 @@ func (c Code) Retryable() bool {
 	return c == MailboxFull || c == RateLimited || c == Unavailable
 }
 
+// TargetRemoved is the error for an edit of a message that was removed for everyone.
+func TargetRemoved() *nodepb.Fault {
+	return New(FailedPrecondition, "", "replyTo: the message has been removed, so it cannot be edited")
+}
+
 // CopiesFull is the error for a sender whose other devices have too many copies waiting.
 func CopiesFull() *nodepb.Fault {
 	return New(MailboxFull, ReasonOwnCopies, "to: too many copies wait for a device of yours that is away: unlink it, or have it connect")
+}
+
+// Unchecked is the error for a message that has no verdict of the before-send hook.
+func Unchecked() *nodepb.Fault {
+	return New(Unavailable, ReasonUnchecked, "the server cannot check messages now; try again")
 }
 
 // VaultChanged is the error for a write that does not name the vault's current version.

@@ -22,11 +22,12 @@ const (
 	GroupChanged
 	UserOnline
 	UserOffline
+	ReportCreated
 )
 
 var names = []string{
 	"message.accepted", "message.delivered", "message.read", "user.created", "user.deleted",
-	"device.linked", "device.unlinked", "group.changed", "user.online", "user.offline",
+	"device.linked", "device.unlinked", "group.changed", "user.online", "user.offline", "report.created",
 }
 
 // Names lists the names of all types.

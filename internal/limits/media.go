@@ -19,6 +19,8 @@ const (
 	MediaUploadsOfUser = 16        // uploads of one user on one node at once
 	MediaUnfinished    = 64        // unfinished resumable uploads of one user on one node
 	MediaMetadata      = 4096      // bytes of the header Upload-Metadata
+	TakeDownRows       = 1024      // rows after which a step of a takedown begins no further id
+	MediaDeletions     = 32        // ids that a sweep, or the deletion of an account, removes at once
 
 	// MediaStall is how long a client may send or read nothing during a transfer.
 	MediaStall = 30 * time.Second
@@ -45,4 +47,14 @@ const (
 
 	// VaultHoldTime is how much longer a write of a vault may take for each id that it adds.
 	VaultHoldTime = 2 * time.Millisecond
+)
+
+// Files in history.
+const (
+	MessageHoldsPage = 256    // holds that one step lists or deletes
+	CheckHoldsSteps  = 16_384 // steps of an outbox that are searched for holds; with more, expired ids wait
+
+	// An expired id waits one time to live, within these bounds, before the sweep looks for late holds.
+	LateHoldMin = 10 * time.Second
+	LateHoldMax = 24 * time.Hour
 )

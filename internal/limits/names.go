@@ -7,4 +7,8 @@ const (
 	Spellings = 64
 	// DirectoryPage is how many actors one request for a list of users reads on the loop.
 	DirectoryPage = 128
+	// DirectoryUsers is the most accounts that users can search by name.
+	DirectoryUsers = 100_000
+	// DirectoryResults is the most accounts that such a search returns.
+	DirectoryResults = 20
 )

@@ -46,7 +46,7 @@ var bridges = []struct{ from, to, why string }{
 
 // cores are single-threaded and pure: Step(input) gives effects. They may
 // import proto, internal and each other.
-var cores = []string{"actors/actor", "actors/dedup", "actors/ranges", "actors/user", "actors/group", "actors/media", "client/internal/core", "cluster/placement", "persistence/mailbox", "apps/chat/plain", "apps/chat/talk", "apps/chat/screen"}
+var cores = []string{"actors/actor", "actors/dedup", "actors/history", "actors/ranges", "actors/user", "actors/group", "actors/media", "actors/journal", "client/internal/core", "cluster/placement", "persistence/mailbox", "apps/chat/plain", "apps/chat/talk", "apps/chat/screen"}
 
 // confined lists third-party modules: an import path prefix, the folders that may import it, and
 // why. The longest prefix applies. An unlisted module may not be imported at all.
@@ -85,7 +85,7 @@ var confined = []struct {
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth", "transport/push"}, "our tokens are made and checked in one place, with one pinned algorithm; push services want their own"},
 	{"golang.org/x/net/dns/dnsmessage", []string{"transport/push"}, "a test needs a resolver that fails"},
 	{"golang.org/x/net/idna", []string{"node/settings"}, "browsers send an origin's host in ASCII"},
-	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api"}, "systems produce one password or file name in several Unicode forms"},
+	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api", "internal/words"}, "systems produce one password, file name or word in several Unicode forms"},
 	{"github.com/minio/minio-go/v7", []string{"cluster/media", "e2e"}, "S3 is reached in one place, with explicit credentials"},
 	{"github.com/SherClockHolmes/webpush-go", []string{"transport/push"}, "it must be given the guarded client: its own follows redirects to any address"},
 	{"golang.org/x/oauth2", []string{"transport/push"}, "only FCM needs an access token"},

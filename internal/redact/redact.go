@@ -29,6 +29,11 @@ func URL(url string) string {
 	return url
 }
 
+// IsHidden reports whether a value is a URL of which parts were hidden.
+func IsHidden(value string) bool {
+	return value == hidden || strings.Contains(value, "://") && strings.Contains(value, hidden)
+}
+
 // IfURL is URL for a value that may be something else, such as an email address.
 func IfURL(value string) string {
 	if strings.Contains(value, "://") {

@@ -29,6 +29,9 @@ its source, and exits with 2. An unknown name is an error, with a suggestion. So
 'ROOKERY_BIN' and 'ROOKERY_TORTURE' (for tests), 'ROOKERY_PASSWORD' and 'ROOKERY_INVITE' (for the chat),
 and the service variables of Kubernetes and Docker. 'ROOKERY_PORT=9000' is a warning: the port is part of 'listen'.
 
+**Secrets in URLs.** In a terminal, 'rookery config' hides the user, password, query and long path segments of a URL, and a node
+refuses a URL in that form. A file, a pipe and '--show-secrets' get whole URLs, so the result is a valid file.
+
 **Changes** to these sources need a restart; SIGTERM shuts down gracefully. A setting marked **live** can also be
 [set for the whole cluster](settings.md) while it runs, and that value wins over all three sources. Some files are reloaded while the node runs, as their rows say.
 

@@ -57,7 +57,7 @@ func (*Effective) Encode(name, text string) (string, error) {
 	}
 	texts, _, err := g.tidy()
 	if err == nil {
-		err = s.kind.read(&c, texts)
+		err = s.readWhole(&c, texts)
 	}
 	if err != nil {
 		problem := err.Error()
@@ -113,4 +113,12 @@ func forDisplay(s Setting, c *Config) string {
 		texts[i] = redact.IfURL(text)
 	}
 	return strings.Join(texts, ",")
+}
+
+// readWhole refuses a URL that was copied from a display. It may be valid, and every call to it would fail.
+func (s Setting) readWhole(c *Config, texts []string) error {
+	if slices.ContainsFunc(texts, redact.IsHidden) {
+		return errors.New("a part of the URL is hidden; give the whole URL, which rookery config --show-secrets prints")
+	}
+	return s.kind.read(c, texts)
 }

@@ -65,7 +65,7 @@ func TestURLSecretsAreHidden(t *testing.T) {
 
 // The node's list of live settings must name the fields that the table does.
 func TestLiveFieldsMatchTheTable(t *testing.T) {
-	texts := map[string]string{"registration": "closed", "log-level": "debug", "webhook-url": "https://example.org", "webhook-events": "user.created"}
+	texts := map[string]string{"registration": "closed", "log-level": "debug", "webhook-url": "https://example.org", "webhook-events": "user.created", "users-cannot": "encrypt"}
 	e := Of(Default().Node)
 	for _, s := range Settings() {
 		if strings.HasPrefix(s.Name, "rate-") && !s.Live() {

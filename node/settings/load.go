@@ -87,7 +87,7 @@ func (l *loader) take(values []given) Faults {
 			l.Warnings = append(l.Warnings, warning)
 		}
 		if err == nil {
-			err = g.setting.kind.read(&l.Config, texts)
+			err = g.setting.readWhole(&l.Config, texts)
 		}
 		for _, one := range each(err) {
 			faults = append(faults, Fault{[]string{name}, g.where.String() + ": " + one.Error(), g.where.line})

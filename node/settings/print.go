@@ -3,20 +3,42 @@ package settings
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/rookery-im/rookery/internal/redact"
 )
 
 // YAML returns a file that reproduces the configuration. Comments give each setting's meaning and
 // source.
 func (e *Effective) YAML() (string, error) {
-	return render("# The effective configuration, printed by `rookery config`. It is a valid configuration file.\n",
+	return e.print("It is a valid configuration file.", identity)
+}
+
+// RedactedYAML is YAML without the secrets of URLs. If it hides one, Load refuses the result.
+func (e *Effective) RedactedYAML() (string, error) {
+	if !e.HasSecrets() {
+		return e.YAML()
+	}
+	return e.print("Parts of URLs are hidden; --show-secrets prints a valid configuration file.", redact.IfURL)
+}
+
+// HasSecrets reports whether a URL has parts that may be secret.
+func (e *Effective) HasSecrets() bool {
+	return slices.ContainsFunc(Settings(), func(s Setting) bool {
+		return slices.ContainsFunc(s.kind.show(&e.Config), func(text string) bool { return redact.IfURL(text) != text })
+	})
+}
+
+func (e *Effective) print(remark string, display func(string) string) (string, error) {
+	return render("# The effective configuration, printed by `rookery config`. "+remark+"\n",
 		func(s Setting) (string, error) {
 			if s.notInFile {
 				return comment(s.Doc+": "+lines(s, &e.Config)+" ("+e.origin(s)+"). Cannot be set in a file.", "# "), nil
 			}
-			entry, err := entry(s, &e.Config)
+			entry, err := entry(s, &e.Config, display)
 			return comment(sentence(s), "# ") + "# From: " + e.origin(s) + "\n" + entry, err
 		})
 }
@@ -29,7 +51,7 @@ func Template() (string, error) {
 			if s.notInFile {
 				return "", nil
 			}
-			entry, err := entry(s, &defaults)
+			entry, err := entry(s, &defaults, identity)
 			return comment(sentence(s), "# ") + comment(entry, "#"), err
 		})
 }
@@ -76,10 +98,10 @@ func (s Setting) Default() string {
 func lines(s Setting, c *Config) string { return strings.Join(s.kind.show(c), ", ") }
 
 // entry returns the YAML line of a setting.
-func entry(s Setting, c *Config) (string, error) {
+func entry(s Setting, c *Config, display func(string) string) (string, error) {
 	value := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, text := range s.kind.show(c) {
-		n := &yaml.Node{Kind: yaml.ScalarNode, Value: text}
+		n := &yaml.Node{Kind: yaml.ScalarNode, Value: display(text)}
 		if s.kind.quoted {
 			n.Tag = "!!str" // quoted where it would look like something else
 		}

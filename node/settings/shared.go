@@ -18,12 +18,14 @@ var (
 	}
 	sharedByRole = map[string][]string{
 		control.RoleData: {
-			"replace-after", "remove-gateways-after", "erase-within", "mailbox-entries", "mailbox-size", "group-deliveries", "media-quota", "push-delay",
+			"replace-after", "remove-gateways-after", "erase-within", "mailbox-entries", "mailbox-size", "history-quota", "group-deliveries", "media-quota", "push-delay",
 			"webhook-url", "webhook-events", "webhook-users", "webhook-queue-size",
 		},
 		control.RoleGateway: {
+			"users-cannot", "strangers-per-day", "strangers-per-day-new",
 			"registration", "registration-webhook", "token-life", "cors-origin", "rate-sends", "rate-login", "vault-size",
-			"issuer", "issuer-audience", "issuer-user-claim", "issuer-user-id", "issuer-device-claim",
+			"issuer", "issuer-audience", "issuer-user-claim", "issuer-user-id", "issuer-device-claim", "directory",
+			"before-send-url", "before-send-timeout", "before-send-on-failure",
 		},
 	}
 )

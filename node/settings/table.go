@@ -69,6 +69,7 @@ func Topics() []Topic {
 		{"Cluster", append(joining(), cluster()...)},
 		{"Forming a cluster", bootstrap()},
 		{"Accounts", accounts()},
+		{"Rules for users", userRules()},
 		{"Connections", connections()},
 		{"Limits", rates()},
 		{"Storage", storage()},
@@ -221,6 +222,15 @@ func accounts() []Setting {
 		Name: "issuer-device-claim", Doc: "Optional claim that holds the device id",
 		kind: required(func(c *Config) *string { return &c.Node.Issuer.DeviceClaim }, "a claim name"),
 	}, {
+		Name: "issuer-client-id", Doc: "The web app's client id at the issuer. If empty, it is issuer-audience",
+		kind: text(func(c *Config) *string { return &c.Node.Web.ClientID }, "a string"),
+	}, {
+		Name: "issuer-login-parameters", Doc: "Further parameters of the web app's authorization request, such as scope=openid+chat&audience=rookery",
+		kind: text(func(c *Config) *string { return &c.Node.Web.LoginParameters }, "a URL's query"),
+	}, {
+		Name: "directory", Doc: "Let every user search all accounts by name (see docs/contacts.md)",
+		kind: boolean(func(c *Config) *bool { return &c.Node.Directory }),
+	}, {
 		Name: "token-life", Doc: "Lifetime of a token",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.TokenLife }, positive(duration())),
 	}, {
@@ -305,7 +315,7 @@ func rates() []Setting {
 		Name: "rate-watch", Doc: "Watch frames per device",
 		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Watch }),
 	}, {
-		Name: "rate-signals", Doc: "Signals per device",
+		Name: "rate-signals", Doc: "Signals and drafts per device",
 		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Signals }),
 	}, {
 		Name: "rate-requests", Doc: "Authenticated REST requests per device. Getting a token or changing a profile or block counts as 8",
@@ -338,6 +348,9 @@ func rates() []Setting {
 		Name: "mailbox-size", Doc: "Bytes per mailbox, with the same rules",
 		kind: scalar(func(c *Config) *int { return &c.Node.MailboxBytes }, within(size[int](), 2<<20, 1<<30)),
 	}, {
+		Name: "history-quota", Doc: "Bytes of history in one user's direct chats, or in one group. Beyond it, each new message displaces as many old bytes. Chats in which the user has never written have a second quota of this size",
+		kind: scalar(func(c *Config) *int64 { return &c.Node.HistoryQuota }, least(size[int64](), 64<<10)),
+	}, {
 		Name: "group-members", Doc: "Members per group. Lowering it removes nobody. Set the same value on every node",
 		kind: scalar(func(c *Config) *int { return &c.Node.GroupMembers }, within(number[int](), 1, limits.GroupMembersMax)),
 	}, {
@@ -359,6 +372,9 @@ func storage() []Setting {
 	}, {
 		Name: "time-to-live", Doc: "How long a message waits for delivery, and how long a device may stay offline",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.TimeToLive }, least(duration(), time.Millisecond)),
+	}, {
+		Name: "history", Doc: "How long delivered messages are kept. The cluster stores it: a node can turn it on or lengthen it, and only rookery ctl setting set shortens it",
+		kind: quoted(scalar(func(c *Config) *time.Duration { return &c.Node.History }, retention())),
 	}, {
 		Name: "erase-within", Doc: "How long acked messages and deleted accounts may stay on disk. A node that is in use erases them twice in this time",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.EraseWithin }, least(duration(), time.Second)),

@@ -2,8 +2,10 @@ package settings
 
 import (
 	"strings"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/hook"
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 func webhooks() []Setting {
@@ -22,5 +24,14 @@ func webhooks() []Setting {
 	}, {
 		Name: "webhook-queue-size", Doc: "Events that may wait in each shard. Beyond it, new events are dropped",
 		kind: scalar(func(c *Config) *int { return &c.Node.Events.QueueBytes }, within(size[int](), 4<<10, 1<<30)),
+	}, {
+		Name: "before-send-url", Doc: "Backend that allows, refuses or rewrites each message of a user (see docs/before-send.md). Needs webhook-secret-file. Give every gateway the same",
+		kind: receiver(func(c *Config) *string { return &c.Node.BeforeSend.URL }),
+	}, {
+		Name: "before-send-timeout", Doc: "How long a message waits for that backend",
+		kind: scalar(func(c *Config) *time.Duration { return &c.Node.BeforeSend.Timeout }, within(duration(), time.Millisecond, limits.BeforeSendTimeoutMax)),
+	}, {
+		Name: "before-send-on-failure", Doc: "What happens to a message without a valid answer in time. Clients retry a refused one",
+		kind: scalar(func(c *Config) *string { return &c.Node.BeforeSend.OnFailure }, word("refuse or allow", "refuse", "allow")),
 	}}
 }

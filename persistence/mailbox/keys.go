@@ -25,6 +25,7 @@ const (
 	Entry     Kind = 'e' // seq 8: Entry
 	Head      Kind = 'h' // -: HeadRow
 	Result    Kind = 'i' // peer, device 4, row 1: Results
+	Rewrite   Kind = '4' // period 4, peer, device 4, place 1: Rewrite
 	Mailbox   Kind = 'm' // -: MailboxRow
 	Receipt   Kind = 'r' // peer, by: ReceiptRow
 	Sender    Kind = 's' // peer, device 4: Sender
@@ -54,7 +55,7 @@ const Era Kind = 'E'
 // Reserved reports whether k is a kind that the features of an actor must not use.
 func (k Kind) Reserved() bool {
 	switch k {
-	case Account, Summary, Senders, Cursor, Device, Entry, Head, Result, Mailbox, Receipt, Sender, Seen, Sent, Watermark, OutboxNumber, Outbox, Resume, Inbox:
+	case Account, Summary, Senders, Cursor, Device, Entry, Head, Result, Rewrite, Mailbox, Receipt, Sender, Seen, Sent, Watermark, OutboxNumber, Outbox, Resume, Inbox:
 		return true
 	}
 	return false

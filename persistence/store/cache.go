@@ -280,7 +280,8 @@ func (c *Cache) write(key, value []byte, as state) {
 		}
 		c.grow(p, p.rows.remove(at)+p.rows.shrink(min(at.leaf, len(p.rows.leaves)-1)))
 	}
-	if as != dead && (known || as == kept && len(value) <= smallValueBytes || p.covers(suffix)) {
+	joins := as == kept && len(value) <= smallValueBytes && (c.s.cfg.SeldomRead == nil || !c.s.cfg.SeldomRead(suffix))
+	if as != dead && (known || joins || p.covers(suffix)) {
 		c.grow(p, p.rows.insert(r))
 		c.trim(p)
 	}

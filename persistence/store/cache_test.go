@@ -15,6 +15,7 @@ import (
 func TestCacheEqualsStore(t *testing.T) {
 	cfg := small(fastDir(t))
 	cfg.CacheBytes = 6000 // not enough for all four parts
+	cfg.SeldomRead = func(suffix []byte) bool { return bytes.HasSuffix(suffix, []byte("0")) }
 	s, random := open(t, cfg), rand.New(rand.NewPCG(5, 6))
 	c := s.Cache()
 	var pending *Frozen

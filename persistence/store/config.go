@@ -34,6 +34,9 @@ type Config struct {
 	// prefix of another. Rows that share one are adjacent in memory and cheap to scan. By
 	// default all rows are in one bucket.
 	Split func(key []byte) int
+	// SeldomRead, if set, tells by the rest of a key after that prefix which rows the Cache does not
+	// take when they are written.
+	SeldomRead func(suffix []byte) bool
 
 	// KeyMayStay reports whether a key tells so little that it may stay on disk after its row was
 	// deleted. Purge then only overwrites the value, instead of rewriting a table. By default none may.

@@ -53,6 +53,7 @@ type inspection struct {
 	others     []run
 	upTo       uint64 // no reader sees an earlier state
 	keyMayStay func([]byte) bool
+	rest       func() // is called between versions
 
 	pager  pager
 	latest version // of the last key judged, up to upTo
@@ -117,6 +118,7 @@ func (n *inspection) judge(v version) verdict {
 func (n *inspection) all(yield func(version, verdict) bool) {
 	var entries uint32
 	for v := range versions(n.table, firstKey(n.table), math.MaxUint64) {
+		n.rest()
 		if entries++; !isFiller(v.key) && !yield(v, n.judge(v)) {
 			return
 		}
@@ -131,6 +133,7 @@ func (n *inspection) all(yield func(version, verdict) bool) {
 func (n *inspection) changedSince(ts uint64) iter.Seq2[version, verdict] {
 	return func(yield func(version, verdict) bool) {
 		for newer := range n.writtenSince(ts) {
+			n.rest()
 			if !n.pager.mayHave(n.table, y.KeyWithTs(newer.key, math.MaxUint64), y.Hash(newer.key)) {
 				continue
 			}

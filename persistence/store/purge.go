@@ -26,6 +26,8 @@ const (
 	wasteDivisor = 4
 	// entryOverhead is what an entry takes in a table besides its key and value.
 	entryOverhead = 19
+	// workSlice is how long a purge keeps a processor from the event loops and the readers.
+	workSlice = 2 * time.Millisecond
 	// saveEvery bounds the work that a crash repeats.
 	saveEvery = 2 * time.Second
 	// viewTimeout is how long Purge waits for a View before it reports that.
@@ -78,9 +80,20 @@ func (s *Store) Purge(ctx context.Context) error {
 // purge is one call of Purge.
 type purge struct {
 	*Store
-	upTo  uint64
-	seen  map[uint64]bool // the tables that this sweep is done with
-	saved time.Time
+	upTo   uint64
+	seen   map[uint64]bool // the tables that this sweep is done with
+	saved  time.Time
+	rested time.Time
+}
+
+// rest pauses for as long as the purge has worked, unless the compactors need it to end.
+func (p *purge) rest(ctx context.Context) {
+	if worked := time.Since(p.rested); worked > workSlice {
+		if p.level0() < crowdedLevel0 {
+			sleep(ctx, worked, nil)
+		}
+		p.rested = time.Now()
+	}
 }
 
 // errCrowded interrupts a purge for the compactors.
@@ -174,9 +187,10 @@ func (p *purge) remaining(t *tree) (tables []placed) {
 // recent reports whether a table has versions that no purge has seen.
 func (p *purge) recent(t *table.Table) bool { return t.MaxVersion() > p.purged.Done }
 
-// sweep inspects tables, and pauses after each for as long as it took. It gives way to the
-// compactors only after the cursor has moved, so it ends under any rate of writes.
+// sweep inspects tables. It gives way to the compactors only after the cursor has moved, so it
+// ends under any rate of writes.
 func (p *purge) sweep(ctx context.Context, t *tree) error {
+	p.rested = time.Now()
 	for _, one := range p.remaining(t) {
 		if key := firstKey(one.Table); bytes.Compare(key, p.purged.Cursor) > 0 {
 			if p.purged.Cursor = key; p.level0() >= crowdedLevel0 {
@@ -186,20 +200,17 @@ func (p *purge) sweep(ctx context.Context, t *tree) error {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		begun := time.Now()
-		if begun.Sub(p.saved) > saveEvery {
+		if time.Since(p.saved) > saveEvery {
 			if err := p.saveProgress(); err != nil {
 				return err
 			}
-			p.saved = begun
+			p.saved = time.Now()
 		}
 		if err := p.clean(ctx, t, one); err != nil {
 			return err
 		}
 		p.seen[one.ID()] = true
-		if took := time.Since(begun); took > time.Millisecond && p.level0() < crowdedLevel0 {
-			sleep(ctx, took, nil)
-		}
+		p.rest(ctx)
 	}
 	return nil
 }
@@ -211,7 +222,7 @@ func (p *purge) clean(ctx context.Context, t *tree, one placed) (err error) {
 			err = fmt.Errorf("%w: while inspecting %s: %v", ErrDamaged, one.Filename(), damage)
 		}
 	}()
-	n := &inspection{table: one.Table, others: t.overlapping(one.Table), upTo: p.upTo, keyMayStay: p.cfg.KeyMayStay}
+	n := &inspection{table: one.Table, others: t.overlapping(one.Table), upTo: p.upTo, keyMayStay: p.cfg.KeyMayStay, rest: func() { p.rest(ctx) }}
 	wasted, found := p.purged.Wasted[one.ID()], n.changedSince(p.purged.Done)
 	if p.recent(one.Table) {
 		if err := verifyTable(one.Filename()); err != nil {

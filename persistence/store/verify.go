@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,7 +15,6 @@ import (
 	"sync/atomic"
 
 	"github.com/dgraph-io/badger/v4"
-	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/table"
 )
 
@@ -101,10 +99,10 @@ func verifyTables(cfg Config) error {
 	return err
 }
 
-// verifyEach verifies tables on all processors, and returns the first error in
-// the order of the paths. Each processor holds one table in memory.
+// verifyEach verifies tables and returns the first error in the order of the paths. It has more
+// workers than processors, since they wait for a cold disk.
 func verifyEach(paths []string) error {
-	workers := min(runtime.GOMAXPROCS(0), len(paths))
+	workers := min(4*runtime.GOMAXPROCS(0), len(paths))
 	errs := make([]error, len(paths))
 	var next atomic.Int64
 	var failed atomic.Bool
@@ -157,48 +155,6 @@ func manifestTables(cfg Config, path string) ([]string, error) {
 	}
 	slices.Sort(paths)
 	return paths, nil
-}
-
-// verifyTable verifies the checksums of a table's index and blocks. It reads the file instead
-// of mapping it, because Badger truncates a table before removing it, which would cause a
-// SIGBUS. Badger's code panics on some kinds of damage.
-func verifyTable(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("store: verify: %w", err)
-	}
-	defer f.Close()
-	buf := tableBuffers.Get().(*bytes.Buffer)
-	defer tableBuffers.Put(buf)
-	buf.Reset()
-	if info, err := f.Stat(); err == nil {
-		buf.Grow(int(info.Size()) + bytes.MinRead)
-	}
-	if _, err := buf.ReadFrom(f); err != nil {
-		return fmt.Errorf("store: verify: %w", err)
-	}
-	if err = verifyContent(path, buf.Bytes()); err != nil && applyJournal(path, buf.Bytes()) {
-		return verifyContent(path, buf.Bytes())
-	}
-	return err
-}
-
-var tableBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-
-func verifyContent(path string, data []byte) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: table %s: %v", ErrDamaged, path, p)
-		}
-	}()
-	t, err := table.OpenInMemoryTable(data, 0, &table.Options{Compression: options.None})
-	if err == nil {
-		err = t.VerifyChecksum()
-	}
-	if err != nil {
-		return fmt.Errorf("%w: table %s: %w", ErrDamaged, path, err)
-	}
-	return nil
 }
 
 // verifyNext verifies up to VerifyBytes of live tables, continuing where the last call ended.

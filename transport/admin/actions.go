@@ -68,7 +68,7 @@ func (a *action) log(log *slog.Logger, r *http.Request, took time.Duration) {
 	if form == nil {
 		form = r.URL.Query()
 	}
-	for _, option := range []string{"force", "yes"} {
+	for _, option := range []string{"force", "yes", "media"} {
 		if form.Get(option) == "true" {
 			attrs = append(attrs, option, true)
 		}

@@ -36,11 +36,11 @@ type Config struct {
 }
 
 // API is the handler of the admin address.
-type API struct{ mux *http.ServeMux }
+type API struct{ mux *auditedMux }
 
 // New returns an API with the metrics, debug and health routes.
 func New(cfg Config) *API {
-	mux := Monitoring(cfg)
+	mux := &auditedMux{routes: Monitoring(cfg)}
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/cmdline", commandLine(os.Args))
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
@@ -56,7 +56,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, WithStatus(http.StatusNotFound, errors.New(`the path has an empty or a dot segment; write the id ".." as "user:.."`)))
 		return
 	}
-	a.mux.ServeHTTP(w, r)
+	a.mux.routes.ServeHTTP(w, r)
 }
 
 // Handler serves one route. Its result is sent as JSON.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -63,6 +64,7 @@ type Accounts struct {
 	Level        func() feature.Level
 	Bench        *BenchTokens
 	Directory    *directory.Directory
+	Media        Media
 	// External is set if an identity provider chooses the ids. They are then taken as they are.
 	External bool
 }
@@ -76,6 +78,11 @@ func (a *API) HandleBulkUsers(accounts Accounts) {
 			writeError(w, err)
 			return
 		}
+		var users []string
+		for _, u := range results {
+			users = append(users, u.User)
+		}
+		NoteTarget(r, "users", strings.Join(users, " "))
 		writeJSON(w, http.StatusOK, map[string]any{"users": results})
 	})
 }

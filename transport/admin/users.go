@@ -62,7 +62,7 @@ type UserDevice struct {
 	Waiting  uint32    `json:"waiting"`
 }
 
-// HandleUsers adds the routes that list, inspect and change accounts.
+// HandleUsers adds the routes that list, inspect and change accounts, and that remove their files.
 func (a *API) HandleUsers(accounts Accounts) {
 	handle := func(pattern string, status int, h Handler) {
 		a.Handle(pattern, status, func(r *http.Request) (any, error) {
@@ -89,7 +89,10 @@ func (a *API) HandleUsers(accounts Accounts) {
 	}
 	handle("GET /v1/users", http.StatusOK, accounts.list)
 	handle("GET /v1/users/{id}", http.StatusOK, accounts.inspect)
-	change("DELETE /v1/users/{id}", fixed(&nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}))
+	change("DELETE /v1/users/{id}", func(r *http.Request) (*nodepb.ManageUser, error) {
+		return &nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}, accounts.deleteUploads(r)
+	})
+	handle("DELETE /v1/media/{id}", http.StatusNoContent, accounts.takeDown)
 	change("PUT /v1/users/{id}/ban", fixed(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}}))
 	change("DELETE /v1/users/{id}/ban", fixed(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}}))
 	change("PUT /v1/users/{id}/password", accounts.readPassword)

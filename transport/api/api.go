@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/rookery-im/rookery/internal/invariant"
@@ -12,11 +13,14 @@ import (
 	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/api/accounts"
 	"github.com/rookery-im/rookery/transport/api/contacts"
+	"github.com/rookery-im/rookery/transport/api/export"
 	"github.com/rookery-im/rookery/transport/api/groups"
+	"github.com/rookery-im/rookery/transport/api/history"
 	"github.com/rookery-im/rookery/transport/api/keys"
 	"github.com/rookery-im/rookery/transport/api/media"
 	"github.com/rookery-im/rookery/transport/api/messages"
 	"github.com/rookery-im/rookery/transport/api/notifications"
+	"github.com/rookery-im/rookery/transport/api/reports"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/api/vault"
 )
@@ -57,16 +61,17 @@ func New(cfg Config) (*API, error) {
 	live := a.live.Load
 	a.server = rest.NewServer(rest.Config{
 		Env: rest.Env{
-			Backend: cfg.Backend, Directory: cfg.Directory, Level: cfg.Level, Serving: serving, Now: cfg.Now, Log: cfg.Log,
-			DeviceRate: func() Rate { return live().deviceRate() }, ExactIDs: cfg.Tokens.External(),
+			Backend: cfg.Backend, Directory: cfg.Directory, Level: cfg.Level, History: cfg.History, Serving: serving, Now: cfg.Now, Log: cfg.Log,
+			DeviceRate: func() Rate { return live().deviceRate() }, ExactIDs: cfg.Tokens.External(), Hook: cfg.Hook, Rules: cfg.Rules,
 		},
 		Tokens: cfg.Tokens, APIKeys: cfg.APIKeys, Devices: l.devices, Keys: l.keys, KeyRate: func() Rate { return live().ServerRate },
-		BodyMax: BodyMax, Concurrent: cfg.Concurrent, Metrics: cfg.Metrics.calls,
+		BodyMax: BodyMax, Audit: cfg.Audit, Concurrent: cfg.Concurrent, Metrics: cfg.Metrics.calls,
 	})
 	a.media = media.New(func() Media { return live().Media }, a.ownURL, cfg.Metrics.media)
 	a.accounts = &accounts.API{
 		Tokens: cfg.Tokens, Passwords: cfg.Passwords, Addresses: l.addresses, Users: l.users,
 		Mode: func() Mode { return live().Mode }, Invites: cfg.Invites, Registrar: cfg.Registrar, HoldPicture: a.media.HoldPicture,
+		DeletingUploads: a.media.DeletingUploads,
 	}
 	a.messages = &messages.API{
 		Polls: make(chan struct{}, cfg.Waiting.polls()), Streams: cfg.Waiting.Streams, Metrics: cfg.Metrics.polls,
@@ -89,14 +94,19 @@ func (a *API) routes() rest.Routes {
 	all := rest.Routes{}
 	for _, feature := range []rest.Routes{
 		a.accounts.Routes(), a.accounts.DeviceRoutes(), a.accounts.ProfileRoutes(), a.accounts.ServerRoutes(),
-		a.messages.Routes(), a.messages.FrameRoutes(), messages.ConversationRoutes(), a.messages.ServerRoutes(),
-		a.groups.Routes(), a.groups.ServerRoutes(),
-		a.media.Routes(), a.media.TusRoutes(),
-		contacts.Routes(),
+		a.messages.Routes(), a.messages.FrameRoutes(), messages.ConversationRoutes(history.FillLast), a.messages.ServerRoutes(),
+		a.groups.Routes(), a.groups.ServerRoutes(), a.groups.KeyRoutes(),
+		a.media.Routes(), a.media.TusRoutes(), a.media.ServerRoutes(),
+		contacts.Routes(), contacts.ServerRoutes(),
 		contacts.BlockRoutes(),
+		contacts.SearchRoutes(a.cfg.Search),
 		contacts.StatusRoutes(),
+		history.Routes(), history.ServerRoutes(),
 		keys.Routes(),
+		reports.Routes(),
 		a.vault.Routes(),
+		history.RemovalRoutes(),
+		export.New(a.cfg.Media.Service, a.limiters.exports).Routes(),
 		a.push.Routes(),
 		a.cfg.ICE.routes(),
 		{"GET /v1/nodes": a.nodes},
@@ -117,7 +127,10 @@ func BodyMax(r *http.Request) int {
 	if r.Method == http.MethodPut && r.URL.Path == vault.Path {
 		return limits.VaultBody
 	}
-	if r.Method == http.MethodPut && r.URL.Path == keys.PrekeysPath || r.Method == http.MethodPost && slices.Contains([]string{messages.Path, groups.Path, contacts.StatusesPath, contacts.LookupPath, messages.ServerPath, groups.ServerPath}, r.URL.Path) {
+	if r.URL.Path == messages.TypingPath || r.URL.Path == messages.ServerTypingPath || strings.HasPrefix(r.URL.Path, groups.KeysPath) {
+		return limits.Body
+	}
+	if r.Method == http.MethodPut && r.URL.Path == keys.PrekeysPath || r.Method == http.MethodPost && slices.Contains([]string{messages.Path, groups.Path, contacts.StatusesPath, contacts.LookupPath, messages.ServerPath, groups.ServerPath, reports.Path}, r.URL.Path) {
 		return limits.Body
 	}
 	return limits.Form

@@ -17,7 +17,10 @@ import (
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/directory"
+	"github.com/rookery-im/rookery/transport/moderation"
 	"github.com/rookery-im/rookery/transport/push"
+	"github.com/rookery-im/rookery/transport/review"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 // These types of Config's fields are documented in the packages that use them.
@@ -104,6 +107,8 @@ type Config struct {
 	// Rate of authenticated requests, for each device; 64 and 512 if zero.
 	RequestsPerSecond float64
 	RequestsBurst     int
+	// Audit, if set, records the calls of the server API.
+	Audit *moderation.Audit
 	// APIKeys checks the keys of the server API; without it no key is valid. ServerRate is the rate
 	// of each key's requests; limits.ServerRate and limits.ServerBurst if zero.
 	APIKeys    rest.APIKeys
@@ -115,6 +120,8 @@ type Config struct {
 	Tell func(user string, from *nodepb.Origin, in nodepb.Input) bool
 	// Overload refuses sends that the cluster has no capacity for. Optional.
 	Overload *overload.Limiter
+	// Hook judges the messages and status posts of users. Optional.
+	Hook review.Hook
 	// Concurrent requests served at once; 512 if zero. Past it they are
 	// refused as unavailable.
 	Concurrent int
@@ -124,8 +131,14 @@ type Config struct {
 	// Level returns the cluster's active feature level. Any goroutine may call it.
 	// Default: feature.Base.
 	Level func() feature.Level
+	// Rules are the operator's rules for users. Default: none.
+	Rules *rules.Checker
+	// History reports whether the cluster keeps history. Any goroutine may call it. Default: it does not.
+	History func() bool
 	// Directory finds names in any case. If it is nil, ids are compared exactly.
 	Directory *directory.Directory
+	// Search finds users by name. If it is nil, they cannot search.
+	Search *directory.Search
 	// GroupMembers is the most members of a new group; limits.GroupMembers if zero.
 	GroupMembers int
 	Media        Media
@@ -154,6 +167,9 @@ func (c *Config) fill() {
 	}
 	if c.Concurrent == 0 {
 		c.Concurrent = Concurrent
+	}
+	if c.History == nil {
+		c.History = func() bool { return false }
 	}
 	if c.Level == nil {
 		c.Level = func() feature.Level { return feature.Base }

@@ -143,11 +143,11 @@ func TestGroupCalls(t *testing.T) {
 
 // A group's actor trusts the API to have checked the level and the device.
 func TestGroupCallsCheckLevelAndDevice(t *testing.T) {
-	old, w := newWorld(t, nil), newGroupWorld(t, nil)
+	old, w := newWorld(t, nil), newGroupWorld(t, func(c *Config) { c.Level = func() feature.Level { return feature.Recovery } })
 	for route := range w.api.groups.Routes() {
 		method, path, _ := strings.Cut(strings.NewReplacer("{group}", "g_1", "{user}", "bob", "{code}", "c", "receipts", "receipts?order=1").Replace(route), " ")
 		body := ""
-		if strings.HasSuffix(path, "join") {
+		if strings.HasSuffix(path, "join") || strings.HasSuffix(path, "preview") {
 			body = `{"code":"c"}`
 		}
 		if out := old.do(method, path, body); out.Code != 409 || !strings.Contains(out.Body.String(), "upgrade finalize") || len(old.asked) > 0 {

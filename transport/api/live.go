@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
 )
@@ -23,10 +24,10 @@ func (a *API) Update(change func(*Config)) {
 	a.live.Store(&c)
 }
 
-// limiters are the rate limits that Update changes. Each is used by one part of the API.
+// limiters are the rate limits. Each is used by one part of the API.
 type limiters struct {
 	addresses                 *auth.Limiter[netip.Prefix]
-	users, keys               *auth.Limiter[string]
+	users, keys, exports      *auth.Limiter[string]
 	devices, typings, signals *auth.Limiter[rest.Caller]
 }
 
@@ -35,13 +36,14 @@ func newLimiters(c Config) (l limiters, err error) {
 		return auth.LimiterConfig{Name: name, PerSecond: r.PerSecond, Burst: r.Burst, Now: c.Now, Metrics: c.AuthMetrics}
 	}
 	logins := Rate{PerSecond: c.AccountsPerSecond, Burst: c.AccountsBurst}
-	var errs [6]error
+	var errs [7]error
 	l.addresses, errs[0] = auth.NewLimiter[netip.Prefix](named("api_address", logins))
 	l.users, errs[1] = auth.NewLimiter[string](named("api_user", logins))
 	l.devices, errs[2] = auth.NewLimiter[rest.Caller](named("api_device", c.deviceRate()))
 	l.typings, errs[3] = auth.NewLimiter[rest.Caller](named("api_typing", c.Typing))
 	l.signals, errs[4] = auth.NewLimiter[rest.Caller](named("api_signals", c.Signals))
 	l.keys, errs[5] = auth.NewLimiter[string](named("api_key", c.ServerRate))
+	l.exports, errs[6] = auth.NewLimiter[string](named("api_export", Rate{PerSecond: 1 / limits.ExportEvery.Seconds(), Burst: limits.ExportBurst}))
 	return l, errors.Join(errs[:]...)
 }
 

@@ -3,6 +3,7 @@ package api
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -66,6 +67,9 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 	}
 	a := newWorld(t, func(c *Config) { c.Media.Service = struct{ media.Service }{} }).api // without one it has no media routes
 	served := slices.Concat(slices.Collect(maps.Keys(a.routes())), slices.Collect(maps.Keys(a.probes())), elsewhere)
+	for i, route := range served {
+		served[i] = strings.Replace(route, "...}", "}", 1) // OpenAPI has no parameter of several segments
+	}
 	slices.Sort(described)
 	slices.Sort(served)
 	for _, route := range served {

@@ -112,17 +112,30 @@ func (l *Limiter[K]) AllowN(key K, n int) (bool, time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	cost := float64(min(n, l.cfg.Burst))
-	b := l.bucketLocked(key, now)
-	if gone := now.Sub(b.at); gone > 0 { // a clock that went back gives nothing
-		b.tokens = min(float64(l.cfg.Burst), b.tokens+gone.Seconds()*l.cfg.PerSecond)
-	}
-	b.at = now
+	b := l.refilledLocked(key, now)
 	if b.tokens < cost {
 		l.refused.Inc()
 		return false, time.Duration((cost - b.tokens) / l.cfg.PerSecond * float64(time.Second))
 	}
 	b.tokens -= cost
 	return true, 0
+}
+
+// Take takes n tokens even if the bucket lacks them. It must then refill from below zero.
+func (l *Limiter[K]) Take(key K, n int) {
+	now := l.cfg.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.refilledLocked(key, now).tokens -= float64(n)
+}
+
+func (l *Limiter[K]) refilledLocked(key K, now time.Time) *bucket[K] {
+	b := l.bucketLocked(key, now)
+	if gone := now.Sub(b.at); gone > 0 { // a clock that went back gives nothing
+		b.tokens = min(float64(l.cfg.Burst), b.tokens+gone.Seconds()*l.cfg.PerSecond)
+	}
+	b.at = now
+	return b
 }
 
 // SetRate changes the rate of all buckets, and fills them if it differs. Zero means the default.

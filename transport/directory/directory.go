@@ -11,7 +11,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strconv"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -148,12 +147,4 @@ func (d *Directory) List(ctx context.Context, after string, limit int) (users []
 	return users, true, nil
 }
 
-// directoryOf returns the first directory id that falls in a shard. Requests are routed by
-// id only.
-func (d *Directory) directoryOf(shard uint32) string {
-	for n := 0; ; n++ {
-		if id := ident.DirectoryPrefix + strconv.Itoa(n); d.cfg.ShardOf(id) == shard {
-			return id
-		}
-	}
-}
+func (d *Directory) directoryOf(shard uint32) string { return ident.DirectoryOf(shard, d.cfg.ShardOf) }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/job"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -34,6 +35,24 @@ func (d *Directory) FailedJobs(ctx context.Context, action nodepb.FailedJobs_Act
 					visit(j)
 				}
 			}
+		}
+	}
+	return nil
+}
+
+// DropEvents deletes the stored webhook events with a message or its edits. to is its recipient or group.
+func (d *Directory) DropEvents(ctx context.Context, to, author string, id []byte) *nodepb.Fault {
+	if d == nil {
+		return nil
+	}
+	for _, queue := range []job.Queue{job.Webhooks, job.Failed} { // in the direction in which events move
+		for after, more := uint64(0), true; more; more = after != 0 {
+			m := &nodepb.DropEvents{Queue: uint32(queue), After: after, Id: id, Author: author, To: to}
+			answer, f := d.ask(ctx, &nodepb.Ask{User: d.directoryOf(d.cfg.ShardOf(to)), Body: &nodepb.Ask_DropEvents{DropEvents: m}})
+			if f != nil {
+				return f
+			}
+			after = answer.GetFailedJobs().GetNext()
 		}
 	}
 	return nil

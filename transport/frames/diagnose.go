@@ -91,6 +91,14 @@ func diagnoseValue(value json.RawMessage, mt protoreflect.MessageType, fd protor
 	if fits(value, mt, fd) {
 		return nil
 	}
+	var items []json.RawMessage
+	if fd.IsList() && fd.Kind() == protoreflect.StringKind && json.Unmarshal(value, &items) == nil {
+		for i, item := range items {
+			if _, err := strictjson.String(item); err != nil || !utf8.Valid(item) {
+				return invalid(fmt.Sprintf("%s[%d]", path, i), "must be a string in valid UTF-8")
+			}
+		}
+	}
 	if fd.Message() == nil || wellKnown(fd) {
 		if !utf8.Valid(value) {
 			return invalid(path, "is not valid UTF-8")
@@ -107,7 +115,6 @@ func diagnoseValue(value json.RawMessage, mt protoreflect.MessageType, fd protor
 	if !fd.IsList() {
 		return diagnoseMember(value, inner.Message().Type(), path)
 	}
-	var items []json.RawMessage
 	if json.Unmarshal(value, &items) != nil {
 		return invalid(path, "must be %s", wants(fd))
 	}

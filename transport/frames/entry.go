@@ -54,6 +54,8 @@ func deliver(seq uint64, m *storepb.Message, device uint32) *clientpb.Deliver {
 		Kind:         clientpb.Kind(m.GetKind()),
 		ReplyTo:      ident.MessageIDString(m.GetReplyTo()),
 		Payload:      PayloadFor(m, device),
+		Mentions:     m.GetMentions(),
+		RemovedBy:    m.GetRemovedBy(),
 	}
 }
 

@@ -3,15 +3,41 @@ package frames
 import (
 	"cmp"
 
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
+
+// NewTyping validates typing apart from its conversation, and converts it into the input for the
+// recipient's actor. Below feature.Recovery a draft becomes plain typing.
+func NewTyping(level feature.Level, m *clientpb.Typing, path string) (*nodepb.Typing, *nodepb.Fault) {
+	out := &nodepb.Typing{On: m.GetOn() || m.GetDraft() != ""}
+	if m.GetId() == "" && m.GetDraft() == "" {
+		return out, nil
+	}
+	id, err := ident.ParseMessageID(m.GetId())
+	switch {
+	case m.GetId() == "":
+		return nil, invalid(path+"id", "a draft needs the id that its message will have")
+	case err != nil:
+		return nil, invalid(path+"id", "%v", err)
+	case len(m.GetDraft()) > limits.Draft:
+		return nil, fault.New(fault.PayloadTooLarge, "", "%sdraft: has %d bytes, at most %d are taken", path, len(m.GetDraft()), limits.Draft)
+	case level >= feature.Recovery:
+		out.Id, out.Draft = id[:], m.GetDraft()
+	}
+	return out, nil
+}
 
 // TypingFrame is the frame that shows another device's typing.
 func TypingFrame(m *nodepb.Notice) *clientpb.ServerFrame {
 	from := m.GetFrom()
 	return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Typing{Typing: &clientpb.TypingNotice{
 		From: &clientpb.Device{User: from.GetUser(), Device: from.GetDevice()}, Conversation: With(cmp.Or(m.GetGroup(), from.GetUser())), On: m.GetOn(),
+		Id: ident.MessageIDString(m.GetId()), Draft: m.GetDraft(),
 	}}}
 }
 

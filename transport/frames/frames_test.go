@@ -127,7 +127,7 @@ func TestDecodeJSON(t *testing.T) {
 		{`{"ref":3,"send":{"id":"` + idText + `","bogus":1}}`, `3 ` + idText + ` send.bogus: unknown field`},
 		{`{"ref":3,"send":{"id":"` + idText + `","to":{"user":"bob","nick":"b"}}}`, `3 ` + idText + ` send.to.nick: unknown field`},
 		{`{"ref":3,"send":{"id":5}}`, `3  send.id: must be a string`},
-		{`{"ref":3,"send":{"kind":"SMELL"}}`, `3  send.kind: must be one of TEXT, IMAGE, VIDEO, AUDIO, DOCUMENT, LOCATION, CONTACT, STATUS, ENCRYPTED, CONTROL`},
+		{`{"ref":3,"send":{"kind":"SMELL"}}`, `3  send.kind: must be one of TEXT, IMAGE, VIDEO, AUDIO, DOCUMENT, LOCATION, CONTACT, STATUS, ENCRYPTED, CONTROL, CUSTOM`},
 		{`{"ref":3,"send":{"payload":"%%%"}}`, `3  send.payload: must be a string in base64`},
 		{`{"ref":3,"send":{"ttl":"soon"}}`, `3  send.ttl: must be a duration such as "30s"`},
 		{`{"ref":3,"send":{"payloads":[{"device":1},{"device":-1}]}}`, `3  send.payloads[1].device: must be a whole number of 32 bits`},

@@ -22,13 +22,15 @@ func AppendEncoded(dst []byte, enc Encoding, encoded []byte) []byte {
 
 func postFrame(m *storepb.Message) *clientpb.ServerFrame {
 	return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Post{Post: &clientpb.Post{
-		Group:   m.GetPeer(),
-		Order:   m.GetOrder(),
-		Id:      ident.MessageIDString(m.GetId()),
-		From:    &clientpb.Device{User: m.GetFrom(), Device: m.GetDevice()},
-		Time:    m.GetTime(),
-		Kind:    clientpb.Kind(m.GetKind()),
-		ReplyTo: ident.MessageIDString(m.GetReplyTo()),
-		Payload: m.GetPayload(),
+		Group:     m.GetPeer(),
+		Order:     m.GetOrder(),
+		Id:        ident.MessageIDString(m.GetId()),
+		From:      &clientpb.Device{User: m.GetFrom(), Device: m.GetDevice()},
+		Time:      m.GetTime(),
+		Kind:      clientpb.Kind(m.GetKind()),
+		ReplyTo:   ident.MessageIDString(m.GetReplyTo()),
+		Payload:   m.GetPayload(),
+		Mentions:  m.GetMentions(),
+		RemovedBy: m.GetRemovedBy(),
 	}}}
 }

@@ -2,6 +2,7 @@ package frames
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -13,7 +14,7 @@ import (
 )
 
 // NewSend validates all of a send that needs no state, and converts it into the request for
-// the recipient's actor. It sets To, Id, Kind, Payload, Payloads, ReplyTo, Ttl, Push, Epoch and Timer; the
+// the recipient's actor. It sets the fields that a client gives; the
 // caller sets the rest. A fault names the field with path in front ("send." for a frame). Payloads
 // are shared with s, not copied.
 func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
@@ -59,7 +60,29 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	if out.GetEpoch() != 0 { // which proves the feature level
 		out.Timer = s.Timer
 	}
+	if out.Media, broken = idSet(s.GetMedia(), limits.SendMedia, ident.CheckMediaID, path, "media"); broken != nil {
+		return nil, broken
+	}
+	if out.Mentions, broken = idSet(s.GetMentions(), limits.Mentions, ident.CheckUser, path, "mentions"); broken != nil {
+		return nil, broken
+	}
 	return out, nil
+}
+
+// idSet validates a list of ids, and leaves out repetitions.
+func idSet(ids []string, limit int, check func(string) error, path, field string) (set []string, f *nodepb.Fault) {
+	if len(ids) > limit {
+		return nil, invalid(path+field, "has %d ids, at most %d are taken", len(ids), limit)
+	}
+	for i, id := range ids {
+		if err := check(id); err != nil {
+			return nil, invalid(fmt.Sprintf("%s%s[%d]", path, field, i), "%v", err)
+		}
+		if !slices.Contains(set, id) {
+			set = append(set, id)
+		}
+	}
+	return set, nil
 }
 
 // NewSendAt is [NewSend] at a cluster feature level.
@@ -72,8 +95,14 @@ func NewSendAt(level feature.Level, s *clientpb.Send, path string) (*nodepb.Send
 	if f == nil && level < feature.Jobs {
 		out.Push = 0
 	}
-	if out.GetEpoch() != 0 && level < feature.Recovery {
+	switch {
+	case f != nil || level >= feature.Recovery:
+	case out.GetEpoch() != 0:
 		return nil, level.Require(feature.Recovery, path+"epoch")
+	case s.GetKind() == clientpb.Kind_CUSTOM:
+		return nil, level.Require(feature.Recovery, path+"kind CUSTOM")
+	default: // SDKs add these unasked, and the message is whole without them
+		out.Media, out.Mentions = nil, nil
 	}
 	return out, f
 }
@@ -99,8 +128,8 @@ func Peer(c *clientpb.Conversation, path, field string) (string, *nodepb.Fault) 
 
 // kind validates a kind; the default is TEXT.
 func kind(k clientpb.Kind, path string) (uint32, *nodepb.Fault) {
-	if k == clientpb.Kind_KIND_UNSPECIFIED {
-		k = clientpb.Kind_TEXT
+	if k == clientpb.Kind_KIND_UNSPECIFIED || k == clientpb.Kind_TEXT {
+		return uint32(clientpb.Kind_TEXT), nil
 	}
 	if _, known := clientpb.Kind_name[int32(k)]; !known {
 		return 0, invalid(path+"kind", "must be one of %s", names(k.Descriptor()))

@@ -68,6 +68,13 @@ func AppendSent(dst []byte, enc Encoding, ref uint32, id [ident.MessageIDLen]byt
 	return Append(dst, enc, sent(ref, ident.MessageIDString(id[:]), peer, m))
 }
 
+// RewrittenFrame is the sent frame of a message whose payload the before-send hook has replaced.
+func RewrittenFrame(ref uint32, id [ident.MessageIDLen]byte, peer string, m *nodepb.Sent, payload []byte) *clientpb.ServerFrame {
+	f := sent(ref, ident.MessageIDString(id[:]), peer, m)
+	f.GetSent().Payload = payload
+	return f
+}
+
 func sent(ref uint32, id, peer string, m *nodepb.Sent) *clientpb.ServerFrame {
 	return &clientpb.ServerFrame{Ref: ref, Body: &clientpb.ServerFrame_Sent{Sent: &clientpb.Sent{
 		Id: id, Conversation: With(peer), Order: m.GetOrder(), Time: m.GetTime(), Duplicate: m.GetDuplicate(),
@@ -84,6 +91,7 @@ const (
 	deliverSeq, deliverID, deliverFrom, deliverConversation = 1, 2, 3, 4
 	deliverOrder, deliverTime, deliverKind                  = 5, 6, 7
 	deliverReplyTo, deliverPayload                          = 8, 9
+	deliverMentions, deliverRemovedBy                       = 10, 11
 
 	receiptSeq, receiptConversation, receiptBy        = 1, 2, 3
 	receiptDelivered, receiptRead, receiptUndelivered = 4, 5, 6
@@ -117,7 +125,10 @@ func appendDeliver(dst []byte, seq uint64, m *storepb.Message, device uint32) []
 	body := sizeVarint(seq) + sizeBytes(textLen(m.GetId())) +
 		oneTag + protowire.SizeBytes(from) + sizePeer(m.GetPeer()) +
 		sizeVarint(m.GetOrder()) + sizeVarint(m.GetTime()) + sizeVarint(uint64(m.GetKind())) +
-		sizeBytes(textLen(m.GetReplyTo())) + sizeBytes(len(payload))
+		sizeBytes(textLen(m.GetReplyTo())) + sizeBytes(len(payload)) + sizeBytes(len(m.GetRemovedBy()))
+	for _, user := range m.GetMentions() {
+		body += oneTag + protowire.SizeBytes(len(user))
+	}
 
 	dst = protowire.AppendVarint(dst, uint64(oneTag+protowire.SizeBytes(body)))
 	dst = appendHead(dst, serverDeliver, body)
@@ -134,7 +145,10 @@ func appendDeliver(dst []byte, seq uint64, m *storepb.Message, device uint32) []
 	if len(payload) > 0 {
 		dst = append(appendHead(dst, deliverPayload, len(payload)), payload...)
 	}
-	return dst
+	for _, user := range m.GetMentions() {
+		dst = append(appendHead(dst, deliverMentions, len(user)), user...)
+	}
+	return appendString(dst, deliverRemovedBy, m.GetRemovedBy())
 }
 
 func appendReceipt(dst []byte, seq uint64, r *storepb.Receipt) []byte {

@@ -69,9 +69,13 @@ func TestAppendEntryAgrees(t *testing.T) {
 	for range repeats(20_000) {
 		e := &storepb.Entry{Seq: v.number(), Body: &storepb.Entry_Message{Message: &storepb.Message{
 			Id: v.id(t), From: v.user(), Device: uint32(v.number()), Peer: v.user(),
-			Order: v.number(), Time: v.number(), Kind: uint32(v.IntN(12)), ReplyTo: v.id(t),
+			Order: v.number(), Time: v.number(), Kind: uint32(v.IntN(13)), ReplyTo: v.id(t),
 			Payload: make([]byte, v.IntN(300)), Payloads: []*storepb.DevicePayload{{Device: 2, Payload: []byte("two")}},
 		}}}
+		for range v.IntN(3) {
+			m := e.GetMessage()
+			m.Mentions, m.RemovedBy = append(m.Mentions, v.user()), v.user()
+		}
 		if v.IntN(2) == 0 {
 			r := &storepb.Receipt{Peer: v.user(), By: v.user(), Delivered: v.number(), Read: v.number()}
 			for range v.IntN(4) {

@@ -2,6 +2,7 @@ package frames
 
 import (
 	"encoding/base64"
+	"slices"
 	"strconv"
 
 	"github.com/rookery-im/rookery/internal/ident"
@@ -74,6 +75,19 @@ func (o *object) text(name, s string) {
 	}
 }
 
+// texts writes a list of strings that need no escaping.
+func (o *object) texts(name string, list []string) {
+	if len(list) == 0 {
+		return
+	}
+	o.name(name)
+	o.dst = append(o.dst, '[')
+	for _, s := range list {
+		o.dst = append(append(append(o.dst, '"'), s...), '"', ',')
+	}
+	o.dst[len(o.dst)-1] = ']'
+}
+
 func (o *object) id(name string, id []byte) {
 	if len(id) == ident.MessageIDLen {
 		o.name(name)
@@ -135,7 +149,8 @@ func appendSentJSON(dst []byte, ref uint32, id []byte, peer string, m *nodepb.Se
 
 func appendDeliverJSON(dst []byte, seq uint64, m *storepb.Message, device uint32) ([]byte, bool) {
 	kind, known := clientpb.Kind_name[int32(m.GetKind())]
-	if !known || !plain(m.GetFrom()) || !plain(m.GetPeer()) {
+	if !known || !plain(m.GetFrom()) || !plain(m.GetPeer()) || !plain(m.GetRemovedBy()) ||
+		slices.ContainsFunc(m.GetMentions(), func(user string) bool { return !plain(user) }) {
 		return dst, false
 	}
 	o := begin(dst, 0, "deliver")
@@ -150,6 +165,8 @@ func appendDeliverJSON(dst []byte, seq uint64, m *storepb.Message, device uint32
 	}
 	o.id("replyTo", m.GetReplyTo())
 	o.bytes("payload", PayloadFor(m, device))
+	o.texts("mentions", m.GetMentions())
+	o.text("removedBy", m.GetRemovedBy())
 	return o.end(), true
 }
 

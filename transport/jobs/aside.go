@@ -111,19 +111,25 @@ func (r *Runner) SetAside(ref job.Ref) (row *storepb.Job) {
 	if tm := r.terms[ref.Shard]; tm != nil {
 		row = tm.aside[ref]
 		delete(tm.aside, ref)
+		delete(tm.withdrawn, ref)
 	}
 	return row
 }
 
-// Withdraw forgets a job of the queue Failed. If it is due already, it gets that one attempt and
-// is then reported as finished.
+// Withdraw begins no further attempt at a job. The job may still be reported as finished.
 func (r *Runner) Withdraw(ref job.Ref) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if tm := r.terms[ref.Shard]; tm != nil {
+		tm.withdrawn[ref] = true
 		for t, timer := range tm.waiting {
-			if t.Ref == ref && timer.Stop() {
+			switch {
+			case t.Ref != ref || !timer.Stop():
+			case ref.Queue == job.Failed:
 				delete(tm.waiting, t)
+				delete(tm.withdrawn, ref)
+			default:
+				timer.Reset(0) // the next job of its key waits for it
 			}
 		}
 	}

@@ -60,6 +60,8 @@ type term struct {
 	waiting  map[*task]*time.Timer
 	finished [job.Queues][]uint64
 	aside    map[job.Ref]*storepb.Job // the finished jobs that move to the queue Failed
+
+	withdrawn map[job.Ref]bool // until the host has seen them finish
 }
 
 type sequence struct {
@@ -112,7 +114,7 @@ func (r *Runner) Start(j job.Job) {
 	}
 	tm := r.terms[j.Shard]
 	if tm == nil {
-		tm = &term{newest: map[sequence]*task{}, waiting: map[*task]*time.Timer{}, aside: map[job.Ref]*storepb.Job{}}
+		tm = &term{newest: map[sequence]*task{}, waiting: map[*task]*time.Timer{}, aside: map[job.Ref]*storepb.Job{}, withdrawn: map[job.Ref]bool{}}
 		tm.ctx, tm.cancel = context.WithCancel(context.Background())
 		r.terms[j.Shard] = tm
 	}
@@ -174,9 +176,12 @@ func (r *Runner) work(t *task) {
 	defer r.mu.Unlock()
 	for t != nil {
 		h, handlers, successes := p.handler, p.handlers, p.successes
-		r.mu.Unlock()
-		retryAfter := r.attempt(t, h, successes)
-		r.mu.Lock()
+		var retryAfter time.Duration
+		if !t.term.withdrawn[t.Ref] {
+			r.mu.Unlock()
+			retryAfter = r.attempt(t, h, successes)
+			r.mu.Lock()
+		}
 		if handlers != p.handlers {
 			retryAfter = min(retryAfter, time.Millisecond)
 		}

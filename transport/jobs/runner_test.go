@@ -194,3 +194,16 @@ func TestJobsWithoutAHandlerExpire(t *testing.T) {
 		r.after(time.Second, job.Webhooks, n)
 	})
 }
+
+// The event of a removed message must neither be posted nor hold up its key.
+func TestWithdrawnJobsAreSkipped(t *testing.T) {
+	run(t, func(r *rig) {
+		for _, body := range []string{"fail", "fail", ""} {
+			r.start(job.Webhooks, body, &storepb.Job{Key: "a"})
+		}
+		r.after(0, job.Webhooks)
+		r.Withdraw(job.Ref{Shard: 1, Queue: job.Webhooks, Number: 2})
+		r.Withdraw(job.Ref{Shard: 1, Queue: job.Webhooks, Number: 1})
+		r.after(time.Millisecond, job.Webhooks, 1, 2, 3)
+	})
+}

@@ -52,6 +52,8 @@ type Notification struct {
 	// Call means an incoming call instead of a message.
 	Call   bool
 	Urgent bool
+	// Mention means that a message in the group names the user.
+	Mention bool
 	// Badge is how many messages the user has not read.
 	Badge uint32
 	// BadgeOnly updates the badge and shows nothing. It has no conversation.
@@ -68,10 +70,11 @@ type payload struct {
 	Conversation map[string]string `json:"conversation,omitempty"`
 	Badge        uint32            `json:"badge"`
 	Urgent       bool              `json:"urgent,omitempty"`
+	Mention      bool              `json:"mention,omitempty"`
 }
 
 func (n Notification) payload() payload {
-	p := payload{Type: "message", User: n.User, Device: n.Device, Conversation: map[string]string{"user": n.Conversation}, Badge: n.Badge, Urgent: n.Urgent}
+	p := payload{Type: "message", User: n.User, Device: n.Device, Conversation: map[string]string{"user": n.Conversation}, Badge: n.Badge, Urgent: n.Urgent, Mention: n.Mention}
 	if strings.HasPrefix(n.Conversation, ident.GroupPrefix) {
 		p.Conversation = map[string]string{"group": n.Conversation}
 	}

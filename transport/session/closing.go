@@ -32,6 +32,7 @@ func (g *Gateway) Closed(conn uint64) {
 		for user := range s.active.watched {
 			g.tell(user, &nodepb.Unwatch{Origin: s.origin()})
 		}
+		g.reviews.closed(s)
 		g.subscriptions.closed(s)
 		g.throttle.dropUndecoded(s)
 		g.rates.release(s.active.rateState)

@@ -26,7 +26,7 @@ func (q *deadlines) add(d deadline) { q.open = append(q.open, d) }
 
 // expire closes the sessions whose deadline has passed.
 func (q *deadlines) expire() {
-	late := q.clock() - q.cfg.Answer.Microseconds()
+	late := q.clock() - (q.cfg.Answer + q.g.reviews.grace).Microseconds()
 	n := 0
 	for ; n < len(q.open); n++ {
 		d := q.open[n]

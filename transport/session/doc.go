@@ -22,6 +22,8 @@
 // frames that were already read wait. After a change of leader the session repeats
 // its sends: see retrier.
 //
+// With rules for users or a before-send hook, a numbered send first waits for its verdict: see reviews.
+//
 // # Overload
 //
 // Hellos and reattachments wait when too many are unanswered: see attachWindow. New sends

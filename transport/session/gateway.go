@@ -24,8 +24,10 @@ type Gateway struct {
 	throttle  throttle
 	rates     rateStates
 	deadlines deadlines
+	rules     ruleQueue
 	reattach  reattacher
 	retry     retrier
+	reviews   reviews
 	finalAcks finalAcks
 	pools     pools
 	pulls     pullWindow
@@ -55,6 +57,7 @@ type env struct {
 	metrics  *Metrics
 	overload *overload.Limiter
 	level    func() feature.Level
+	history  func() bool
 	now      func() time.Time
 	start    time.Time // the zero of clock
 	at       time.Time // the time of the current call, see readClock
@@ -104,6 +107,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	own.Hibernated = gauges.Share(m.Hibernated)
 	e := &env{cfg: cfg, conns: conns, users: users, verifier: verifier, now: now, log: log, metrics: &own, start: now()}
 	e.level = func() feature.Level { return feature.Base }
+	e.history = func() bool { return false }
 	g := &Gateway{env: e, decoder: frames.NewDecoder()}
 	p := part{e, g}
 	g.table = table{part: p, byConn: map[uint64]*session{}, hibernated: newHibernatedSet()}
@@ -111,7 +115,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.reattach.window = attachWindow{}
 	g.rates = rateStates{env: e, rateTable: &rateTable{byDevice: map[deviceKey]*rateState{}}}
 	g.siblings = []*Gateway{g}
-	g.finalAcks.env = e
+	g.finalAcks.env, g.rules.part = e, p
 	g.pulls = pullWindow{part: p, open: map[uint64]int{}}
 	g.output.part, g.throttle.part, g.deadlines.part, g.reattach.part = p, p, p, p
 	g.sender.part, g.delivery.part, g.presence.part, g.retry.part = p, p, p, p
@@ -123,6 +127,9 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 // It is not a field of Config, which must stay comparable.
 func (g *Gateway) UseLevel(level func() feature.Level) { g.level = level }
 
+// UseHistory sets the source of welcome.history, which is false until then.
+func (g *Gateway) UseHistory(on func() bool) { g.history = on }
+
 // UseLimiter makes sends subject to the node's limit under overload.
 func (g *Gateway) UseLimiter(l *overload.Limiter) { g.overload = l }
 
@@ -131,6 +138,7 @@ func (g *Gateway) UseLimiter(l *overload.Limiter) { g.overload = l }
 func (g *Gateway) Flush() {
 	g.table.hibernateSome()
 	g.throttle.resumeDue()
+	g.rules.finish()
 	g.finalAcks.retryDue()
 	g.reattach.runDue()
 	g.retry.runDue()
@@ -158,6 +166,7 @@ func (g *Gateway) Sweep() {
 	g.handshake.closeRejected()
 	g.handshake.window.expire(g.clock(), g.cfg.Answer)
 	g.reattach.window.expire(g.clock(), retryUnanswered)
+	g.reviews.takeAnswers()
 	g.deadlines.expire()
 	g.subscriptions.sweep()
 	g.feeds.sweep()

@@ -16,6 +16,7 @@ type pending struct {
 	at       int64 // when it was forwarded, see env.clock
 	read     int64 // when it was read; earlier than at if it was held
 	doomed   bool  // one before it was refused retryably
+	inReview bool  // it has had no attempt yet, see reviews
 
 	// See retrier.
 	send     *nodepb.Send
@@ -82,11 +83,12 @@ type sequence struct {
 	// blocked is the id that was refused with a retryable error and must be sent next.
 	blocked   [16]byte
 	isBlocked bool
+	inReview  int32 // the last ones of inFlight, see reviews
 
 	// See retrier.
-	stalled bool
 	waiting int    // of inFlight
 	count   uint32 // of all its sends
+	stalled bool
 }
 
 // refused updates a sequence for a refused send, which is no longer pending. After a retryable

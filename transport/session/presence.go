@@ -12,6 +12,7 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 // presence handles what is never stored: watches, typing and signals.
@@ -19,8 +20,9 @@ type presence struct{ part }
 
 // watch is a session's subscription to a user's presence.
 type watch struct {
-	ref    uint32 // of the watch frame, until the first presence has answered it
-	queued bool   // it is in a queue of the reattacher
+	ref     uint32 // of the watch frame, until the first presence has answered it
+	queued  bool   // it is in a queue of the reattacher
+	allowed bool   // by the operator's rules
 }
 
 // watchedAtOnce is how many users a watch may name for one token of its rate. Each is a call
@@ -78,6 +80,10 @@ func (pr *presence) rewatch(s *session, user string) bool {
 	if !watched {
 		return false
 	}
+	if !w.allowed && pr.g.rules.checker.Applies(rules.See, s.pair(user)) {
+		pr.g.rules.watch(s, user)
+		return false
+	}
 	again := pr.users.Tell(user, &nodepb.Watch{Origin: s.origin(), Ref: w.ref}) != nil
 	w = s.active.watched[user] // it may have been answered at once
 	w.queued = again
@@ -98,18 +104,31 @@ func (s *session) queue(user string) bool {
 
 func (pr *presence) typing(s *session, ref uint32, m *clientpb.Typing) {
 	peer, f := pr.peer(m.GetConversation(), "typing.", "conversation")
-	if f == nil && s.active.typing.take(pr.clock(), 1, pr.cfg.Limits.Typing) > 0 {
+	var typing *nodepb.Typing
+	if f == nil {
+		typing, f = frames.NewTyping(pr.level(), m, "typing.")
+	}
+	switch {
+	case f != nil:
+	case m.GetDraft() != "": // drafts come faster than the rate of typing allows
+		if s.active.signals.take(pr.clock(), 1, pr.cfg.Limits.Signals) > 0 {
+			f = fault.New(fault.RateLimited, "", "typing.draft: more than %g drafts and signals a second", pr.cfg.Limits.Signals.PerSecond)
+		}
+	case s.active.typing.take(pr.clock(), 1, pr.cfg.Limits.Typing) > 0:
 		f = fault.New(fault.RateLimited, "", "typing: more than %g a second", pr.cfg.Limits.Typing.PerSecond)
 	}
 	if f != nil {
 		pr.g.fault(s, ref, "", f)
 		return
 	}
-	typing := &nodepb.Typing{Origin: s.origin(), On: m.GetOn()}
+	if pr.g.reviews.hook != nil { // a draft would show text that the hook has not seen
+		typing.Id, typing.Draft = nil, ""
+	}
+	typing.Origin = s.origin()
 	if frames.IsGroup(peer) {
 		typing.Account = s.account
 	}
-	pr.tell(peer, typing)
+	pr.g.rules.forward(s, ref, rules.OfTyping(typing), peer, typing)
 }
 
 func (pr *presence) signal(s *session, ref uint32, m *clientpb.SignalTo) {
@@ -122,12 +141,14 @@ func (pr *presence) signal(s *session, ref uint32, m *clientpb.SignalTo) {
 		f = fault.New(fault.PayloadTooLarge, "", "signalTo.bytes: %d bytes, at most %d", len(m.GetBytes()), limits.Signal)
 	case s.active.signals.take(pr.clock(), 1, pr.cfg.Limits.Signals) > 0:
 		f = fault.New(fault.RateLimited, "", "signals: more than %g a second", pr.cfg.Limits.Signals.PerSecond)
+	case rules.IsEnvelope(m.GetBytes()):
+		f = pr.g.rules.checker.Refuse(rules.Encrypt)
 	}
 	if f != nil {
 		pr.g.fault(s, ref, "", f)
 		return
 	}
-	pr.tell(peer, &nodepb.Signal{Origin: s.origin(), Bytes: m.GetBytes(), Wake: m.GetWake()})
+	pr.g.rules.forward(s, ref, rules.Signal, peer, &nodepb.Signal{Origin: s.origin(), Bytes: m.GetBytes(), Wake: m.GetWake()})
 }
 
 func (pr *presence) update(s *session, m *nodepb.Presence) {

@@ -50,7 +50,7 @@ func (r *retrier) lose(s *session, matches func(*pending) bool) {
 		return
 	}
 	for i := range s.active.pending {
-		if p := &s.active.pending[i]; !p.waiting && matches(p) {
+		if p := &s.active.pending[i]; !p.waiting && !p.inReview && matches(p) {
 			p.unsure = true
 			r.hold(s, p)
 		}
@@ -61,7 +61,7 @@ func (r *retrier) lose(s *session, matches func(*pending) bool) {
 // whose response is lost out of the recipient's idempotency window.
 func (r *retrier) moved(s *session, affected func(user string) bool) {
 	for i := range s.active.pending {
-		if p := &s.active.pending[i]; affected(p.peer) {
+		if p := &s.active.pending[i]; !p.inReview && affected(p.peer) {
 			s.active.sequences.get(p.peer).stalled = true
 		}
 	}
@@ -143,7 +143,7 @@ func (r *retrier) repeatSends(s *session) {
 	var tags []uint32
 	for i := range a.pending {
 		p := &a.pending[i]
-		if c := a.sequences.get(p.peer); c.waiting == c.inFlight {
+		if c := a.sequences.get(p.peer); p.waiting && c.waiting+int(c.inReview) == c.inFlight {
 			tags = append(tags, uint32(p.number))
 		} else if p.waiting {
 			r.postpone(s, p)
@@ -176,8 +176,7 @@ func (r *retrier) repeat(s *session, p *pending, last map[string]uint64) {
 	case p.unsure && (p.doomed || c.count-p.index >= limits.IdempotencyWindow):
 		r.g.closeUnsure(s) // it would overtake a refused send, or might be accepted twice
 	case p.doomed:
-		r.g.sender.refuse(s, uint32(p.number), fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder,
-			"id: an earlier send to this conversation was refused; send that again first"))
+		r.g.sender.refuse(s, uint32(p.number), earlierRefused())
 	case before != nil && before.waiting:
 		r.postpone(s, p)
 	case previous == 0 && !p.unsure && (r.expired(p.read, limits.RetryFor) || p.hopeless && r.expired(p.read, limits.RetryUnavailableFor)):
@@ -190,6 +189,11 @@ func (r *retrier) repeat(s *session, p *pending, last map[string]uint64) {
 		r.metrics.Retries.Inc()
 		r.g.sender.attempt(s, p)
 	}
+}
+
+// earlierRefused is the fault of a doomed send.
+func earlierRefused() *nodepb.Fault {
+	return fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder, "id: an earlier send to this conversation was refused; send that again first")
 }
 
 // expired reports whether a refused request from that time has been repeated for long enough.

@@ -13,6 +13,7 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // sender passes sends to the recipients' actors in order, and answers them.
@@ -87,6 +88,9 @@ func (sn *sender) takeRate(a *activity) *nodepb.Fault {
 // admit returns the fault of a send that the cluster has no capacity for.
 func (sn *sender) admit(s *session, n *nodepb.Send) *nodepb.Fault {
 	f := sn.overload.Admit(sn.at, overload.Send{From: s.user, To: n.GetTo(), ToGroup: frames.IsGroup(n.GetTo())})
+	if f == nil && sn.g.reviews.full() && !review.Exempt(s.user, n) {
+		f = fault.Unchecked()
+	}
 	if f != nil {
 		sn.metrics.Sends.Inc()
 		sn.metrics.FailedSends.Inc()
@@ -126,11 +130,20 @@ func (sn *sender) forward(s *session, ref uint32, c *sequence, n *nodepb.Send, i
 	if frames.IsGroup(p.peer) {
 		sn.metrics.GroupSends.Inc()
 	}
+	if added := &a.pending[len(a.pending)-1]; sn.g.reviews.takes(s, c, n) {
+		sn.g.reviews.ask(s, c, added)
+	} else {
+		sn.begin(s, c, added)
+	}
+}
+
+// begin makes the first attempt at a send, unless its conversation is stalled.
+func (sn *sender) begin(s *session, c *sequence, p *pending) {
 	if c.stalled {
-		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.ShardMoved()})
+		sn.refused(s, &nodepb.Refused{Tag: uint32(p.number), Fault: fault.ShardMoved()})
 		return
 	}
-	sn.attempt(s, &a.pending[len(a.pending)-1])
+	sn.attempt(s, p)
 }
 
 // attempt passes a pending send to the recipient's actor, with what the session knows now.
@@ -176,9 +189,17 @@ func (sn *sender) sent(s *session, m *nodepb.Sent) {
 	}
 	sn.metrics.Sents.Inc()
 	sn.metrics.SentSeconds.Observe(p.open(sn.clock()))
-	sn.g.output.begin(s)
-	out, err := frames.AppendSent(s.out, s.enc, p.ref, p.id, p.peer, m)
-	sn.g.output.commit(s, out, err)
+	var rewritten []byte
+	if len(sn.g.reviews.lines) > 0 || m.GetRewrite() != nil {
+		rewritten = sn.g.reviews.verdict(c, m.GetTag()).Rewritten(p.send, m)
+	}
+	if rewritten != nil {
+		sn.g.output.write(s, frames.RewrittenFrame(p.ref, p.id, p.peer, m, rewritten))
+	} else {
+		sn.g.output.begin(s)
+		out, err := frames.AppendSent(s.out, s.enc, p.ref, p.id, p.peer, m)
+		sn.g.output.commit(s, out, err)
+	}
 	sn.settle(s, &p)
 }
 
@@ -201,11 +222,12 @@ func (sn *sender) refused(s *session, m *nodepb.Refused) {
 // refuse answers a pending send with an error.
 func (sn *sender) refuse(s *session, tag uint32, f *nodepb.Fault) {
 	p, c := sn.takePending(s, tag)
+	f = sn.g.reviews.verdict(c, tag).Fault(ofSend(f))
 	if code := fault.Code(f.GetCode()); code == fault.Unavailable || code == fault.Internal {
 		sn.metrics.FailedSends.Inc()
 	}
 	s.active.refused(c, &p, f)
-	sn.g.fault(s, p.ref, ident.MessageIDString(p.id[:]), ofSend(f))
+	sn.g.fault(s, p.ref, ident.MessageIDString(p.id[:]), f)
 	sn.settle(s, &p)
 }
 
@@ -236,12 +258,15 @@ func (sn *sender) takePending(s *session, tag uint32) (pending, *sequence) {
 	if p.waiting {
 		c.waiting--
 	}
-	c.stalled = c.stalled && c.inFlight > 0
+	c.stalled = c.stalled && c.inFlight > int(c.inReview)
 	return p, c
 }
 
 // settle continues whatever waited for the response to a send.
 func (sn *sender) settle(s *session, p *pending) {
+	if len(sn.g.reviews.lines) > 0 {
+		sn.g.reviews.settled(s, s.active.sequences.get(p.peer), uint32(p.number))
+	}
 	// With nothing in flight, the next send needs no predecessor.
 	if c := s.active.sequences.get(p.peer); c != nil && c.inFlight == 0 && !c.isBlocked {
 		s.active.sequences.remove(p.peer)

@@ -29,6 +29,7 @@ type Config struct {
 	MediaURL string
 	// Files replaces the embedded app. It must have an index.html.
 	Files fs.FS
+	Site  Site
 }
 
 // fileType is fixed by extension, because package mime reads the system's tables.
@@ -77,7 +78,7 @@ func New(cfg Config, next http.Handler) (http.Handler, error) {
 			return nil, fmt.Errorf("webapp: %w", err)
 		}
 	}
-	h := &handler{files: map[string]file{}, policy: policy(cfg.MediaURL), next: next}
+	h := &handler{files: map[string]file{}, policy: policy(cfg), next: next}
 	err = fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -86,7 +87,7 @@ func New(cfg Config, next http.Handler) (http.Handler, error) {
 		if !ok {
 			return fmt.Errorf("%s has no known content type", name)
 		}
-		f := file{fileType: t, cacheControl: "no-cache", load: sync.OnceValues(func() (content, error) { return load(files, name, t) })}
+		f := file{fileType: t, cacheControl: "no-cache", load: sync.OnceValues(func() (content, error) { return load(cfg.Site, files, name, t) })}
 		if strings.HasPrefix(name, "assets/") { // the build puts a hash of the content in these names
 			f.cacheControl = "public, max-age=31536000, immutable"
 		}
@@ -104,18 +105,27 @@ func New(cfg Config, next http.Handler) (http.Handler, error) {
 
 // policy returns the Content-Security-Policy. 'self' covers the origin's WebSocket too.
 // The encryption's worker compiles WebAssembly, which 'wasm-unsafe-eval' allows without allowing eval.
-func policy(mediaURL string) string {
-	media := "'self' blob:"
-	if u, err := url.Parse(mediaURL); err == nil && u.Host != "" && !strings.ContainsAny(u.Host, ";,'*") {
-		media += " " + u.Scheme + "://" + u.Host
+func policy(cfg Config) string {
+	media := "'self' blob:" + source(cfg.MediaURL)
+	connect := media
+	if cfg.Site.Login != nil {
+		connect += source(cfg.Site.Login.Issuer)
 	}
 	return "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; worker-src 'self'; manifest-src 'self'; " +
-		"connect-src " + media + "; img-src " + media + "; media-src " + media + "; " +
+		"connect-src " + connect + "; img-src " + media + "; media-src " + media + "; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 }
 
-func load(files fs.FS, name string, t fileType) (content, error) {
-	plain, err := fs.ReadFile(files, name)
+// source returns a space and the origin of a URL, or nothing if a policy cannot name that.
+func source(address string) string {
+	if u, err := url.Parse(address); err == nil && u.Host != "" && !strings.ContainsAny(u.Host, ";,'*") {
+		return " " + u.Scheme + "://" + u.Host
+	}
+	return ""
+}
+
+func load(site Site, files fs.FS, name string, t fileType) (content, error) {
+	plain, err := site.read(files, name)
 	if err != nil {
 		return content{}, err
 	}

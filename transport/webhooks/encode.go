@@ -12,8 +12,10 @@ import (
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/job"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/moderation"
 )
 
 // The JSON of a request. Fields that frames have too are spelled as there, with 64-bit numbers
@@ -29,19 +31,23 @@ type (
 		Device *uint32 `json:"device,omitempty"`
 	}
 	recipient struct {
-		User  string `json:"user,omitempty"`
-		Group string `json:"group,omitempty"`
+		User   string `json:"user,omitempty"`
+		Group  string `json:"group,omitempty"`
+		Status bool   `json:"status,omitempty"`
 	}
 	message struct {
-		ID       string          `json:"id"`
-		From     sender          `json:"from"`
-		To       recipient       `json:"to"`
-		Order    uint64          `json:"order,string"`
-		Time     uint64          `json:"time,string"`
-		Kind     any             `json:"kind"`
-		ReplyTo  string          `json:"replyTo,omitempty"`
-		Payload  string          `json:"payload"`
-		Payloads []devicePayload `json:"payloads,omitempty"`
+		ID        string          `json:"id"`
+		From      sender          `json:"from"`
+		To        recipient       `json:"to"`
+		Order     uint64          `json:"order,string"`
+		Time      uint64          `json:"time,string"`
+		Kind      any             `json:"kind"`
+		ReplyTo   string          `json:"replyTo,omitempty"`
+		Payload   string          `json:"payload"`
+		Payloads  []devicePayload `json:"payloads,omitempty"`
+		Media     []string        `json:"media,omitempty"`
+		Mentions  []string        `json:"mentions,omitempty"`
+		RemovedBy string          `json:"removedBy,omitempty"`
 	}
 	devicePayload struct {
 		User    string `json:"user"`
@@ -83,6 +89,8 @@ func encode(j job.Job) ([]byte, error) {
 		out.Data = messageData(e.GetMessage(), to)
 	case e.GetReceipt() != nil:
 		out.Data = receiptData(e.GetReceipt(), to)
+	case e.GetReport() != nil:
+		out.Data = moderation.ReportOf(e.GetReport())
 	case e.GetChange() != nil:
 		var err error
 		if out.Data, err = changeData(e.GetChange()); err != nil {
@@ -98,6 +106,7 @@ func messageData(m *storepb.Message, to recipient) message {
 	out := message{
 		ID: ident.MessageIDString(m.GetId()), From: sender{m.GetFrom(), &m.Device}, To: to, Order: m.GetOrder(), Time: m.GetTime(), Kind: m.GetKind(),
 		ReplyTo: ident.MessageIDString(m.GetReplyTo()), Payload: base64.StdEncoding.EncodeToString(m.GetPayload()),
+		Media: m.GetMedia(), Mentions: m.GetMentions(), RemovedBy: m.GetRemovedBy(),
 	}
 	if name, ok := clientpb.Kind_name[int32(m.GetKind())]; ok {
 		out.Kind = name
@@ -124,4 +133,20 @@ func changeData(e *storepb.GroupEvent) (json.RawMessage, error) {
 		return nil, err
 	}
 	return protojson.Marshal(frame.GetGroupEvent())
+}
+
+// sending is the request of the before-send hook. The message has no order yet.
+func sending(user string, device uint32, m *nodepb.Send, now time.Time) envelope {
+	to := recipient{User: m.GetTo(), Status: m.GetTo() == ""}
+	if frames.IsGroup(m.GetTo()) {
+		to = recipient{Group: m.GetTo()}
+	}
+	data := messageData(&storepb.Message{
+		Id: m.GetId(), From: user, Device: device, Time: uint64(now.UnixMilli()) << 16, Kind: m.GetKind(),
+		ReplyTo: m.GetReplyTo(), Payload: m.GetPayload(), Media: m.GetMedia(), Mentions: m.GetMentions(),
+	}, to)
+	for _, p := range m.GetPayloads() {
+		data.Payloads = append(data.Payloads, devicePayload{p.GetUser(), p.GetDevice(), base64.StdEncoding.EncodeToString(p.GetPayload())})
+	}
+	return envelope{Type: "message.sending", Timestamp: now.UTC().Format(timeFormat), Data: data}
 }

@@ -1,6 +1,6 @@
 // Package webhooks sends events to the operator's receiver. It is the handler of the job queue
-// job.Webhooks; docs/webhooks.md describes the requests. The webhook that approves registrations
-// is transport/auth/webhook.
+// job.Webhooks; docs/webhooks.md describes the requests. It also calls the before-send hook.
+// The webhook that approves registrations is transport/auth/webhook.
 package webhooks
 
 import (
@@ -66,13 +66,17 @@ func New(cfg Config) (*Sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Sender{cfg: cfg, secrets: secrets, readAt: time.Now(), transport: &http.Transport{
+	return &Sender{cfg: cfg, secrets: secrets, readAt: time.Now(), transport: newTransport(limits.WebhookWorkers)}, nil
+}
+
+func newTransport(connections int) *http.Transport {
+	return &http.Transport{
 		Proxy:       httpsProxy,
 		DialContext: (&net.Dialer{Timeout: limits.JobTimeout}).DialContext, TLSHandshakeTimeout: limits.JobTimeout,
-		MaxIdleConnsPerHost: limits.WebhookWorkers, MaxConnsPerHost: limits.WebhookWorkers, IdleConnTimeout: time.Minute,
+		MaxIdleConnsPerHost: connections, MaxConnsPerHost: connections, IdleConnTimeout: time.Minute,
 		MaxResponseHeaderBytes: limits.WebhookResponse, DisableCompression: true, ForceAttemptHTTP2: true,
 		HTTP2: &http.HTTP2Config{SendPingTimeout: limits.JobTimeout}, // or all requests would stay on a dead connection
-	}}, nil
+	}
 }
 
 // httpsProxy obeys HTTPS_PROXY. A plain request holds payloads, so it is never given to a proxy.
@@ -93,18 +97,10 @@ func (s *Sender) SendTo(ctx context.Context, address string, j job.Job) job.Resu
 	if err != nil {
 		return job.Result{Outcome: job.Drop, Err: err}
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	request, err := s.request(ctx, address, job.EventPrefix+j.ID(), body)
 	if err != nil {
-		return job.Result{Outcome: job.Drop, Err: errors.New("cannot build the request")}
+		return job.Result{Outcome: job.Drop, Err: err}
 	}
-	if user := request.URL.User; user != nil {
-		password, _ := user.Password()
-		request.SetBasicAuth(user.Username(), password)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("User-Agent", "rookery")
-	request.Header["Idempotency-Key"] = nil // not sent; it lets net/http repeat the request if an idle connection has closed
-	s.currentSecrets().Sign(request.Header, job.EventPrefix+j.ID(), time.Now(), body)
 
 	// Unlike a Client, a Transport follows no redirects and leaves the URL out of its errors.
 	response, err := s.transport.RoundTrip(request)
@@ -120,6 +116,23 @@ func (s *Sender) SendTo(ctx context.Context, address string, j job.Job) job.Resu
 		Outcome: job.Retry, After: job.RetryAfter(response.Header.Get("Retry-After"), time.Now()),
 		Err: fmt.Errorf("webhook-url answered with status %d", response.StatusCode), Blame: blameStatus(response.StatusCode),
 	}
+}
+
+// request returns a signed POST.
+func (s *Sender) request(ctx context.Context, address, id string, body []byte) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	if err != nil {
+		return nil, errors.New("cannot build the request")
+	}
+	if user := request.URL.User; user != nil {
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("User-Agent", "rookery")
+	request.Header["Idempotency-Key"] = nil // not sent; it lets net/http repeat the request if an idle connection has closed
+	s.currentSecrets().Sign(request.Header, id, time.Now(), body)
+	return request, nil
 }
 
 // currentSecrets keeps the last secrets while their file is unreadable, or is a pipe.

@@ -59,6 +59,10 @@ func TestBodies(t *testing.T) {
 			Id: id, From: "alice", Order: 1, Time: 1 << 60, Kind: 9, ReplyTo: id, Payloads: []*storepb.DevicePayload{{Device: 2, Payload: []byte{0xff}}},
 		}}, `{"id":"00000000-0000-0000-0000-000000000000","from":{"user":"alice","device":0},"to":{"user":"bob"},"order":"1","time":"1152921504606846976",` +
 			`"kind":"ENCRYPTED","replyTo":"00000000-0000-0000-0000-000000000000","payload":"","payloads":[{"user":"bob","device":2,"payload":"/w=="}]}`},
+		{hook.MessageAccepted, &storepb.WebhookEvent{Group: "g_1", Message: &storepb.Message{
+			Id: id, From: "alice", Order: 1, Time: 2, Kind: 9, Media: []string{"m"}, Mentions: []string{"bob"}, RemovedBy: "*",
+		}}, `{"id":"00000000-0000-0000-0000-000000000000","from":{"user":"alice","device":0},"to":{"group":"g_1"},"order":"1","time":"2",` +
+			`"kind":"ENCRYPTED","payload":"","media":["m"],"mentions":["bob"],"removedBy":"*"}`},
 		{hook.MessageDelivered, &storepb.WebhookEvent{Group: "g_1", Receipt: &storepb.Watermark{Peer: "alice", Delivered: 5, Undelivered: []*storepb.Range{{First: 2, Last: 3}}}},
 			`{"from":{"user":"alice"},"to":{"group":"g_1"},"order":"5","undelivered":[{"first":"2","last":"3"}]}`},
 		{hook.UserCreated, &storepb.WebhookEvent{User: "bob", Name: "\"Bob\"\n"}, `{"user":"bob","name":"\"Bob\"\n"}`},

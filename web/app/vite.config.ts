@@ -1,12 +1,15 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vite";
+import { smallCatalogues } from "./catalogue-plugin.ts";
 import { serviceWorker } from "./worker-plugin.ts";
 
 // `vite` and `vite preview` pass the API on to a running node.
 const proxy = { "/v1": { target: process.env["ROOKERY_URL"] ?? "http://127.0.0.1:8080", ws: true } };
 
 export default defineConfig({
-  plugins: [serviceWorker()],
+  // A proxy may serve the app under any path.
+  base: "./",
+  plugins: [smallCatalogues(), serviceWorker()],
   resolve: { alias: { "@rookery/client": fileURLToPath(new URL("../client/src/index.ts", import.meta.url)) } },
   build: {
     outDir: "../../transport/webapp/dist",
@@ -14,6 +17,8 @@ export default defineConfig({
     // The content security policy allows no data: URLs.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
+    // The wait for the catalogue would otherwise split the first load into some twenty files. The service worker must stay apart.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "app", tags: ["$initial"], test: (id) => !id.includes("/worker/src/") }] } } },
   },
   server: { host: "127.0.0.1", proxy },
   preview: { host: "127.0.0.1", proxy },

@@ -21,7 +21,8 @@ export function serviceWorker(): Plugin {
         const { "sw.js": worker, "index.html": page, ...assets } = bundle;
         if (worker?.type !== "chunk" || page?.type !== "asset") this.error("the build has no sw.js or no index.html");
         const copied = readdirSync(publicDir).sort();
-        const files = ["", ...Object.keys(assets).sort(), ...copied].map((name) => `/${name}`);
+        // The JSON files are catalogues. The page keeps the one that it uses.
+        const files = ["", ...Object.keys(assets).filter((name) => !name.endsWith(".json")).sort(), ...copied];
         const hash = createHash("sha256").update(files.join()).update(page.source);
         for (const name of copied) hash.update(readFileSync(join(publicDir, name)));
         worker.code = `const BUILD=${JSON.stringify({ version: hash.digest("hex").slice(0, 16), files })};${worker.code}`;

@@ -104,8 +104,15 @@ export class AppPage {
 
   /** Also waits for the device's keys, which come after the list of chats. Until then, others take the user for one without encryption. */
   async register(user: string, name: string): Promise<void> {
-    const published = this.page.waitForResponse((r) => r.ok() && r.url().endsWith("/v1/prekeys") && (r.request().postData() ?? "").includes('"certificate"'));
-    await Promise.all([published, this.submitRegistration(user, name)]);
+    const [keys] = await Promise.all([this.page.waitForRequest("**/v1/prekeys"), this.submitRegistration(user, name)]);
+    // Firefox does not show the bodies of requests, so this asks the server.
+    const call = { url: keys.url().replace(/prekeys$/, "identities"), authorization: keys.headers().authorization ?? "", body: JSON.stringify({ users: [user] }) };
+    await until("the device's keys", () =>
+      this.page.evaluate(async ({ url, authorization, body }) => {
+        const response = await fetch(url, { method: "POST", headers: { authorization, "content-type": "application/json" }, body });
+        return /"certificate":"[^"]/.test(await response.text());
+      }, call),
+    );
     await this.page.getByText("No chats yet").waitFor();
   }
 
@@ -155,10 +162,14 @@ export class AppPage {
     if (await this.button("Back to chats").isVisible()) await this.button("Back to chats").click();
   }
 
+  /** Opens a chat, and accepts it if it is a request. */
   async openChat(title: string): Promise<void> {
     await this.showList();
     await this.chatRow(title).click();
     await this.waitForChat(title);
+    // The request may end by itself at any time, so this must not wait for the button.
+    await this.page.locator(".request .primary").evaluateAll((buttons: HTMLElement[]) => buttons[0]?.click());
+    await this.page.locator(".request").waitFor({ state: "detached" });
   }
 
   waitForChat(title: string): Promise<void> {

@@ -173,7 +173,7 @@ scenario("three members of a group see one conversation", async () => {
 scenario("a photo arrives reduced, with its caption", async () => {
   await openDirectChat();
   await alice.sendFile("Photos and videos", await alice.drawPhoto("flag.png", 2400, 1200), "The club's flag");
-  assert.deepEqual(await bob.photo("The club's flag"), { scheme: "blob:", width: 2048, height: 1024, halves: ["red", "blue"] });
+  assert.deepEqual(await bob.photo("The club's flag"), { scheme: "blob:", width: 2160, height: 1080, halves: ["red", "blue"] });
   await alice.waitForTick("The club's flag", "Read");
 });
 

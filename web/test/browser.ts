@@ -1,10 +1,10 @@
-// Starts Chromium for the tests, and watches its pages. The program is $CHROMIUM, or Debian's.
+// Starts browsers for the tests, and watches their pages. The programs are $CHROMIUM and $FIREFOX, or Debian's.
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { networkInterfaces } from "node:os";
 import type Axe from "axe-core";
-import { chromium, type Browser, type BrowserContext, type Page } from "playwright-core";
+import { chromium, firefox, type Browser, type BrowserContext, type LaunchOptions, type Page } from "playwright-core";
 
 // Globals that this file adds to a page.
 declare const axe: typeof Axe;
@@ -12,8 +12,12 @@ declare function reportViolation(text: string): void;
 
 /** Starts a browser with a fake camera and microphone. It resolves only the given host names, to loopback. */
 export function startBrowser({ hosts = [] }: { hosts?: string[] } = {}): Promise<Browser> {
+  return chromium.launch(launchOptions(hosts));
+}
+
+export function launchOptions(hosts: string[] = []): LaunchOptions {
   const rules = [...hosts.map((host) => `MAP ${host} 127.0.0.1`), "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1"];
-  return chromium.launch({
+  return {
     executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
     args: [
       "--no-proxy-server",
@@ -23,6 +27,16 @@ export function startBrowser({ hosts = [] }: { hosts?: string[] } = {}): Promise
       "--use-fake-ui-for-media-stream",
       "--allow-loopback-in-peer-connection",
     ],
+  };
+}
+
+/** Starts an unmodified Firefox, driven by WebDriver BiDi. It calls its maker's services, so check `hasOnlyLoopback` first. */
+export function startFirefox(): Promise<Browser> {
+  // Playwright 1.65 needs emulation.setMediaFeaturesOverride, which Firefox 153 lacks.
+  return firefox.launch({
+    channel: "moz-firefox",
+    executablePath: process.env.FIREFOX ?? "/usr/bin/firefox-esr",
+    firefoxUserPrefs: { "network.proxy.type": 0, "network.manage-offline-status": false },
   });
 }
 

@@ -73,6 +73,17 @@ test("a lookup shows an account, and its name stays text", async () => {
   assert.match(first.log(), /admin action.*users:bulk outcome=done/);
 });
 
+test("a report stays text, and can be resolved", async () => {
+  const messages = [{ id: randomUUID(), payload: Buffer.from(`<i>é</i>${"x".repeat(200)}`).toString("base64") }];
+  const body = JSON.stringify({ user: "bob", reason: "<b>Spam</b>", messages });
+  await (await fetch(`${first.url}/v1/reports`, { method: "POST", headers: { Authorization: `Bearer ${tokens[0]}` }, body })).text();
+  await card("Reports").getByRole("button", { name: "Refresh" }).click();
+  await shows(card("Reports"), /alice reports bob.*<b>Spam<\/b>.*not proof.*<i>é<\/i>/);
+  await checkAppearance("report");
+  await card("Reports").getByRole("button", { name: "Resolve" }).click();
+  await shows(card("Reports"), /No report is open/);
+});
+
 test("the map follows a rebalance, and a differing setting is shown", async () => {
   await shows(health(), /NOT FULLY REPLICATED/);
   await mapRow(/Node 1: 6 leader$/);

@@ -191,6 +191,7 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   await ben.openChat("Anna");
   await ben.say("After the key");
   await ben.waitForTick("After the key", "Read");
+  await ben.messageAction("After the key", "Star");
   await ben.messageAction("Morning!", "Delete for me");
   await ben.button("Delete").click();
   await ben.message("Morning!").waitFor({ state: "hidden" });
@@ -219,6 +220,8 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   await fresh.openChat("Anna");
   await fresh.message(errand).waitFor();
   assert.deepEqual(await fresh.texts(), ["Good morning", "The flag", "After the key", errand]);
+  await fresh.message("After the key").getByRole("img", { name: "Starred" }).waitFor();
+  await fresh.waitForTick("After the key", "Read");
   assert.deepEqual((await fresh.photo("The flag")).halves, ["red", "blue"]);
   await anna.waitForTick(errand, "Read");
   assert.deepEqual([await safetyNumber(fresh), await safetyNumber(anna)], [number, number]);

@@ -1,7 +1,8 @@
 // The disappearing timer reaches the devices and members that never got its message.
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AppPage } from "./app-page.js";
+import { AppPage, password } from "./app-page.js";
 import { startBrowser } from "./browser.js";
 import { startNode } from "./node.js";
 
@@ -29,6 +30,7 @@ test("clients pass on a timer that the server does not know", { skip: process.en
 
   await t.test("to a new member", async () => {
     for (const { page } of [alice, bob]) {
+      await page.route(/\/timers$/, (route) => route.fulfill({ json: { timers: [] } }));
       await page.route(/\/v1\/groups\/g_\w+$/, async (route) => {
         const response = await route.fetch();
         await route.fulfill({ response, json: { ...((await response.json()) as object), timers: undefined } });
@@ -39,6 +41,8 @@ test("clients pass on a timer that the server does not know", { skip: process.en
     const { group } = (await created.json()) as { group: string };
     await fetch(`${node.url}/v1/groups/${group}/members/bob`, { method: "PUT", headers: { authorization: created.request().headers().authorization ?? "" } });
     await alice.page.getByText("2 members").waitFor();
+    await bob.openChat("Old");
+    await bob.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
     await alice.say("welcome");
     await expectDisappearing(bob, "Old", "welcome");
     await Promise.all([alice, bob].map(({ page }) => page.unrouteAll({ behavior: "wait" })));
@@ -73,4 +77,35 @@ test("clients pass on a timer that the server does not know", { skip: process.en
     await alice.say("third");
     await expectDisappearing(third, "Alice", "third");
   });
+});
+
+test("a plaintext chat's timer reaches a later device, and an old timer the server", { skip: process.env.ROOKERY_TORTURE !== "1" }, async (t) => {
+  const node = await startNode({ args: ["--shards", "2"] });
+  t.after(() => node.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  const open = () => AppPage.open(browser, node.url, { serviceWorkers: "block" });
+  const [alice, bob] = await Promise.all([open(), open()]);
+  await fetch(`${node.url}/v1/users`, { method: "POST", body: JSON.stringify({ user: "bob", name: "Bob", password }) });
+  const login = await fetch(`${node.url}/v1/devices`, { method: "POST", body: JSON.stringify({ user: "bob", password }) });
+  const headers = { authorization: `Bearer ${((await login.json()) as { token: string }).token}` };
+  await alice.register("alice", "Alice");
+  await alice.startChat("bob", "Bob");
+  await setTimer(alice);
+
+  await alice.page.route(/\/timers$/, (route) => route.fulfill({ json: { timers: [] } }));
+  await Promise.all([alice.page.waitForResponse(/\/timers$/), alice.enter()]);
+  await alice.openChat("Bob");
+  await alice.say("again");
+  await alice.waitForTick("again", "Sent");
+  const { timers } = (await (await fetch(`${node.url}/v1/conversations/alice/timers`, { headers })).json()) as { timers: unknown[] };
+  assert.equal(timers.length, 2);
+
+  const { next } = (await (await fetch(`${node.url}/v1/messages`, { headers })).json()) as { next: string };
+  await fetch(`${node.url}/v1/messages/ack`, { method: "POST", headers, body: JSON.stringify({ seq: next }) });
+  await alice.waitForTick("again", "Delivered");
+  await bob.logIn("bob");
+  await bob.startChat("alice", "Alice");
+  await bob.say("new browser");
+  await expectDisappearing(bob, "Alice", "new browser");
 });

@@ -46,18 +46,24 @@ type record struct {
 	Users       []string        `json:"users,omitempty"`
 	Readable    bool            `json:"readable,omitempty"`
 	Ahead       time.Duration   `json:"ahead,omitempty"`
+	Mentions    string          `json:"mentions,omitempty"`
+	ByAdmin     bool            `json:"byAdmin,omitempty"`
+	Rewritten   bool            `json:"rewritten,omitempty"` // an isSettled record has a body
+	// Sender and PagedText replace From and Text in an isPaged record, which must name nobody.
+	Sender    string `json:"sender,omitempty"`
+	PagedText string `json:"pagedText,omitempty"`
 	// Instead replaces Is. Older programs report an unknown Is as damage, but ignore the name of nobody.
 	Instead string `json:"instead,omitempty"`
 }
 
 func (r *record) setBody(b talk.Body) {
 	r.Text, r.Kind, r.Size, r.Label, r.File, r.ReplyTo = string(b.Text), b.Kind, b.Size, string(b.Label), b.File, b.ReplyTo
-	r.Protection = b.Protection
+	r.Protection, r.Mentions, r.ByAdmin = b.Protection, b.Mentions, b.ByAdmin
 }
 
 func (r *record) body() talk.Body {
 	return talk.Body{Text: plain.Clean(r.Text), Kind: string(plain.Name(r.Kind)), Size: r.Size, Label: plain.Clean(r.Label), File: r.File, ReplyTo: r.ReplyTo,
-		Protection: r.Protection}
+		Protection: r.Protection, Mentions: r.Mentions, ByAdmin: r.ByAdmin}
 }
 
 // The kinds of records.
@@ -74,6 +80,9 @@ const (
 	isReadability = "readability"
 	isClock       = "clock"
 	isTimerOwed   = "timerOwed"
+	isTimerUntold = "timerUntold"
+	isTimerUnsure = "timerUnsure"
+	isPaged       = "paged"
 	isKept        = "kept"
 	// isComposed is not a kind of isQueued, which older programs would send as text.
 	isComposed = "composed"
@@ -86,6 +95,9 @@ func encode(e talk.Event) ([]byte, error) {
 	case talk.Arrived:
 		r = record{Is: isMessage, With: e.Conversation, ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Number: e.Number}
 		r.setBody(e.Body)
+		if e.Paged { // an older program would let it hide the real message
+			r.Is, r.Instead, r.From, r.Sender, r.Text, r.PagedText = isName, isPaged, "", r.From, "", r.Text
+		}
 	case talk.Composed:
 		r = record{Is: isComposed, With: e.Conversation, ID: e.ID, At: &e.At, Typed: e.Typed, PayloadKind: e.Kind, Payload: string(e.Payload)}
 		r.setBody(e.Body)
@@ -93,6 +105,9 @@ func encode(e talk.Event) ([]byte, error) {
 		r = record{Is: isQueued, With: e.Conversation, ID: e.ID, Text: e.Text, At: &e.At}
 	case talk.Settled:
 		r = record{Is: isSettled, With: e.Conversation, ID: e.ID, Order: e.Order, Time: e.Time, Why: e.Refusal, Protection: e.Protection}
+		if r.Rewritten = e.Rewritten != nil; r.Rewritten {
+			r.setBody(*e.Rewritten)
+		}
 	case talk.Receipt:
 		r = record{Is: isReceipt, With: e.Conversation, From: e.By, Delivered: e.Delivered, Read: e.ReadUpTo}
 		for _, u := range e.Undelivered {
@@ -110,6 +125,10 @@ func encode(e talk.Event) ([]byte, error) {
 		r = record{Is: isName, Instead: isClock, Ahead: e.Ahead}
 	case talk.TimerOwed:
 		r = record{Is: isName, Instead: isTimerOwed, With: e.Conversation, Time: e.From}
+	case talk.TimerUntold:
+		r = record{Is: isName, Instead: isTimerUntold, With: e.Conversation}
+	case talk.TimerUnsure:
+		r = record{Is: isName, Instead: isTimerUnsure, With: e.Conversation}
 	case talk.Kept:
 		r = record{Is: isName, Instead: isKept, With: e.Conversation, Time: e.UpTo}
 	case talk.Named:
@@ -135,12 +154,13 @@ func decode(b []byte) (talk.Event, error) {
 		}
 	}
 	switch r.Is {
-	case isMessage:
+	case isMessage, isPaged:
+		r.From, r.Text = cmp.Or(r.Sender, r.From), cmp.Or(r.PagedText, r.Text)
 		if err := talk.CheckPeer(r.From); err != nil {
 			return nil, err
 		}
 		return talk.Arrived{Conversation: r.With, ID: r.ID, From: r.From, Device: r.Device, Order: r.Order, Time: r.Time,
-			Body: r.body(), Number: r.Number}, nil
+			Body: r.body(), Number: r.Number, Paged: r.Is == isPaged}, nil
 	case isComposed:
 		if r.At == nil {
 			return nil, errors.New("a composed record needs a time")
@@ -153,7 +173,12 @@ func decode(b []byte) (talk.Event, error) {
 		}
 		return q, nil
 	case isSettled:
-		return talk.Settled{Conversation: r.With, ID: r.ID, Order: r.Order, Time: r.Time, Refusal: string(plain.Clean(r.Why)), Protection: r.Protection}, nil
+		e := talk.Settled{Conversation: r.With, ID: r.ID, Order: r.Order, Time: r.Time, Refusal: string(plain.Clean(r.Why)), Protection: r.Protection}
+		if r.Rewritten {
+			b := r.body()
+			e.Rewritten = &b
+		}
+		return e, nil
 	case isReceipt:
 		e := talk.Receipt{Conversation: r.With, By: r.From, Delivered: r.Delivered, ReadUpTo: r.Read}
 		for _, u := range r.Undelivered {
@@ -172,6 +197,10 @@ func decode(b []byte) (talk.Event, error) {
 		return talk.ClockCompared{Ahead: r.Ahead}, nil
 	case isTimerOwed:
 		return talk.TimerOwed{Conversation: r.With, From: r.Time}, nil
+	case isTimerUntold:
+		return talk.TimerUntold{Conversation: r.With}, nil
+	case isTimerUnsure:
+		return talk.TimerUnsure{Conversation: r.With}, nil
 	case isKept:
 		return talk.Kept{Conversation: r.With, UpTo: r.Time}, nil
 	case isName:

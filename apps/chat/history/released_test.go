@@ -1,6 +1,7 @@
 package history
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -44,5 +45,18 @@ func TestReleasedHistoryOpens(t *testing.T) {
 	}
 	if _, got, damaged := open(t, path); damaged != 0 || !reflect.DeepEqual(got, want) {
 		t.Errorf("%d damaged lines, and events\n got %+v\nwant %+v", damaged, got, want)
+	}
+}
+
+// A released program must skip a paged message without a complaint. It does that for the empty name of nobody.
+func TestReleasedProgramsSkipPagedMessages(t *testing.T) {
+	want := talk.Arrived{Conversation: "bob", ID: "1", From: "bob", Time: 1, Paged: true, Body: talk.Body{Text: "hi", Mentions: "alice"}}
+	line, err := encode(want)
+	var old struct{ Is, From, Text string }
+	if err != nil || json.Unmarshal(line, &old) != nil || old.Is != isName || old.From+old.Text != "" {
+		t.Errorf("%s: %v", line, err)
+	}
+	if got, err := decode(line); err != nil || got != want {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -12,6 +13,9 @@ import (
 // text is a line's body with its notes: that it was edited, and how to save its file.
 func text(m *talk.Model, c *talk.Conversation, l *talk.Line) plain.Text {
 	t := l.Body.Display()
+	if l.Writing {
+		t += " (writing)"
+	}
 	if l.Edited != 0 {
 		t += " (edited)"
 	}
@@ -108,7 +112,7 @@ func ChangeOf(m *talk.Model, f talk.Changed, now time.Time) string {
 		where = "with " + where
 	}
 	when := &talk.Line{Time: f.Change.Time}
-	return fmt.Sprintf("%s * %s: %s %s", Clock(when.Wall(), now), where, f.Change.From, did)
+	return fmt.Sprintf("%s * %s: %s %s", Clock(when.Wall(), now), where, cmp.Or(string(f.Change.Body.RemovedBy), f.Change.From), did)
 }
 
 // Transfer is an upload or a download that is running.

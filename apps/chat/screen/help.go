@@ -8,7 +8,7 @@ import (
 )
 
 // HelpRows is the help, a row each.
-func HelpRows(signs Signs) []string {
+func HelpRows(signs Signs, hidden ...string) []string {
 	var rows []string
 	row := func(what, does string) {
 		const column = 19
@@ -30,14 +30,14 @@ func HelpRows(signs Signs) []string {
 	row(signs.Unreadable, "a recipient could not read it; /resend repeats it")
 	row(signs.Failed, "not sent, or no receipt; the line below says why")
 	rows = append(rows, "")
-	rows = append(rows, talk.Help()...)
+	rows = append(rows, talk.Help(hidden...)...)
 	return append(rows, "//text             send text that begins with /")
 }
 
 // OverlayRows is what covers the conversation: the listing, or else the help.
 func OverlayRows(v View) []string {
 	if v.Listing == nil {
-		return HelpRows(v.Signs)
+		return HelpRows(v.Signs, v.Hidden...)
 	}
 	var rows []string
 	for _, line := range v.Listing {

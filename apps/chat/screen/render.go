@@ -18,6 +18,8 @@ type View struct {
 	Now time.Time
 	// Server is its address without a scheme.
 	Server string
+	// Hidden are the commands that the help leaves out.
+	Hidden []string
 	// At is how far the timeline is scrolled back.
 	At Position
 	// Input are the rows of the input, and where its cursor is in them.
@@ -283,6 +285,9 @@ func head(m *talk.Model, c *talk.Conversation, v View, l layout) string {
 	rest := ""
 	if n := m.Name(c.Peer); n != "" && string(n) != c.Peer && !talk.IsGroup(c.Peer) {
 		rest += " · " + string(n)
+	}
+	if m.Bot(c.Peer) {
+		rest += " · bot"
 	}
 	switch typing, presence := TypingLine(c, v.Now), Presence(m, c.Peer, v.Now); {
 	case typing != "":

@@ -34,7 +34,7 @@ func timeline(m *talk.Model, c *talk.Conversation, v View, l layout) []string {
 
 // all the lines of a conversation as they are shown.
 func all(c *talk.Conversation) []*talk.Line {
-	return append(append(make([]*talk.Line, 0, len(c.Lines)+len(c.Pending)), c.Lines...), c.Pending...)
+	return slices.Concat(c.Lines, c.Pending, c.Writing)
 }
 
 // find returns the end of what is shown, and the rows cut off there. A line that
@@ -115,13 +115,19 @@ func block(m *talk.Model, c *talk.Conversation, lines []*talk.Line, i int, v Vie
 		add(plain.Cut("> "+q, width-indent), faint)
 	}
 	body := text(m, c, l)
+	if m.Bot(l.From) && talk.IsGroup(c.Peer) {
+		body = "[bot] " + body
+	}
 	if v.Numbers && l.Number > 0 && width < 40 { // there is no clock to replace
 		body = plain.Text(fmt.Sprintf("#%d ", l.Number)) + body
 	}
-	if l.Body.Kind != "" {
+	if l.Body.Kind != "" || l.Writing {
 		add(body, faint)
 	} else {
 		add(body, none)
+	}
+	if m.MentionsMe(l) {
+		add("(mentions you)", yellow.and(bold))
 	}
 	if w := l.Body.Warning(); w != "" {
 		add(plain.Text("warning: "+w), red)

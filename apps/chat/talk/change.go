@@ -68,12 +68,23 @@ func (m *Model) composed(e Composed) {
 	}
 }
 
+// lacksRight reports whether e is an encrypted deletion of another's message, by someone whom this device
+// does not take for an admin. Other devices may obey it, so the user is told.
+func (m *Model) lacksRight(e Arrived) bool {
+	c := m.conversations[e.Conversation]
+	if c == nil || !IsGroup(c.Peer) || e.Body.Kind != KindDeletion || e.Body.Protection != Encrypted || e.Body.ByAdmin || c.Knows(e.From, e.Body.ReplyTo) {
+		return false
+	}
+	return c.find(func(l *Line) bool { return l.ID == e.Body.ReplyTo && l.Body.Kind != KindDeleted }) != nil
+}
+
 // changeArrived saves and applies a change, unless it alters nothing.
 func (m *Model) changeArrived(e Arrived) []Effect {
 	c := m.conversations[e.Conversation]
 	if c == nil {
 		return nil
 	}
+	c.Past.note(e)
 	// After a reconnect, a change can overtake the result of the line that it alters.
 	if _, l := c.pending(e.Body.ReplyTo); l != nil && !l.failed && len(l.early) < linesKept {
 		l.early = append(l.early, e)
@@ -93,7 +104,7 @@ func (m *Model) changeArrived(e Arrived) []Effect {
 // again cannot bring an older text back.
 func (m *Model) change(c *Conversation, e Arrived) []Effect {
 	l := c.find(func(l *Line) bool {
-		return l.ID == e.Body.ReplyTo && (l.From == e.From || e.Body.Kind == KindReaction)
+		return l.ID == e.Body.ReplyTo && (l.From == e.From || e.Body.Kind == KindReaction || e.Body.ByAdmin)
 	})
 	if l == nil || l.Body.Kind == KindDeleted {
 		return nil

@@ -103,6 +103,8 @@ func TestTarget(t *testing.T) {
 	check("/delete", 0, "was deleted")
 	m.Step(Submitted{"bob", "a2", "waits", at(6)})
 	check("/delete", 0, "not sent yet")
+	m.Step(Settled{Conversation: "bob", ID: "a2", Refusal: "no links"})
+	check("/delete", 0, "was refused; /drop it")
 }
 
 // The server counts an unread message until it hears that the message is gone.
@@ -121,5 +123,23 @@ func TestUnreadMessagesAreDismissed(t *testing.T) {
 	m.Step(fromBob(6, 6, "brief"))
 	if out := m.Step(Aged{at(6).AddDate(0, 0, 1)}); !slices.Contains(out, Effect(Dismiss{"bob", 6})) {
 		t.Errorf("a message that disappears causes %v", out)
+	}
+}
+
+// The message may be gone on other devices, so the user must see why it is still here.
+func TestARefusedRemovalIsShown(t *testing.T) {
+	m := online()
+	m.Step(Arrived{Conversation: "g_1", ID: "b1", From: "bob", Order: 1, Time: hlc(1), Body: Body{Text: "one"}})
+	m.Step(Arrived{Conversation: "g_1", ID: "e1", From: "eve", Order: 2, Time: hlc(2), Body: Body{Kind: KindDeletion, ReplyTo: "b1", Protection: Encrypted}})
+	if lines := m.Conversation("g_1").Lines; len(lines) != 2 || lines[0].Body.Text != "one" || lines[1].Body.Kind != "ignored deletion" {
+		t.Errorf("lines: %+v", lines)
+	}
+}
+
+func TestClearedMessagesAreNotUnread(t *testing.T) {
+	m := online()
+	m.Step(Arrived{Conversation: "carol", ID: "c1", From: "carol", Order: 1, Time: hlc(1)})
+	if out := m.Step(Cleared{"carol", hlc(1)}); !slices.Contains(out, Effect(Dismiss{"carol", 1})) {
+		t.Errorf("effects: %+v", out)
 	}
 }

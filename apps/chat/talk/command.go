@@ -26,6 +26,8 @@ var verbs = []struct {
 	{"name", "NAME", "set your display name"},
 	{"block", "NAME", "block a user"},
 	{"unblock", "NAME", "unblock a user"},
+	{"report", "[#N] WHY", "report a user, with each #N; end with \"and block\" to block"},
+	{"addme", "WHO", "who may add you to groups: everyone, contacts or nobody"},
 	{"group", "NAME @USER", "create a group, with any number of @USERs"},
 	{"channel", "NAME", "create a channel, in which only you post"},
 	{"groups", "", "list your groups"},
@@ -33,6 +35,11 @@ var verbs = []struct {
 	{"add", "NAME", "add a user to the open group"},
 	{"remove", "NAME", "remove a user from the open group"},
 	{"invite", "", "show an invitation to the open group"},
+	{"invites", "", "list the open group's invitations"},
+	{"revoke", "ID", "end one of those"},
+	{"ban", "NAME", "remove a user from the open group, and keep them out"},
+	{"unban", "NAME", "lift a ban"},
+	{"bans", "", "list who is banned from the open group"},
 	{"join", "INVITATION", "join a group"},
 	{"leave", "", "leave the open group"},
 	{"send", "PATH [TEXT]", "send a file, with a caption; an image is reduced"},
@@ -46,6 +53,10 @@ var verbs = []struct {
 	{"delete", "[#N]", "delete your last message, or #N, for everyone"},
 	{"resend", "[#N] [new]", "repeat a message that its recipient could not read"},
 	{"list", "[NAME]", "show the last lines with their numbers (line mode)"},
+	{"more", "[NAME]", "show the lines before those (line mode)"},
+	{"chats", "", "list your conversations as the server has them"},
+	{"search", "[WORDS]", "search the server's history; alone, it goes on"},
+	{"clear", "[NAME]", "delete your history of a conversation; it asks first"},
 	{"devices", "", "show this device's code, or those that wait"},
 	{"approve", "CODE", "approve your new device, and send it the history"},
 	{"share", "DEVICE", "send the history again to the device with that number"},
@@ -56,15 +67,19 @@ var verbs = []struct {
 	{"recovery", "[new]", "show your vault's state, or make a recovery key"},
 	{"recovery", "delete", "delete your vault; it asks first"},
 	{"recover", "KEY", "get your account key and history back"},
+	{"plaintext", "", "go on here without encryption, which the server forbids"},
 	{"logout", "[NAME]", "unlink this device and remove its files; it asks first"},
 	{"help", "", "keys and commands"},
 	{"quit", "", "leave; what is not sent yet is kept"},
 }
 
-// Help lists the commands, one a line.
-func Help() []string {
+// Help lists the commands, one a line, except the hidden ones.
+func Help(hidden ...string) []string {
 	var lines []string
 	for _, v := range verbs {
+		if slices.Contains(hidden, v.name) {
+			continue
+		}
 		lines = append(lines, fmt.Sprintf("%-18s %s", strings.TrimSpace("/"+v.name+" "+v.follows), v.what))
 	}
 	return lines
@@ -91,6 +106,11 @@ func Parse(line string) (Command, error) {
 		name = "help"
 	case "group", "channel":
 		return parseNewGroup(name, rest)
+	case "search", "report", "addme", "revoke":
+		if strayKey.MatchString(rest) {
+			return Command{}, errStrayKey
+		}
+		return Command{Name: name, Text: rest}, nil
 	case "join":
 		return parseJoin(rest)
 	case "approve", "share", "verify":
@@ -120,7 +140,7 @@ func Parse(line string) (Command, error) {
 			return Command{}, fmt.Errorf("/%s takes no argument", name)
 		case v.follows == "NAME" && rest == "":
 			return Command{}, fmt.Errorf("/%s needs a name, as in /%s bob", name, name)
-		case name == "add" || name == "remove" || name == "accept":
+		case slices.Contains([]string{"add", "remove", "accept", "ban", "unban"}, name):
 			return c, CheckUser(c.To)
 		case name == "block" || name == "unblock":
 			return c, CheckPeer(c.To)

@@ -51,6 +51,10 @@ type Line struct {
 	Why     string
 	RetryAt time.Time
 
+	// Writing marks a message that its sender is still writing.
+	Writing bool
+
+	paged   bool   // only the server's history has brought it
 	typed   string // as it was typed, while it has no result
 	failed  bool
 	content *Composed // what to send, while it has no result; nil for plain text
@@ -102,6 +106,9 @@ type Conversation struct {
 	Pending []*Line
 	// Lock says whether the next message would be encrypted.
 	Lock Lock
+	// Writing has the messages that others are writing, one for each user.
+	Writing []*Line
+	Past    Past
 
 	draft           draft
 	delivered, seen uint64 // watermarks of the other side, in one's own orders
@@ -113,7 +120,9 @@ type Conversation struct {
 	known           map[lineKey]bool
 	numbered        int     // the highest Line.Number
 	timers          []*Line // oldest first; they outlast Lines
-	keptUpTo        uint64  // see Kept
+	timerGap        timerGap
+	listed          Listed
+	keptUpTo        uint64 // see Kept
 }
 
 // draft is the text of an input, and its last saved version.
@@ -141,13 +150,30 @@ func (c *Conversation) insert(l *Line) bool {
 	c.numbered = max(c.numbered, l.Number)
 	at := sort.Search(len(c.Lines), func(i int) bool { return l.before(c.Lines[i]) })
 	c.Lines = slices.Insert(c.Lines, at, l)
-	if len(c.Lines) > linesKept*3/2 {
-		for _, old := range c.Lines[:len(c.Lines)-linesKept] {
-			delete(c.known, lineKey{old.From, old.ID})
-		}
-		c.Lines = slices.Clone(c.Lines[len(c.Lines)-linesKept:])
+	if !l.paged && len(c.Lines) > linesKept*3/2 {
+		c.trim()
 	}
 	return true
+}
+
+// trim drops the oldest lines if there are too many. Paged ones do not count, so they displace no others.
+func (c *Conversation) trim() {
+	own := slices.DeleteFunc(slices.Clone(c.Lines), func(l *Line) bool { return l.paged })
+	if len(own) > linesKept*3/2 {
+		old := slices.Index(c.Lines, own[len(own)-linesKept])
+		c.remove(func(*Line) bool { old--; return old >= 0 })
+		c.Past.restart()
+	}
+}
+
+func (c *Conversation) remove(match func(*Line) bool) {
+	c.Lines = slices.DeleteFunc(c.Lines, func(l *Line) bool {
+		if !match(l) {
+			return false
+		}
+		delete(c.known, lineKey{l.From, l.ID})
+		return true
+	})
 }
 
 // pending returns the pending line with this id.
@@ -168,6 +194,9 @@ func (c *Conversation) Unread(me string) int {
 			n++
 		}
 	}
+	if c.read < c.listed.Order {
+		return max(n, c.listed.Unread)
+	}
 	return n
 }
 
@@ -175,7 +204,7 @@ func (c *Conversation) Unread(me string) int {
 func (c *Conversation) newest(me string) uint64 {
 	var top uint64
 	for _, l := range c.Lines {
-		if l.From != me && !l.IsEvent() {
+		if l.From != me && !l.IsEvent() && !l.doubtful() {
 			top = max(top, l.Order)
 		}
 	}

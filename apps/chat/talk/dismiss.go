@@ -17,5 +17,5 @@ func (m *Model) dismiss(c *Conversation, l *Line) []Effect {
 }
 
 func (c *Conversation) isUnread(l *Line, me string) bool {
-	return l.From != me && !l.IsEvent() && l.Body.Kind != KindDeleted && l.Order > c.read
+	return l.From != me && !l.IsEvent() && l.Body.Kind != KindDeleted && !l.paged && l.Order > c.read
 }

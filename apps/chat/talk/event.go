@@ -24,6 +24,12 @@ type Body struct {
 	// Protection is empty for plaintext in a conversation that is not encrypted, and for
 	// a line that is not sent yet.
 	Protection Protection
+	// Mentions has the users whom the sender addresses, separated by spaces.
+	Mentions string
+	// RemovedBy is who has made a deletion in its author's name.
+	RemovedBy plain.Text
+	// ByAdmin marks a deletion that applies whoever wrote its target.
+	ByAdmin bool
 }
 
 // Arrived: a message from another user, or from another of the user's devices.
@@ -32,7 +38,8 @@ type Arrived struct {
 	Device                 uint32
 	Order, Time            uint64
 	Body                   Body
-	Number                 int // set by a compaction; otherwise the line takes the next number
+	Number                 int  // set by a compaction; otherwise the line takes the next number
+	Paged                  bool // it comes from the server's history
 }
 
 // Queued: an outgoing line was queued. Text is as typed.
@@ -48,6 +55,7 @@ type Settled struct {
 	Order, Time      uint64
 	Refusal          string
 	Protection       Protection // Encrypted, or empty
+	Rewritten        *Body      // what the recipients get, if the server has changed it
 }
 
 // Delayed: the server would not take a line yet.
@@ -96,7 +104,10 @@ type Presence struct {
 type Typing struct {
 	Conversation, From string
 	On                 bool
-	At                 time.Time
+	// Draft is the text so far of the message ID.
+	ID    string
+	Draft plain.Text
+	At    time.Time
 }
 
 // LinkChanged: the connection came, went or ended.

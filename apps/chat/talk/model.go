@@ -31,13 +31,14 @@ type Model struct {
 	ByLines bool
 	// Approval says what to do while a device of the user waits for approval; may be empty.
 	Approval string
-	// TimersOwed has the last TimerOwed.From of each group.
+	// TimersOwed has the last TimerOwed.From of each conversation.
 	TimersOwed map[string]uint64
 
 	conversations map[string]*Conversation
 	names         map[string]plain.Text
 	presence      map[string]Presence
 	watched       []string
+	bots          map[string]bool
 	focus         Focus
 	serverAhead   time.Duration
 
@@ -49,7 +50,7 @@ type Model struct {
 
 // New returns an empty model.
 func New(me string) *Model {
-	return &Model{Me: me, TimersOwed: map[string]uint64{}, conversations: map[string]*Conversation{}, names: map[string]plain.Text{}, presence: map[string]Presence{}}
+	return &Model{Me: me, bots: map[string]bool{}, TimersOwed: map[string]uint64{}, conversations: map[string]*Conversation{}, names: map[string]plain.Text{}, presence: map[string]Presence{}}
 }
 
 // Step takes an event and says what to do about it.
@@ -59,6 +60,14 @@ func (m *Model) Step(e Event) []Effect {
 		return m.arrived(e)
 	case Noted:
 		return m.noted(e)
+	case Listed:
+		m.listed(e)
+	case Paged:
+		return m.paged(e)
+	case Cleared:
+		return m.cleared(e)
+	case IsBot:
+		m.bots[e.User] = true
 	case Imported:
 		return m.imported(e)
 	case LockChanged:
@@ -145,16 +154,21 @@ func (m *Model) Draft(peer string) string {
 }
 
 func (m *Model) arrived(e Arrived) []Effect {
-	if e.Body.isChange() && e.Body.Warning() != "" {
+	if e.Body.isChange() && e.Body.Warning() != "" || m.lacksRight(e) {
 		e.Body.Kind = "ignored " + e.Body.Kind // it becomes a line of its own
 	}
 	if e.Body.isChange() {
 		return m.changeArrived(e)
 	}
 	c := m.at(e.Conversation)
-	l := &Line{ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Body: e.Body, Number: e.Number}
+	e = c.takeOver(e)
+	l := &Line{ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Body: e.Body, Number: e.Number, paged: e.Paged}
 	if !c.insert(l) {
 		return m.replace(c, e)
+	}
+	c.Writing = slices.DeleteFunc(c.Writing, func(w *Line) bool { return w.From == e.From && w.ID == e.ID })
+	if e.Paged {
+		return []Effect{Save{e}}
 	}
 	delete(c.typing, e.From)
 	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
@@ -182,6 +196,9 @@ func (m *Model) settled(e Settled) []Effect {
 		return []Effect{Save{e}, Moved{c, l, Failed}}
 	}
 	c.Pending = slices.Delete(c.Pending, i, i+1)
+	if e.Rewritten != nil {
+		l.Body = *e.Rewritten
+	}
 	if l.Body.isChange() {
 		return append([]Effect{Save{e}}, m.change(c, Arrived{Conversation: c.Peer, From: m.Me, Time: e.Time, Body: l.Body})...)
 	}
@@ -248,6 +265,10 @@ func (m *Model) typing(e Typing) {
 	if c == nil || e.From == m.Me {
 		return // a stranger's typing opens no conversation
 	}
+	if e.ID != "" && c.Knows(e.From, e.ID) {
+		return
+	}
+	c.write(e)
 	if e.On {
 		c.typing[e.From] = e.At.Add(typingShown)
 	} else {
@@ -265,6 +286,7 @@ func (m *Model) linkChanged(e LinkChanged) []Effect {
 	clear(m.presence)
 	for _, c := range m.conversations {
 		clear(c.typing)
+		c.Writing = nil
 	}
 	return nil
 }
@@ -380,6 +402,9 @@ func (m *Model) tookBack(e TookBack) []Effect {
 
 func (m *Model) ticked(e Ticked) []Effect {
 	m.advance(e.At)
+	for _, c := range m.conversations {
+		c.Writing = slices.DeleteFunc(c.Writing, func(l *Line) bool { return e.At.Sub(l.At) >= typingShown })
+	}
 	var out []Effect
 	if !m.typingSent.IsZero() && e.At.Sub(m.typedLast) >= typingIdle {
 		out = m.stopTyping()
@@ -409,6 +434,7 @@ func (m *Model) Read(peer string) []Effect {
 		return nil
 	}
 	top := c.newest(m.Me)
+	c.listed.Unread = 0
 	if top <= c.read {
 		return nil
 	}

@@ -225,25 +225,25 @@ func TestTyping(t *testing.T) {
 
 func TestOthersType(t *testing.T) {
 	m := online()
-	m.Step(Typing{"mallory", "mallory", true, at(0)})
+	m.Step(Typing{Conversation: "mallory", From: "mallory", On: true, At: at(0)})
 	if len(m.List()) != 1 {
 		t.Error("a stranger's typing opened a conversation")
 	}
 	c := m.Conversation("bob")
-	m.Step(Typing{"bob", "bob", true, at(1)})
+	m.Step(Typing{Conversation: "bob", From: "bob", On: true, At: at(1)})
 	if got := c.Typing(at(2)); len(got) != 1 {
 		t.Errorf("typing: %v", got)
 	}
 	if got := c.Typing(at(10)); len(got) != 0 {
 		t.Errorf("typing forever: %v", got)
 	}
-	m.Step(Typing{"bob", "bob", true, at(11)})
+	m.Step(Typing{Conversation: "bob", From: "bob", On: true, At: at(11)})
 	m.Step(fromBob(1, 11, "done"))
 	if got := c.Typing(at(12)); len(got) != 0 {
 		t.Errorf("typing after what was typed came: %v", got)
 	}
 	m.Step(Presence{User: "bob", Online: true})
-	m.Step(Typing{"bob", "bob", true, at(13)})
+	m.Step(Typing{Conversation: "bob", From: "bob", On: true, At: at(13)})
 	m.Step(LinkChanged{Link{State: Offline}})
 	if _, known := m.Presence("bob"); known || len(c.Typing(at(14))) != 0 {
 		t.Error("a peer is shown online without a connection")

@@ -11,7 +11,7 @@ const LinesKept = 20_000
 
 // Events is the shortest list of events that makes this model again: what a
 // history is compacted to. Where there are more lines than are kept, the
-// oldest go first.
+// oldest go first. Paged lines are left out, because the server has them.
 func (m *Model) Events() []Event {
 	var events []Event
 	for _, user := range slices.Sorted(maps.Keys(m.names)) {
@@ -38,7 +38,9 @@ func (m *Model) horizon(most int) uint64 {
 	var times []uint64
 	for _, c := range m.conversations {
 		for _, l := range c.Lines {
-			times = append(times, l.Time)
+			if !l.paged {
+				times = append(times, l.Time)
+			}
 		}
 	}
 	if len(times) <= most {
@@ -69,6 +71,7 @@ func (c *Conversation) events(me string, horizon uint64) []Event {
 		events = append(events, Receipt{Conversation: c.Peer, By: c.Peer, Delivered: c.delivered, ReadUpTo: c.seen, Undelivered: c.undelivered})
 	}
 	events = append(events, c.reports()...)
+	events = append(events, c.timerGap.events(c.Peer)...)
 	if c.keptUpTo > 0 {
 		events = append(events, Kept{c.Peer, c.keptUpTo})
 	}

@@ -59,6 +59,8 @@ func (m *Model) Target(cmd Command) (*Line, error) {
 		if l = c.find(func(l *Line) bool { return l.Number == cmd.Number }); l == nil {
 			return nil, fmt.Errorf("there is no message #%d here", cmd.Number)
 		}
+	} else if own && slices.ContainsFunc(c.Pending, func(l *Line) bool { return l.failed && !l.Body.isChange() }) {
+		return nil, fmt.Errorf("a message of yours was refused; /drop it, or give a number, as in /%s #3", cmd.Name)
 	} else if own && slices.ContainsFunc(c.Pending, func(l *Line) bool { return !l.Body.isChange() }) {
 		return nil, fmt.Errorf("a message of yours is not sent yet; wait or /drop it, or give a number, as in /%s #3", cmd.Name)
 	} else if l = c.last(m.Me, cmd.Name); l == nil {
@@ -69,7 +71,7 @@ func (m *Model) Target(cmd Command) (*Line, error) {
 		return nil, fmt.Errorf("message #%d was deleted", l.Number)
 	case cmd.Name == "resend" && !c.lost(l, m.Me):
 		return nil, fmt.Errorf("message #%d is neither unreadable nor expired", l.Number)
-	case own && l.From != m.Me:
+	case own && l.From != m.Me && !(cmd.Name == "delete" && IsGroup(c.Peer)): // the user may be an admin
 		return nil, fmt.Errorf("only %s can %s message #%d", l.From, cmd.Name, l.Number)
 	case cmd.Name == "edit" && !l.Body.editable():
 		return nil, fmt.Errorf("message #%d has no text to edit", l.Number)

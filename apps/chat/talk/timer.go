@@ -32,13 +32,13 @@ type ClockCompared struct{ Ahead time.Duration }
 // Aged: the device's clock shows At. The messages that are due by the server's clock disappear.
 type Aged struct{ At time.Time }
 
-// TimerOwed: the server has yet to say which timer a group had at the time From. From is 0 once it has.
+// TimerOwed: the server has yet to say which timer a conversation had at the time From. From is 0 once it has.
 type TimerOwed struct {
 	Conversation string
 	From         uint64
 }
 
-// TimerAdopted: by the server's word, a group had this timer before the device came.
+// TimerAdopted: by the server's word, a conversation had this timer before the device came.
 type TimerAdopted struct{ Arrived }
 
 // Kept: no timer deletes a conversation's messages up to this time.
@@ -67,6 +67,10 @@ func (m *Model) stepTimers(e Event) []Effect {
 	case TimerOwed:
 		m.TimersOwed[e.Conversation] = e.From
 		return []Effect{Save{e}}
+	case TimerUntold:
+		return m.noteTimerGap(e, e.Conversation, untold)
+	case TimerUnsure:
+		return m.noteTimerGap(e, e.Conversation, unsure)
 	case TimerAdopted:
 		if m.Conversation(e.Conversation).TimerAt(e.Time+1) != e.Body.Timer() {
 			return m.arrived(e.Arrived)
@@ -110,6 +114,11 @@ func (c *Conversation) noteTimer(l *Line) {
 			l.Body.Text = "those from before this chat's upgrade are kept"
 		}
 		c.timers = slices.Insert(c.timers, c.timersBefore(l.Time), l)
+		if c.timers[len(c.timers)-1] == l {
+			c.timerGap = noGap
+		}
+	} else if c.HasTimers() && !l.paged && (l.Body.Kind == KindTimer || l.Body.Protection == Unreadable) {
+		c.timerGap = unsure
 	}
 }
 
@@ -142,7 +151,7 @@ func (c *Conversation) expire(now time.Time) (gone []*Line) {
 
 // linesFrom returns the lines from a time on, after the timer that applies to the first of them.
 func (c *Conversation) linesFrom(horizon uint64) []*Line {
-	lines := slices.DeleteFunc(slices.Clone(c.Lines), func(l *Line) bool { return l.Time < horizon })
+	lines := slices.DeleteFunc(slices.Clone(c.Lines), func(l *Line) bool { return l.Time < horizon || l.paged })
 	n := len(c.timers)
 	if len(lines) > 0 {
 		n = c.timersBefore(lines[0].Time)

@@ -3,6 +3,8 @@ package talk
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +32,9 @@ func (b Body) Warning() string {
 	case Downgraded:
 		return "not encrypted, and may be forged"
 	default:
+		if b.Kind == "ignored "+KindEdit || b.Kind == "ignored "+KindDeletion {
+			return "from an unapproved device or a new, unverified safety number, and may be forged"
+		}
 		return "from an unapproved device, and may be forged"
 	}
 }
@@ -48,6 +53,7 @@ const (
 type LockChanged struct {
 	Conversation string
 	Lock         Lock
+	Agreed       bool // the user has chosen plaintext
 }
 
 // ApprovalChanged sets Model.Approval. It is also the effect, if there is new advice.
@@ -62,7 +68,8 @@ type Noted struct {
 // Imported: the history of another device, oldest first.
 type Imported struct {
 	Messages []Arrived
-	Reports  []Readability // of the user's own messages
+	Reports  []Readability      // of the user's own messages
+	Receipts map[string]Receipt // by conversation
 }
 
 func (LockChanged) event()      {}
@@ -74,8 +81,8 @@ func (ApprovalChanged) effect() {}
 
 func (m *Model) lockChanged(e LockChanged) []Effect {
 	c := m.at(e.Conversation)
-	// Encryption never ends, so a later Unlocked is the answer to an earlier question.
-	if c.Lock == e.Lock || c.Lock == Locked || e.Lock == LockUnknown {
+	// Only the user ends encryption, so any other later Unlocked is the answer to an earlier question.
+	if c.Lock == e.Lock || c.Lock == Locked && !e.Agreed || e.Lock == LockUnknown {
 		return nil
 	}
 	c.Lock = e.Lock
@@ -137,10 +144,14 @@ func (m *Model) imported(e Imported) []Effect {
 			out = append(out, m.readability(r)...)
 		}
 	}
+	for _, peer := range slices.Sorted(maps.Keys(e.Receipts)) { // before the messages, so that their ticks are not announced
+		out = append(out, m.receipt(e.Receipts[peer])...)
+	}
 	read := map[string]uint64{}
 	for _, a := range e.Messages {
 		c := m.at(a.Conversation)
-		replaces := c.placeholder(a.From, a.ID) != nil
+		placeholder := c.placeholder(a.From, a.ID)
+		replaces := placeholder != nil && !placeholder.paged
 		for _, f := range m.arrived(a) {
 			switch f.(type) {
 			case Moved, Changed:

@@ -11,6 +11,8 @@ import (
 type Cipher interface {
 	// Bind names the device. It discards the keys of any other.
 	Bind(user string, device uint32)
+	// SetForbidden says whether the server forbids encryption.
+	SetForbidden(bool)
 	// Seal returns what to transmit for a message, or its refusal. If both are nil, the message
 	// must wait for Resume.
 	Seal(*clientpb.Send) (*clientpb.Send, *clientpb.Error)
@@ -85,6 +87,9 @@ func (m *Machine) flushCipher() bool {
 func (m *Machine) bindCipher() {
 	if m.env.cfg.Cipher != nil && m.auth.device.Device != 0 {
 		m.env.cfg.Cipher.Bind(m.auth.device.User, m.auth.device.Device)
+		if m.conn.state == online {
+			m.env.cfg.Cipher.SetForbidden(m.conn.cannot.Encrypt)
+		}
 	}
 }
 
@@ -150,7 +155,8 @@ func (in *inbox) deliverDecrypted() bool {
 // checkFirst shows the inbox's first item to the cipher, and reports whether it may go on.
 func (in *inbox) checkFirst() bool {
 	it := &in.items[0]
-	if in.env.cfg.Cipher == nil || it.checked || it.event == nil || it.channel != nil {
+	_, post := it.event.(*clientpb.Post)
+	if in.env.cfg.Cipher == nil || it.checked || it.event == nil || it.channel != nil && !post {
 		return true
 	}
 	e, wait := in.env.cfg.Cipher.Receive(it.event)

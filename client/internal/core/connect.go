@@ -52,6 +52,8 @@ type session struct {
 	bucket    float64
 	filled    time.Time
 	watchAt   time.Time // when to resend watch
+	older     bool      // the server knows neither mentions nor drafts
+	drafts    []Typing  // that wait for their turn
 }
 
 // connection decides when and where to connect, and tells the other parts when a session begins or ends.
@@ -82,6 +84,8 @@ type connection struct {
 	session        session
 	limits         *clientpb.Limits
 	watch          []string
+	history        bool // the server keeps it
+	cannot         Rules
 }
 
 // connect takes the next step towards a connection.
@@ -145,7 +149,8 @@ func (c *connection) welcome(w *clientpb.Welcome) {
 	s.since, s.lastSeen, s.filled = c.env.now, c.env.now, c.env.now
 	s.heartbeat = w.GetHeartbeat().AsDuration()
 	s.bucket = float64(w.GetLimits().GetSends().GetBurst())
-	c.limits, c.node = w.GetLimits(), w.GetNode()
+	c.limits, c.node, c.history = w.GetLimits(), w.GetNode(), w.GetHistory()
+	c.cannot = rulesOf(w.GetCannot())
 	c.clock = &Clock{Local: c.env.now, Server: time.UnixMilli(int64(w.GetTime() >> 16))}
 	if c.auth.device.User != "" && c.auth.device.User != w.GetUser() {
 		c.stop(Unauthenticated, fmt.Errorf("the token belongs to %s, but the store belongs to %s", w.GetUser(), c.auth.device.User))
@@ -333,7 +338,7 @@ func (c *connection) sendWatch() {
 func (m *Machine) Status() Status { return m.conn.status() }
 
 func (c *connection) status() Status {
-	s := Status{Phase: c.phaseNow(), Reason: c.why, User: c.auth.device.User, Device: c.auth.device.Device, Node: c.node, Unsent: c.outbox.undecided, Limits: c.limits}
+	s := Status{Phase: c.phaseNow(), Reason: c.why, User: c.auth.device.User, Device: c.auth.device.Device, Node: c.node, Unsent: c.outbox.undecided, Limits: c.limits, History: c.history, Cannot: c.cannot}
 	if s.User == "" {
 		s.User = c.env.cfg.User
 	}

@@ -150,6 +150,10 @@ type Result struct {
 	Err     error
 
 	Encrypted bool
+	// Kept means that the server keeps history.
+	Kept bool
+	// Rewritten is the message as its recipients get it, if the server has replaced its payload.
+	Rewritten *clientpb.Send
 }
 
 // Delay reports that a message goes out again at Until.
@@ -191,4 +195,6 @@ type Status struct {
 	Node    string
 	Unsent  int
 	Limits  *clientpb.Limits
+	History bool
+	Cannot  Rules
 }

@@ -50,7 +50,9 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 	case *clientpb.ServerFrame_Presence:
 		m.inbox.ephemeralEvent(b.Presence)
 	case *clientpb.ServerFrame_Typing:
-		m.inbox.ephemeralEvent(b.Typing)
+		if !m.inbox.isLate(b.Typing) {
+			m.inbox.ephemeralEvent(b.Typing)
+		}
 	case *clientpb.ServerFrame_Signal:
 		m.inbox.ephemeralEvent(b.Signal)
 	case *clientpb.ServerFrame_Drained:
@@ -82,6 +84,8 @@ func (m *Machine) refused(ref uint32, e *clientpb.Error) {
 		m.outbox.sendRefused(e)
 	case kind == refHello:
 		m.conn.helloRefused(e)
+	case kind == refTyping && e.GetReason() == unknownField:
+		m.conn.session.older = true
 	case kind == refRead:
 		m.reads.refused(ref, e)
 	case kind == refSubscribe:

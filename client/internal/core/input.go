@@ -43,6 +43,7 @@ type (
 	Typing struct {
 		Conversation *clientpb.Conversation
 		On           bool
+		ID, Draft    string
 	}
 	Watch  struct{ Users []string }
 	Signal struct {

@@ -81,6 +81,7 @@ type Machine struct {
 	inbox    inbox
 	reads    reads
 	channels channels
+	drafts   drafts
 
 	cipherAt time.Time // when the cipher wants a Flush
 }
@@ -98,6 +99,7 @@ func New(cfg Config, records []Record) (*Machine, error) {
 	m.inbox = inbox{env: &m.env, conn: &m.conn, outbox: &m.outbox, channels: &m.channels, ids: map[string]bool{}, marks: marks{}}
 	m.reads = reads{env: &m.env, conn: &m.conn, inbox: &m.inbox, channels: &m.channels, by: map[string]*read{}}
 	m.channels = channels{env: &m.env, conn: &m.conn, inbox: &m.inbox, by: map[string]*subscription{}}
+	m.drafts = drafts{env: &m.env, conn: &m.conn}
 	if err := m.load(records); err != nil {
 		return nil, err
 	}
@@ -139,6 +141,7 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 		m.tick()
 	case Queue:
 		m.outbox.queue(in)
+		m.drafts.finish(in.Send.GetId())
 	case Abandon:
 		m.outbox.abandon(in.Call)
 	case Fetch, Unfetch, Take, Return:
@@ -146,7 +149,7 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 	case Read:
 		m.reads.read(in)
 	case Typing:
-		m.conn.ephemeral(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: in.Conversation, On: in.On}}}, refTyping)
+		m.drafts.typing(in)
 	case Signal:
 		m.conn.ephemeral(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_SignalTo{SignalTo: &clientpb.SignalTo{To: in.To, Bytes: in.Bytes, Wake: in.Wake}}}, refSignal)
 	case Watch:
@@ -244,6 +247,7 @@ func (m *Machine) Next() time.Time {
 		sooner(m.channels.askAt)
 		if m.conn.state == online {
 			sooner(m.reads.next())
+			sooner(m.drafts.next())
 		}
 		sooner(m.outbox.sendable())
 	}
@@ -295,6 +299,7 @@ func (m *Machine) tickOnline() {
 		m.channels.ask()
 	}
 	m.reads.keep()
+	m.drafts.send()
 }
 
 func due(now, at time.Time) bool { return !at.IsZero() && !now.Before(at) }

@@ -22,6 +22,7 @@ type entry struct {
 	own       bool   // the cipher sent it, so the application does not know of it
 	tried     bool   // it was transmitted in this run
 	encrypted bool   // as it was last transmitted
+	mentions  bool   // it was last transmitted with mentions, which the server may not know
 	blocks    bool   // on this connection, the server takes no other message of its lane first
 }
 
@@ -35,8 +36,8 @@ type lane struct {
 	tries    int
 	queued   bool // in outbox.runnable
 	sealing  bool // it waits for the cipher
-	// alone is set while the last message sent has a payload for each device. The server lets later
-	// messages pass one that it refuses for its devices, so they wait for its answer.
+	// alone is set while the last message sent has a payload for each device, or mentions that the server
+	// may not know. The server lets later messages pass one that it refuses for those, so they wait for its answer.
 	alone bool
 }
 
@@ -228,9 +229,11 @@ func (o *outbox) transmit(l *lane, e *entry) {
 	}
 	if wire != e.send {
 		e.encrypted = wire.GetKind() != e.send.GetKind() || !bytes.Equal(wire.GetPayload(), e.send.GetPayload())
-		l.alone = len(wire.GetPayloads()) > 0
 		o.env.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
 	}
+	wire = o.conn.fit(wire)
+	e.mentions = len(wire.GetMentions()) > 0 && !o.conn.history
+	l.alone = len(wire.GetPayloads()) > 0 || e.mentions
 	e.inFlight, e.tried, e.blocks = true, true, false
 	l.inFlight++
 	o.inFlight++
@@ -320,7 +323,7 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 	if e == nil || e.settled {
 		return
 	}
-	if o.mismatched(e, x) {
+	if o.mismatched(e, x) || o.tooNew(e, x) {
 		return
 	}
 	if !x.GetRetryable() {
@@ -387,9 +390,10 @@ func (o *outbox) settle(e *entry, result *clientpb.ServerFrame) {
 func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	o.env.unsynced++
 	sync := o.env.unsynced >= window && !mutantNoWindow
-	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError(), Encrypted: e.encrypted}
+	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError(), Encrypted: e.encrypted, Kept: o.conn.history}
+	result.noteRewrite(e.send)
 	if o.env.cfg.Cipher != nil {
-		o.env.cfg.Cipher.Settle(e.send, result)
+		o.env.cfg.Cipher.Settle(cmp.Or(result.Rewritten, e.send), result)
 	}
 	if e.own {
 		delete(o.byID, result.ID)
@@ -405,12 +409,22 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	bare := &clientpb.Send{Id: result.ID, To: result.To}
 	if result.Encrypted {
 		bare.Kind = clientpb.Kind_ENCRYPTED
+	} else if result.Rewritten != nil {
+		bare.Kind, bare.ReplyTo = e.send.GetKind(), e.send.GetReplyTo()
 	}
 	e.send, e.settled = bare, true
 	if value, err := pendingValue(bare, frame); err == nil {
 		o.env.write(sync, Record{Key: outKey(e.pos), Value: value})
 	}
 	o.settledEvent(e, result)
+}
+
+// noteRewrite sets Rewritten. The server has no say in the content of an encrypted message.
+func (r *Result) noteRewrite(s *clientpb.Send) {
+	if payload := r.Sent.GetPayload(); payload != nil && !r.Encrypted {
+		r.Rewritten = proto.CloneOf(s)
+		r.Rewritten.Payload, r.Rewritten.Payloads = payload, nil
+	}
 }
 
 func (o *outbox) settledEvent(e *entry, result Result) {

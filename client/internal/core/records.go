@@ -135,6 +135,8 @@ func (o *outbox) load(rest string, value []byte) error {
 		return nil
 	}
 	e.settled = true
-	o.settledEvent(e, Result{ID: send.GetId(), To: send.GetTo(), Sent: result.GetSent(), Refusal: result.GetError(), Encrypted: send.GetKind() == clientpb.Kind_ENCRYPTED})
+	r := Result{ID: send.GetId(), To: send.GetTo(), Sent: result.GetSent(), Refusal: result.GetError(), Encrypted: send.GetKind() == clientpb.Kind_ENCRYPTED}
+	r.noteRewrite(send)
+	o.settledEvent(e, r)
 	return nil
 }

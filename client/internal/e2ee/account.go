@@ -43,6 +43,8 @@ type accountRecord struct {
 	// Unlink lists the devices that a reset has yet to unlink.
 	Unlink  []uint32
 	Version uint32 `json:",omitempty"`
+	// ReadsSince is the Unix time in milliseconds from which noteWritten has seen the messages.
+	ReadsSince int64 `json:",omitempty"`
 	// NewPins means that a contact's key was pinned while the backlog was unread. See backlog.await.
 	NewPins bool `json:",omitempty"`
 }
@@ -107,6 +109,10 @@ func (ac *ownAccount) open() (err error) {
 	}
 	if err == nil && ac.Version < reportingVersion {
 		ac.Version, ac.Published = reportingVersion, false
+		ac.save()
+	}
+	if err == nil && ac.ReadsSince == 0 {
+		ac.ReadsSince = ac.env.now().UnixMilli()
 		ac.save()
 	}
 	if err == nil {
@@ -232,7 +238,7 @@ func newSeed() []byte {
 // adopt makes seed the account key, and signs this device with it.
 func (ac *ownAccount) adopt(seed []byte) {
 	ac.Seed, ac.Certificate = seed, certify(seed, ac.env.self, ac.identity)
-	ac.Published, ac.Announce = false, true
+	ac.Published, ac.Announce, ac.ReadsSince = false, true, ac.env.now().UnixMilli()
 	ac.save()
 	p := ac.directory.peer(ac.env.self.User)
 	if key := publicKey(seed); !bytes.Equal(p.Key, key) {

@@ -193,6 +193,9 @@ func (sk *senderKeys) addStatusKey(user string, key boxKey) {
 // EncryptStatus returns the Kind and Payload of a status post, and sends its key to the audience. The
 // post is plain only if the audience has members and none of them has keys.
 func (m *Machine) EncryptStatus(audience []string, kind int32, payload []byte) Sealed {
+	if m.env.plaintextAllowed(Conversation{}) {
+		return Sealed{}
+	}
 	users := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(audience), m.env.self.User))))
 	wait, encrypt := !m.account.setUp(), len(users) == 1 && m.account.Seed != nil
 	for _, user := range users {
@@ -202,8 +205,13 @@ func (m *Machine) EncryptStatus(audience []string, kind int32, payload []byte) S
 	if wait {
 		return Sealed{Wait: true}
 	}
-	if sealed, failed := m.directory.lookupFailed(users...); failed || !encrypt {
+	// The limit of lookups refuses only contacts without an account. A server that lies about that gets no plaintext.
+	answered := slices.DeleteFunc(slices.Clone(users), m.directory.overLimit)
+	if sealed, failed := m.directory.lookupFailed(answered...); failed || !encrypt && len(answered) == len(users) {
 		return sealed
+	}
+	if m.env.forbidden() {
+		return forbiddenRefusal()
 	}
 	if m.account.Seed == nil {
 		return m.account.notApproved()

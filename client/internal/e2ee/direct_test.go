@@ -261,3 +261,17 @@ func TestSignalsAndStatusPostsAreEncrypted(t *testing.T) {
 	}
 	w.expectHidden("secret")
 }
+
+// The server lets a stranger's CONTROL message pass as a possible key, so it must not carry a text.
+func TestATextDisguisedAsControlIsDropped(t *testing.T) {
+	w := newWorld(t)
+	alice, bob := w.link("alice"), w.link("bob")
+	w.deliver = func(_ *device, in Incoming) []Incoming {
+		in.Kind = KindControl
+		return []Incoming{in}
+	}
+	alice.send("bob", "disguised")
+	w.deliver = nil
+	alice.send("bob", "honest")
+	bob.expect("encrypted honest")
+}

@@ -31,6 +31,10 @@ type peerRecord struct {
 	// Verified means that the safety number was compared. Changed means that it has changed since.
 	Verified, Changed bool
 	Devices           []deviceRecord // without this one
+	// Earlier has the messages from before Key, unless that is the first.
+	Earlier *written `json:",omitempty"`
+	// Authors are the identities of the devices that could change all of them before the reset.
+	Authors [][]byte `json:",omitempty"`
 }
 
 type deviceRecord struct {
@@ -86,6 +90,7 @@ func (p peerRecord) device(id uint32) (deviceRecord, bool) {
 type directory struct {
 	env      *env
 	account  *ownAccount
+	admins   *admins
 	backlog  *backlog
 	resender *resender
 	inbox    *inbox
@@ -339,6 +344,12 @@ func checkDevice(l listedDevice, known deviceRecord) deviceRecord {
 func (dr *directory) encrypts(user string) bool {
 	p := dr.peer(user)
 	return p.Key != nil || dr.lookup(user).hadKeys || p.hasIdentity()
+}
+
+// overLimit reports whether the daily limit of lookups has refused a user who is not known to have keys.
+func (dr *directory) overLimit(user string) bool {
+	f := dr.lookup(user).failure
+	return f != nil && f.Code == "rate_limited" && !dr.encrypts(user)
 }
 
 // lookupFailed returns a refusal if the directory did not list the devices of one of the users.

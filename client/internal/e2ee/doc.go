@@ -33,7 +33,7 @@
 // out as Unreadable. If it arrives after that, it comes out once more, with Replaces set.
 //
 // The SDK calls Drained when the backlog has been passed to Receive, and Offline when a connection
-// ends. It passes each read mark through ReadLimit.
+// ends. It passes each read mark through ReadLimit, and each welcome's rule to SetForbidden.
 //
 // # Parts
 //
@@ -43,6 +43,8 @@
 //	env         env.go                  the clock, the records, calls and effects
 //	ownAccount  account.go              the device's keys and the account key
 //	directory   directory.go, pins.go   users' devices and pinned account keys
+//	            authors.go              which messages a new account key may change
+//	admins      admins.go, demotions.go who may delete others' messages in a group
 //	sessions    sessions.go             Olm sessions and claims of prekeys
 //	groups      group.go, groupsend.go  members, epochs and this device's sender keys
 //	senderKeys  senderkeys.go           other devices' sender keys, and the keys of status posts

@@ -26,7 +26,7 @@ func (en *env) waitUntil(t time.Time) Sealed {
 }
 
 // failure is why a call has failed.
-type failure struct{ Code, Detail string }
+type failure struct{ Code, Reason, Detail string }
 
 // call makes a request. done gets nil if it succeeded and its answer was decoded into answer.
 func (en *env) call(method, path string, request, answer any, done func(*failure)) {

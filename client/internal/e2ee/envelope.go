@@ -58,9 +58,10 @@ type header struct {
 	To  Conversation `json:"to"`
 	For Address      `json:"for,omitzero"`
 
-	ID      string `json:"id,omitempty"`
-	Kind    int32  `json:"kind,omitempty"`
-	ReplyTo string `json:"replyTo,omitempty"`
+	ID       string   `json:"id,omitempty"`
+	Kind     int32    `json:"kind,omitempty"`
+	ReplyTo  string   `json:"replyTo,omitempty"`
+	Mentions []string `json:"mentions,omitempty"`
 	// Number grows with each message of a device.
 	Number uint64 `json:"n,omitempty"`
 
@@ -84,22 +85,25 @@ type control struct {
 	// Request asks for messages again, by id. Without ids it only starts a new session.
 	Request *[]string `json:"request,omitempty"`
 	Report  *report   `json:"report,omitempty"`
-	// Added is the only field of a control in a group: the sender has added these members.
-	Added []string `json:"added,omitempty"`
+	// These are the only fields of a control in a group: the sender has added members, or made one an admin.
+	Added      []string `json:"added,omitempty"`
+	Promoted   string   `json:"promoted,omitempty"`
+	PromotedAt int64    `json:"promotedAt,omitempty"` // Unix milliseconds
 
 	// Help counts only from a device of the same user.
 	Help *help `json:"help,omitempty"`
 
 	// These count only from an approved device of the same user.
-	WantAccountKey bool            `json:"wantAccountKey,omitempty"`
-	Forwarded      []forwardedKey  `json:"forwarded,omitempty"`
-	Excluded       *exclusion      `json:"excluded,omitempty"`
-	Contacts       map[string]bool `json:"contacts,omitempty"` // added or removed
-	Shared         []byte          `json:"shared,omitempty"`
-	Pins           map[string]pin  `json:"pins,omitempty"`
-	Groups         []string        `json:"groups,omitempty"`
-	AccountKey     []byte          `json:"accountKey,omitempty"`
-	History        []byte          `json:"history,omitempty"`
+	WantAccountKey bool                `json:"wantAccountKey,omitempty"`
+	Forwarded      []forwardedKey      `json:"forwarded,omitempty"`
+	Excluded       *exclusion          `json:"excluded,omitempty"`
+	Contacts       map[string]bool     `json:"contacts,omitempty"` // added or removed
+	Shared         []byte              `json:"shared,omitempty"`
+	Pins           map[string]pin      `json:"pins,omitempty"`
+	Groups         []string            `json:"groups,omitempty"`
+	Admins         map[string][]string `json:"admins,omitempty"` // by group
+	AccountKey     []byte              `json:"accountKey,omitempty"`
+	History        []byte              `json:"history,omitempty"`
 }
 
 // plaintext is the header as one line of JSON, then the payload.

@@ -30,6 +30,9 @@ type groupState struct {
 	// The server's answer.
 	channel, flagged bool
 	epoch            uint64
+	admins           []string
+
+	drafts []string // the ids of the latest messages that had drafts
 
 	flagFailure *failure
 	// checked is the revision at which every member's devices were last known to have our sender key,
@@ -43,11 +46,13 @@ type groupState struct {
 type groups struct {
 	env       *env
 	account   *ownAccount
+	admins    *admins
 	directory *directory
 	sessions  *sessions
 	rosters   *rosters
 	backlog   *backlog
 	sent      *sentLog
+	inbox     *inbox
 
 	states    map[string]*groupState
 	unflagged []string // encrypted groups that the server may take for plain ones
@@ -72,6 +77,9 @@ func (gs *groups) load() {
 		gs.env.store.delete(key)
 	}
 	for _, id := range gs.encrypted() {
+		if _, pinned := gs.admins.record(id); !pinned {
+			gs.admins.lookUp(id)
+		}
 		g := gs.record(id)
 		if gs.env.store.put(prefixGroup+id, g); !g.Flagged {
 			gs.unflagged = append(gs.unflagged, id)
@@ -90,6 +98,7 @@ func (gs *groups) markEncrypted(group string) {
 		gs.env.store.put(prefixGroup+group, groupRecord{Encrypted: true})
 		gs.state(group).checked = 0
 		gs.unflagged = append(gs.unflagged, group)
+		gs.admins.lookUp(group)
 		gs.env.secrets++
 	}
 }
@@ -248,6 +257,7 @@ type listedGroup struct {
 // listedMember is a member, with the epoch at which it joined or its devices last changed.
 type listedMember struct {
 	User  string
+	Role  string
 	Epoch uint64 `json:",string"`
 }
 
@@ -265,7 +275,9 @@ func (gs *groups) listMembers(id string, state *groupState) {
 		state.busy, state.asked, state.answeredAt, state.failure = false, asked, gs.env.now(), f
 		if f == nil && !state.channel {
 			gs.update(id, group, members)
+			gs.admins.learn(id)
 		}
+		gs.inbox.retry(func(e *entry) bool { return e.checking })
 	}
 	var page func(after string)
 	page = func(after string) {
@@ -301,7 +313,11 @@ func (gs *groups) update(id string, group listedGroup, listed []listedMember) {
 	state := gs.state(id)
 	all := group.Epoch < state.epoch || group.Encrypted && !state.flagged
 	old, members, now := gs.members(id), map[string]uint64{}, gs.env.tick()
+	state.admins = nil
 	for _, member := range listed {
+		if member.Role == "OWNER" || member.Role == "ADMIN" {
+			state.admins = append(state.admins, member.User)
+		}
 		if members[member.User] = old[member.User]; members[member.User] == 0 {
 			members[member.User] = now
 		}

@@ -30,6 +30,8 @@ type entry struct {
 	Requests int // made as an approved device
 	// Reported means that its sender was told that this user cannot read it.
 	Reported bool `json:",omitempty"`
+	// Backdated means that a much later message of the conversation had arrived before it.
+	Backdated bool `json:",omitempty"`
 
 	since     time.Time     // when this run of the program began to wait for it
 	hold      time.Duration // for how long it then holds up its conversation
@@ -47,6 +49,7 @@ func (e *entry) finish(item *Item) {
 type inbox struct {
 	env        *env
 	account    *ownAccount
+	admins     *admins
 	directory  *directory
 	sessions   *sessions
 	groups     *groups
@@ -130,7 +133,7 @@ func unreadable(e *entry) *Item {
 		return nil
 	}
 	in := e.In
-	in.ReplyTo, in.Payload = "", nil
+	in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = "", nil, nil, ""
 	return &Item{Entry: &in, Protection: Unreadable}
 }
 

@@ -16,6 +16,7 @@ type Machine struct {
 	groups     groups
 	senderKeys senderKeys
 	rosters    rosters
+	admins     admins
 	siblings   siblings
 	backlog    backlog
 	sender     sender
@@ -34,7 +35,7 @@ func newMachine(self Address, now func() time.Time) *Machine {
 	m.env = env{self: self, now: now, secrets: 1, calls: map[uint64]func(int, []byte){}}
 	m.account = ownAccount{env: &m.env, directory: &m.directory, groups: &m.groups, sent: &m.sent, inbox: &m.inbox, ready: &m.ready}
 	m.directory = directory{
-		env: &m.env, account: &m.account, backlog: &m.backlog, resender: &m.resender, inbox: &m.inbox, ready: &m.ready,
+		env: &m.env, account: &m.account, admins: &m.admins, backlog: &m.backlog, resender: &m.resender, inbox: &m.inbox, ready: &m.ready,
 		lookups: map[string]*lookup{}, revision: 1,
 	}
 	m.sessions = sessions{
@@ -42,13 +43,14 @@ func newMachine(self Address, now func() time.Time) *Machine {
 		run: binary.BigEndian.Uint64(newSeed()) | 1, claims: map[peerSession]*claim{},
 	}
 	m.groups = groups{
-		env: &m.env, account: &m.account, directory: &m.directory, sessions: &m.sessions, rosters: &m.rosters, backlog: &m.backlog,
-		sent: &m.sent, states: map[string]*groupState{},
+		env: &m.env, account: &m.account, admins: &m.admins, directory: &m.directory, sessions: &m.sessions, rosters: &m.rosters, backlog: &m.backlog,
+		sent: &m.sent, inbox: &m.inbox, states: map[string]*groupState{},
 	}
 	m.senderKeys = senderKeys{env: &m.env, directory: &m.directory, inbox: &m.inbox}
 	m.rosters = rosters{env: &m.env, groups: &m.groups, ready: &m.ready}
+	m.admins = admins{env: &m.env, account: &m.account, backlog: &m.backlog, directory: &m.directory, groups: &m.groups, rosters: &m.rosters}
 	m.siblings = siblings{
-		env: &m.env, account: &m.account, directory: &m.directory, groups: &m.groups, senderKeys: &m.senderKeys, rosters: &m.rosters,
+		env: &m.env, account: &m.account, admins: &m.admins, directory: &m.directory, groups: &m.groups, senderKeys: &m.senderKeys, rosters: &m.rosters,
 		sent: &m.sent, resender: &m.resender, ready: &m.ready,
 	}
 	m.backlog = backlog{env: &m.env, account: &m.account, directory: &m.directory}
@@ -62,7 +64,7 @@ func newMachine(self Address, now func() time.Time) *Machine {
 		sent: &m.sent, inbox: &m.inbox, ready: &m.ready,
 	}
 	m.inbox = inbox{
-		env: &m.env, account: &m.account, directory: &m.directory, sessions: &m.sessions, groups: &m.groups, senderKeys: &m.senderKeys,
+		env: &m.env, account: &m.account, admins: &m.admins, directory: &m.directory, sessions: &m.sessions, groups: &m.groups, senderKeys: &m.senderKeys,
 		rosters: &m.rosters, siblings: &m.siblings, backlog: &m.backlog, resender: &m.resender, repairer: &m.repairer, ready: &m.ready,
 	}
 	m.repairer = repairer{
@@ -89,6 +91,9 @@ func Open(self Address, records []Record, now func() time.Time) (*Machine, error
 	m.sent.load()
 	m.ready.keys = m.env.store.keys(prefixReady)
 	m.inbox.load()
+	for _, key := range m.env.store.keys(prefixRemoval) {
+		m.env.remove(key)
+	}
 	return m, nil
 }
 
@@ -101,6 +106,7 @@ func (m *Machine) Flush() Effects {
 	wake := earlier(m.inbox.release(), m.resender.reportUnconfirmed())
 	m.sweep()
 	m.groups.flagNext()
+	m.admins.lookUpNext()
 	m.directory.startLookups()
 	m.sessions.startClaims()
 
@@ -124,7 +130,7 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// Answer passes the final answer to a Call. The body of a refusal has its "code" and "detail".
+// Answer passes the final answer to a Call. The body of a refusal has its "code", "reason" and "detail".
 func (m *Machine) Answer(id uint64, status int, body []byte) {
 	if handle, ok := m.env.calls[id]; ok {
 		delete(m.env.calls, id)

@@ -13,9 +13,10 @@ type pin struct {
 	Key      []byte `json:"key"`
 	Verified bool   `json:"verified,omitempty"`
 	Changed  bool   `json:"changed,omitempty"`
+	Earlier  int64  `json:"earlier,omitempty"` // the end of peerRecord.Earlier
 }
 
-func (p peerRecord) pin() pin { return pin{p.Key, p.Verified, p.Changed} }
+func (p peerRecord) pin() pin { return pin{p.Key, p.Verified, p.Changed, p.Earlier.end()} }
 
 func (dr *directory) pins() map[string]pin {
 	pins := map[string]pin{}
@@ -42,6 +43,9 @@ func (dr *directory) takePins(pins map[string]pin) {
 			p.Key, p.Since = given.Key, dr.env.tick()
 			dr.invalidate(user)
 		}
+		if p.Earlier == nil && given.Earlier != 0 {
+			p.Earlier = &written{Before: given.Earlier}
+		}
 		p.Verified, p.Changed = given.Verified, given.Changed
 		dr.savePeer(user, p)
 	}
@@ -51,6 +55,8 @@ func (dr *directory) takePins(pins map[string]pin) {
 func (dr *directory) pinKey(user string, p *peerRecord, key []byte) {
 	if p.Key != nil {
 		dr.ready.notify(Notice{Type: KeyChanged, User: user})
+		p.Authors, p.Earlier = dr.peer(user).authors(), dr.writtenSoFar(user)
+		dr.admins.keyChanged(user)
 	}
 	if p.Key != nil || p.Since == 0 {
 		p.Since = dr.env.tick()

@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -46,6 +47,13 @@ func (m *Machine) Prepare(c Conversation) Sealed { return m.sender.prepare(targe
 
 // prepare decides whether to encrypt.
 func (sn *sender) prepare(t target, s stage) Sealed {
+	if sn.env.forbidden() && !t.internal {
+		return sn.prepareForbidden(t)
+	}
+	return sn.prepareAllowed(t, s)
+}
+
+func (sn *sender) prepareAllowed(t target, s stage) Sealed {
 	if !sn.account.setUp() {
 		return Sealed{Wait: true}
 	}
@@ -88,11 +96,11 @@ func keyChanged(user string) Sealed {
 	return refused(ReasonKeyChanged, "the safety number with "+user+" has changed since you verified it: verify or accept the new one")
 }
 
-// refusal keeps the server's code where a plain send would have got the same.
+// refusal keeps the server's code and reason where a plain send would have got the same.
 func (f *failure) refusal(what string) Sealed {
 	sealed := refused(ReasonFailed, "nothing was sent, because "+what+": "+f.Detail)
 	if f.Code == "invalid_argument" || f.Code == "permission_denied" {
-		sealed.Refusal.Code = f.Code
+		sealed.Refusal.Code, sealed.Refusal.Reason = f.Code, cmp.Or(f.Reason, ReasonFailed)
 	}
 	return sealed
 }

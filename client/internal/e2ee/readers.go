@@ -109,12 +109,19 @@ func (ro *rosters) groupEvent(group string, c MemberChange) {
 // the device announces whom it has added.
 func (m *Machine) GroupChanged(group string, c MemberChange) {
 	m.rosters.groupEvent(group, c)
-	if c.Created || len(c.Added) == 0 || !m.groups.record(group).Encrypted {
+	if !c.Created && len(c.Added) > 0 {
+		m.announce(group, control{Added: c.Added})
+	}
+}
+
+func (m *Machine) announce(group string, c control) {
+	if !m.groups.record(group).Encrypted {
 		return
 	}
+	m.admins.announced(group, m.env.self.User, c, m.env.now())
 	m.rosters.announced(group, m.env.self.User, c.Added)
 	// Released clients cannot read a control in a group, and must not ask for it.
-	m.sent.sendInternal(sentRecord{To: Conversation{Group: group}, Repair: true, Payload: toJSON(control{Added: c.Added})})
+	m.sent.sendInternal(sentRecord{To: Conversation{Group: group}, Repair: true, Payload: toJSON(c)})
 }
 
 // announced takes a member's word that it has added the users.

@@ -1,9 +1,11 @@
 package e2ee
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 )
 
 // Receive takes a mailbox entry. It returns false for one that the SDK can deliver as it is.
@@ -13,14 +15,18 @@ func (ib *inbox) receive(in Incoming) bool {
 	ib.backlog.heardAt = ib.env.now()
 	if in.GroupEvent {
 		ib.rosters.groupEvent(in.Conversation.Group, in.Members)
+		ib.admins.groupEvent(in.Conversation.Group, in.Members)
 	}
 	kind, _, _ := parseEnvelope(in.Payload)
-	sealed := !in.GroupEvent && (in.Kind == KindEncrypted || in.Kind == KindControl && (kind != 0 || ib.forOtherDevices(in)))
+	sealed := ib.isSealed(in)
 	if sealed && kind != 0 && in.Conversation.Group != "" {
 		ib.groups.markEncrypted(in.Conversation.Group) // even a forgery can only cause more encryption
 	}
 	protection := Plain
 	if !sealed && !in.GroupEvent && ib.isEncrypted(in.Conversation) {
+		if in.RemovedBy != "" {
+			return true // the server removes only its own copies
+		}
 		protection = Downgraded
 		if _, known := ib.directory.peer(in.From.User).device(in.From.Device); !known && in.From.Device != 0 {
 			ib.directory.invalidate(in.From.User)
@@ -34,6 +40,7 @@ func (ib *inbox) receive(in Incoming) bool {
 	e := &entry{In: in, Tick: ib.env.tick(), Arrived: ib.env.now(), since: ib.env.now(), changed: true}
 	ib.waiting = append(ib.waiting, e)
 	if sealed {
+		e.Backdated = ib.env.noteTime(in)
 		e.loadNumbers(&ib.env.store)
 		ib.attempt(e)
 	} else {
@@ -43,6 +50,11 @@ func (ib *inbox) receive(in Incoming) bool {
 	return true
 }
 
+func (ib *inbox) isSealed(in Incoming) bool {
+	kind, _, _ := parseEnvelope(in.Payload)
+	return !in.GroupEvent && (in.Kind == KindEncrypted || in.Kind == KindControl && (kind != 0 || ib.forOtherDevices(in)))
+}
+
 // forOtherDevices reports whether a message had only payloads for the devices before this one.
 // Released clients send nothing else.
 func (ib *inbox) forOtherDevices(in Incoming) bool {
@@ -50,10 +62,9 @@ func (ib *inbox) forOtherDevices(in Incoming) bool {
 }
 
 func (ib *inbox) isEncrypted(c Conversation) bool {
-	if c.Group != "" {
-		return ib.groups.record(c.Group).Encrypted
-	}
-	return ib.directory.peer(c.User).Key != nil
+	// Apps key a conversation by its id alone, so the server must gain nothing by putting it in the other field.
+	id := cmp.Or(c.Group, c.User)
+	return (ib.groups.record(id).Encrypted || ib.directory.peer(id).Key != nil) && !ib.env.plaintextAllowed(c)
 }
 
 // retry attempts the chosen entries again, in order.
@@ -115,7 +126,7 @@ func (ib *inbox) attempt(e *entry) {
 	}
 
 	protection, known := ib.directory.judge(in.From, d.signer, e.Tick)
-	if !known {
+	if !known || protection == Encrypted && d.deletesInGroup() && !ib.groups.listed(d.header.To.Group) {
 		e.checking = true
 		return
 	}
@@ -164,32 +175,49 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 	if protection == Encrypted {
 		first.useNumber(&ib.env.store, h.Number)
 		ib.directory.learn(h, conversation)
+		ib.directory.vouch(h.From.User, d.certified)
 	}
 	if h.Control {
 		var c control
 		if json.Unmarshal(d.payload, &c) == nil {
-			ib.control(d, protection, c)
+			ib.control(d, protection, c, carrier.Arrived)
 		}
 		return
 	}
 	in := first.In
+	if in.Kind == KindControl && h.Kind != KindControl { // disguised as a key, it has passed the server's rules
+		return
+	}
 	if protection == Encrypted && in.Kind == KindEncrypted {
 		ib.read.add(&ib.env.store, in)
+	}
+	if protection == Encrypted && h.Kind != KindControl {
+		ib.directory.noteWritten(h.From.User, h.ID)
 	}
 	// The sender cannot tell this device's ack from that of one that is not approved.
 	if reported || slices.Contains(h.Confirm, ib.env.self.User) || h.Resent || in.Kind == KindEncrypted && ib.directory.peer(ib.env.self.User).hasUnapproved() {
 		ib.repairer.confirm(originOf(in), h.ID, reported)
 	}
-	in.Kind, in.ReplyTo, in.Payload = h.Kind, h.ReplyTo, d.payload
+	in.Kind, in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = h.Kind, h.ReplyTo, d.payload, h.Mentions, ""
+	if protection == Encrypted && d.deletesInGroup() && ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) {
+		in.RemovedBy = h.From.User
+	} else if ib.directory.changesEarlierKey(d) {
+		protection = Unverified
+	}
+	// An application's JSON parser may accept more than this one.
+	if first.Backdated && h.Kind == KindControl && (hasBody(d.payload, "timer") || !json.Valid(d.payload)) {
+		protection = Unverified
+	}
 	first.finish(&Item{Entry: &in, Protection: protection})
 }
 
 // control carries out a message of another machine.
-func (ib *inbox) control(d decrypted, protection Protection, c control) {
+func (ib *inbox) control(d decrypted, protection Protection, c control, arrived time.Time) {
 	from, approved := d.header.From, protection == Encrypted
 	if group := d.header.To.Group; group != "" {
 		if approved {
 			ib.rosters.announced(group, from.User, c.Added)
+			ib.admins.announced(group, from.User, c, arrived)
 		}
 		return
 	}

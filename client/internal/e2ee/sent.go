@@ -22,6 +22,7 @@ type sentRecord struct {
 	Kind     int32
 	ReplyTo  string `json:",omitempty"`
 	Payload  []byte
+	Mentions []string `json:",omitempty"`
 	Number   uint64
 	SealedAt uint64 // the tick of its last encryption, or at which it was queued
 	Expires  time.Time

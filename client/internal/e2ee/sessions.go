@@ -210,6 +210,7 @@ type decrypted struct {
 	header     header
 	payload    []byte
 	signer     []byte // the account key that signed the sending device
+	certified  []byte // that device's identity, if it has shown the certificate itself in an Olm message
 	newSession bool
 	blocked    bool // the user has blocked its sender, so only reports and what concerns groups count
 	commit     func()
@@ -243,6 +244,8 @@ func (ss *sessions) decryptFrom(from Address, kind byte, ciphertext []byte) (d d
 		if known, _ := ss.directory.peer(from.User).device(from.Device); bytes.Equal(known.Identity, h.Identity) {
 			d.signer = known.Signer
 		}
+	} else {
+		d.certified = h.Identity
 	}
 	d.commit = func() {
 		if !d.newSession {

@@ -26,6 +26,7 @@ func added(users []string) map[string]bool {
 type siblings struct {
 	env        *env
 	account    *ownAccount
+	admins     *admins
 	directory  *directory
 	groups     *groups
 	senderKeys *senderKeys
@@ -48,6 +49,10 @@ func (sb *siblings) tell(c control) {
 // cannot send before it knows what is encrypted.
 func (sb *siblings) handOver(device uint32) {
 	send := func(c control) { sb.sent.sendControl(sb.env.self.User, []uint32{device}, c) }
+	// Admins go before keys, so that an admin whose key turns out to have changed loses its reach.
+	for groups := range slices.Chunk(sb.groups.encrypted(), groupsPerMessage) {
+		send(control{Admins: sb.admins.pins(groups)})
+	}
 	all := sb.directory.pins()
 	for users := range slices.Chunk(slices.Sorted(maps.Keys(all)), pinsPerMessage) {
 		pins := map[string]pin{}
@@ -69,6 +74,7 @@ func (sb *siblings) handOver(device uint32) {
 
 // fromOwnDevice carries out a control message of an approved device of this user.
 func (sb *siblings) fromOwnDevice(device uint32, c control) {
+	sb.admins.takePins(c.Admins)
 	sb.directory.takePins(c.Pins)
 	for _, group := range c.Groups {
 		sb.groups.markEncrypted(group)
@@ -122,10 +128,11 @@ func (m *Machine) Shared() [][]byte {
 
 // secrets is what a user needs to go on after losing every device. It has no ratchet state.
 type secrets struct {
-	AccountKey []byte         `json:"accountKey"`
-	Pins       map[string]pin `json:"pins,omitempty"`
-	Groups     []string       `json:"groups,omitempty"`
-	Contacts   []string       `json:"contacts,omitempty"`
+	AccountKey []byte              `json:"accountKey"`
+	Pins       map[string]pin      `json:"pins,omitempty"`
+	Groups     []string            `json:"groups,omitempty"`
+	Admins     map[string][]string `json:"admins,omitempty"`
+	Contacts   []string            `json:"contacts,omitempty"`
 }
 
 // Secrets returns what the vault must keep, or nil if this device is not approved. It keeps the pins
@@ -134,9 +141,10 @@ func (m *Machine) Secrets(stored []byte) []byte {
 	if m.account.Seed == nil {
 		return nil
 	}
-	s := secrets{Pins: map[string]pin{}}
+	s := secrets{Pins: map[string]pin{}, Admins: map[string][]string{}}
 	_ = json.Unmarshal(stored, &s) // there may be none
 	maps.Copy(s.Pins, m.directory.pins())
+	maps.Copy(s.Admins, m.admins.pins(m.groups.encrypted()))
 	s.AccountKey, s.Contacts = m.account.Seed, m.rosters.acceptedContacts()
 	s.Groups = slices.Compact(slices.Sorted(slices.Values(append(s.Groups, m.groups.encrypted()...))))
 	return toJSON(s)
@@ -152,11 +160,12 @@ func (m *Machine) Restore(stored []byte) error {
 	if json.Unmarshal(stored, &s) != nil || len(s.AccountKey) != ed25519.SeedSize {
 		return &Refusal{Reason: ReasonFailed, Message: "the vault has no valid account key"}
 	}
+	m.directory.restoreEarlier(s.Pins)
 	if m.account.Seed != nil { // what this device has verified is newer
 		maps.DeleteFunc(s.Pins, func(user string, _ pin) bool { return m.directory.peer(user).Verified })
 	}
 	maps.DeleteFunc(s.Pins, func(user string, p pin) bool { return m.directory.peer(user).Key != nil && !p.Verified && !p.Changed })
-	m.siblings.fromOwnDevice(m.env.self.Device, control{Pins: s.Pins, Groups: s.Groups, Contacts: added(s.Contacts)})
+	m.siblings.fromOwnDevice(m.env.self.Device, control{Pins: s.Pins, Groups: s.Groups, Admins: s.Admins, Contacts: added(s.Contacts)})
 
 	key, devices := publicKey(s.AccountKey), m.directory.peer(m.env.self.User).Devices
 	ours := slices.ContainsFunc(devices, func(d deviceRecord) bool { return bytes.Equal(d.Signer, key) })

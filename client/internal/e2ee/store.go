@@ -16,6 +16,8 @@ const (
 	keyCounter       = "counter"  // the last tick
 	keyAudience      = "audience" // the Source of each contact
 	keyShared        = "shared"   // the last value of Share
+	keyForbidden     = "forbid"   // true while the server forbids encryption
+	prefixPlaintext  = "plain/"   // + conversation: true once the user has agreed to that
 	prefixPeer       = "peer/"    // + user: peerRecord
 	prefixSessions   = "olm/"     // + address: sessionsRecord
 	prefixLast       = "last/"    // + address/conversation: the highest number of a message
@@ -23,6 +25,11 @@ const (
 	prefixGroup      = "group/"   // + group: groupRecord
 	prefixMembers    = "members/" // + group: the tick at which each member was first seen
 	prefixRoster     = "roster/"  // + group: rosterRecord
+	prefixAdmins     = "admins/"  // + group: adminsRecord
+	prefixRemoval    = "remove/"  // + id of a deletion: the path of its target
+	prefixNewest     = "newest/"  // + user or group: about the time of the newest message
+	prefixDemoted    = "demoted/" // + group: demotions
+	prefixWritten    = "written/" // + user: written
 	prefixSenderKeys = "key/"     // + address/group/session id: senderKeyRecord
 	prefixReports    = "report/"  // + id/user: reportRecord
 	prefixRead       = "read/"    // + slot: readRecord

@@ -30,11 +30,12 @@ func (c Conversation) String() string { return c.User + ":" + c.Group }
 
 // Outgoing is a message in the outbox.
 type Outgoing struct {
-	ID      string       `json:"id"`
-	To      Conversation `json:"to"`
-	Kind    int32        `json:"kind"`
-	ReplyTo string       `json:"replyTo,omitempty"`
-	Payload []byte       `json:"payload,omitempty"`
+	ID       string       `json:"id"`
+	To       Conversation `json:"to"`
+	Kind     int32        `json:"kind"`
+	ReplyTo  string       `json:"replyTo,omitempty"`
+	Payload  []byte       `json:"payload,omitempty"`
+	Mentions []string     `json:"mentions,omitempty"`
 	// TTLMs is the message's time to live, if it has one. It is not sent again after that.
 	TTLMs int64 `json:"ttlMs,omitempty"`
 }
@@ -47,11 +48,13 @@ type Sealed struct {
 	// Epoch is the group's epoch that the send must name, encrypted or not. It is 0 if there is none.
 	Epoch uint64 `json:"epoch,string,omitempty"`
 	// If Encrypted is false, the original is transmitted unchanged. Otherwise the fields below
-	// replace its own, and it has no reply_to.
+	// replace its own.
 	Encrypted bool            `json:"encrypted,omitempty"`
 	Kind      int32           `json:"kind,omitempty"`
 	Payload   []byte          `json:"payload,omitempty"`
 	Payloads  []DevicePayload `json:"payloads,omitempty"`
+	// ReplyTo is set only for an edit, so that the server can remove it with its target.
+	ReplyTo string `json:"replyTo,omitempty"`
 	// Silent means that the message must not cause a push notification.
 	Silent bool `json:"silent,omitempty"`
 }
@@ -80,6 +83,7 @@ const (
 	ReasonFailed       = "encryption_failed"
 	ReasonNoReader     = "no_readable_device"
 	ReasonCannotResend = "cannot_resend"
+	ReasonForbidden    = "encrypt"
 )
 
 func refused(reason, message string) Sealed {
@@ -98,6 +102,12 @@ type Incoming struct {
 	Kind         int32        `json:"kind,omitempty"`
 	ReplyTo      string       `json:"replyTo,omitempty"`
 	Payload      []byte       `json:"payload,omitempty"`
+	Mentions     []string     `json:"mentions,omitempty"`
+	// RemovedBy is the server's word in plaintext. In an encrypted deletion it is the sender, if that is
+	// an admin who may delete the target.
+	RemovedBy string `json:"removedBy,omitempty"`
+	// TimeMs is the server's time of a message, in Unix milliseconds.
+	TimeMs int64 `json:"timeMs,omitempty"`
 	// Frame is whatever else the SDK needs for its event, such as the time.
 	Frame []byte `json:"frame,omitempty"`
 }
@@ -107,6 +117,8 @@ type MemberChange struct {
 	Created bool     `json:"created,omitempty"`
 	Added   []string `json:"added,omitempty"`
 	Removed []string `json:"removed,omitempty"`
+	// Demoted are those whose new role is that of a member.
+	Demoted []string `json:"demoted,omitempty"`
 }
 
 // Protection tells an application how far to trust a message.

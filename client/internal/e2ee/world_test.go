@@ -24,6 +24,7 @@ type world struct {
 	epochs  map[string]uint64 // by group, and by group/member
 	flagged map[string]bool   // the groups whose field "encrypted" is set
 	hadKeys map[string]bool
+	roles   map[string]string // by user, in all groups
 	vaults  map[string]bool
 	blocks  map[[2]string]bool    // who has blocked whom
 	kept    map[string][]Incoming // for users without a device
@@ -362,7 +363,7 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 	default:
 		var members []listedMember
 		for _, user := range w.groups[parts[3]] {
-			members = append(members, listedMember{user, w.epochs[parts[3]+"/"+user]})
+			members = append(members, listedMember{user, w.roles[user], w.epochs[parts[3]+"/"+user]})
 		}
 		return 200, map[string]any{"members": members, "end": true}
 	}

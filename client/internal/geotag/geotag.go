@@ -1,5 +1,5 @@
-// Package geotag removes the metadata, and with it the location, from photos and videos that the
-// SDK cannot decode: HEIC, AVIF, MP4, 3GP and QuickTime, which all consist of boxes.
+// Package geotag removes the metadata, and with it the location, from photos and recordings that the
+// SDK cannot decode: HEIC, AVIF, MP4, M4A, 3GP and QuickTime, which all consist of boxes.
 //
 // Metadata is overwritten while the file is read. Every offset in the file therefore stays
 // valid, and a video is never held in memory.
@@ -20,11 +20,14 @@ var ErrCannotStrip = errors.New("the file's metadata cannot be removed")
 // otherPhotos begin TIFF and the raw formats based on it, Fujifilm's raw format, JPEG XL, JPEG 2000 and Photoshop's files.
 var otherPhotos = []string{"II*\x00", "MM\x00*", "II+\x00", "MM\x00+", "IIRO", "IIU\x00", "FUJIFILMCCD", "\x00\x00\x00\x0cJXL ", "\x00\x00\x00\x0cjP  ", "8BPS"}
 
-const (
-	matroska = "\x1a\x45\xdf\xa3" // and WebM
-	// tagBytes at either end of a Matroska file are searched for a location's tag.
-	tagBytes = 64 << 10
-)
+// taggedRecordings begin Matroska and WebM, MP3 and AAC, Ogg, FLAC, WAV, AIFF, CAF, Windows Media and Flash video.
+var taggedRecordings = []string{"\x1a\x45\xdf\xa3", "ID3", "OggS", "fLaC", "RIFF", "RF64", "BW64", "FORM", "caff", "\x30\x26\xb2\x75", "FLV\x01"}
+
+// locationTags are too long to occur in compressed data by chance.
+var locationTags = []string{"LOCATION", "LATITUDE", "GPSCOORD", "GPSPOSITION"}
+
+// tagBytes at either end of a recording are searched for a location's tag.
+const tagBytes = 1 << 20
 
 // Strip returns a file of the same size without its metadata. A file of an unknown format stays as it is.
 func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
@@ -35,9 +38,10 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	case len(head) < 12:
 	case slices.ContainsFunc(otherPhotos, begins), string(head[4:]) == "ftypcrx ": // Canon's raw format
 		f.check(false)
-	case begins(matroska):
-		n := min(size, tagBytes)
-		f.check(!bytes.Contains(bytes.ToUpper(append(f.read(0, n), f.read(size-n, n)...)), []byte("LOCATION")))
+	case begins("RIFF") && string(head[8:]) == "AVI ", f.isTransportStream(): // cameras write the place between or into the frames
+		f.check(false)
+	case slices.ContainsFunc(taggedRecordings, begins):
+		f.check(!f.hasLocationTag())
 	case string(head[4:8]) == "mdat", head[0] == 0 && slices.Contains([]string{"ftyp", "moov", "wide", "free", "skip"}, string(head[4:8])):
 		f.stripBoxes()
 	}
@@ -46,6 +50,27 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 		f.check(f.blanks[i-1].to <= f.blanks[i].to)
 	}
 	return f, f.err
+}
+
+func (f *file) hasLocationTag() bool {
+	n := min(f.size, tagBytes)
+	ends := append(f.read(0, n), f.read(f.size-n, n)...)
+	text := bytes.ToUpper(bytes.ReplaceAll(ends, []byte{0}, nil)) // tags may be UTF-16
+	return slices.ContainsFunc(locationTags, func(tag string) bool { return bytes.Contains(text, []byte(tag)) })
+}
+
+// isTransportStream recognizes MPEG-TS by the first byte of its packets. AVCHD puts a time before each.
+func (f *file) isTransportStream() bool {
+	const packets, packetBytes, timeBytes, syncByte = 4, 188, 4, 0x47
+	head := f.read(0, min(f.size, packets*(timeBytes+packetBytes)))
+	return bytes.Contains(head, []byte{0}) && slices.ContainsFunc([]int{0, timeBytes}, func(prefix int) bool { // a text has no zero
+		for i := range packets {
+			if at := prefix + i*(prefix+packetBytes); at >= len(head) || head[at] != syncByte {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // file is a file and the parts of it that are overwritten. After an error, reads return nothing.

@@ -58,12 +58,17 @@ func TestPlaceGoesAndPixelsStay(t *testing.T) {
 }
 
 func TestOtherFilesAreReportedOrUnchanged(t *testing.T) {
+	for _, name := range []string{"camera.avi", "camera.mts", "memo.mp3", "memo.opus"} {
+		if _, err := stripped(t, fixture(t, name)); !errors.Is(err, ErrCannotStrip) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
 	for i, data := range [][]byte{fixture(t, "photo.tiff"), fixture(t, "place.webm"), fixture(t, "photo.heic")[:600], fixture(t, "xyz.mov")[:60]} {
 		if _, err := stripped(t, data); !errors.Is(err, ErrCannotStrip) {
 			t.Errorf("file %d: %v", i, err)
 		}
 	}
-	for i, data := range [][]byte{nil, []byte("The wide streets of Berlin"), fixture(t, "plain.webm")} {
+	for i, data := range [][]byte{nil, []byte("The wide streets of Berlin"), fixture(t, "plain.webm"), fixture(t, "plain.opus"), bytes.Repeat([]byte("G"), 1000)} {
 		if got, err := stripped(t, data); err != nil || !bytes.Equal(got, data) {
 			t.Errorf("file %d was changed: %v", i, err)
 		}

@@ -111,8 +111,10 @@ func (j *job) restore(v *manifest, key *dataKey, secrets []byte) {
 			m.setIndex(f.ID, newIndex(lines))
 		}
 	}
-	all = withReadability(m.rules(all...).apply(sorted(all)))
-	r.History, r.Messages = string(formatHistory(all)), len(all)
+	all = m.rules(all...).apply(sorted(all))
+	first := headerWithMarks(all)
+	all = withReadability(all)
+	r.History, r.Messages = first+string(formatHistory(all)[len(firstLine):]), len(all)
 	published := func() bool { return !m.device.Status().Wait }
 	j.await(deviceWait, published, func(bool) { j.finish(Result{Recovered: r}) })
 }

@@ -52,6 +52,9 @@ func newIndex(all []*line) *index {
 	for _, l := range all {
 		id := l.identity()
 		marks = append(marks, markLine(id))
+		if l.role == appMark { // no rule removes it, so it is in no span
+			continue
+		}
 		if l.role == ordinary {
 			marks = append(marks, markTarget(id.target))
 		} else if l.amends() {

@@ -79,8 +79,9 @@ func (j *job) parse() *e2ee.Refusal {
 		if !ok && j.History != "" {
 			return errBadHistory
 		}
-		j.key, j.History = random(secretSize), ""
 		j.history = slices.DeleteFunc(sorted(history), func(l *line) bool { return l.Note != "" })
+		j.history = append(j.history, headerMarks([]byte(j.History))...)
+		j.key, j.History = random(secretSize), ""
 	}
 	return nil
 }

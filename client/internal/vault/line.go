@@ -30,6 +30,8 @@ type fields struct {
 	Kind          any               `json:"kind,omitempty"` // a name, or the number of a newer kind
 	ReplyTo       string            `json:"replyTo,omitempty"`
 	Payload       []byte            `json:"payload,omitempty"`
+	Mentions      []string          `json:"mentions,omitempty"`
+	RemovedBy     string            `json:"removedBy,omitempty"`
 	Protection    e2ee.Protection   `json:"protection,omitempty"`
 	UnreadableFor []string          `json:"unreadableFor,omitempty"`
 	Note          role              `json:"note,omitempty"`
@@ -65,6 +67,8 @@ const (
 	// These say whether the user in UnreadableFor can read the message ReplyTo. canRead is final.
 	cannotRead = role(e2ee.CannotRead)
 	canRead    = role(e2ee.CanRead)
+	// appMark is a pin, a tick or the like, with the name ReplyTo and the value Order.
+	appMark role = "mark"
 )
 
 // target names the messages with one id in a conversation. The sender chooses the id, so only an
@@ -111,7 +115,7 @@ type object map[string]json.RawMessage
 func (l *line) readContent() {
 	var content, body object
 	_ = json.Unmarshal(l.Payload, &content) // other bytes are an ordinary message
-	names := slices.DeleteFunc([]string{"text", "media", "location", "contact", "reaction", "edit", "delete", "timer"}, func(name string) bool { return content[name] == nil })
+	names := slices.DeleteFunc([]string{"text", "media", "location", "contact", "reaction", "edit", "delete", "timer", "custom"}, func(name string) bool { return content[name] == nil })
 	if len(names) != 1 || json.Unmarshal(content[names[0]], &body) != nil || body == nil {
 		return
 	}
@@ -150,13 +154,13 @@ func (l *line) amends() bool {
 
 // isRule reports whether the line makes others leave. As in an app, a suspect message changes nothing.
 func (l *line) isRule() bool {
-	return l.Note != "" && !l.amends() || (l.role == deletion || l.role == timer) && (l.plain() || l.Protection == e2ee.Encrypted)
+	return l.Note != "" && l.role != appMark && !l.amends() || (l.role == deletion || l.role == timer) && (l.plain() || l.Protection == e2ee.Encrypted)
 }
 
 // emptied returns what stays of a deleted message.
 func (l *line) emptied() *line {
 	f := l.fields
-	f.Kind, f.ReplyTo = "TEXT", ""
+	f.Kind, f.ReplyTo, f.Mentions = "TEXT", "", nil
 	return newLine(f)
 }
 

@@ -41,24 +41,24 @@ func (m *Machine) Record(item e2ee.Item, time uint64) {
 	}
 	m.add(newLine(fields{
 		ID: in.ID, Conversation: in.Conversation, From: in.From, Order: number(in.Order), Time: number(time),
-		Kind: kind, ReplyTo: in.ReplyTo, Payload: in.Payload, Protection: cmp.Or(item.Protection, e2ee.Plain),
+		Kind: kind, ReplyTo: in.ReplyTo, Payload: in.Payload, Mentions: in.Mentions, RemovedBy: in.RemovedBy, Protection: cmp.Or(item.Protection, e2ee.Plain),
 	}))
 }
 
 // RecordSent is Record for a message of this device that the server has accepted.
 func (m *Machine) RecordSent(o e2ee.Outgoing, order, time uint64, encrypted bool) {
-	item := e2ee.Item{Entry: &e2ee.Incoming{ID: o.ID, From: m.self, Conversation: o.To, Order: order, Kind: o.Kind, ReplyTo: o.ReplyTo, Payload: o.Payload}}
+	item := e2ee.Item{Entry: &e2ee.Incoming{ID: o.ID, From: m.self, Conversation: o.To, Order: order, Kind: o.Kind, ReplyTo: o.ReplyTo, Payload: o.Payload, Mentions: o.Mentions}}
 	if encrypted {
 		item.Protection = e2ee.Encrypted
 	}
 	m.Record(item, time)
 }
 
-// AdoptTimer records a timer that the server has named, as a message from the group itself.
-func (m *Machine) AdoptTimer(group string, seconds uint32, time uint64) {
+// AdoptTimer records a timer that the server has named, as a message from the group or the peer.
+func (m *Machine) AdoptTimer(chat e2ee.Conversation, seconds uint32, time uint64) {
 	m.Record(e2ee.Item{Entry: &e2ee.Incoming{
-		ID: fmt.Sprintf("00000000-0000-8000-%04x-%012x", time>>48, time&(1<<48-1)), From: e2ee.Address{User: group},
-		Conversation: e2ee.Conversation{Group: group}, Kind: e2ee.KindControl, Payload: fmt.Appendf(nil, `{"timer":{"seconds":%d}}`, seconds),
+		ID: fmt.Sprintf("00000000-0000-8000-%04x-%012x", time>>48, time&(1<<48-1)), From: e2ee.Address{User: cmp.Or(chat.Group, chat.User)},
+		Conversation: chat, Kind: e2ee.KindControl, Payload: fmt.Appendf(nil, `{"timer":{"seconds":%d}}`, seconds),
 	}}, time)
 }
 

@@ -22,6 +22,9 @@ type rules struct {
 	touched map[target]bool
 }
 
+// anyAuthor stands for the user in the target of an admin's deletion. It is no user id.
+const anyAuthor = "*"
+
 func newRules(all []*line, now int64) *rules {
 	r := &rules{
 		now: now, deletions: map[identity][]*line{}, forgotten: map[target]bool{}, cleared: map[e2ee.Conversation]*line{},
@@ -32,6 +35,9 @@ func newRules(all []*line, now int64) *rules {
 		case !l.isRule():
 		case l.role == deletion:
 			id := identity{l.target(), l.From.User}
+			if l.RemovedBy != "" && l.Protection == e2ee.Encrypted {
+				id.user = anyAuthor
+			}
 			r.deletions[id] = append(r.deletions[id], l)
 		case l.role == timer:
 			r.timers[chat] = append(r.timers[chat], l)
@@ -85,9 +91,10 @@ func earliest(a, b int64) int64 {
 	return min(a, b)
 }
 
-// isDeleted reports whether l's sender has deleted the message t. Plaintext cannot delete what was encrypted.
+// isDeleted reports whether l's sender or an admin has deleted the message t. Plaintext cannot delete what was encrypted.
 func (r *rules) isDeleted(t target, l *line) bool {
-	return slices.ContainsFunc(r.deletions[identity{t, l.From.User}], func(d *line) bool { return l.plain() || !d.plain() })
+	return len(r.deletions[identity{t, anyAuthor}]) > 0 ||
+		slices.ContainsFunc(r.deletions[identity{t, l.From.User}], func(d *line) bool { return l.plain() || !d.plain() })
 }
 
 // apply returns the lines that stay. An amendment leaves only if apply has seen its target, in this
@@ -102,7 +109,7 @@ func (r *rules) apply(all []*line) []*line {
 			kept = append(kept, l)
 		}
 	}
-	return slices.DeleteFunc(kept, r.leaves)
+	return dropOldMarks(slices.DeleteFunc(kept, r.leaves))
 }
 
 func (r *rules) applyToMessage(l *line) *line {
@@ -121,7 +128,7 @@ func (r *rules) applyToMessage(l *line) *line {
 // leaves decides about a line that is not an ordinary message.
 func (r *rules) leaves(l *line) bool {
 	switch chat := l.Conversation; {
-	case l.role == ordinary:
+	case l.role == ordinary || l.role == appMark:
 		return false
 	case l.role == timer: // clearing a conversation does not turn its timer off
 		last := r.timerBefore(chat, r.clearedUpTo(chat)+1)

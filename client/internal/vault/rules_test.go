@@ -125,7 +125,7 @@ func TestAdoptedTimerAndAWrongClock(t *testing.T) {
 		phone := w.link()
 		phone.now = func() time.Time { return w.now.Add(wrong) }
 		phone.create()
-		phone.AdoptTimer("g_1", 600, 1)
+		phone.AdoptTimer(e2ee.Conversation{Group: "g_1"}, 600, 1)
 		phone.record(w.picture(e2ee.Conversation{Group: "g_1"}, mediaID(1001)))
 		for _, kept := range []bool{true, true, false} {
 			if phone.save(); slices.Contains(w.Vault.Media, mediaID(1001)) != kept {
@@ -225,4 +225,18 @@ func FuzzHistory(f *testing.F) {
 			t.Errorf("%d lines became %d", len(kept), len(again))
 		}
 	})
+}
+
+// A recovery must not bring back what an admin has removed. Only the encryption can name an admin.
+func TestAdminsDeletion(t *testing.T) {
+	for protection, stays := range map[e2ee.Protection]bool{e2ee.Encrypted: false, e2ee.Plain: true, e2ee.Downgraded: true} {
+		chat := e2ee.Conversation{Group: "g_1"}
+		all := []*line{
+			newLine(fields{ID: "1", Conversation: chat, From: e2ee.Address{User: "bob"}, Payload: []byte("spam"), Protection: e2ee.Encrypted}),
+			newLine(fields{ID: "2", Conversation: chat, From: e2ee.Address{User: "ann"}, RemovedBy: "ann", Kind: "CONTROL", ReplyTo: "1", Payload: []byte(deleteIt), Protection: protection}),
+		}
+		if got := newRules(all, 0).apply(all)[0].hasPayload; got != stays {
+			t.Errorf("after a deletion that is %s, the message stays: %v", protection, got)
+		}
+	}
 }

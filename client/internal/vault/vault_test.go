@@ -364,7 +364,7 @@ func TestUploadsArePaced(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "write testdata/vault-1.json, if there is none")
+var update = flag.Bool("update", false, "write the fixtures that testdata lacks")
 
 // The fixture is a vault as the first release wrote it. Every later one must recover it.
 func TestReleasedFormat(t *testing.T) {

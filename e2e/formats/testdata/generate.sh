@@ -1,21 +1,35 @@
 #!/bin/bash
-# Writes a fixture: generate.sh ROOKERY_BINARY OUT.tar.gz. Needs curl, jq, fallocate and GNU tar.
+# Writes a fixture: generate.sh ROOKERY_BINARY OUT.tar.gz. Needs curl, jq, python3, fallocate and GNU tar.
 #
 # The archive holds data/, a node's data directory; token, the token of bob's first
 # device; refresh, ivan's refresh token; and apikey, an API key. The first run makes checkpoints, so
 # its changes are Badger rows. The second is killed before any, so its changes are only in the Raft log.
 # Never regenerate a committed fixture with another binary.
 set -euo pipefail
-binary=$1 out=$(realpath "$2") address=127.0.0.1:${PORT:-18431}
+binary=$1 out=$(realpath "$2") address=127.0.0.1:${PORT:-18431} hook_port=${HOOK_PORT:-18433}
 work=$(mktemp -d)
-trap 'kill -9 $pid 2>/dev/null || true; rm -rf "$work"' EXIT
+trap 'kill -9 $hook $pid 2>/dev/null || true; rm -rf "$work"' EXIT
 echo "whsec_$(head -c 32 /dev/urandom | base64)" >"$work/secret"
+
+# The before-send hook replaces the text "bad" with "***".
+python3 - "$hook_port" 2>/dev/null <<'END' &
+import http.server, json, sys
+class Hook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        data = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["data"]
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(b'{"allow":true,"payload":"Kioq"}' if data.get("payload") == "YmFk" else b'{"allow":true}')
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Hook).serve_forever()
+END
+hook=$!
 
 start() { # checkpoint interval
 	# The node answers its own webhooks with 404, so their jobs wait.
 	"$binary" serve --data "$work/data" --listen "$address" --admin "$work/admin.sock" --shards 4 --loops "${LOOPS:-1}" \
 		--time-to-live 36500d --token-life 36500d --checkpoint-every "$1" --rate-login 100/100 \
 		--webhook-url "http://$address/nowhere" --webhook-secret-file "$work/secret" --webhook-events message.accepted \
+		--before-send-url "http://127.0.0.1:$hook_port/" --strangers-per-day 100 \
 		--webhook-users nina --push-allow-networks 127.0.0.2/32 >>"$work/log" 2>&1 &
 	pid=$!
 	curl -sf --retry 60 --retry-delay 1 --retry-all-errors "http://$address/readyz" >/dev/null
@@ -45,6 +59,25 @@ publish() { # token key...; the key "last" is the last resort
 timer() { # token group digit seconds
 	call "$1" POST /messages "{\"id\":\"01935b3e-6f2c-7a4e-9d1b-00000000000$3\",\"to\":{\"group\":\"$2\"},\"kind\":\"CONTROL\",\"ttl\":\"2000000000s\",
 		\"payload\":\"$(printf '{"timer":{"seconds":%d}}' "$4" | base64)\"}" >/dev/null
+}
+moderate() { # the prefix of three new users
+	local user owner member group to
+	for user in owner member outsider; do register "$1-$user"; done
+	owner=$(link "$1-owner" phone) member=$(link "$1-member" phone)
+	group=$(call "$owner" POST /groups "{\"name\":\"Strict\",\"members\":[\"$1-member\"]}" | jq -r .group)
+	call "$owner" DELETE "/groups/$group/members/$1-outsider?ban=true"
+	call "$member" PATCH "/users/$1-member" '{"privacy":{"groups":"NOBODY"}}' >/dev/null
+	call "$apikey" PUT "/server/users/$1-member/contacts/$1-outsider"
+	for to in "$1-member" "$group"; do
+		send "$owner" "$to" 1 bad
+		send "$owner" "$to" 2 hidden
+	done
+	settle
+	for to in "$1-owner" "$group"; do call "$member" DELETE "/conversations/$to/messages?id=01935b3e-6f2c-7a4e-9d1b-000000000002"; done
+	call "$member" POST /reports "{\"user\":\"$1-owner\",\"reason\":\"$1-open\",
+		\"messages\":[{\"id\":\"01935b3e-6f2c-7a4e-9d1b-000000000001\",\"payload\":\"Kioq\"}]}" >/dev/null
+	"$binary" ctl --admin "$work/admin.sock" report resolve \
+		"$(call "$member" POST /reports "{\"user\":\"$1-outsider\",\"reason\":\"$1-resolved\"}" | jq -r .id)" >/dev/null
 }
 settle() { sleep 2; } # for receipts, which follow the response, and for a checkpoint
 
@@ -140,6 +173,22 @@ if ((level >= 8)); then
 	"$binary" ctl --admin "$work/admin.sock" user ban yves >/dev/null
 fi
 
+# Level 8: history, of a direct chat with an edit and of a group.
+if ((level >= 8)); then
+	"$binary" ctl --admin "$work/admin.sock" setting set history forever >/dev/null
+	for user in zack zoe; do register $user; done
+	zack=$(link zack phone) zoe=$(link zoe phone)
+	past=$(call "$zack" POST /groups '{"name":"Past","members":["zoe"],"pastVisible":true}' | jq -r .group)
+	for to in zoe "$past"; do send "$zack" "$to" 1 "kept in Badger"; done
+	call "$zack" POST /messages '{"id":"01935b3e-6f2c-7a4e-9d1b-000000000002","to":{"user":"zoe"},"kind":"CONTROL",
+		"replyTo":"01935b3e-6f2c-7a4e-9d1b-000000000001","payload":"'"$(printf '{"edit":{"text":"edited"}}' | base64)"'"}' >/dev/null
+	ack "$zoe"
+fi
+
+# Level 8: a group ban, privacy.groups, a contact from the backend, a counted stranger, rewritten
+# messages, messages that one user has deleted from its history, reports and the audit log.
+if ((level >= 8)); then moderate badger; fi
+
 # Level 7: the record of the last backup.
 "$binary" ctl --admin "$work/admin.sock" backup --to "$work/backup" >/dev/null 2>&1
 settle
@@ -170,8 +219,10 @@ if ((level >= 8)); then
 	timer "$wendy" "$brief" 5 90
 	call "$xavier" POST /conversations/wendy/dismiss '{"orders":["3"]}'
 	send "$uma" victor a "backlog 10"
+	for to in zoe "$past"; do send "$zack" "$to" 3 "kept in the log"; done
 	send "$sybil" "$secret" 1 "encrypted in the log"
 	call "$trent" PUT /vault "{\"header\":\"$(printf %s "in the log" | base64)\"}" >/dev/null
+	moderate log
 fi
 settle
 kill -9 $pid

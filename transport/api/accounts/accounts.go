@@ -27,6 +27,8 @@ type API struct {
 	Registrar Registrar
 
 	HoldPicture func(c *rest.Call, field, picture, holder string) *nodepb.Fault // keeps its media id alive
+
+	DeletingUploads func(deleteUser rest.Handler) rest.Handler
 }
 
 func (a *API) Routes() rest.Routes {

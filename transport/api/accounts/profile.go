@@ -2,13 +2,16 @@ package accounts
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/http"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 func (a *API) ProfileRoutes() rest.Routes {
@@ -20,17 +23,20 @@ func (a *API) ProfileRoutes() rest.Routes {
 
 // profileView is a profile as its reader may see it.
 type profileView struct {
-	User     string       `json:"user"`
-	Name     string       `json:"name,omitempty"`
-	Picture  string       `json:"picture,omitempty"`
-	About    string       `json:"about,omitempty"`
-	Online   bool         `json:"online,omitempty"`
-	LastSeen *time.Time   `json:"lastSeen,omitempty"`
-	Privacy  *privacyView `json:"privacy,omitempty"` // one's own only
+	User     string          `json:"user"`
+	Name     string          `json:"name,omitempty"`
+	Picture  string          `json:"picture,omitempty"`
+	About    string          `json:"about,omitempty"`
+	Bot      bool            `json:"bot,omitempty"`
+	Data     json.RawMessage `json:"data,omitempty"`
+	Online   bool            `json:"online,omitempty"`
+	LastSeen *time.Time      `json:"lastSeen,omitempty"`
+	Privacy  *privacyView    `json:"privacy,omitempty"` // one's own only
 }
 
 type privacyView struct {
 	LastSeen string `json:"lastSeen"`
+	Groups   string `json:"groups,omitempty"`
 }
 
 // profile: GET /v1/users/{id}.
@@ -41,6 +47,9 @@ func profile(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	}
 	// Any linked device may read a profile, so check the caller's device first.
 	if _, f := c.Linked(); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.Check(rules.See, user); f != nil {
 		return rest.Reply{}, f
 	}
 	return showProfile(c, rest.Reads, user, &nodepb.Ask{
@@ -54,13 +63,16 @@ func showProfile(c *rest.Call, e rest.Effect, user string, q *nodepb.Ask) (rest.
 		return rest.Reply{}, f
 	}
 	p := v.GetProfile()
-	out := profileView{User: user, Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout(), Online: v.GetOnline()}
+	out := profileView{User: user, Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout(), Bot: p.GetBot(), Data: json.RawMessage(p.GetData()), Online: v.GetOnline()}
 	if v.GetLastSeen() != 0 && !v.GetOnline() {
 		seen := rest.FromMillis(v.GetLastSeen())
 		out.LastSeen = &seen
 	}
 	if user == c.Caller.User {
 		out.Privacy = &privacyView{LastSeen: p.GetLastSeen().String()}
+		if c.Level() >= feature.Recovery {
+			out.Privacy.Groups = p.GetGroups().String()
+		}
 	}
 	return rest.Object(http.StatusOK, out)
 }
@@ -71,19 +83,24 @@ func (a *API) patchProfile(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, f
 	}
 	var patch nodepb.PatchProfile
-	var seen *string
-	if f := c.Read(rest.Fields{"name": &patch.Name, "picture": &patch.Picture, "about": &patch.About, "privacy": rest.Fields{"lastSeen": &seen}}); f != nil {
+	var seen, groups *string
+	if f := c.Read(rest.Fields{"name": &patch.Name, "picture": &patch.Picture, "about": &patch.About, "privacy": rest.Fields{"lastSeen": &seen, "groups": &groups}}); f != nil {
 		return rest.Reply{}, f
 	}
-	if f := cmp.Or(
-		rest.AtMost("name", patch.GetName(), limits.Name),
-		rest.AtMost("picture", patch.GetPicture(), limits.Picture),
-		rest.AtMost("about", patch.GetAbout(), limits.About),
-	); f != nil {
+	if f := checkProfile(&patch); f != nil {
 		return rest.Reply{}, f
 	}
 	var f *nodepb.Fault
 	if patch.LastSeen, f = rest.Enum[storepb.Profile_Privacy]("privacy.lastSeen", seen); f != nil {
+		return rest.Reply{}, f
+	}
+	if patch.Groups, f = rest.Enum[storepb.Profile_Privacy]("privacy.groups", groups); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.Level().Require(feature.Recovery, "privacy.groups"); f != nil && patch.Groups != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.RefuseIf(cmp.Or(patch.Name, patch.Picture, patch.About) != nil, rules.EditProfile); f != nil {
 		return rest.Reply{}, f
 	}
 	if f := a.HoldPicture(c, "picture", patch.GetPicture(), c.Caller.User); f != nil {
@@ -92,4 +109,12 @@ func (a *API) patchProfile(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	q := c.OwnRequest()
 	q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &patch}
 	return showProfile(c, rest.Writes, c.Caller.User, q)
+}
+
+func checkProfile(patch *nodepb.PatchProfile) *nodepb.Fault {
+	return cmp.Or(
+		rest.AtMost("name", patch.GetName(), limits.Name),
+		rest.AtMost("picture", patch.GetPicture(), limits.Picture),
+		rest.AtMost("about", patch.GetAbout(), limits.About),
+	)
 }

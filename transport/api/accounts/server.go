@@ -2,10 +2,12 @@ package accounts
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/http"
 	"slices"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -19,29 +21,15 @@ func (a *API) ServerRoutes() rest.Routes {
 	const user, device = users + "/{id}", users + "/{id}/devices/{device}"
 	return rest.WithAPIKey(rest.Routes{
 		"GET " + users:               listUsers,
-		"PUT " + user:                forUser(a.putUser),
-		"GET " + user:                forUser(getUser),
-		"DELETE " + user:             forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}})),
-		"PUT " + user + "/ban":       forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}})),
-		"DELETE " + user + "/ban":    forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}})),
-		"POST " + user + "/devices":  forUser(a.linkFor),
-		"POST " + device + "/tokens": forUser(a.tokenFor),
-		"DELETE " + device:           forUser(unlinkFor),
+		"PUT " + user:                rest.ForUser(a.putUser),
+		"GET " + user:                rest.ForUser(getUser),
+		"DELETE " + user:             rest.ForUser(a.DeletingUploads(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}))),
+		"PUT " + user + "/ban":       rest.ForUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}})),
+		"DELETE " + user + "/ban":    rest.ForUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}})),
+		"POST " + user + "/devices":  rest.ForUser(a.linkFor),
+		"POST " + device + "/tokens": rest.ForUser(a.tokenFor),
+		"DELETE " + device:           rest.ForUser(unlinkFor),
 	})
-}
-
-// forUser makes the user in the path the caller.
-func forUser(h rest.Handler) rest.Handler {
-	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-		user, f := c.PathUser("id")
-		if f == nil {
-			f = c.ActAs("id", user)
-		}
-		if f != nil {
-			return rest.Reply{}, f
-		}
-		return h(c)
-	}
 }
 
 // operatorRequest is a request of the admin API, to the caller's actor.
@@ -79,19 +67,35 @@ func getUser(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, c.AboutCaller(f)
 	}
-	return rest.Object(http.StatusOK, admin.NewUserDetails(answer.GetUserDetails()))
+	p := answer.GetUserDetails().GetProfile()
+	return rest.Object(http.StatusOK, struct {
+		admin.UserDetails
+		Picture string          `json:"picture,omitempty"`
+		About   string          `json:"about,omitempty"`
+		Bot     bool            `json:"bot,omitempty"`
+		Data    json.RawMessage `json:"data,omitempty"`
+	}{admin.NewUserDetails(answer.GetUserDetails()), p.GetPicture(), p.GetAbout(), p.GetBot(), json.RawMessage(p.GetData())})
 }
 
 // putUser: PUT /v1/server/users/{id}. It ignores the registration mode.
 func (a *API) putUser(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	name, hash, f := a.readUser(c)
+	patch, hash, f := a.readUser(c)
+	if f == nil { // the user may not exist yet, or be banned
+		caller := c.Caller
+		c.Caller = rest.Caller{}
+		f = a.HoldPicture(c, "picture", patch.GetPicture(), caller.User)
+		c.Caller = caller
+	}
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	created, f := a.createUser(c, name, hash)
-	status := http.StatusCreated
-	if f == nil && !created {
-		status, f = http.StatusOK, updateUser(c, name, hash)
+	created, f := a.createUser(c, patch.GetName(), hash)
+	status := http.StatusOK
+	if created {
+		status, patch.Name, hash = http.StatusCreated, nil, ""
+	}
+	if f == nil {
+		f = updateUser(c, patch, hash)
 	}
 	if f != nil {
 		return rest.Reply{}, f
@@ -101,17 +105,20 @@ func (a *API) putUser(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	}{c.Caller.User})
 }
 
-// readUser returns the name, or nil, and the hash of the password, or "".
-func (a *API) readUser(c *rest.Call) (name *string, hash string, f *nodepb.Fault) {
+// readUser returns the changes to the profile, and the hash of the password, or "".
+func (a *API) readUser(c *rest.Call) (patch *nodepb.PatchProfile, hash string, f *nodepb.Fault) {
 	var password *string
-	if f := c.Read(rest.Fields{"name": &name, "password": &password}); f != nil {
+	patch = &nodepb.PatchProfile{}
+	if f := c.Read(rest.Fields{
+		"name": &patch.Name, "picture": &patch.Picture, "about": &patch.About, "bot": &patch.Bot, "data": rest.Data{Text: &patch.Data}, "password": &password,
+	}); f != nil {
 		return nil, "", f
 	}
-	if name != nil {
-		f = rest.AtMost("name", *name, limits.Name)
+	if f = checkProfile(patch); f == nil && (patch.Bot != nil || patch.Data != nil) {
+		f = c.Level().Require(feature.Recovery, "bot or data")
 	}
 	if f != nil || password == nil {
-		return name, "", f
+		return patch, "", f
 	}
 	if a.Tokens.External() {
 		return nil, "", issuerOnly("password")
@@ -125,11 +132,11 @@ func (a *API) readUser(c *rest.Call) (name *string, hash string, f *nodepb.Fault
 	if err != nil {
 		return nil, "", passwordFault(c, err)
 	}
-	return name, hash, nil
+	return patch, hash, nil
 }
 
 // createUser creates the caller's account unless it exists.
-func (a *API) createUser(c *rest.Call, name *string, hash string) (created bool, f *nodepb.Fault) {
+func (a *API) createUser(c *rest.Call, name, hash string) (created bool, f *nodepb.Fault) {
 	user := c.Caller.User
 	if _, exists, f := credentials(c, user); exists || f != nil {
 		return false, f
@@ -141,7 +148,7 @@ func (a *API) createUser(c *rest.Call, name *string, hash string) (created bool,
 	if a.Tokens.External() {
 		names = nil // an issuer's ids may differ only in case
 	}
-	q, f := names.Registration(c.Context(), user, *cmp.Or(name, new(string)), hash)
+	q, f := names.Registration(c.Context(), user, name, hash)
 	if f != nil {
 		return false, f
 	}
@@ -153,11 +160,11 @@ func (a *API) createUser(c *rest.Call, name *string, hash string) (created bool,
 	return f == nil, f
 }
 
-// updateUser sets the name and the password, if they are given.
-func updateUser(c *rest.Call, name *string, hash string) (f *nodepb.Fault) {
-	if name != nil {
+// updateUser sets what is given of the profile and the password.
+func updateUser(c *rest.Call, patch *nodepb.PatchProfile, hash string) (f *nodepb.Fault) {
+	if patch.SizeVT() > 0 {
 		q := c.OwnRequest()
-		q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &nodepb.PatchProfile{Name: name}}
+		q.Body = &nodepb.Ask_PatchProfile{PatchProfile: patch}
 		_, f = c.Ask(rest.Writes, q)
 	}
 	if f == nil && hash != "" {

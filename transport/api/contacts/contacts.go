@@ -13,6 +13,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 const LookupPath = "/v1/contacts/lookup"
@@ -23,8 +24,18 @@ func Routes() rest.Routes {
 		"GET /v1/contacts":           rest.Authenticated(gate(listContacts)),
 		"PUT /v1/contacts/{user}":    rest.Authenticated(gate(setContact(true))), // not a rare change: clients import address books
 		"DELETE /v1/contacts/{user}": rest.Authenticated(gate(setContact(false))),
-		"POST " + LookupPath:         rest.Authenticated(rest.FromLevel(feature.Media, "the lookup of users")(lookup)),
+		"POST " + LookupPath:         rest.Authenticated(rest.FromLevel(feature.Media, "the lookup of users")(rest.Unless(rules.LookUp, lookup))),
 	}
+}
+
+// ServerRoutes let a backend change a user's contacts. Only those that it adds count under rules.StartChats.
+func ServerRoutes() rest.Routes {
+	const path = rest.ServerPath + "/users/{id}/contacts/{user}"
+	gate := rest.FromLevel(feature.Recovery, "changing a user's contacts")
+	return rest.WithAPIKey(rest.Routes{
+		"PUT " + path:    gate(rest.ForUser(setContact(true))),
+		"DELETE " + path: gate(rest.ForUser(setContact(false))),
+	})
 }
 
 // setContact answers alike whether or not the user exists.
@@ -37,7 +48,7 @@ func setContact(listed bool) rest.Handler {
 		m := &nodepb.SetContact{User: user, Listed: listed}
 		if listed {
 			m.Generation, f = c.Directory.Generation(c.Context(), user)
-		} else {
+		} else if !c.ByBackend() {
 			var all *nodepb.ContactList
 			if all, f = ownContacts(c, &nodepb.ListContacts{Limit: limits.Contacts}); f == nil {
 				m.User, f = entryToRemove(c, user, all.GetContacts())
@@ -48,7 +59,8 @@ func setContact(listed bool) rest.Handler {
 		}
 		q := c.OwnRequest()
 		q.Body = &nodepb.Ask_SetContact{SetContact: m}
-		return c.Confirm(q)
+		out, f := c.Confirm(q)
+		return out, c.AboutCaller(f)
 	}
 }
 
@@ -121,7 +133,8 @@ func withoutEmpty(ids []string) []string {
 // counted all of them. The device's rate limit comes first, so that its refusal costs no ids.
 func lookup(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	var given []string
-	if f := c.Read(rest.Fields{"users": &given}); f != nil {
+	var anyCase bool
+	if f := c.Read(rest.Fields{"users": &given, "anyCase": &anyCase}); f != nil {
 		return rest.Reply{}, f
 	}
 	if len(given) > limits.LookupIDs {
@@ -145,19 +158,17 @@ func lookup(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f := c.ChargeLookup(users); f != nil {
 		return rest.Reply{}, f
 	}
-	if f := c.InParallel(len(users), func(i int) *nodepb.Fault {
-		answer, f := c.Ask(rest.Reads, &nodepb.Ask{User: users[i], Body: &nodepb.Ask_GetName{GetName: &nodepb.GetName{}}})
-		if !answer.GetNameInfo().GetExists() {
-			users[i] = ""
-		}
-		return f
-	}); f != nil {
+	found, _, f := c.Registered(users)
+	if f == nil && anyCase {
+		found, f = inAnyCase(c, users, found)
+	}
+	if f != nil {
 		return rest.Reply{}, f
 	}
 	return rest.Object(http.StatusOK, struct {
 		Users   []string `json:"users"`
 		Invalid []string `json:"invalid,omitempty"`
-	}{withoutEmpty(users), invalid})
+	}{found, invalid})
 }
 
 // owners returns the present owners of names, or else the next ones.

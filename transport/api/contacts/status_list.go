@@ -7,11 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 type statusView struct {
@@ -106,6 +108,11 @@ func readStatuses(c *rest.Call, s *statusSource) *nodepb.Fault {
 		ReadStatuses: &nodepb.ReadStatuses{Generation: s.author.GetGeneration(), After: s.after, UpTo: s.upTo},
 	}})
 	s.posts = answer.GetStatuses().GetPosts()
+	if len(s.posts) > 0 && s.upTo == 0 {
+		if f = c.Check(rules.GetPost, s.author.GetUser()); rest.HasCode(f, fault.PermissionDenied) {
+			s.posts, f = nil, nil
+		}
+	}
 	return f
 }
 

@@ -15,6 +15,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 const StatusesPath = "/v1/statuses"
@@ -56,7 +57,14 @@ func postStatus(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, f
 	}
+	if f := c.RefuseIf(post.GetRow().GetKind() == uint32(clientpb.Kind_ENCRYPTED) || rules.IsEnvelope(post.GetPayload()), rules.Encrypt); f != nil {
+		return rest.Reply{}, f
+	}
 	if post.Row.Only, f = owners(c, only); f != nil {
+		return rest.Reply{}, f
+	}
+	out := map[string]any{}
+	if f := reviewStatus(c, post, out); f != nil {
 		return rest.Reply{}, f
 	}
 	q := c.OwnRequest()
@@ -70,7 +78,23 @@ func postStatus(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, c.Unexpected(rest.Writes)
 	}
 	at := posts[0].GetTime()
-	return rest.Object(http.StatusCreated, map[string]any{"id": statusID{c.Caller.User, at}.String(), "expiresAt": statusExpiry(at)})
+	out["id"], out["expiresAt"] = statusID{c.Caller.User, at}.String(), statusExpiry(at)
+	return rest.Object(http.StatusCreated, out)
+}
+
+// reviewStatus asks the before-send hook, and puts a new payload into the post and the response.
+func reviewStatus(c *rest.Call, post *nodepb.PostStatus, response map[string]any) *nodepb.Fault {
+	if !c.Reviewed() {
+		return nil
+	}
+	v, f := c.Review(&nodepb.Send{Kind: post.GetRow().GetKind(), Payload: post.GetPayload()})
+	if f != nil {
+		return f
+	}
+	if v.Payload != nil {
+		post.Payload, post.Row.Size, response["payload"] = v.Payload, uint32(len(v.Payload)), v.Payload
+	}
+	return v.Refusal
 }
 
 // readStatus reads and validates a new post.

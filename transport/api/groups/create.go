@@ -69,10 +69,15 @@ func (a *API) createGroup(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 			return rest.Reply{}, f
 		}
 	}
-	if f := a.HoldPicture(c, "icon", n.settings.GetIcon(), g.group); f != nil {
+	return a.create(g, n, "")
+}
+
+// create creates the group, with the caller as its owner and an application's key, if any.
+func (a *API) create(g *groupCall, n newGroup, key string) (rest.Reply, *nodepb.Fault) {
+	if f := a.HoldPicture(g.Call, "icon", n.settings.GetIcon(), g.group); f != nil {
 		return rest.Reply{}, f
 	}
-	if _, f := reserve(g, c.Caller.User); f != nil {
+	if _, f := reserve(g, g.Caller.User); f != nil {
 		return rest.Reply{}, f
 	}
 	members, refused, f := reserveAll(g, n.members)
@@ -80,7 +85,7 @@ func (a *API) createGroup(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, f
 	}
 	view, f := viewGroup(g, rest.Writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{
-		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members, Channel: n.channel, Encrypted: n.encrypted},
+		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members, Channel: n.channel, Encrypted: n.encrypted, Key: key},
 	}})
 	if f != nil {
 		return rest.Reply{}, f
@@ -110,6 +115,7 @@ func (a *API) readNewGroup(c *rest.Call) (newGroup, *nodepb.Fault) {
 	}
 	n.settings = &storepb.GroupSettings{
 		Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), WhoMaySend: s.GetWhoMaySend(), WhoMayAdd: s.GetWhoMayAdd(),
+		PastVisible: s.GetPastVisible(), Data: s.GetData(),
 	}
 	n.encrypted = s.GetEncrypted()
 	seen := map[string]bool{c.Caller.User: true}
@@ -162,7 +168,7 @@ func reserveAll(g *groupCall, users []string) ([]*storepb.GroupMember, []notAdde
 	accounts, refusals := make([]uint64, len(users)), make([]*nodepb.Fault, len(users))
 	if f := g.ForEach(len(users), func(i int) (f *nodepb.Fault) {
 		accounts[i], f = reserve(g, users[i])
-		if rest.HasCode(f, fault.NotFound, fault.PermissionDenied) || f.GetReason() == fault.ReasonGroupLimit {
+		if refusesUser(f) {
 			refusals[i] = f
 			return nil
 		}

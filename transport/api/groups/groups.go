@@ -3,6 +3,7 @@ package groups
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/http"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 // API serves the calls for groups and channels.
@@ -27,16 +29,21 @@ const Path = "/v1/groups"
 func (a *API) Routes() rest.Routes {
 	const group = Path + "/{group}"
 	return rest.Routes{
-		"POST " + Path:                        withGroups(rest.ChangeWeight, a.createGroup),
+		"POST " + Path:                        withGroups(rest.ChangeWeight, rest.Unless(rules.CreateGroups, a.createGroup)),
 		"GET " + Path:                         withGroups(1, listGroups),
 		"GET " + group:                        inGroup(1, getGroup),
 		"PATCH " + group:                      inGroup(rest.ChangeWeight, a.patchGroup),
 		"DELETE " + group:                     inGroup(rest.ChangeWeight, deleteGroup),
 		"GET " + group + "/members":           inGroup(rest.PageWeight, listMembers),
+		"POST " + group + "/members":          inGroup(rest.ChangeWeight, addMembers),
 		"PUT " + group + "/members/{user}":    inGroup(rest.ChangeWeight, setMember),
 		"DELETE " + group + "/members/{user}": inGroup(rest.ChangeWeight, removeMember),
 		"POST " + group + "/invites":          inGroup(rest.ChangeWeight, createGroupInvite),
 		"DELETE " + group + "/invites/{code}": inGroup(rest.ChangeWeight, revokeGroupInvite),
+		"GET " + group + "/invites":           inGroup(1, listInvites),
+		"GET " + group + "/bans":              inGroup(rest.PageWeight, listBans),
+		"DELETE " + group + "/bans/{user}":    inGroup(rest.ChangeWeight, liftBan),
+		"POST " + group + "/preview":          inGroup(1, previewInvite),
 		"POST " + group + "/join":             inGroup(rest.ChangeWeight, joinGroup),
 		"GET " + group + "/messages":          inGroup(rest.PageWeight, groupHistory),
 		"GET " + group + "/receipts":          inGroup(rest.PageWeight, groupReceipts),
@@ -81,8 +88,7 @@ func askGroup(g *groupCall, e rest.Effect, r *nodepb.GroupRequest) (*nodepb.Answ
 		}
 		g.account = devices.GetAccount()
 	}
-	r.Account = g.account
-	return g.Ask(e, &nodepb.Ask{User: g.group, Asker: g.Caller.User, Device: g.Caller.Device, Body: &nodepb.Ask_Group{Group: r}})
+	return g.Ask(e, g.GroupRequest(g.group, g.account, r))
 }
 
 // confirmGroup sends a request whose answer is Done.
@@ -103,6 +109,7 @@ type groupView struct {
 	Type        string `json:"type"`
 	WhoMaySend  string `json:"whoMaySend"`
 	WhoMayAdd   string `json:"whoMayAdd"`
+	PastVisible bool   `json:"pastVisible,omitempty"`
 	MemberCount uint32 `json:"memberCount"`
 	Order       uint64 `json:"order,string"`
 	Encrypted   *bool  `json:"encrypted,omitempty"`    // only with an epoch
@@ -111,6 +118,11 @@ type groupView struct {
 
 	AdminCount uint32      `json:"adminCount,omitempty"`
 	Timers     []timerView `json:"timers,omitempty"`
+
+	Data json.RawMessage `json:"data,omitempty"`
+	Key  string          `json:"key,omitempty"` // only for a backend
+
+	deleted bool
 }
 
 type timerView struct {
@@ -134,8 +146,12 @@ func viewGroup(g *groupCall, e rest.Effect, r *nodepb.GroupRequest) (*groupView,
 	}
 	view := &groupView{
 		Group: g.group, Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), Type: kind,
-		WhoMaySend: s.GetWhoMaySend().String(), WhoMayAdd: s.GetWhoMayAdd().String(),
+		WhoMaySend: s.GetWhoMaySend().String(), WhoMayAdd: s.GetWhoMayAdd().String(), PastVisible: s.GetPastVisible(),
 		MemberCount: v.GetMemberCount(), Order: v.GetOrder(), Epoch: v.GetEpoch(), AdminCount: v.GetAdminCount(),
+		Data: json.RawMessage(s.GetData()), deleted: v.GetDeleted(),
+	}
+	if g.ByBackend() {
+		view.Key = v.GetKey()
 	}
 	for _, t := range v.GetTimers() {
 		view.Timers = append(view.Timers, timerView{t.GetSeconds(), t.GetTime()})
@@ -184,7 +200,12 @@ func readSettings(c *rest.Call, into rest.Fields) (*nodepb.UpdateGroup, *nodepb.
 	var send, add *string
 	into["name"], into["description"], into["icon"] = &s.Name, &s.Description, &s.Icon
 	into["whoMaySend"], into["whoMayAdd"], into["encrypted"] = &send, &add, &s.Encrypted
+	into["pastVisible"] = &s.PastVisible
+	into["data"] = rest.Data{Text: &s.Data}
 	if f := c.Read(into); f != nil {
+		return nil, f
+	}
+	if f := c.Level().Require(feature.Recovery, "data"); f != nil && s.Data != nil {
 		return nil, f
 	}
 	if f := c.Level().Require(feature.Recovery, "encrypted"); f != nil {
@@ -193,6 +214,12 @@ func readSettings(c *rest.Call, into rest.Fields) (*nodepb.UpdateGroup, *nodepb.
 		}
 		s.Encrypted = nil // every group is plain
 	}
+	if f := c.Level().Require(feature.Recovery, "pastVisible"); f != nil {
+		if s.GetPastVisible() {
+			return nil, f
+		}
+		s.PastVisible = nil
+	}
 	var sendFault, addFault *nodepb.Fault
 	s.WhoMaySend, sendFault = rest.Enum[storepb.GroupSettings_Who]("whoMaySend", send)
 	s.WhoMayAdd, addFault = rest.Enum[storepb.GroupSettings_Who]("whoMayAdd", add)
@@ -200,7 +227,7 @@ func readSettings(c *rest.Call, into rest.Fields) (*nodepb.UpdateGroup, *nodepb.
 		rest.AtMost("name", s.GetName(), limits.GroupName),
 		rest.AtMost("description", s.GetDescription(), limits.GroupDescription),
 		rest.AtMost("icon", s.GetIcon(), limits.GroupIcon),
-		sendFault, addFault,
+		sendFault, addFault, c.RefuseIf(s.GetEncrypted(), rules.Encrypt),
 	)
 }
 

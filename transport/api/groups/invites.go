@@ -3,6 +3,7 @@ package groups
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"net/http"
 	"strings"
@@ -33,9 +34,10 @@ func createGroupInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, f
 	}
 	return rest.Object(http.StatusCreated, struct {
+		ID        string    `json:"id"`
 		Code      string    `json:"code"`
 		ExpiresAt time.Time `json:"expiresAt"`
-	}{code, rest.FromMillis(expires)})
+	}{hex.EncodeToString(hashCode(code)), code, rest.FromMillis(expires)})
 }
 
 // hashCode returns all that a group's actor learns of an invitation code. A code has
@@ -46,10 +48,14 @@ func hashCode(code string) []byte {
 	return sum[:]
 }
 
-// revokeGroupInvite: DELETE /v1/groups/{group}/invites/{code}.
+// revokeGroupInvite: DELETE /v1/groups/{group}/invites/{code}. It also takes an id.
 func revokeGroupInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
+	hash, err := hex.DecodeString(g.R.PathValue("code"))
+	if err != nil || len(hash) != sha256.Size {
+		hash = hashCode(g.R.PathValue("code"))
+	}
 	return confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RevokeInvite{
-		RevokeInvite: &nodepb.RevokeInvite{Hash: hashCode(g.R.PathValue("code"))},
+		RevokeInvite: &nodepb.RevokeInvite{Hash: hash},
 	}})
 }
 
@@ -64,5 +70,41 @@ func joinGroup(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	}
 	return admit(g, g.Caller.User, func(account uint64) *nodepb.GroupRequest {
 		return &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Join{Join: &nodepb.JoinGroup{Hash: hashCode(code), Reserved: account != 0}}}
+	})
+}
+
+// listInvites: GET /v1/groups/{group}/invites. An id is the hash of the code, so nobody can join with it.
+func listInvites(g *groupCall) (rest.Reply, *nodepb.Fault) {
+	answer, f := askUpgraded(g, rest.Reads, "listing invitations", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ListInvites{ListInvites: &nodepb.ListInvites{}}})
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	invites := []map[string]any{}
+	for _, i := range answer.GetInvites().GetInvites() {
+		invites = append(invites, map[string]any{"id": hex.EncodeToString(i.GetHash()), "by": i.GetBy(), "expiresAt": rest.FromMillis(i.GetExpires())})
+	}
+	return rest.Object(http.StatusOK, map[string]any{"invites": invites})
+}
+
+// previewInvite: POST /v1/groups/{group}/preview. The code is in the body, to keep it out of logs.
+func previewInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
+	var code string
+	if f := g.Read(rest.Fields{"code": &code}); f != nil {
+		return rest.Reply{}, f
+	}
+	if code == "" {
+		return rest.Reply{}, rest.Invalid("code", "must be given")
+	}
+	answer, f := askUpgraded(g, rest.Reads, "a preview", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Preview{Preview: &nodepb.PreviewInvite{Hash: hashCode(code)}}})
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	p, kind := answer.GetPreview(), typeGroup
+	if p.GetChannel() {
+		kind = typeChannel
+	}
+	return rest.Object(http.StatusOK, map[string]any{
+		"group": g.group, "type": kind, "name": p.GetName(), "description": p.GetDescription(), "icon": p.GetIcon(),
+		"memberCount": p.GetMemberCount(), "by": p.GetBy(), "member": p.GetMember(),
 	})
 }

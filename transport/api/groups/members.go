@@ -8,6 +8,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 // listMembers: GET /v1/groups/{group}/members.
@@ -98,6 +99,9 @@ func admit(g *groupCall, user string, request func(account uint64) *nodepb.Group
 // reserve asks a user's actor whether the caller may add the user, and returns its account.
 // An unused reservation expires, so a lost answer counts as no change.
 func reserve(g *groupCall, user string) (uint64, *nodepb.Fault) {
+	if f := g.Check(rules.Write, user); f != nil {
+		return 0, f
+	}
 	reserved, f := rest.AskFor(g.Call, rest.Reads, &nodepb.Ask{
 		User: user, Asker: g.Caller.User, Device: g.Caller.Device,
 		Body: &nodepb.Ask_ReserveGroup{ReserveGroup: &nodepb.ReserveGroup{Group: g.group}},
@@ -110,6 +114,13 @@ func removeMember(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	user, f := g.PathUser("user")
 	if f != nil {
 		return rest.Reply{}, f
+	}
+	ban, f := rest.Flag(g.R.URL, "ban")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	if ban {
+		return banUser(g, user)
 	}
 	return g.RemoveMeant(user, func(user string) (rest.Reply, *nodepb.Fault) {
 		return confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMember{RemoveMember: &nodepb.RemoveMember{User: user}}})

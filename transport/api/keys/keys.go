@@ -15,6 +15,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 const PrekeysPath = "/v1/prekeys"
@@ -22,12 +23,12 @@ const PrekeysPath = "/v1/prekeys"
 func Routes() rest.Routes {
 	gate := rest.FromLevel(feature.Keys, "the key directory")
 	return rest.Routes{
-		"PUT " + PrekeysPath:                rest.AuthenticatedChange(gate(putKeys)),
+		"PUT " + PrekeysPath:                rest.AuthenticatedChange(gate(rest.Unless(rules.Encrypt, putKeys))),
 		"GET " + PrekeysPath:                rest.Authenticated(gate(func(c *rest.Call) (rest.Reply, *nodepb.Fault) { return ownKeys(c, rest.Reads, &nodepb.PutKeys{}) })),
 		"GET /v1/users/{id}/identities":     rest.Authenticated(gate(keysOfUser(false))),
-		"POST /v1/users/{id}/prekeys/claim": rest.Authenticated(gate(keysOfUser(true))),
+		"POST /v1/users/{id}/prekeys/claim": rest.Authenticated(gate(rest.Unless(rules.Encrypt, keysOfUser(true)))),
 		"POST /v1/identities":               rest.Authenticated(gate(keysOfUsers(false))),
-		"POST /v1/prekeys/claim":            rest.Authenticated(gate(keysOfUsers(true))),
+		"POST /v1/prekeys/claim":            rest.Authenticated(gate(rest.Unless(rules.Encrypt, keysOfUsers(true)))),
 	}
 }
 
@@ -147,6 +148,9 @@ func keysOfUser(claim bool) rest.Handler {
 		if f == nil {
 			_, f = c.Linked()
 		}
+		if f == nil {
+			f = c.Check(rules.GetKeys, user)
+		}
 		if f != nil {
 			return rest.Reply{}, f
 		}
@@ -171,6 +175,10 @@ func keysOfUsers(claim bool) rest.Handler {
 		if f == nil {
 			f = c.Charge(len(users) / rest.AsksPerToken)
 		}
+		var hidden []string
+		if f == nil {
+			users, hidden, f = hideStrangers(c, users)
+		}
 		if f == nil {
 			f = chargeStrangers(c, users)
 		}
@@ -186,10 +194,36 @@ func keysOfUsers(claim bool) rest.Handler {
 		}
 		body := map[string]any{"devices": append([]deviceKeys{}, slices.Concat(found...)...)}
 		if !claim && c.Level() >= feature.Recovery {
-			body["hadKeys"] = hadKeys(users, answers)
+			body["hadKeys"] = append(hadKeys(users, answers), hidden...) // so that the SDKs try no plaintext
 		}
 		return rest.Object(http.StatusOK, body)
 	}
+}
+
+// hideStrangers takes out the users whose keys the rules hide. It refuses the call only if none is
+// left, because the SDKs ask for the users of several conversations at once.
+func hideStrangers(c *rest.Call, users []string) (known, hidden []string, f *nodepb.Fault) {
+	if !c.Rules.Has(rules.LookUp) {
+		return users, nil, nil
+	}
+	refusals := make([]*nodepb.Fault, len(users))
+	f = c.InParallel(len(users), func(i int) *nodepb.Fault {
+		if refusals[i] = c.Check(rules.GetKeys, users[i]); rest.HasCode(refusals[i], fault.PermissionDenied) {
+			return nil
+		}
+		return refusals[i]
+	})
+	for i, user := range users {
+		if refusals[i] == nil {
+			known = append(known, user)
+		} else {
+			hidden = append(hidden, user)
+		}
+	}
+	if f == nil && len(known) == 0 {
+		f = cmp.Or(refusals...)
+	}
+	return known, hidden, f
 }
 
 // hadKeys selects the users who have no device now, and once had one with keys.

@@ -29,11 +29,19 @@ func chargeStrangers(c *rest.Call, users []string) *nodepb.Fault {
 		slices.Reverse(steps) // one list of members costs less than reading a conversation for each
 	}
 	for _, drop := range steps {
-		if f := drop(); f != nil || len(s.users) == 0 {
+		if len(s.users) == 0 {
+			break
+		}
+		if f := drop(); f != nil {
 			return f
 		}
 	}
-	f := c.ChargeLookup(s.users)
+	// Anyone can be made a contact. A search for users names many ids without an account, and a chat does not.
+	_, missing, f := c.Registered(s.uncounted)
+	if f != nil || len(s.users)+len(missing) == 0 {
+		return f
+	}
+	f = c.ChargeLookup(append(s.users, missing...))
 	if f.GetReason() == fault.ReasonLookupLimit {
 		// The refusal must stay retryable, or released SDKs send plaintext. They repeat the call, which
 		// succeeds before midnight if the stranger writes or becomes a contact.
@@ -46,6 +54,8 @@ func chargeStrangers(c *rest.Call, users []string) *nodepb.Fault {
 type strangers struct {
 	c     *rest.Call
 	users []string
+	// uncounted are contacts whose ids have never counted as lookups.
+	uncounted []string
 
 	own    *nodepb.GroupIDs // the caller's groups
 	listed []string         // the groups whose members have been dropped; at most limits.KeyLookups
@@ -56,7 +66,7 @@ func (s *strangers) dropPeers() *nodepb.Fault {
 	q := s.c.OwnRequest()
 	q.Body = &nodepb.Ask_FindStrangers{FindStrangers: &nodepb.FindStrangers{Users: s.users}}
 	list, f := rest.AskFor(s.c, rest.Reads, q, (*nodepb.Answer).GetContacts)
-	s.users = nil
+	s.users, s.uncounted = nil, list.GetUncounted()
 	for _, stranger := range list.GetContacts() {
 		s.users = append(s.users, stranger.GetUser())
 	}
@@ -104,10 +114,9 @@ func (s *strangers) dropGroupsOf(users []string) *nodepb.Fault {
 // dropMembersOf asks as the caller, so a channel does not give its subscribers away.
 func (s *strangers) dropMembersOf(group string) *nodepb.Fault {
 	s.listed = append(s.listed, group)
-	q := s.c.OwnRequest()
-	q.User, q.Body = group, &nodepb.Ask_Group{Group: &nodepb.GroupRequest{
-		Account: s.own.GetAccount(), Body: &nodepb.GroupRequest_ListMembers{ListMembers: &nodepb.ListMembers{Limit: limits.GroupMembersMax}},
-	}}
+	q := s.c.GroupRequest(group, s.own.GetAccount(), &nodepb.GroupRequest{
+		Body: &nodepb.GroupRequest_ListMembers{ListMembers: &nodepb.ListMembers{Limit: limits.GroupMembersMax}},
+	})
 	answer, f := s.c.Ask(rest.Reads, q)
 	if rest.HasCode(f, fault.NotFound, fault.PermissionDenied) {
 		return nil

@@ -32,9 +32,7 @@ var imageTypes = []string{"image/jpeg", "image/png", "image/gif", "image/webp", 
 // download: GET and HEAD /v1/media/{id}, with a token or as a signed link.
 func (a *API) download(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if !isLink(c.R) {
-		return ofMedia(1, func(m *mediaCall) (rest.Reply, *nodepb.Fault) {
-			return a.serveFile(c, m.id, "private, max-age=31536000, immutable")
-		})(c)
+		return ofMedia(1, a.downloadPrivately)(c)
 	}
 	id, f := pathMedia(c)
 	if f != nil {
@@ -45,6 +43,10 @@ func (a *API) download(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, f
 	}
 	return a.serveFile(c, id, fmt.Sprintf("public, max-age=%d, immutable", int(left.Seconds())))
+}
+
+func (a *API) downloadPrivately(m *mediaCall) (rest.Reply, *nodepb.Fault) {
+	return a.serveFile(m.Call, m.id, "private, max-age=31536000, immutable")
 }
 
 func (a *API) serveFile(c *rest.Call, id, caching string) (rest.Reply, *nodepb.Fault) {
@@ -93,7 +95,7 @@ func (a *API) serveFile(c *rest.Call, id, caching string) (rest.Reply, *nodepb.F
 // describeFile sets the headers of a download. Whatever the uploader claimed, the file cannot run
 // as a page or a script of this origin.
 func describeFile(h http.Header, view *nodepb.MediaView, caching string) {
-	kind, disposition := view.GetRow().GetContentType(), "inline"
+	kind, disposition := servedType(view.GetRow().GetContentType()), "inline"
 	playable := (strings.HasPrefix(kind, "video/") || strings.HasPrefix(kind, "audio/")) && !strings.Contains(kind, "+")
 	if !playable && !slices.Contains(imageTypes, kind) {
 		disposition = "attachment"

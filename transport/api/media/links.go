@@ -41,7 +41,8 @@ func (a *API) createLink(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 	expires := m.Now().Truncate(limits.MediaLinkPeriod).Add(2 * limits.MediaLinkPeriod).UTC()
 	until := strconv.FormatInt(expires.Unix(), 10)
 	query := url.Values{"expires": {until}, "key": {key.ID}, "signature": {signLink(key, m.id, until)}}
-	if row := view.GetRow(); len(row.GetHolders()) == 0 && row.GetVaults() == 0 && rest.FromMillis(row.GetExpires()).Before(expires) {
+	if row := view.GetRow(); len(row.GetHolders()) == 0 && row.GetVaults() == 0 && row.GetFirstMessage() == row.GetNextMessage() &&
+		rest.FromMillis(row.GetExpires()).Before(expires) {
 		expires = rest.FromMillis(row.GetExpires())
 	}
 	return rest.Object(http.StatusCreated, struct {

@@ -31,6 +31,8 @@ type Service interface {
 	Renew(ctx context.Context, id, holder string) (*nodepb.MediaView, *nodepb.Fault)
 	Hold(ctx context.Context, id, user string, within time.Duration) (*nodepb.MediaView, *nodepb.Fault)
 	Delete(ctx context.Context, id, owner string, account uint64) *nodepb.Fault
+	TakeDown(ctx context.Context, id string) *nodepb.Fault
+	BanAndDeleteUploads(ctx context.Context, user string) *nodepb.Fault
 	Find(ctx context.Context, owner string, account uint64, q *nodepb.UploadsRequest_Find) (found []*nodepb.MediaView, next string, f *nodepb.Fault)
 }
 
@@ -80,7 +82,7 @@ func (a *API) Routes() rest.Routes {
 	}
 }
 
-// mediaCall is a call by a linked device.
+// mediaCall is a call by a linked device, or by a backend.
 type mediaCall struct {
 	*rest.Call
 	account uint64
@@ -91,7 +93,11 @@ type mediaHandler func(*mediaCall) (rest.Reply, *nodepb.Fault)
 
 // withMedia authenticates a call, and refuses it until every node knows media.
 func withMedia(weight int, h mediaHandler) rest.Handler {
-	return rest.AuthenticatedAt(weight, func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	return rest.AuthenticatedAt(weight, linked(h))
+}
+
+func linked(h mediaHandler) rest.Handler {
+	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		if f := c.Level().Require(feature.Media, "media"); f != nil {
 			return rest.Reply{}, f
 		}
@@ -100,18 +106,20 @@ func withMedia(weight int, h mediaHandler) rest.Handler {
 			return rest.Reply{}, f
 		}
 		return h(&mediaCall{Call: c, account: devices.GetAccount()})
-	})
+	}
 }
 
 // ofMedia is withMedia for a call whose path has a media id.
-func ofMedia(weight int, h mediaHandler) rest.Handler {
-	return withMedia(weight, func(m *mediaCall) (rest.Reply, *nodepb.Fault) {
+func ofMedia(weight int, h mediaHandler) rest.Handler { return withMedia(weight, withID(h)) }
+
+func withID(h mediaHandler) mediaHandler {
+	return func(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 		var f *nodepb.Fault
 		if m.id, f = pathMedia(m.Call); f != nil {
 			return rest.Reply{}, f
 		}
 		return h(m)
-	})
+	}
 }
 
 // pathMedia reads the media id in the path. A text of another form is as unknown as any other id.

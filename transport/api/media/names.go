@@ -90,22 +90,36 @@ const (
 // partNames returns the name of a form's field, and that of its file without a path. .NET encodes
 // names that are not ASCII as in mail headers (RFC 2047), and browsers write a quote as %22.
 func partNames(part *multipart.Part) (field, file string) {
-	_, params := parseHeader(part.Header.Get("Content-Disposition"))
+	header := part.Header.Get("Content-Disposition")
+	_, params := parseHeader(header)
 	file = params["filename"]
+	// In a name with another encoding, or with escapes that stay, %22 is not a browser's quote.
+	if quoted := strings.ReplaceAll(file, "%22", `"`); !otherEncoding.MatchString(strings.ReplaceAll(header, "%22", `"`)) {
+		file = quoted
+	}
 	if decoded, err := new(mime.WordDecoder).DecodeHeader(file); err == nil {
 		file = decoded
 	}
-	return params["name"], strings.ReplaceAll(file[strings.LastIndexAny(file, `/\`)+1:], "%22", `"`)
+	return params["name"], file[strings.LastIndexAny(file, `/\`)+1:]
 }
+
+var otherEncoding = regexp.MustCompile(`(?i)filename\*|=\?|%[0-9a-f]{2}`)
 
 // typeAliases are unregistered names that clients give to images, which would not be shown inline.
 var typeAliases = map[string]string{"image/jpg": "image/jpeg", "image/pjpeg": "image/jpeg", "image/x-png": "image/png", "image/x-ms-bmp": "image/bmp"}
 
-// storedType is the content type to keep for an upload. curl labels any body as a form, and
-// Android apps often pass on their picker's wildcard.
+// storedType is the content type to keep for an upload. curl labels any body as a form.
 func storedType(header string) string {
 	kind, _ := parseHeader(header)
-	if !strings.Contains(kind, "/") || strings.Contains(kind, "*") || len(kind) > limits.MediaName || kind == "application/x-www-form-urlencoded" {
+	if !strings.Contains(kind, "/") || len(kind) > limits.MediaName || kind == "application/x-www-form-urlencoded" {
+		return octetStream
+	}
+	return kind
+}
+
+// servedType is the content type of a download. Android apps often pass on their picker's wildcard.
+func servedType(kind string) string {
+	if strings.Contains(kind, "*") {
 		return octetStream
 	}
 	return cmp.Or(typeAliases[kind], kind)

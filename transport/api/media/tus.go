@@ -38,13 +38,13 @@ func (a *API) TusRoutes() rest.Routes {
 
 // isTusUpload reports whether a request may bring bytes of a resumable upload.
 func isTusUpload(r *http.Request) bool {
-	return r.Method == http.MethodPost && r.URL.Path == uploadsPath ||
-		strings.HasPrefix(r.URL.Path, uploadsPath+"/") && OverrideMethod(r).Method == http.MethodPatch
+	return r.Method == http.MethodPost && devicePath(r) == uploadsPath ||
+		strings.HasPrefix(devicePath(r), uploadsPath+"/") && OverrideMethod(r).Method == http.MethodPatch
 }
 
 // OverrideMethod applies X-HTTP-Method-Override, which tus has for clients that cannot send PATCH.
 func OverrideMethod(r *http.Request) *http.Request {
-	if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, uploadsPath+"/") {
+	if r.Method != http.MethodPost || !strings.HasPrefix(devicePath(r), uploadsPath+"/") {
 		return r
 	}
 	changed := *r
@@ -53,8 +53,10 @@ func OverrideMethod(r *http.Request) *http.Request {
 }
 
 // withTus is withMedia for a call that must name the protocol's version.
-func withTus(h mediaHandler) rest.Handler {
-	checked := withMedia(1, func(m *mediaCall) (rest.Reply, *nodepb.Fault) {
+func withTus(h mediaHandler) rest.Handler { return namingVersion(withMedia(1, needingVersion(h))) }
+
+func needingVersion(h mediaHandler) mediaHandler {
+	return func(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 		if m.R.Header.Get("Tus-Resumable") != tusVersion {
 			m.W.Header().Set("Tus-Version", tusVersion)
 			rest.WriteProblem(m.W, fault.New(fault.FailedPrecondition, "", "Tus-Resumable: must be %s", tusVersion), http.StatusPreconditionFailed)
@@ -62,10 +64,13 @@ func withTus(h mediaHandler) rest.Handler {
 		}
 		m.id = m.R.PathValue("upload")
 		return h(m)
-	})
+	}
+}
+
+func namingVersion(h rest.Handler) rest.Handler {
 	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		c.W.Header().Set("Tus-Resumable", tusVersion)
-		return checked(c)
+		return h(c)
 	}
 }
 
@@ -110,7 +115,7 @@ func (a *API) createUpload(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 			return rest.Reply{}, f
 		}
 	}
-	m.W.Header().Set("Location", a.location(m.R, m.id))
+	m.W.Header().Set("Location", a.location(m.R, m.id)+m.userQuery())
 	return a.reportUpload(m, http.StatusCreated, state)
 }
 

@@ -13,7 +13,7 @@ import (
 // the first byte after any other failure of a HEAD, and gives up at a 429.
 func RetryTus(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, uploadsPath) && r.Header.Get("Tus-Resumable") != "" && !isHeadOfSDK(r) {
+		if strings.HasPrefix(devicePath(r), uploadsPath) && r.Header.Get("Tus-Resumable") != "" && !isHeadOfSDK(r) {
 			w = &lockedWriter{ResponseWriter: w, head: OverrideMethod(r).Method == http.MethodHead}
 		}
 		next.ServeHTTP(w, r)

@@ -33,7 +33,7 @@ var mediaTypes = []string{"image", "video", "audio", typeDocument}
 
 // IsUpload reports whether a request's handler streams its body.
 func IsUpload(r *http.Request) bool {
-	return r.Method == http.MethodPost && r.URL.Path == mediaPath || isTusUpload(r)
+	return r.Method == http.MethodPost && devicePath(r) == mediaPath || isTusUpload(r)
 }
 
 // upload: POST /v1/media.

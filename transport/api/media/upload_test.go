@@ -32,6 +32,8 @@ func TestFormsAsClientsWriteThem(t *testing.T) {
 		{file(`filename=my café.txt`), "document my café.txt hi"},
 		{file(`filename="5" disk; old.txt"`), `document 5" disk; old.txt hi`},
 		{file(`filename="5%22 100%.txt"`), `document 5" 100%.txt hi`},
+		{file(`filename*=utf-8''5%2522.txt`), `document 5%22.txt hi`},
+		{file(`filename="a%20%22b%22.txt"`), `document a%20%22b%22.txt hi`},
 		{file(`filename="` + strings.Repeat("語", 90) + `.pdf"`), "document " + strings.Repeat("語", 83) + ".pdf hi"},
 		{file("filename=" + strings.Repeat("a", 300) + ".tar.gz"), "document " + strings.Repeat("a", 248) + ".tar.gz hi"},
 		{file("filename=a." + strings.Repeat("b", 300)), "document a." + strings.Repeat("b", 253) + " hi"},
@@ -71,8 +73,8 @@ func TestContentTypesAsClientsWriteThem(t *testing.T) {
 		}
 	}
 	for given, want := range map[string]string{"Image/JPG": "image/jpeg", "video/webm;codecs=vp8,opus": "video/webm", "video/*": octetStream, "": octetStream} {
-		if got := storedType(given); got != want {
-			t.Errorf("%q is stored as %q", given, got)
+		if got := servedType(storedType(given)); got != want {
+			t.Errorf("%q is served as %q", given, got)
 		}
 	}
 }
@@ -85,6 +87,15 @@ func TestLocationBehindAPrefix(t *testing.T) {
 		a := &API{ownURL: func(*http.Request) string { return own }}
 		if got := a.location(httptest.NewRequest("POST", "http://here/v1/uploads", nil), "u"); got != want {
 			t.Errorf("with %s: %s", own, got)
+		}
+	}
+}
+
+// A program gets back the type that it gave, and a browser gets one that it knows.
+func TestOnlyDownloadsCorrectAType(t *testing.T) {
+	for given, served := range map[string]string{"image/jpg": "image/jpeg", "image/*": octetStream, "video/*": octetStream} {
+		if storedType(given) != given || servedType(given) != served {
+			t.Errorf("%s is stored as %s, and served as %s", given, storedType(given), servedType(given))
 		}
 	}
 }

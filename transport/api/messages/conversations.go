@@ -2,6 +2,7 @@ package messages
 
 import (
 	"cmp"
+	"encoding/json"
 	"math"
 	"net/http"
 	"slices"
@@ -20,10 +21,14 @@ import (
 // conversationsWeight is the cost, in the device's rate limit, of each part that a list reads.
 const conversationsWeight = 4
 
-func ConversationRoutes() rest.Routes {
+// FillLast sets Last in the conversations of a page.
+type FillLast func(*rest.Call, []*nodepb.ConversationSummary) *nodepb.Fault
+
+func ConversationRoutes(fill FillLast) rest.Routes {
 	gate := rest.FromLevel(feature.Jobs, "the conversation list")
 	return rest.Routes{
-		"GET /v1/conversations":                         rest.AuthenticatedAt(conversationsWeight, gate(listConversations)),
+		"GET /v1/conversations":                         rest.AuthenticatedAt(conversationsWeight, gate(ListConversations(fill))),
+		"GET /v1/conversations/{conversation}/timers":   rest.Authenticated(rest.FromLevel(feature.Recovery, "the list of timers")(listTimers)),
 		"PUT /v1/conversations/{conversation}/mute":     rest.AuthenticatedChange(gate(setMute(true))),
 		"DELETE /v1/conversations/{conversation}/mute":  rest.AuthenticatedChange(gate(setMute(false))),
 		"POST /v1/conversations/{conversation}/dismiss": rest.AuthenticatedChange(rest.FromLevel(feature.Recovery, "dismissing messages")(dismiss)),
@@ -37,6 +42,8 @@ type conversationJSON struct {
 	Unread       uint32            `json:"unread"`
 	Muted        bool              `json:"muted"`
 	MutedUntil   time.Time         `json:"mutedUntil,omitzero"`
+	Accepted     bool              `json:"accepted,omitempty"`
+	Last         json.RawMessage   `json:"last,omitempty"`
 }
 
 func conversationOf(s *nodepb.ConversationSummary) conversationJSON {
@@ -46,7 +53,7 @@ func conversationOf(s *nodepb.ConversationSummary) conversationJSON {
 	}
 	out := conversationJSON{
 		Conversation: map[string]string{kind: s.GetPeer()}, Time: s.GetTime(), Order: s.GetOrder(),
-		Unread: uint32(min(s.GetUnread(), math.MaxInt32)), Muted: s.GetMuted(),
+		Unread: uint32(min(s.GetUnread(), math.MaxInt32)), Muted: s.GetMuted(), Accepted: s.GetAccepted(),
 	}
 	if s.GetMutedUntil() != 0 {
 		out.MutedUntil = rest.FromMillis(s.GetMutedUntil())
@@ -58,9 +65,14 @@ func newestFirst(a, b *nodepb.ConversationSummary) int {
 	return cmp.Or(cmp.Compare(b.GetTime(), a.GetTime()), cmp.Compare(a.GetPeer(), b.GetPeer()))
 }
 
+// ListConversations returns the handler of the caller's conversation list.
+func ListConversations(fill FillLast) rest.Handler {
+	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) { return listConversations(c, fill) }
+}
+
 // listConversations: GET /v1/conversations. A page is named by the time and the peer of the
 // conversation before it, so it stays valid when other conversations move.
-func listConversations(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+func listConversations(c *rest.Call, fill FillLast) (rest.Reply, *nodepb.Fault) {
 	var after *nodepb.ConversationSummary
 	next, limit := "", uint32(rest.ListDefault)
 	if f := rest.ReadQuery(c.R.URL, rest.Parameters{"limit": rest.LimitParameter(&limit, limits.PageEntries), "after": func(name, value string) *nodepb.Fault {
@@ -83,9 +95,22 @@ func listConversations(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	}
 	all = slices.DeleteFunc(all, func(s *nodepb.ConversationSummary) bool { return after != nil && newestFirst(s, after) <= 0 })
 	slices.SortFunc(all, newestFirst)
-	page := []conversationJSON{}
-	for _, s := range all[:min(len(all), int(limit))] {
-		page, next = append(page, conversationOf(s)), strconv.FormatUint(s.GetTime(), 10)+"-"+s.GetPeer()
+	page, size := []conversationJSON{}, 0
+	for part := range slices.Chunk(all[:min(len(all), int(limit))], limits.HistoryLastPart) {
+		if f := fill(c, part); f != nil {
+			return rest.Reply{}, f
+		}
+		for _, s := range part {
+			item := conversationOf(s)
+			if item.Last, f = EncodeEntry(c, s.GetLast()); f != nil {
+				return rest.Reply{}, f
+			}
+			page, next = append(page, item), strconv.FormatUint(s.GetTime(), 10)+"-"+s.GetPeer()
+			size += s.GetLast().SizeVT()
+		}
+		if size > limits.HistoryLastBytes {
+			break
+		}
 	}
 	return rest.Object(http.StatusOK, map[string]any{"conversations": page, "next": next, "end": len(page) == len(all)})
 }
@@ -96,7 +121,7 @@ func listConversations(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 func readConversations(c *rest.Call) (all []*nodepb.ConversationSummary, f *nodepb.Fault) {
 	after := ""
 	for parts := 1; parts <= limits.Conversations/limits.ConversationsPart; parts++ {
-		if weight := parts * conversationsWeight; parts > 1 && weight <= c.DeviceRate().Burst {
+		if weight := parts * conversationsWeight; parts > 1 && !c.ByBackend() && weight <= c.DeviceRate().Burst {
 			if f := c.Charge(conversationsWeight); f != nil {
 				// The next attempt pays for the earlier parts again, and should get further.
 				f.RetryAfterMs += uint32(float64(2*weight) / c.DeviceRate().PerSecond * 1000)
@@ -123,8 +148,8 @@ func checkPeer(id string) error {
 	return ident.CheckUser(id)
 }
 
-// pathPeer reads the path's conversation: an id, alone or after "user:" or "group:".
-func pathPeer(c *rest.Call) (string, *nodepb.Fault) {
+// PathPeer reads the path's conversation: an id, alone or after "user:" or "group:".
+func PathPeer(c *rest.Call) (string, *nodepb.Fault) {
 	if user, f := c.PathUser("conversation"); f == nil {
 		return user, nil
 	}
@@ -141,7 +166,7 @@ func pathPeer(c *rest.Call) (string, *nodepb.Fault) {
 // setMute also accepts an id without an account.
 func setMute(muted bool) rest.Handler {
 	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-		peer, f := pathPeer(c)
+		peer, f := PathPeer(c)
 		if f != nil {
 			return rest.Reply{}, f
 		}

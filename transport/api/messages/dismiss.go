@@ -10,7 +10,7 @@ import (
 
 // dismiss: POST /v1/conversations/{conversation}/dismiss.
 func dismiss(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	peer, f := pathPeer(c)
+	peer, f := PathPeer(c)
 	if f != nil {
 		return rest.Reply{}, f
 	}

@@ -14,13 +14,16 @@ import (
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/rules"
 )
+
+const TypingPath = "/v1/typing"
 
 // FrameRoutes are the frames read, typing and signalTo, for clients without a WebSocket.
 func (a *API) FrameRoutes() rest.Routes {
 	return rest.Routes{
 		"POST /v1/messages/read": rest.Authenticated(markRead),
-		"POST /v1/typing":        rest.Authenticated(a.typing),
+		"POST " + TypingPath:     rest.Authenticated(a.typing),
 		"POST /v1/signals":       rest.Authenticated(a.signal),
 	}
 }
@@ -57,12 +60,28 @@ func (a *API) typing(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f := readFrame(c, m); f != nil {
 		return rest.Reply{}, f
 	}
+	return a.submitTyping(c, m)
+}
+
+// submitTyping passes on the caller's typing.
+func (a *API) submitTyping(c *rest.Call, m *clientpb.Typing) (rest.Reply, *nodepb.Fault) {
 	peer, f := frames.Peer(m.GetConversation(), "", "conversation")
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	return a.tell(c, a.Typings, peer, func(from *nodepb.Origin, account uint64) nodepb.Input {
-		typing := &nodepb.Typing{Origin: from, On: m.GetOn()}
+	typing, f := frames.NewTyping(c.Level(), m, "")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	if c.Reviewed() { // a draft would show text that the hook has not seen
+		typing.Id, typing.Draft = nil, ""
+	}
+	rate := a.Typings
+	if m.GetDraft() != "" {
+		rate = a.Signals // as in a session
+	}
+	return a.tell(c, rate, rules.OfTyping(typing), peer, func(from *nodepb.Origin, account uint64) nodepb.Input {
+		typing.Origin = from
 		if frames.IsGroup(peer) {
 			typing.Account = account
 		}
@@ -89,18 +108,26 @@ func (a *API) signal(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f := c.Level().Require(feature.Jobs, "wake"); f != nil && m.GetWake() {
 		return rest.Reply{}, f
 	}
-	return a.tell(c, a.Signals, peer, func(from *nodepb.Origin, _ uint64) nodepb.Input {
+	if f := c.RefuseIf(rules.IsEnvelope(m.GetBytes()), rules.Encrypt); f != nil {
+		return rest.Reply{}, f
+	}
+	return a.tell(c, a.Signals, rules.Signal, peer, func(from *nodepb.Origin, _ uint64) nodepb.Input {
 		return &nodepb.Signal{Origin: from, Bytes: m.GetBytes(), Wake: m.GetWake()}
 	})
 }
 
-// tell applies a rate limit, checks that the caller is linked, and sends an input that has no
+// tell applies a rate limit, checks the caller and the rules, and sends an input that has no
 // answer. The response is the same whoever gets it, so it reveals no block or presence.
-func (a *API) tell(c *rest.Call, rate *auth.Limiter[rest.Caller], to string, input func(from *nodepb.Origin, account uint64) nodepb.Input) (rest.Reply, *nodepb.Fault) {
-	if ok, wait := rate.Allow(c.Caller); !ok {
-		return rest.Reply{}, c.Throttle(wait, "too many of these requests from this device")
+func (a *API) tell(c *rest.Call, rate *auth.Limiter[rest.Caller], action rules.Action, to string, input func(from *nodepb.Origin, account uint64) nodepb.Input) (rest.Reply, *nodepb.Fault) {
+	if !c.ByBackend() { // a bot answers many users at once, within its API key's rate
+		if ok, wait := rate.Allow(c.Caller); !ok {
+			return rest.Reply{}, c.Throttle(wait, "too many of these requests from this device")
+		}
 	}
 	devices, f := c.Linked()
+	if f == nil {
+		f = c.Check(action, to)
+	}
 	if f != nil {
 		return rest.Reply{}, f
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/frames"
 )
@@ -80,6 +81,21 @@ func EncodePage(c *rest.Call, after uint64, answer *nodepb.Answer) (Listing, *no
 	}
 	f := out.addEphemeral(page.GetEphemeral())
 	return out, f
+}
+
+// EncodeEntry returns a kept message or event as a server frame without seq, or nil for an empty entry.
+func EncodeEntry(c *rest.Call, e *storepb.Entry) (data []byte, _ *nodepb.Fault) {
+	if e.SizeVT() == 0 {
+		return nil, nil
+	}
+	frame, err := frames.EntryFrame(&storepb.Entry{Body: e.GetBody()}, c.Caller.Device)
+	if err != nil {
+		return nil, fault.New(fault.Unavailable, "", "this node is too old for an entry in the history; try another node")
+	}
+	if data, err = frames.AppendJSON(nil, frame); err != nil {
+		return nil, fault.New(fault.Internal, "", "an entry cannot be written")
+	}
+	return data, nil
 }
 
 func (l Listing) Reply() rest.Reply {

@@ -67,10 +67,19 @@ func (a *API) submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault)
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	m.Origin = &nodepb.Origin{User: c.Caller.User, Device: c.Caller.Device}
-	if c.ByBackend() {
-		m.Origin.Generation = devices.GetGeneration() // device 0 does not tell the owners of a name apart
+	verdict := c.CheckSend(m)
+	if verdict == nil && c.Reviewed() {
+		if verdict, f = c.Review(m); f == nil {
+			devices, f = c.Linked()
+		}
+		if f != nil {
+			return rest.Reply{}, f
+		}
 	}
+	if verdict != nil {
+		verdict.Apply(c.Level(), m)
+	}
+	m.Origin = &nodepb.Origin{User: c.Caller.User, Device: c.Caller.Device, Generation: devices.GetGeneration()}
 	m.After = devices.GetTime()
 	if frames.IsGroup(m.GetTo()) {
 		m.Account = devices.GetAccount() // the sender's other devices read the group's log
@@ -79,11 +88,11 @@ func (a *API) submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault)
 	}
 	sent, f := rest.AskFor(c, rest.Writes, &nodepb.Ask{User: m.GetTo(), Asker: c.Caller.User, Device: c.Caller.Device, Body: &nodepb.Ask_Send{Send: m}}, (*nodepb.Answer).GetSent)
 	if f != nil {
-		return rest.Reply{}, f
+		return rest.Reply{}, verdict.Fault(f)
 	}
 	return message(&clientpb.Sent{
 		Id: ident.MessageIDString(m.GetId()), Conversation: frames.With(m.GetTo()),
-		Order: sent.GetOrder(), Time: sent.GetTime(), Duplicate: sent.GetDuplicate(),
+		Order: sent.GetOrder(), Time: sent.GetTime(), Duplicate: sent.GetDuplicate(), Payload: verdict.Rewritten(m, sent),
 	})
 }
 

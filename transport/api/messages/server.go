@@ -3,27 +3,33 @@ package messages
 import (
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/google/uuid"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/strictjson"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
-const ServerPath = rest.ServerPath + "/messages"
+const (
+	ServerPath       = rest.ServerPath + "/messages"
+	ServerTypingPath = rest.ServerPath + "/typing"
+)
 
 func (a *API) ServerRoutes() rest.Routes {
-	return rest.WithAPIKey(rest.Routes{"POST " + ServerPath: a.sendAs})
+	return rest.WithAPIKey(rest.Routes{"POST " + ServerPath: a.sendAs, "POST " + ServerTypingPath: rest.FromLevel(feature.Recovery, "typing by a backend")(a.typingAs)})
 }
 
 // sendAs: POST /v1/server/messages.
 func (a *API) sendAs(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	var from string
 	s := new(clientpb.Send)
-	if f := c.Body(func(data []byte) *nodepb.Fault { return parseSendAs(data, &from, s) }); f != nil {
+	if f := c.Body(func(data []byte) *nodepb.Fault { return parseFrom(data, &from, s) }); f != nil {
 		return rest.Reply{}, f
 	}
 	if f := c.ActAs("from", from); f != nil {
@@ -41,10 +47,23 @@ func (a *API) sendAs(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	return a.submit(c, s)
 }
 
-// parseSendAs reads an object that has from and the fields of a send.
-func parseSendAs(data []byte, from *string, s *clientpb.Send) *nodepb.Fault {
+// typingAs: POST /v1/server/typing.
+func (a *API) typingAs(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	var from string
+	m := new(clientpb.Typing)
+	if f := c.Body(func(data []byte) *nodepb.Fault { return parseFrom(data, &from, m) }); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.ActAs("from", from); f != nil {
+		return rest.Reply{}, f
+	}
+	return a.submitTyping(c, m)
+}
+
+// parseFrom reads an object that has from and the fields of a frame.
+func parseFrom(data []byte, from *string, s proto.Message) *nodepb.Fault {
 	members, err := strictjson.Object(data)
-	if err != nil {
+	if err != nil && !errors.Is(err, strictjson.ErrMembers) { // among too many fields, an unknown one gives a better message
 		return rest.ObjectFault(err, "")
 	}
 	send := append(make([]byte, 0, len(data)), '{')

@@ -27,7 +27,7 @@ func TestParseSendAs(t *testing.T) {
 	} {
 		var from string
 		s := new(clientpb.Send)
-		got := parseSendAs([]byte(body), &from, s).GetMessage()
+		got := parseFrom([]byte(body), &from, s).GetMessage()
 		if got == "" {
 			got = from + " " + s.GetTo().GetUser() + " " + string(s.GetPayload())
 		}

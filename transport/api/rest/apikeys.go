@@ -20,10 +20,10 @@ type APIKeys interface {
 	Check(ctx context.Context, key string) (bool, error)
 }
 
-// WithAPIKey makes each of the routes require an API key, and returns them.
+// WithAPIKey makes each of the routes require an API key and write to the audit log, and returns them.
 func WithAPIKey(all Routes) Routes {
 	for pattern, h := range all {
-		all[pattern] = checked((*Call).authenticateServer, h)
+		all[pattern] = checked((*Call).authenticateServer, audited(pattern, h))
 	}
 	return all
 }
@@ -81,6 +81,20 @@ func (c *Call) ActAs(field, user string) *nodepb.Fault {
 	}
 	c.Caller, c.callerField = Caller{User: user}, field
 	return nil
+}
+
+// ForUser makes the user in the path the caller.
+func ForUser(h Handler) Handler {
+	return func(c *Call) (Reply, *nodepb.Fault) {
+		user, f := c.PathUser("id")
+		if f == nil {
+			f = c.ActAs("id", user)
+		}
+		if f != nil {
+			return Reply{}, f
+		}
+		return h(c)
+	}
 }
 
 // AboutCaller rewords a refusal by the caller's own actor for a backend, to which a 401 would

@@ -55,6 +55,12 @@ func (c *Call) OwnRequest() *nodepb.Ask {
 	return &nodepb.Ask{User: c.Caller.User, Asker: c.Caller.User, Device: c.Caller.Device}
 }
 
+// GroupRequest is a request to a group from the caller, whose account tells the owners of its name apart.
+func (c *Call) GroupRequest(group string, account uint64, r *nodepb.GroupRequest) *nodepb.Ask {
+	r.Account = account
+	return &nodepb.Ask{User: group, Asker: c.Caller.User, Device: c.Caller.Device, Body: &nodepb.Ask_Group{Group: r}}
+}
+
 // Linked checks that the caller's device is linked, before a request to another user's
 // actor. It returns the caller's devices. For a backend it checks that the user whom it acts
 // for, if any, exists and is not banned.

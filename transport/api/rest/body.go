@@ -106,7 +106,7 @@ func (c *Call) contentType() *nodepb.Fault {
 }
 
 // Fields names what an object may hold and where to put it: *string, **string
-// (nil where left out), *[]string (likewise), *[]byte, *bool, *uint32, *uint64, an Array, or Fields for an object within.
+// (nil where left out), *[]string (likewise), *[]byte, *bool, *uint32, *uint64, *json.RawMessage, an Array, Data, or Fields for an object within.
 type Fields map[string]any
 
 // Array reads each item of a JSON array, which may have at most so many.
@@ -254,6 +254,10 @@ func ReadValue(value json.RawMessage, to any, path string) *nodepb.Fault {
 				return f
 			}
 		}
+	case *json.RawMessage:
+		*to = value
+	case Data:
+		return to.read(value, path)
 	case *[]byte:
 		var v wrapperspb.BytesValue
 		if protojson.Unmarshal(withoutLineBreaks(value), &v) != nil {

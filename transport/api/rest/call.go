@@ -49,6 +49,7 @@ type Call struct {
 	Weight      int       // what the call has paid to its rate limit
 	Generation  uint32    // the caller's, once its device has been checked
 	apiKey      string    // the id of a backend's key
+	auditUsers  []string  // see NoteUsers
 	callerField string    // the field in which a backend named the caller
 
 	server      *Server

@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 // ChargeLookup counts distinct ids towards the caller's daily limit of lookups: all of them, or none.
@@ -17,6 +19,25 @@ func (c *Call) ChargeLookup(users []string) *nodepb.Fault {
 	return f
 }
 
+// Registered divides ids into those with an account and those without.
+func (c *Call) Registered(users []string) (found, missing []string, f *nodepb.Fault) {
+	exists := make([]bool, len(users))
+	f = c.InParallel(len(users), func(i int) *nodepb.Fault {
+		answer, f := c.Ask(Reads, &nodepb.Ask{User: users[i], Body: &nodepb.Ask_GetName{GetName: &nodepb.GetName{}}})
+		exists[i] = answer.GetNameInfo().GetExists()
+		return f
+	})
+	found = []string{}
+	for i, user := range users {
+		if exists[i] {
+			found = append(found, user)
+		} else {
+			missing = append(missing, user)
+		}
+	}
+	return found, missing, f
+}
+
 // Meant corrects the case of another user's id, for a call that would otherwise succeed and protect
 // against nobody. A backend's ids are exact. With a fault, it returns user.
 func (c *Call) Meant(user string) (string, *nodepb.Fault) {
@@ -26,6 +47,17 @@ func (c *Call) Meant(user string) (string, *nodepb.Fault) {
 	meant, f := c.Directory.Meant(c.Context(), user)
 	if meant == c.Caller.User {
 		return user, f
+	}
+	if meant != user && c.Rules.Has(rules.LookUp) { // the correction would show that a stranger exists
+		if _, f = c.Linked(); f == nil {
+			f = c.Check(rules.See, meant)
+		}
+		if HasCode(f, fault.PermissionDenied) {
+			return user, nil
+		}
+		if f != nil {
+			return user, f
+		}
 	}
 	return meant, f
 }

@@ -44,6 +44,15 @@ func ReadQuery(u *url.URL, into Parameters) *nodepb.Fault {
 	return nil
 }
 
+// Flag reads a parameter that is true or false. It ignores the rest of the query.
+func Flag(u *url.URL, name string) (bool, *nodepb.Fault) {
+	values, given := u.Query()[name]
+	if given && (len(values) > 1 || values[0] != "true" && values[0] != "false") {
+		return false, Invalid(name, "must be true or false, and given once")
+	}
+	return given && values[0] == "true", nil
+}
+
 // NumberParameter reads a 64-bit number; what names it in the error.
 func NumberParameter(to *uint64, what string) Parameter {
 	return func(name, value string) *nodepb.Fault {

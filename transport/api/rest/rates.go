@@ -39,6 +39,15 @@ func (c *Call) Charge(weight int) *nodepb.Fault {
 	return nil
 }
 
+// Owe is Charge for work that must not be refused. The caller's later calls wait until it is paid.
+func (c *Call) Owe(weight int) {
+	if c.ByBackend() {
+		c.server.cfg.Keys.Take(c.apiKey, weight)
+	} else {
+		c.server.cfg.Devices.Take(c.Caller, weight)
+	}
+}
+
 // chargeServer is Charge for an API key.
 func (c *Call) chargeServer(weight int) *nodepb.Fault {
 	if weight = min(weight, c.server.cfg.KeyRate().Burst-c.Weight); weight <= 0 {

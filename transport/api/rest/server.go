@@ -17,14 +17,20 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/directory"
+	"github.com/rookery-im/rookery/transport/moderation"
+	"github.com/rookery-im/rookery/transport/review"
+	"github.com/rookery-im/rookery/transport/rules"
 )
 
 // Env is what every call may use, whatever its route.
 type Env struct {
 	Backend    Backend
+	Hook       review.Hook // nil without a before-send hook
+	Rules      *rules.Checker
 	Directory  *directory.Directory
 	ExactIDs   bool                 // ids come from an identity provider, so another case is another person
 	Level      func() feature.Level // the cluster's active feature level
+	History    func() bool          // whether the cluster keeps history
 	DeviceRate func() Rate          // the current rate of each device's requests
 	Serving    context.Context      // ends when the node drains
 	Now        func() time.Time
@@ -36,6 +42,7 @@ type Config struct {
 	Env        Env
 	Tokens     *auth.Tokens
 	APIKeys    APIKeys
+	Audit      *moderation.Audit
 	Devices    *auth.Limiter[Caller] // authenticated requests
 	Keys       *auth.Limiter[string] // requests of the server API, by key id
 	KeyRate    func() Rate           // the current rate of Keys
@@ -125,18 +132,12 @@ func (s *Server) Handle(route string, h Handler) {
 	seconds := s.cfg.Metrics.seconds.WithLabelValues(route)
 	s.mux.HandleFunc(route, func(w http.ResponseWriter, r *http.Request) {
 		begin := time.Now()
-		select {
-		case s.slots <- struct{}{}:
-		default:
-			s.finish(w, route, Reply{}, fault.New(fault.Unavailable, "", "too many requests at once"))
+		c := &Call{Env: &s.cfg.Env, server: s, R: r, W: w, From: address(r)}
+		if f := c.takeSlot(); f != nil {
+			s.finish(w, route, Reply{}, f)
 			return
 		}
-		s.cfg.Metrics.active.Inc()
-		c := &Call{Env: &s.cfg.Env, server: s, R: r, W: w, From: address(r), releaseSlot: sync.OnceFunc(func() {
-			<-s.slots
-			s.cfg.Metrics.active.Dec()
-		})}
-		defer c.releaseSlot()
+		defer func() { c.releaseSlot() }() // Review takes another
 		defer c.done()
 		out, f := h(c)
 		s.finish(w, route, out, f)
@@ -144,6 +145,22 @@ func (s *Server) Handle(route string, h Handler) {
 			seconds.Observe(time.Since(begin).Seconds())
 		}
 	})
+}
+
+// takeSlot counts the call among the concurrent requests, until releaseSlot.
+func (c *Call) takeSlot() *nodepb.Fault {
+	s := c.server
+	select {
+	case s.slots <- struct{}{}:
+	default:
+		return fault.New(fault.Unavailable, "", "too many requests at once")
+	}
+	s.cfg.Metrics.active.Inc()
+	c.releaseSlot = sync.OnceFunc(func() {
+		<-s.slots
+		s.cfg.Metrics.active.Dec()
+	})
+	return nil
 }
 
 // HandleProbe adds a route that bypasses the concurrency limit.

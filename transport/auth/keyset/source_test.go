@@ -438,3 +438,24 @@ func TestConfigFaults(t *testing.T) {
 		t.Error("a negative period")
 	}
 }
+
+// An issuer behind Basic authentication gets the URL's password, also after a redirect, and no error does.
+func TestPasswordInURL(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if user, password, _ := r.BasicAuth(); user != "me" || password != "hush/1" {
+			w.WriteHeader(http.StatusUnauthorized)
+		} else if r.URL.Path != "/keys" {
+			http.Redirect(w, r, "http://"+r.Host+"/keys", http.StatusFound)
+		}
+	}))
+	defer server.Close()
+	for password, allowed := range map[string]bool{"hush%2F1": true, "hush": false} {
+		s, err := New(t.Context(), Config{From: strings.Replace(server.URL, "//", "//me:"+password+"@", 1)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := s.reader.read(t.Context()); (err == nil) != allowed || strings.Contains(fmt.Sprint(err), "hush") {
+			t.Errorf("%s: %v", password, err)
+		}
+	}
+}

@@ -303,3 +303,19 @@ func TestSecretFile(t *testing.T) {
 		t.Errorf("without a secret: %v", err)
 	}
 }
+
+// A service behind Basic authentication gets the URL's password, and no error does.
+func TestPasswordInURL(t *testing.T) {
+	for password, allowed := range map[string]bool{"hush%2F1": true, "hush": false} {
+		w := newWebhook(t, func(w http.ResponseWriter, r *http.Request) {
+			if user, password, _ := r.BasicAuth(); user != "me" || password != "hush/1" {
+				w.WriteHeader(http.StatusUnauthorized)
+				return
+			}
+			_, _ = io.WriteString(w, `{"allow":true}`)
+		}, func(c *Config) { c.URL = strings.Replace(c.URL, "//", "//me:"+password+"@", 1) })
+		if v, err := w.Ask(t.Context(), Registration{User: "alice"}); v.Allow != allowed || strings.Contains(fmt.Sprint(v, err), "hush") {
+			t.Errorf("%s: %v, %v", password, v, err)
+		}
+	}
+}

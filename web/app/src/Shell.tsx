@@ -3,15 +3,21 @@ import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Conversation } from "./chat/Conversation";
 import { DeviceBanner } from "./encryption/marks";
+import { isUnread, shownChats } from "./list/arrange";
 import { Sidebar } from "./list/Sidebar";
 import { plugins } from "./plugins";
 import { RecoveryBanner } from "./recovery/banners";
+import { logo, site } from "./site";
+import { useBack } from "./state/back";
 import { chatList } from "./state/chats";
-import { openChat, openChatId, panels } from "./state/navigation";
-import { client, connection, forgetAccount, me } from "./state/session";
-import logo from "./styles/logo.svg";
+import { closeChat, closePanel, openChat, openChatId, panels } from "./state/navigation";
+import { client, connection, forgetAccount, me, storageFull } from "./state/session";
+import { StorageBanner } from "./StorageBanner";
 import { describeError } from "./text/errors";
+import { t } from "./text/language";
+import { rich } from "./text/rich";
 import { confirm } from "./ui/Dialog";
+import { isShortcut } from "./ui/keys";
 import { attempt } from "./ui/toast";
 
 export function Shell() {
@@ -20,8 +26,8 @@ export function Shell() {
   const details = chat ? panels.details.value : [];
 
   useSignalEffect(() => {
-    const unread = chatList.value.filter(({ id, unread }) => unread.length > 0 && !plugins.isMuted(id)).length;
-    document.title = unread > 0 ? `(${unread}) Rookery` : "Rookery";
+    const unread = chatList.value.filter((chat) => isUnread(chat) && !plugins.isMuted(chat.id)).length;
+    document.title = unread > 0 ? `(${unread}) ${site.name}` : site.name;
   });
   useEffect(() => {
     // A file that is dropped beside the conversation must not replace the page.
@@ -37,11 +43,11 @@ export function Shell() {
   const front = side.length > 0 || !chat ? "side" : details.length > 0 ? "details" : "chat";
   return (
     <div class="shell">
-      <ConnectionBanner />
+      {storageFull.value ? <StorageBanner /> : <ConnectionBanner />}
       <DeviceBanner />
       <RecoveryBanner />
       <main class={`columns front-${front} ${details.length > 0 ? "with-details" : ""}`}>
-        <h1 class="visually-hidden">Rookery</h1>
+        <h1 class="visually-hidden">{site.name}</h1>
         <div class="side">
           <Layers layers={[<Sidebar key="chats" />, ...side]} />
         </div>
@@ -50,20 +56,33 @@ export function Shell() {
           <Layers layers={details} />
         </div>
       </main>
+      {details.map((_, i) => <BackCloses key={i} stack="details" />)}
+      {side.map((_, i) => <BackCloses key={i} stack="side" />)}
       <plugins.Overlays />
     </div>
   );
 }
 
+/** Stands for one panel, also while that is loading. */
+function BackCloses({ stack }: { stack: keyof typeof panels }) {
+  useBack(() => closePanel(stack));
+  return null;
+}
+
 function shortcut(event: KeyboardEvent): void {
   if (document.querySelector("dialog[open]")) return;
-  if (event.key === "k" && (event.ctrlKey || event.metaKey)) {
+  if (isShortcut(event, "K")) {
     event.preventDefault();
+    // In a narrow window, the conversation covers the list.
+    if (!document.querySelector(".side")?.clientWidth) closeChat();
     panels.side.value = [];
     requestAnimationFrame(() => document.querySelector<HTMLElement>(".side .search input")?.focus());
+  } else if (event.key === "Escape" && event.target === document.body) {
+    // The control that had the focus is gone, so its panel does not get the key.
+    closePanel(panels.side.value.length > 0 ? "side" : "details");
   } else if (event.altKey && (event.key === "ArrowDown" || event.key === "ArrowUp")) {
     event.preventDefault();
-    const chats = chatList.value;
+    const chats = shownChats.value;
     const next = chats[chats.findIndex(({ id }) => id === openChatId.value) + (event.key === "ArrowDown" ? 1 : -1)];
     if (next) openChat(next.id);
   }
@@ -94,9 +113,9 @@ function Welcome() {
     <div class="conversation welcome">
       <div class="empty">
         <img src={logo} alt="" width={72} height={72} />
-        <strong>Welcome to Rookery</strong>
+        <strong>{t("Welcome to {app}", { app: site.name })}</strong>
         <p>
-          Choose a chat, or start a new one. Others can reach you as <b>{me()}</b>.
+          {rich("Choose a chat, or start a new one. Others can reach you as {user}.", { user: <b>{me()}</b> })}
         </p>
       </div>
     </div>
@@ -116,19 +135,19 @@ function ConnectionBanner() {
   }, [connected]);
 
   const forget = async () => {
-    if (await confirm("Log out?", "This deletes your messages from this browser, which may have the only copy.", "Log out")) await forgetAccount();
+    if (await confirm(t("Log out?"), t("This deletes your messages from this browser, which may have the only copy."), t("Log out"))) await forgetAccount();
   };
   let content: VNode | undefined;
   if (status === "closed") {
     content = (
       <>
-        <span>Disconnected. {error && describeError(error)}</span>
+        <span>{t("Disconnected.")} {error && describeError(error)}</span>
         <button type="button" class="link-button" onClick={() => location.reload()}>
-          Reconnect
+          {t("Reconnect")}
         </button>
         {error?.reason === "banned" && (
           <button type="button" class="link-button" onClick={() => attempt(forget())}>
-            Log out
+            {t("Log out")}
           </button>
         )}
       </>
@@ -137,15 +156,15 @@ function ConnectionBanner() {
     content = (
       <>
         <span class="spinner" />
-        <span>{navigator.onLine ? "Reconnecting…" : "You are offline."} Your messages will be sent when the connection is back.</span>
+        <span>{navigator.onLine ? t("Reconnecting…") : t("You are offline.")} {t("Your messages will be sent when the connection is back.")}</span>
         <button type="button" class="link-button" onClick={() => client().wake()}>
-          Try now
+          {t("Try now")}
         </button>
       </>
     );
   }
   return (
-    <div role="status" aria-label="Connection">
+    <div role="status" aria-label={t("Connection")}>
       {content && <div class="banner">{content}</div>}
     </div>
   );

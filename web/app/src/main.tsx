@@ -1,67 +1,106 @@
 import { signal } from "@preact/signals";
 import { RookeryError } from "@rookery/client";
 import { render } from "preact";
+import { startAnnouncements } from "./chat/announcements";
 import { acceptHistories } from "./encryption/inbox";
 import { startEncryption } from "./encryption/state";
+import { dataCleared } from "./history/database";
 import { Login } from "./Login";
 import { plugins } from "./plugins";
 import { resumeRestore } from "./recovery/beginRestore";
 import { startRecovery } from "./recovery/state";
 import { Shell } from "./Shell";
+import { site } from "./site";
 import { startChats } from "./state/chats";
+import { answerMarks, startMarks } from "./state/marks";
 import { startPeople } from "./state/people";
+import { noteCreated } from "./state/requests";
 import { startSending } from "./state/sending";
-import { openSession, type Credentials } from "./state/session";
+import { clearedNotice, client, openSession, type Credentials } from "./state/session";
+import { startStreams } from "./state/streams";
 import "./styles/base.css";
 import "./styles/shell.css";
 import "./styles/chat.css";
 import { describeError } from "./text/errors";
+import { t } from "./text/language";
+import { Announcer } from "./ui/announce";
 import { Dialogs } from "./ui/Dialog";
+import { ignoreComposingKeys } from "./ui/keys";
 import { Menus } from "./ui/Menu";
-import { Empty } from "./ui/Panel";
-import { Toasts } from "./ui/toast";
+import { Empty, lazy } from "./ui/Panel";
+import { attempt, Toasts } from "./ui/toast";
+
+const provider = site.login;
+const CompanyLogin = lazy(() => import("./login/CompanyLogin").then((m) => m.CompanyLogin));
 
 const screen = signal<"loading" | "login" | "chats" | { error: string }>("loading");
 
 async function enter(credentials?: Credentials): Promise<void> {
   await openSession(credentials);
+  if (credentials?.issuerToken && client().device === 1) noteCreated(client().user);
   await startPeople();
-  await startChats(acceptHistories, plugins.onMessage);
+  await startChats((events) => {
+    acceptHistories(events);
+    answerMarks(events);
+  }, plugins.onMessage);
   startSending();
+  startStreams();
+  startAnnouncements();
   startEncryption();
+  startMarks();
   startRecovery();
   resumeRestore();
   plugins.start();
   screen.value = "chats";
+  if (provider && location.search) attempt(import("./login/resume").then((m) => m.resume(provider)));
 }
 
-function Screen() {
-  const shown = screen.value;
-  if (shown === "loading") return null;
-  if (shown === "login") return <Login enter={enter} />;
-  if (shown === "chats") return <Shell />;
+function Cleared() {
   return (
     <main class="login">
-      <Empty icon="alert" title="Rookery could not start">
-        <p role="alert">{shown.error}</p>
-        <p>The app keeps your messages in this browser, so the browser must allow this site to store data.</p>
+      <Empty icon="alert" title={t("{app} has stopped", { app: site.name })}>
+        <p role="alert">{clearedNotice}</p>
         <button type="button" class="button primary" onClick={() => location.reload()}>
-          Try again
+          {t("Continue")}
         </button>
       </Empty>
     </main>
   );
 }
 
-render(
-  <>
-    <Screen />
-    <Dialogs />
-    <Menus />
-    <Toasts />
-  </>,
-  document.getElementById("app") ?? document.body,
-);
+function App() {
+  if (dataCleared.value) return <Cleared />;
+  return (
+    <>
+      <Screen />
+      <Announcer />
+      <Dialogs />
+      <Menus />
+      <Toasts />
+    </>
+  );
+}
+
+function Screen() {
+  const shown = screen.value;
+  if (shown === "loading") return null;
+  if (shown === "login") return provider ? <CompanyLogin provider={provider} enter={enter} /> : <Login enter={enter} />;
+  if (shown === "chats") return <Shell />;
+  return (
+    <main class="login">
+      <Empty icon="alert" title={t("{app} could not start", { app: site.name })}>
+        <p role="alert">{shown.error}</p>
+        <p>{t("The app keeps your messages in this browser, so the browser must allow this site to store data.")}</p>
+        <button type="button" class="button primary" onClick={() => location.reload()}>
+          {t("Try again")}
+        </button>
+      </Empty>
+    </main>
+  );
+}
+
+ignoreComposingKeys();
+render(<App />, document.getElementById("app") ?? document.body);
 
 enter().catch((error: unknown) => {
   screen.value = error instanceof RookeryError && error.code === "unauthenticated" ? "login" : { error: describeError(error) };

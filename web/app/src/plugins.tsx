@@ -2,16 +2,19 @@
 // part of the first load, so it loads anything large with `lazy`.
 import { effect, signal, untracked } from "@preact/signals";
 import type { VNode } from "preact";
-import { checkLock } from "./encryption/state";
+import { checkLock, isRefusal } from "./encryption/state";
 import { isGroup, isSuspect, type Message } from "./history/model";
+import { logReportedCall } from "./panels/calls/log";
 import { blocked, contacts, followLists, muted, setBlocked, setMuted } from "./panels/lists";
-import { followNotifications, installWorker, notify, turnNotificationsOff } from "./panels/notifications";
-import { chatOf, chatTitle, isChannel, summaryOf } from "./state/chats";
+import { followNotices, notifyOf } from "./panels/notices";
+import { followNotifications, installWorker, turnNotificationsOff } from "./panels/notifications";
+import { chatOf, isChannel, isStranger, markAccepted } from "./state/chats";
 import { closePanel, navigate, openDetails, openPanel, panels, route } from "./state/navigation";
-import { nameOf, profileOf } from "./state/people";
+import { profileOf } from "./state/people";
+import { isRequest, recheckStrangers, startRequests } from "./state/requests";
 import { client, me, online } from "./state/session";
-import { describeWarning } from "./text/describe";
 import { describeError } from "./text/errors";
+import { t } from "./text/language";
 import { closeDialog, showDialog } from "./ui/Dialog";
 import { IconButton } from "./ui/Icon";
 import type { MenuItem } from "./ui/Menu";
@@ -53,8 +56,12 @@ const NewChat = lazy(() => import("./panels/NewChat").then((m) => m.NewChat), cl
 const Settings = lazy(() => import("./panels/settings/Settings").then((m) => m.Settings), closePanel);
 const Status = lazy(() => import("./panels/status/Status").then((m) => m.Status), closePanel);
 const Info = lazy(() => import("./panels/Info").then((m) => m.Info), () => closePanel("details"));
+const Starred = lazy(() => import("./chat/collections").then((m) => m.Starred), closePanel);
 const MuteDialog = lazy(() => import("./panels/Mute").then((m) => m.MuteDialog), closeDialog);
 const JoinDialog = lazy(() => import("./panels/groups/invitations").then((m) => m.JoinDialog), closeDialog);
+const UserLink = lazy(() => import("./panels/userLinks").then((m) => m.UserLink), closeDialog);
+const ApprovalLink = lazy(() => import("./encryption/dialogs").then((m) => m.ApprovalLink), closeDialog);
+const CallList = lazy(() => import("./panels/calls/CallList").then((m) => m.CallList), closePanel);
 
 /** Loaded with the first call or signal. */
 const calls = signal<typeof import("./panels/calls") | undefined>(undefined);
@@ -68,22 +75,24 @@ function loadCalls() {
 }
 
 function dial(user: string, video: boolean): void {
-  if (!isSecureContext) toast("Calls need HTTPS. Ask the operator of this server to turn it on.", true);
-  else if (!online.value) toast("You cannot call while you are offline.", true);
-  else attempt(Promise.all([loadCalls(), checkLock(user, true)]).then(([{ phone }, reason]) => {
-    if (reason === "device_not_approved" || reason === "safety_number_changed") toast(`You cannot call. ${describeError({ reason })}`, true);
-    else if (!reason) toast("You cannot call now, because the app could not get the keys for this chat. Try again later.", true);
+  if (!isSecureContext) toast(t("Calls need HTTPS. Ask the operator of this server to turn it on."), true);
+  else if (!online.value) toast(t("You cannot call while you are offline."), true);
+  else attempt(Promise.all([loadCalls(), checkLock(user, true), markAccepted([user])]).then(([{ phone }, reason]) => {
+    if (isRefusal(reason)) toast(t("You cannot call. {reason}", { reason: describeError({ reason }) }), true);
+    else if (!reason) toast(t("You cannot call now, because the app could not get the keys for this chat. Try again later."), true);
     else return phone.dial(user, video);
   }));
 }
 
-function followInviteLinks(): void {
+/** Anyone can make the user open a link, so each only shows a dialog that asks. */
+function followLinks(): void {
   effect(() => {
-    const invitation = route.value;
-    if (!invitation.startsWith("/join/")) return;
+    const [link, kind, rest = ""] = /^\/(join|user|approve)\/(.*)/.exec(route.value) ?? [];
+    if (!link) return;
     untracked(() => {
       navigate("");
-      showDialog(<JoinDialog link={invitation} />);
+      if (kind === "join") showDialog(<JoinDialog link={link} />);
+      else showDialog(kind === "user" ? <UserLink escaped={rest} /> : <ApprovalLink code={rest} />);
     });
   });
 }
@@ -93,11 +102,14 @@ installWorker();
 export const plugins: Plugins = {
   start() {
     followLists();
+    startRequests();
     followNotifications();
-    followInviteLinks();
+    followLinks();
+    followNotices();
     client().on("signal", ({ from, bytes, protection }) => attempt(loadCalls().then(({ phone, parseSignal }) => {
       const parsed = parseSignal(bytes);
-      if (parsed && !isSuspect(protection)) phone.receive(from.user, parsed);
+      if (parsed?.type === "ring" && isStranger(from.user)) void recheckStrangers();
+      else if (parsed && !isSuspect(protection)) phone.receive(from.user, parsed);
     })));
   },
   async beforeLogout() {
@@ -109,18 +121,26 @@ export const plugins: Plugins = {
   openInfo: (chat) => {
     if (panels.details.value.length === 0) openDetails(<Info chat={chat} />);
   },
-  mainMenu: () => [{ label: "Profile and settings", icon: "settings", run: () => openPanel(<Settings />) }],
+  mainMenu: () => [
+    { label: t("Profile and settings"), icon: "settings", run: () => openPanel(<Settings />) },
+    { label: t("Starred messages"), icon: "star", run: () => openPanel(<Starred />) },
+  ],
   chatMenu(chat) {
     if (chat === me() || isChannel(chat) || chatOf(chat)?.left) return [];
-    if (muted.value.includes(chat)) return [{ label: "Unmute", icon: "bell", run: () => attempt(setMuted(chat, false)) }];
-    return [{ label: "Mute notifications", icon: "bellOff", run: () => showDialog(<MuteDialog chat={chat} />) }];
+    if (muted.value.includes(chat)) return [{ label: t("Unmute"), icon: "bell", run: () => attempt(setMuted(chat, false)) }];
+    return [{ label: t("Mute notifications"), icon: "bellOff", run: () => showDialog(<MuteDialog chat={chat} />) }];
   },
-  ListButtons: () => <IconButton icon="status" label="Status" onClick={() => openPanel(<Status />)} />,
+  ListButtons: () => (
+    <>
+      <IconButton icon="phone" label={t("Calls")} onClick={() => openPanel(<CallList CallButtons={plugins.ChatButtons} />)} />
+      <IconButton icon="status" label={t("Status")} onClick={() => openPanel(<Status />)} />
+    </>
+  ),
   ChatButtons: ({ chat }) =>
-    isGroup(chat) || chat === me() || blocked.value.includes(chat) || profileOf(chat).missing ? null : (
+    isGroup(chat) || chat === me() || blocked.value.includes(chat) || profileOf(chat).missing || profileOf(chat).bot || isRequest(chat) ? null : (
       <>
-        <IconButton icon="video" label="Video call" onClick={() => dial(chat, true)} />
-        <IconButton icon="phone" label="Voice call" onClick={() => dial(chat, false)} />
+        <IconButton icon="video" label={t("Video call")} onClick={() => dial(chat, true)} />
+        <IconButton icon="phone" label={t("Voice call")} onClick={() => dial(chat, false)} />
       </>
     ),
   Overlays() {
@@ -131,15 +151,13 @@ export const plugins: Plugins = {
   composerNotice: (chat) =>
     blocked.value.includes(chat) ? (
       <>
-        You have blocked this user.{" "}
-        <button type="button" class="link-button" onClick={() => attempt(setBlocked(chat, false))}>Unblock</button>
+        {t("You have blocked this user.")}{" "}
+        <button type="button" class="link-button" onClick={() => attempt(setBlocked(chat, false))}>{t("Unblock")}</button>
       </>
     ) : undefined,
   contacts: () => contacts.value,
   onMessage(message) {
-    const { chat, from, protection } = message;
-    if (muted.value.includes(chat) || isChannel(chat)) return;
-    const warning = isSuspect(protection) ? `(${describeWarning(protection)}) ` : "";
-    notify({ type: "message", chat, title: chatTitle(chat), body: warning + (isGroup(chat) ? `${nameOf(from)}: ` : "") + summaryOf(message) });
+    logReportedCall(message);
+    notifyOf(message);
   },
 };

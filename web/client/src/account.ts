@@ -1,6 +1,9 @@
+import { base64Encode } from "@bufbuild/protobuf/wire";
+import { encodeContent } from "./content.js";
+import { Kind } from "./gen/rookery/client/v1/client_pb.js";
 import { checkCount, userSegment } from "./ids.js";
 import type { Login } from "./login.js";
-import type { LinkedDevice, Profile } from "./types.js";
+import type { LinkedDevice, Privacy, Profile, Report } from "./types.js";
 
 type ProfileJson = Partial<Omit<Profile, "lastSeen">> & { user: string; lastSeen?: string };
 
@@ -8,7 +11,7 @@ function profileOf({ lastSeen, ...rest }: ProfileJson): Profile {
   return { name: "", picture: "", about: "", online: false, ...rest, ...(lastSeen && { lastSeen: Date.parse(lastSeen) }) };
 }
 
-/** Profiles, the password, devices and blocks. These calls need the server. */
+/** Profiles, the password, devices, blocks and reports. These calls need the server. */
 export class Account {
   readonly #login: Login;
   readonly #path: string;
@@ -26,7 +29,7 @@ export class Account {
   }
 
   /** Changes the given fields of the profile. An empty text clears one. */
-  async update({ name, picture, about, privacy }: Partial<Pick<Profile, "name" | "picture" | "about" | "privacy">>): Promise<Profile> {
+  async update({ name, picture, about, privacy }: Partial<Pick<Profile, "name" | "picture" | "about">> & { privacy?: Partial<Privacy> }): Promise<Profile> {
     return profileOf(await this.#login.json("PATCH", this.#path, { name, picture, about, privacy }));
   }
 
@@ -48,6 +51,15 @@ export class Account {
   /** Unlinks another device. For this one, use `Client.logout`. */
   async unlink(device: number): Promise<void> {
     await this.#login.json("DELETE", `/v1/devices/${checkCount("device", device)}`);
+  }
+
+  /** Reports a user to the server's operator, and returns the report's id. The user is not told. */
+  async report({ user, reason, conversation, messages = [] }: Report): Promise<string> {
+    const copies = messages.map(({ id, content, replyTo }) => {
+      const { kind, payload } = encodeContent(content, replyTo);
+      return { id, kind: Kind[kind], payload: base64Encode(payload) };
+    });
+    return (await this.#login.json<{ id: string }>("POST", "/v1/reports", { user, reason, conversation, messages: copies })).id;
   }
 
   blocked(): Promise<string[]> {

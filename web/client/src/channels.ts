@@ -91,6 +91,7 @@ export class Channels {
     this.#inbox.add({
       event,
       size,
+      channel: group,
       taken: (changes) => {
         if (this.#subscriptions.get(group) === s) changes[keys.position + group] = String(order);
       },

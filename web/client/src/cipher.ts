@@ -75,7 +75,7 @@ export class Cipher {
         if (response.wait) answered = this.#nextAnswer(signal);
         return response;
       });
-      if (refusal?.code) throw new RookeryError(refusal.code, refusal.message);
+      if (refusal?.code) throw new RookeryError(refusal.code, refusal.message, { reason: refusal.reason === "encryption_failed" ? "" : refusal.reason });
       if (refusal) throw new RookeryError("failed_precondition", refusal.message, { reason: refusal.reason });
       if (!answered) return result as Result<O>;
       await answered;
@@ -178,11 +178,11 @@ export class Cipher {
         if (answer) JSON.parse(answer); // a captive portal's page is no answer
         return this.tell({ op: "answer", call: id, status: 200, body: answer });
       } catch (e) {
-        const { code, retryable, retryAfterMs, message } = problemOf(e);
+        const { code, reason, retryable, retryAfterMs, message } = problemOf(e);
         // Waiting for the next day's lookups would hold back the messages to all users in the call.
         const overLimit = path === "/v1/identities" && e instanceof RookeryError && e.reason === "too_many_lookups";
         if (e instanceof RookeryError && (!retryable || overLimit) && !hasCode(e, "unavailable", "unauthenticated", "internal", "protocol", "store")) {
-          return this.tell({ op: "answer", call: id, status: 400, body: JSON.stringify({ code, detail: message }) });
+          return this.tell({ op: "answer", call: id, status: 400, body: JSON.stringify({ code, reason, detail: message }) });
         }
         await sleep(Math.max(retryAfterMs, backoff(failures)), pause);
       }

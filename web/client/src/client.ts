@@ -7,12 +7,13 @@ import { Engine, type Command, type Notice } from "./engine.js";
 import { errorOf, hasCode, invalid, problem, problemOf, RookeryError, type Problem } from "./errors.js";
 import { Groups } from "./groups.js";
 import { Http, type RequestOptions } from "./http.js";
-import { checkCount, checkName, isGroup, newId } from "./ids.js";
+import { checkCount, checkMessageId, checkName, isGroup, newId } from "./ids.js";
 import type { Handler } from "./inbox.js";
 import { loggedOut, Login, type LoginOptions } from "./login.js";
 import { MediaFiles } from "./media.js";
 import { newRecord, outgoingOf, type OutboxRecord } from "./outbox-record.js";
 import type { Result } from "./outbox.js";
+import { History } from "./pages.js";
 import { Recovery } from "./recovery.js";
 import { CipherCaller } from "./remote.js";
 import { webSocketClass } from "./socket.js";
@@ -49,6 +50,7 @@ export class Client {
   readonly conversations: Conversations;
   readonly encryption: Encryption;
   readonly groups: Groups;
+  readonly history: History;
   readonly media: MediaFiles;
   readonly recovery: Recovery;
   readonly statuses: Statuses;
@@ -86,9 +88,10 @@ export class Client {
     this.device = login.device;
     this.account = new Account(login, () => this.#erase());
     this.contacts = new Contacts(login, this.#cipher);
-    this.conversations = new Conversations(login);
+    this.conversations = new Conversations(login, this.#cipher);
     this.encryption = new Encryption(this.#cipher, () => this.contacts.list());
     this.groups = new Groups(login, this.#cipher);
+    this.history = new History(login, this.#cipher);
     this.media = new MediaFiles(login);
     this.recovery = new Recovery(this.#cipher);
     this.statuses = new Statuses(login, this.#cipher);
@@ -192,6 +195,15 @@ export class Client {
   /** Shows or hides "typing" on the others' devices. It does nothing while the client is offline. */
   typing(conversation: Conversation, on = true): void {
     this.#command({ type: "typing", conversation: checkName("conversation", conversation), on });
+  }
+
+  /**
+   * Shows the whole text so far of the message that will be sent with this id. Call it as often as you like: at most ten drafts
+   * a second leave, and none after the message. In an encrypted conversation, or above 32 KiB, the others see only "typing".
+   */
+  draft(conversation: Conversation, id: string, text: string): void {
+    if (typeof text !== "string") throw invalid("text: must be a string");
+    this.#command({ type: "draft", conversation: checkName("conversation", conversation), id: checkMessageId("id", id), text });
   }
 
   /**

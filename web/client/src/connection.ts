@@ -4,7 +4,7 @@ import type { GoAway, ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
 import { loggedOut, type Login } from "./login.js";
 import { Socket, type Session } from "./socket.js";
 import { backoff, Timer } from "./timer.js";
-import type { ConnectionState } from "./types.js";
+import type { ConnectionState, Rule } from "./types.js";
 
 /** The close codes of docs/protocol.md that the client treats specially. */
 const closeCode = { unavailable: 1013, unauthenticated: 4101, displaced: 4102, unlinked: 4103 };
@@ -132,7 +132,7 @@ export class Connection {
       this.clock.connected(body.value.time ? Number(body.value.time >> 16n) - Date.now() : 0);
       if (this.clock.ahead) this.#planRenewal();
       this.#login.http.current = this.#base;
-      this.#listener.changed({ status: "online", synced: false });
+      this.#listener.changed({ status: "online", synced: false, ...(body.value.history && { history: true }), ...(body.value.cannot.length > 0 && { cannot: body.value.cannot as Rule[] }) });
     } else if (body.case === "goAway") {
       this.#goAway = body.value;
       this.#retry.set(leaveTimeout, () => socket.drop(body.value.reason));

@@ -1,3 +1,4 @@
+import type { JsonValue } from "@bufbuild/protobuf";
 import { base64Decode, base64Encode } from "@bufbuild/protobuf/wire";
 import { decodeContent, encodeContent } from "./content.js";
 import { stampOf } from "./convert.js";
@@ -6,7 +7,8 @@ import { openedContent } from "./envelopes.js";
 import { Kind as WireKind } from "./gen/rookery/client/v1/client_pb.js";
 import { checkCount, segment, userSegment } from "./ids.js";
 import type { Login } from "./login.js";
-import type { Content, Conversation, ConversationSummary, Kind, StatusPost } from "./types.js";
+import { storedEvents } from "./pages.js";
+import type { Content, Conversation, ConversationSummary, GroupTimer, Kind, StatusPost } from "./types.js";
 
 /** The account's contact list. Its users may see this user's status posts. */
 export class Contacts {
@@ -36,9 +38,14 @@ export class Contacts {
     if (this.#cipher.enabled) this.#cipher.run({ op: "contactChanged", user, added }).catch(() => undefined);
   }
 
-  /** Returns those of the ids that are registered. A user may look up 1,000 a day. */
-  async lookup(users: string[]): Promise<string[]> {
-    return (await this.#login.json<{ users: string[] }>("POST", "/v1/contacts/lookup", { users })).users;
+  /** Returns those of the ids that are registered. A user may look up 1,000 a day. `anyCase` also finds `Marta` for `marta`, and returns her spelling. */
+  async lookup(users: string[], { anyCase }: { anyCase?: boolean } = {}): Promise<string[]> {
+    return (await this.#login.json<{ users: string[] }>("POST", "/v1/contacts/lookup", { users, anyCase })).users;
+  }
+
+  /** Returns up to 20 users whose id or name has words that begin so. The server needs the setting `directory`. */
+  async search(text: string, options: { signal?: AbortSignal } = {}): Promise<{ user: string; name: string }[]> {
+    return (await this.#login.json<{ users: { user: string; name: string }[] }>("GET", `/v1/users?${new URLSearchParams({ q: text })}`, undefined, options)).users;
   }
 }
 
@@ -101,13 +108,15 @@ export class Statuses {
 /** The server's list of conversations, which is the same on all devices. */
 export class Conversations {
   readonly #login: Login;
+  readonly #cipher: CipherPort;
 
-  constructor(login: Login) {
+  constructor(login: Login, cipher: CipherPort) {
     this.#login = login;
+    this.#cipher = cipher;
   }
 
-  /** Returns the conversations, newest first. Channels are not among them. */
-  async list(): Promise<ConversationSummary[]> {
+  /** Returns the conversations, newest first. Channels are not among them. With `last: false`, it does not wait for the encryption to judge the last messages. */
+  async list({ last = true }: { last?: boolean } = {}): Promise<ConversationSummary[]> {
     interface Row {
       conversation: { user?: string; group?: string };
       time?: string;
@@ -115,15 +124,30 @@ export class Conversations {
       unread: number;
       muted: boolean;
       mutedUntil?: string;
+      accepted?: boolean;
+      last?: JsonValue;
     }
-    return (await this.#login.pages<Row>("/v1/conversations", "conversations")).map((row) => ({
+    const rows = await this.#login.pages<Row>("/v1/conversations", "conversations");
+    const events = await storedEvents(last ? rows.flatMap((row) => row.last ?? []) : [], this.#cipher);
+    const lasts = new Map(events.flatMap((event) => (event.type === "message" ? [[event.message.conversation, { last: event.message }]] : [])));
+    return rows.map((row) => ({
       conversation: row.conversation.user ?? row.conversation.group ?? "",
       time: stampOf(BigInt(row.time ?? 0)).time,
       order: Number(row.order ?? 0),
       unread: row.unread,
       muted: row.muted,
+      ...(row.accepted && { accepted: true }),
       ...(row.mutedUntil && { mutedUntil: Date.parse(row.mutedUntil) }),
+      ...lasts.get(row.conversation.user ?? row.conversation.group ?? ""),
     }));
+  }
+
+  /** The latest changes of the disappearing timer, oldest first. The server sees none in a direct chat after the clock `encryptedAt`. */
+  async timers(conversation: Conversation): Promise<{ timers: GroupTimer[]; encryptedAt?: string }> {
+    const path = `/v1/conversations/${userSegment(conversation)}/timers`;
+    const { timers, encryptedAt } = await this.#login.json<{ timers: { seconds: number; time: string }[]; encryptedAt?: string }>("GET", path);
+    const clockOf = (time: string) => stampOf(BigInt(time)).clock;
+    return { timers: timers.map(({ seconds, time }) => ({ seconds, clock: clockOf(time) })), ...(encryptedAt && { encryptedAt: clockOf(encryptedAt) }) };
   }
 
   /** Takes unread messages that were deleted or have disappeared out of the unread count and the badge. It sends no receipt. */

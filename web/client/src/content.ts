@@ -1,7 +1,7 @@
 // Converts between a message's content and its payload, as docs/content.md describes.
 // No other file reads or writes a payload.
 
-import { create, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
+import { create, fromJsonString, toJsonString, type JsonObject, type MessageInitShape } from "@bufbuild/protobuf";
 import { invalid, RookeryError } from "./errors.js";
 import { Kind as WireKind } from "./gen/rookery/client/v1/client_pb.js";
 import { ContentSchema, type Content as WireContent, type Media as WireMedia } from "./gen/rookery/content/v1/content_pb.js";
@@ -10,6 +10,9 @@ import type { Content, Kind, Media, MediaType } from "./types.js";
 
 export const octetStream = "application/octet-stream";
 export const mediaKinds = { image: WireKind.IMAGE, video: WireKind.VIDEO, audio: WireKind.AUDIO, document: WireKind.DOCUMENT } as const;
+
+/** Begins a forwarded text, which has no fields. */
+const forwardedLine = "↪ Forwarded\n";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -23,20 +26,30 @@ function wellFormed(json: string): string {
   return json.replace(/\\(\\|ud[89a-f][\da-f]{2})/g, (escape) => (escape.length === 2 ? escape : "\ufffd"));
 }
 
+/** Converts dates and drops what is undefined, as JSON does. */
+function jsonOf(data: unknown): JsonObject | undefined {
+  if (data === undefined) return undefined;
+  const json = JSON.stringify(data);
+  if (!json.startsWith("{")) throw invalid("custom.data: must be an object");
+  return JSON.parse(json) as JsonObject;
+}
+
 /** Checks a content, and returns its kind and payload. */
 export function encodeContent(content: Content | string, replyTo = ""): { kind: WireKind; payload: Uint8Array } {
   if (typeof content === "string") return { kind: WireKind.TEXT, payload: utf8(content) };
   check(content, replyTo);
+  const forwarded = "forwarded" in content && content.forwarded;
   const json = (kind: WireKind, body: MessageInitShape<typeof ContentSchema>["body"]): { kind: WireKind; payload: Uint8Array } => {
     try {
-      return { kind, payload: utf8(wellFormed(toJsonString(ContentSchema, create(ContentSchema, { body })))) };
+      return { kind, payload: utf8(wellFormed(toJsonString(ContentSchema, create(ContentSchema, { body, forwarded })))) };
     } catch {
       throw invalid(`${content.type}: a field has the wrong type`); // the encoder's error would quote the content
     }
   };
   switch (content.type) {
     case "text":
-      return encodeContent(content.text);
+      if (!content.custom) return encodeContent(forwarded ? forwardedLine + content.text : content.text);
+      return json(WireKind.CUSTOM, { case: "custom", value: { type: content.custom.type, data: jsonOf(content.custom.data), text: content.text } });
     case "raw":
       return { kind: WireKind[content.kind], payload: content.payload };
     case "image":
@@ -65,17 +78,21 @@ export function encodeContent(content: Content | string, replyTo = ""): { kind: 
 
 /** Decodes and checks a payload from another user. What it cannot read becomes `raw`. */
 export function decodeContent(kind: WireKind, payload: Uint8Array, replyTo = ""): Content {
-  if (kind <= WireKind.TEXT) return { type: "text", text: decoder.decode(payload) };
+  if (kind <= WireKind.TEXT) {
+    const text = decoder.decode(payload);
+    return text.startsWith(forwardedLine) ? { type: "text", text: text.slice(forwardedLine.length), forwarded: true } : { type: "text", text };
+  }
   try {
-    const content = convert(kind, fromJsonString(ContentSchema, decoder.decode(payload), { ignoreUnknownFields: true }));
+    const wire = fromJsonString(ContentSchema, decoder.decode(payload), { ignoreUnknownFields: true });
+    const content = convert(kind, wire);
     if (content) {
       check(content, replyTo);
-      return content;
+      return { ...content, ...(wire.forwarded && kind !== WireKind.CONTROL && { forwarded: true }) };
     }
   } catch {
     // The program gets the bytes instead.
   }
-  return { type: "raw", kind: kind in WireKind ? (WireKind[kind] as Kind) : "CONTROL", payload: payload.slice() };
+  return { type: "raw", kind: kind in WireKind && kind !== WireKind.CUSTOM ? (WireKind[kind] as Kind) : "CONTROL", payload: payload.slice() };
 }
 
 function convert(kind: WireKind, { body }: WireContent): Content | undefined {
@@ -83,6 +100,10 @@ function convert(kind: WireKind, { body }: WireContent): Content | undefined {
   switch (body.case) {
     case "text":
       return only(WireKind.STATUS, { type: "text", text: body.value });
+    case "custom": {
+      const { type, data, text } = body.value;
+      return only(WireKind.CUSTOM, { type: "text", text, custom: { type, ...(data && { data }) } });
+    }
     case "media": {
       const media = mediaOf(body.value);
       const type = kind === WireKind.STATUS ? typeFor(media.contentType) : (Object.keys(mediaKinds) as MediaType[]).find((t) => mediaKinds[t] === kind);
@@ -133,6 +154,7 @@ function check(content: Content | null, replyTo: string): void {
   const { type } = content;
   if ((type === "reaction" || type === "edit" || type === "delete") && !replyTo) throw invalid(`${type}: needs the id of its target in replyTo`);
   if (type === "reaction" && utf8(content.emoji).length > 64) throw invalid("reaction.emoji: may have at most 64 bytes");
+  if (type === "text" && content.custom && !content.custom.type) throw invalid("custom.type: must not be empty");
   if (type === "timer") checkCount("timer.seconds", content.seconds, 2 ** 32 - 1);
   if (type === "raw" && !(content.kind in WireKind && content.payload instanceof Uint8Array)) throw invalid("raw: needs a known kind, and bytes as its payload");
   if (type === "location" && !(Math.abs(content.latitude) <= 90 && Math.abs(content.longitude) <= 180)) {

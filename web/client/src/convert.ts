@@ -35,9 +35,10 @@ export function refusalOf(e: wire.Error): Problem {
 export function incomingOf(m: wire.Deliver | wire.Post): IncomingEvent {
   const conversation = "group" in m ? m.group : conversationOf(m.conversation);
   const content = decodeContent(m.kind, m.payload, m.replyTo);
+  const optional = present({ replyTo: m.replyTo, mentions: m.mentions, removedBy: m.removedBy });
   return {
     type: "message",
-    message: { id: m.id, conversation, from: deviceOf(m.from), order: Number(m.order), ...stampOf(m.time), ...present({ replyTo: m.replyTo }), content },
+    message: { id: m.id, conversation, from: deviceOf(m.from), order: Number(m.order), ...stampOf(m.time), ...optional, content },
   };
 }
 

@@ -53,6 +53,14 @@ export class Encryption {
     return { ...status, waiting: status.waiting ?? [] };
   }
 
+  /**
+   * Lets this device use plaintext where a send is refused with the reason `encrypt`, for as long as the server forbids
+   * encryption. Without a conversation it applies to status posts. Ask the user first: the server can read what follows.
+   */
+  async allowPlaintext(conversation?: Conversation): Promise<void> {
+    await this.#port.run({ op: "allowPlaintext", conversation: conversation === undefined ? undefined : peerOf(checkName("conversation", conversation)) });
+  }
+
   /** Gives the account key to the user's device that shows this code, and returns its number. Case and hyphens do not matter. */
   async approve(code: string, { signal }: WaitOptions = {}): Promise<number> {
     checkText("code", code);

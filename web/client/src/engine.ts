@@ -1,7 +1,8 @@
 import { Channels } from "./channels.js";
 import { Cipher, cipherKeys } from "./cipher.js";
 import { Connection } from "./connection.js";
-import { conversationOf, deviceOf, devicesOf, groupEventOf, incomingOf, millisOf, receiptOf, refusalOf, wireConversation } from "./convert.js";
+import { deviceOf, devicesOf, groupEventOf, incomingOf, millisOf, receiptOf, refusalOf } from "./convert.js";
+import { Drafts } from "./drafts.js";
 import { groupEntry, messageEntry } from "./envelopes.js";
 import { problemOf, type Problem } from "./errors.js";
 import type { ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
@@ -31,6 +32,7 @@ export type Command =
   | { type: "subscribe"; group: string; after: number }
   | { type: "unsubscribe"; group: string }
   | { type: "typing"; conversation: Conversation; on: boolean }
+  | { type: "draft"; conversation: Conversation; id: string; text: string }
   | { type: "signal"; user: string; bytes: Uint8Array; wake: boolean }
   | { type: "watch"; tab: string; users: string[] }
   | CipherCall;
@@ -56,6 +58,7 @@ export class Engine implements Context {
   readonly #inbox: Inbox;
   readonly #outbox: Outbox;
   readonly #channels: Channels;
+  readonly #drafts: Drafts;
   readonly #reads = new Reads(this);
   readonly #signals = new Signals(this);
   readonly #callee = new CipherCallee((reply) => this.#notify(reply));
@@ -78,6 +81,7 @@ export class Engine implements Context {
     const restart = (): void => this.#connection.restart("a message that the server waits for cannot be sent again");
     this.#outbox = new Outbox(this, this.#inbox, { user: login.user, device: login.device }, (result) => notify({ type: "answered", result }), restart);
     this.#channels = new Channels(this, this.#inbox);
+    this.#drafts = new Drafts(this, login.user);
     this.#connection = new Connection(WebSocketClass, login, {
       begin: () => this.#inbox.begin(),
       rewind: () => this.#inbox.rewind(),
@@ -163,7 +167,12 @@ export class Engine implements Context {
       this.#login,
       records,
     );
+    if (this.#state.status === "online") this.#passRule();
     this.#notify({ type: "encrypting" });
+  }
+
+  #passRule(): void {
+    this.cipher?.tell({ op: "setForbidden", forbidden: this.#state.cannot?.includes("encrypt") ?? false });
   }
 
   #serveCipher(cipher: Cipher, request: Request, signal: AbortSignal): Promise<unknown> {
@@ -196,6 +205,7 @@ export class Engine implements Context {
     this.#state = state;
     if (state.status === "online") {
       this.cipher?.online();
+      this.#passRule();
       this.#outbox.pump();
       this.#channels.pump();
       if (this.#watched.size > 0) this.#watchSoon(0);
@@ -210,6 +220,7 @@ export class Engine implements Context {
     this.#outbox.disconnected();
     this.#channels.disconnected();
     this.#reads.disconnected();
+    this.#drafts.disconnected();
     this.#watchTimer.clear();
   }
 
@@ -228,6 +239,7 @@ export class Engine implements Context {
       case "networkLost":
         return this.#connection.restart("the network is gone");
       case "send": {
+        this.#drafts.finish(this.#login.user, c.key.slice(c.key.lastIndexOf(".") + 1));
         // The record is gone if this engine found it at its start and has finished with it.
         const value = await get(this.#store, c.key);
         if (value !== undefined) this.#outbox.add(c.key, value);
@@ -242,8 +254,9 @@ export class Engine implements Context {
       case "unsubscribe":
         return this.#channels.unsubscribe(c.group);
       case "typing":
-        this.session?.send({ case: "typing", value: { conversation: wireConversation(c.conversation), on: c.on } }, () => undefined);
-        return;
+        return this.#drafts.typing(c.conversation, c.on);
+      case "draft":
+        return void this.#drafts.send(c.conversation, c.id, c.text);
       case "signal":
         return this.#signals.send(c.user, c.bytes, c.wake);
       case "watch":
@@ -271,6 +284,7 @@ export class Engine implements Context {
         const event = incomingOf(body.value);
         // The key has the sender, so that one user cannot hide another's message by using its id first.
         const { from, conversation, id } = event.message;
+        this.#drafts.finish(from.user, id);
         const item = { event, size: body.value.payload.length, incoming: () => messageEntry(body.value) };
         return this.#inbox.entry(Number(body.value.seq), item, `${from.user} ${conversation} ${id}`);
       }
@@ -304,7 +318,7 @@ export class Engine implements Context {
         return this.publish({ type: "presence", user, online, ...(lastSeen && { lastSeen: millisOf(lastSeen) }) });
       }
       case "typing":
-        return this.publish({ type: "typing", conversation: conversationOf(body.value.conversation), from: deviceOf(body.value.from), on: body.value.on });
+        return void this.#drafts.received(body.value);
       case "signal":
         return this.#signals.received(deviceOf(body.value.from), body.value.bytes.slice());
       default: // pong, and the frames of a newer server
@@ -321,7 +335,7 @@ export class Engine implements Context {
       if (this.session !== session || this.#state.synced || this.#stopping) return;
       if (this.cipher?.checking) return void (this.#afterCheck = mark);
       this.cipher?.tell({ op: "drained" });
-      this.#state = { status: "online", synced: true };
+      this.#state = { ...this.#state, status: "online", synced: true };
       this.publish({ type: "state", state: this.#state });
     };
     const mark = (): void => this.#inbox.add({ taken: () => queueMicrotask(synced) }); // after the events of its batch

@@ -4,7 +4,7 @@ import { create } from "@bufbuild/protobuf";
 import { base64Decode, base64Encode } from "@bufbuild/protobuf/wire";
 import { decodeContent, present, utf8 } from "./content.js";
 import { conversationOf, deviceOf, millisOf, stampOf } from "./convert.js";
-import { Kind, Send_Push, SendSchema, type Deliver, type Send } from "./gen/rookery/client/v1/client_pb.js";
+import { Kind, Send_Push, SendSchema, type Deliver, type Post, type Send } from "./gen/rookery/client/v1/client_pb.js";
 import { isGroup } from "./ids.js";
 import type { Incoming, MemberChange, Notice, Opened, Peer, Plaintext, Ready, Sealed } from "./machine.js";
 import type { Content, Conversation, GroupEvent, Message, Protection, StoredEvent, VaultEvent } from "./types.js";
@@ -19,31 +19,34 @@ export function bytesOf(base64 = ""): Uint8Array {
   return base64Decode(base64);
 }
 
-export function plaintextOf({ id, to, kind, replyTo, payload, ttl }: Send): Plaintext {
-  return { id, to: peerOf(conversationOf(to)), kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), ttlMs: millisOf(ttl) };
+export function plaintextOf({ id, to, kind, replyTo, payload, mentions, ttl }: Send): Plaintext {
+  return { id, to: peerOf(conversationOf(to)), kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), mentions, ttlMs: millisOf(ttl) };
 }
 
 /** Returns what to transmit for a message. */
-export function sealedSend(send: Send, { encrypted, kind, payload, payloads = [], silent, epoch: named }: Sealed): Send {
+export function sealedSend(send: Send, { encrypted, kind, payload, payloads = [], replyTo, silent, epoch: named }: Sealed): Send {
   const epoch = BigInt(named ?? 0);
   if (!encrypted) return epoch ? { ...send, epoch } : send;
-  const { id, to, ttl, push } = send;
+  const { id, to, ttl, push, media, mentions } = send;
   const content = epoch && send.kind === Kind.CONTROL ? decodeContent(send.kind, send.payload, send.replyTo) : undefined;
   return create(SendSchema, {
-    ...{ id, to, ttl, epoch, kind, payload: bytesOf(payload), push: silent ? Send_Push.NONE : push },
+    ...{ id, to, ttl, media, mentions, epoch, kind, replyTo, payload: bytesOf(payload), push: silent ? Send_Push.NONE : push },
     timer: content?.type === "timer" ? content.seconds : undefined,
     payloads: payloads.map((p) => ({ ...p, payload: bytesOf(p.payload) })),
   });
 }
 
-export function messageEntry({ id, from, conversation, kind, replyTo, payload, order, time }: Deliver): Incoming {
+export function messageEntry(m: Deliver | Post): Incoming {
+  const { id, from, kind, replyTo, payload, order, time, mentions } = m;
+  const conversation = peerOf("group" in m ? m.group : conversationOf(m.conversation));
   const frame = base64Encode(utf8(JSON.stringify({ order: Number(order), ...stampOf(time) })));
-  return { id, from: deviceOf(from), conversation: peerOf(conversationOf(conversation)), kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), order: Number(order), frame };
+  return { id, from: deviceOf(from), conversation, mentions, removedBy: m.removedBy, kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), order: Number(order), timeMs: stampOf(time).time, frame };
 }
 
 function membersOf({ channel, change }: GroupEvent): MemberChange {
   if (channel) return {};
   if (change.type === "created" || change.type === "added") return { created: change.type === "created", added: change.members.map(({ user }) => user) };
+  if (change.type === "roleChanged") return { demoted: change.members.filter(({ role }) => role === "MEMBER").map(({ user }) => user) };
   return change.type === "removed" ? { removed: change.users } : {};
 }
 
@@ -79,11 +82,11 @@ function noticeEvent(notice: Notice): StoredEvent {
 
 export function eventOf(item: Ready): StoredEvent {
   if ("notice" in item) return noticeEvent(item.notice);
-  const { groupEvent, id = "", from, conversation, kind, replyTo, payload, frame } = item.entry;
+  const { groupEvent, id = "", from, conversation, kind, replyTo, payload, mentions, removedBy, frame } = item.entry;
   const kept: unknown = JSON.parse(new TextDecoder().decode(bytesOf(frame)));
   if (groupEvent) return kept as GroupEvent;
   const message: Message = {
-    ...{ id, conversation: conversation.group ?? conversation.user ?? "", from, ...(kept as Pick<Message, "order" | "time" | "clock">), ...present({ replyTo }) },
+    ...{ id, conversation: conversation.group ?? conversation.user ?? "", from, ...(kept as Pick<Message, "order" | "time" | "clock">), ...present({ replyTo, mentions, removedBy }) },
     ...openedContent({ protection: item.protection, kind, payload }, replyTo),
     ...(item.replaces && { replaces: true }),
   };

@@ -36,7 +36,7 @@ export function errorOf(problem: Problem): RookeryError {
 
 /** Converts anything that was thrown. The code applies to errors that have none. */
 export function problemOf(thrown: unknown, code = "internal"): Problem {
-  const e = thrown instanceof RookeryError ? thrown : new RookeryError(code, thrown instanceof Error ? thrown.message : String(thrown));
+  const e = thrown instanceof RookeryError ? thrown : new RookeryError(code, thrown instanceof Error ? thrown.message : String(thrown), { reason: storageReason(thrown) });
   return { code: e.code, reason: e.reason, message: e.message, retryable: e.retryable, retryAfterMs: e.retryAfterMs };
 }
 
@@ -50,4 +50,8 @@ export function invalid(message: string): RookeryError {
 
 export function hasCode(thrown: unknown, ...codes: string[]): thrown is RookeryError {
   return thrown instanceof RookeryError && codes.includes(thrown.code);
+}
+
+export function storageReason(thrown: unknown): string {
+  return thrown instanceof Error && thrown.name === "QuotaExceededError" ? "storage_full" : "";
 }

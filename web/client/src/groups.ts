@@ -23,6 +23,13 @@ export interface CreatedGroup extends Group {
   notAdded: { user: string; code?: string; reason?: string }[];
 }
 
+export interface GroupPreview extends Pick<Group, "group" | "type" | "name" | "description" | "icon" | "memberCount"> {
+  /** Who made the invitation. It is empty for the backend. */
+  by: string;
+  /** This user has joined already. */
+  member: boolean;
+}
+
 export interface HistoryPage {
   events: (IncomingEvent | GroupEvent)[];
   /** The `after` of the next page. */
@@ -83,9 +90,9 @@ export class Groups {
   }
 
   /** Changes the given settings. An empty text clears one. Any member may set `encrypted`, if it changes nothing else. */
-  async update(group: string, { name, description, icon, whoMaySend, whoMayAdd, encrypted }: Partial<GroupSettings> & { encrypted?: boolean }): Promise<Group> {
+  async update(group: string, { name, description, icon, whoMaySend, whoMayAdd, pastVisible, data, encrypted }: Partial<GroupSettings> & { encrypted?: boolean }): Promise<Group> {
     // A program may pass back a group that it has read, and `encrypted` cannot be set to false.
-    const updated = groupOf<Group>(await this.#login.json("PATCH", path(group), { name, description, icon, whoMaySend, whoMayAdd, ...(encrypted && { encrypted }) }));
+    const updated = groupOf<Group>(await this.#login.json("PATCH", path(group), { name, description, icon, whoMaySend, whoMayAdd, pastVisible, data, ...(encrypted && { encrypted }) }));
     if (encrypted) this.#changed(group);
     return updated;
   }
@@ -101,6 +108,7 @@ export class Groups {
 
   async add(group: string, user: string, role?: Role): Promise<void> {
     await this.#changeMembers(group, "PUT", `/members/${userSegment(user)}`, { role }, { added: [user] });
+    if (role && role !== "MEMBER" && this.#cipher.enabled) this.#cipher.run({ op: "promoted", conversation: { group }, user }).catch(() => undefined);
   }
 
   /** The role `OWNER` hands the group over, and makes this user an admin. */
@@ -110,6 +118,19 @@ export class Groups {
 
   async remove(group: string, user: string): Promise<void> {
     await this.#changeMembers(group, "DELETE", `/members/${userSegment(user)}`, undefined, { removed: [user] });
+  }
+
+  /** Removes a user, and keeps them out until an admin adds them or lifts the ban. */
+  async ban(group: string, user: string): Promise<void> {
+    await this.#changeMembers(group, "DELETE", `/members/${userSegment(user)}?ban=true`, undefined, { removed: [user] });
+  }
+
+  async bans(group: string): Promise<string[]> {
+    return (await this.#login.json<{ users: string[] }>("GET", `${path(group)}/bans`)).users;
+  }
+
+  async unban(group: string, user: string): Promise<void> {
+    await this.#login.json("DELETE", `${path(group)}/bans/${userSegment(user)}`);
   }
 
   leave(group: string): Promise<void> {
@@ -123,8 +144,20 @@ export class Groups {
     return { code, expiresAt: Date.parse(expiresAt) };
   }
 
+  /** The invitations that still work: all for an admin, and otherwise the user's own. `by` is empty for the backend. */
+  async invites(group: string): Promise<{ id: string; by: string; expiresAt: number }[]> {
+    const { invites } = await this.#login.json<{ invites: { id: string; by: string; expiresAt: string }[] }>("GET", `${path(group)}/invites`);
+    return invites.map((invite) => ({ ...invite, expiresAt: Date.parse(invite.expiresAt) }));
+  }
+
+  /** Takes a code, or an id from `invites`. */
   async revokeInvite(group: string, code: string): Promise<void> {
     await this.#login.json("DELETE", `${path(group)}/invites/${segment("code", code)}`);
+  }
+
+  /** Shows where an invitation leads, without joining. */
+  async preview(group: string, code: string): Promise<GroupPreview> {
+    return this.#login.json("POST", `${path(group)}/preview`, { code });
   }
 
   /** Joins by invitation. A channel's posts arrive only after `Client.subscribe`. */

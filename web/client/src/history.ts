@@ -9,13 +9,13 @@ import type { Message, Protection } from "./types.js";
 
 const protections: unknown[] = ["encrypted", "unverified", "downgraded", "unreadable"] satisfies Protection[];
 
-/** Writes messages, which are oldest first, as a file to upload. It leaves out the oldest ones that exceed `maxBytes`. */
-export function encodeHistory(messages: Message[], maxBytes = 32 << 20): Blob {
-  const header = '{"history":1}\n';
+/** Writes messages, which are oldest first, as a file to upload. It leaves out the oldest ones that exceed `maxBytes`. docs/content.md describes `marks`. */
+export function encodeHistory(messages: Message[], maxBytes = 32 << 20, marks?: unknown[]): Blob {
+  const header = `${JSON.stringify({ history: 1, marks })}\n`;
   const lines: string[] = [];
   let size = header.length;
-  for (const { id, conversation, from, order, clock, replyTo, content, protection = "plain", unreadableFor } of [...messages].reverse()) {
-    const frame = { id, conversation: wireConversation(conversation), from, order: BigInt(order), time: BigInt(`0x${clock}`), replyTo, ...encodeContent(content, replyTo) };
+  for (const { id, conversation, from, order, clock, replyTo, mentions, content, protection = "plain", unreadableFor } of [...messages].reverse()) {
+    const frame = { id, conversation: wireConversation(conversation), from, order: BigInt(order), time: BigInt(`0x${clock}`), replyTo, mentions, ...encodeContent(content, replyTo) };
     const line = `${JSON.stringify({ ...(toJson(DeliverSchema, create(DeliverSchema, frame)) as JsonObject), protection, unreadableFor })}\n`;
     size += line.length; // ids and base64 are ASCII
     if (size > maxBytes) break;
@@ -25,11 +25,12 @@ export function encodeHistory(messages: Message[], maxBytes = 32 << 20): Blob {
 }
 
 /** Reads the messages of a history file, and counts the damaged lines that it skips. It throws `media_damaged` if the file is not one. */
-export function decodeHistory(text: string): { messages: Message[]; skipped: number } {
+export function decodeHistory(text: string): { messages: Message[]; skipped: number; marks?: unknown[] } {
   const [header = "", ...lines] = text.split("\n").filter((line) => line.trim());
   if (parse(header, (fields) => fields.history) !== 1) throw damaged("it is not a chat history of version 1");
   const messages = lines.flatMap((line) => parse(line, messageOf) ?? []);
-  return { messages, skipped: lines.length - messages.length };
+  const marks = parse(header, (fields) => fields.marks);
+  return { messages, skipped: lines.length - messages.length, ...(Array.isArray(marks) && { marks }) };
 }
 
 function parse<T>(line: string, read: (fields: JsonObject) => T): T | undefined {

@@ -40,6 +40,8 @@ export interface Item {
   size?: number;
   /** Set for what the cipher takes in place of the handler. */
   incoming?: () => Incoming;
+  /** Set for an entry of a channel, which bypasses the cipher. */
+  channel?: string;
   /** Runs once the handler has taken the item. It may add to what the store is told. */
   taken?: (changes: Changes) => void;
 }
@@ -153,6 +155,7 @@ export class Inbox {
     const { signal } = this.#stopping;
     for (let failures = 0; !signal.aborted; ) {
       const { cipher } = this.#context;
+      if (cipher?.stopped) break; // it may have failed to store entries, which the cursor must not pass
       const first = this.#items[0];
       if (!this.handler && (first?.event ?? first === undefined)) break;
       try {
@@ -208,9 +211,16 @@ export class Inbox {
   }
 
   async #handleItems(): Promise<void> {
-    const batch = this.#leading(this.handler?.batch ?? 1, (item) => !(this.#context.cipher && item.incoming));
-    const events = batch.flatMap((item) => item.event ?? []);
-    if (events.length > 0) await this.handler?.handle(events);
+    const { handler } = this;
+    const batch = this.#leading(handler?.batch ?? 1, (item) => !(this.#context.cipher && item.incoming));
+    // A server that calls an encrypted group a channel could otherwise post a timer to it.
+    const forged = new Set<string | undefined>();
+    const { cipher } = this.#context;
+    for (const group of new Set(batch.flatMap((item) => item.channel ?? []))) {
+      if (cipher && (await cipher.run({ op: "isEncrypted", conversation: { group } }))) forged.add(group);
+    }
+    const events = batch.flatMap((item) => (forged.has(item.channel) ? [] : (item.event ?? [])));
+    if (events.length > 0) await handler?.handle(events);
     if (this.#abandoned) return;
     const changes = this.#take(batch.length);
     this.cursor = Number(changes[keys.cursor] ?? this.cursor);

@@ -1,11 +1,12 @@
-import { RookeryError } from "./errors.js";
-import type { Store } from "./store.js";
+import { RookeryError, storageReason } from "./errors.js";
+import { keys as names, type Store } from "./store.js";
 
 const table = "records";
 
 /** A store in the browser's IndexedDB. All tabs that use one name share one device and one connection. */
 export function indexedDBStore(name: string): Store {
   let opened: Promise<IDBDatabase> | undefined;
+  let interrupted = false;
 
   async function open(): Promise<IDBDatabase> {
     const request = indexedDB.open(name, 1);
@@ -14,6 +15,7 @@ export function indexedDBStore(name: string): Store {
     db.onclose = db.onversionchange = () => {
       db.close();
       opened = undefined;
+      interrupted = true;
     };
     return db;
   }
@@ -28,7 +30,7 @@ export function indexedDBStore(name: string): Store {
       });
       return result;
     } catch (cause) {
-      throw new RookeryError("store", `IndexedDB failed: ${String(cause)}`, { cause });
+      throw new RookeryError("store", `IndexedDB failed: ${String(cause)}`, { cause, reason: storageReason(cause) });
     }
   }
 
@@ -41,12 +43,16 @@ export function indexedDBStore(name: string): Store {
       return keys.result.map((key, i) => [key as string, values.result[i] as string]);
     },
     async write(changes, durable) {
-      await transact("readwrite", durable, (records) => {
+      // The browser may have deleted the database. What a client went on to store and ack there would be lost at the next login.
+      const needsOwner = interrupted && !(names.owner in changes) && Object.values(changes).some((value) => value !== undefined);
+      const owners = await transact("readwrite", durable, (records) => {
         for (const [key, value] of Object.entries(changes)) {
           if (value === undefined) records.delete(key);
           else records.put(value, key);
         }
+        return needsOwner ? records.count(names.owner) : undefined;
       });
+      if (owners?.result === 0) throw new RookeryError("store", "the browser has deleted this device's data; log in again", { reason: "storage_cleared" });
     },
     tabs: {
       lock: (lock) => ("locks" in navigator ? webLock : databaseLock)(`${name}.${lock}`),

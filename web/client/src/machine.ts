@@ -15,6 +15,7 @@ export interface Plaintext {
   kind: number;
   replyTo?: string;
   payload?: string;
+  mentions?: string[];
   ttlMs?: number;
 }
 
@@ -23,6 +24,7 @@ export interface Sealed {
   kind?: number;
   payload?: string;
   payloads?: (Device & { payload: string })[];
+  replyTo?: string;
   silent?: boolean;
   epoch?: string;
 }
@@ -31,6 +33,7 @@ export interface MemberChange {
   created?: boolean;
   added?: string[];
   removed?: string[];
+  demoted?: string[];
 }
 
 export interface Opened {
@@ -50,6 +53,9 @@ export interface Incoming {
   kind?: number;
   replyTo?: string;
   payload?: string;
+  mentions?: string[];
+  removedBy?: string;
+  timeMs?: number;
   frame: string;
 }
 
@@ -90,6 +96,7 @@ interface VaultOperations {
   vaultResult: [{ ticket: string }, VaultOutcome];
   vaultCancel: [{ ticket: string }, undefined];
   vaultAnswer: [{ call: number; answer: VaultAnswer }, undefined];
+  vaultMarks: [{ marks: unknown[] }, undefined];
   vaultTimer: [{ conversation: Peer; timer: { seconds: number; clock: string } }, undefined];
   vaultForget: [{ conversation: Peer; ids: string[] }, undefined];
 }
@@ -116,6 +123,11 @@ interface Operations extends VaultOperations {
   mismatch: [{ id: string; conversation: Peer }, undefined];
   settle: [{ id: string; accepted: boolean; message?: Plaintext; sent?: { order: number; clock: string; protection?: "encrypted" } }, undefined];
   lookup: [{ conversation: Peer }, Sealed];
+  lookupDraft: [{ conversation: Peer; id: string }, Sealed];
+  isEncrypted: [{ conversation: Peer }, boolean];
+  /** An empty protection means that the entry must be dropped. */
+  judge: [{ entries: Incoming[] }, (Protection | "plain" | "")[]];
+  promoted: [{ conversation: Peer; user: string }, undefined];
   prepare: [{ conversation: Peer }, Sealed];
   receive: [{ entries: Incoming[] }, undefined];
   peek: [{ count: number }, Ready[]];
@@ -127,6 +139,8 @@ interface Operations extends VaultOperations {
   contact: [{ user: string }, { safetyNumber?: string; verified: boolean; changed: boolean; excluded?: number[] }];
   setVerified: [{ user: string; number: string; verified: boolean }, undefined];
   sendHistory: [{ device: number; payload: string }, undefined];
+  setForbidden: [{ forbidden: boolean }, undefined];
+  allowPlaintext: [{ conversation?: { user?: string; group?: string } }, undefined];
   status: [object, Omit<EncryptionStatus, "waiting"> & Partial<EncryptionStatus>];
   approve: [{ code: string }, number];
   reset: [object, object];

@@ -3,11 +3,10 @@ import { hasCode, invalid, RookeryError } from "./errors.js";
 import { decrypt, encrypt, encryptedSize } from "./filecrypt.js";
 import { checkCount } from "./ids.js";
 import type { Login } from "./login.js";
-import { imageType, prepareImage, type Picture } from "./picture.js";
+import { imageType, photoScale, prepareImage, type Picture } from "./picture.js";
 import { download, upload } from "./transfer.js";
 import type { Media, MediaContent, TransferOptions, UploadOptions } from "./types.js";
 
-const imageSide = 2048;
 const pictureSide = 512;
 const pictureBytes = 16 << 20;
 const fileBytes = 2 ** 30; // no server accepts more
@@ -29,7 +28,7 @@ export class MediaFiles {
 
   /**
    * Encrypts and uploads a file, and returns the content of a message that points to it.
-   * In a browser an image is first turned upright, reduced to 2,048 pixels a side and stripped
+   * In a browser an image is first turned upright, reduced to 2,048 pixels a side unless it is long, and stripped
    * of its metadata. A GIF, any other file, and an image in Node keep theirs.
    */
   async upload(file: Blob, options: UploadOptions = {}): Promise<MediaContent> {
@@ -44,7 +43,7 @@ export class MediaFiles {
 
     const claimed = typeFor(bareType(file.type));
     const type = options.type ?? ((await imageType(file)) ? "image" : claimed === "image" ? "document" : claimed);
-    const { file: sent, ...picture }: Picture = type === "image" ? await prepareImage(file, imageSide, true) : { file };
+    const { file: sent, ...picture }: Picture = type === "image" ? await prepareImage(file, photoScale, true) : { file };
     let name = options.name ?? (file as Partial<File>).name ?? "";
     const extension = sent.type.replace("image/", "").replace("jpeg", "jpg");
     if (type === "image" && !name.toLowerCase().replace(/\.jpeg$/, ".jpg").endsWith(`.${extension}`)) name = `${name.replace(/\.\w{1,5}$/, "") || "image"}.${extension}`;
@@ -69,7 +68,7 @@ export class MediaFiles {
 
   /** Uploads a profile's picture or a group's icon without encryption, and returns its id. A browser reduces it to 512 pixels a side. */
   async uploadPicture(image: Blob, options: TransferOptions = {}): Promise<string> {
-    const { file } = await prepareImage(image, pictureSide, false);
+    const { file } = await prepareImage(image, (long) => pictureSide / long, false);
     return (await upload(this.#login, new Uint8Array(await file.arrayBuffer()), "image", file.type, options)).id;
   }
 

@@ -1,7 +1,7 @@
 // The stored form of an outgoing message. Any tab and the cipher write it, and the outbox sends it.
 
 import { create, fromJson, toJson, type JsonValue } from "@bufbuild/protobuf";
-import { decodeContent, encodeContent, present } from "./content.js";
+import { checkMediaId, decodeContent, encodeContent, present } from "./content.js";
 import { conversationOf, wireConversation } from "./convert.js";
 import { invalid, type Problem } from "./errors.js";
 import { Kind, Send_Push, SendSchema } from "./gen/rookery/client/v1/client_pb.js";
@@ -20,6 +20,12 @@ export interface OutboxRecord {
   error?: Problem;
 }
 
+function checkList(field: string, ids: string[], most: number): string[] {
+  const unique = [...new Set(ids)];
+  if (!Array.isArray(ids) || unique.length > most) throw invalid(`${field}: must be a list of at most ${most} ids`);
+  return unique;
+}
+
 /** Checks and encodes a message. */
 export function newRecord(to: Conversation, content: Content | string, options: SendOptions, awaited: boolean): OutboxRecord {
   const replyTo = options.replyTo ? checkMessageId("replyTo", options.replyTo) : "";
@@ -29,6 +35,8 @@ export function newRecord(to: Conversation, content: Content | string, options: 
     to: wireConversation(checkName("to", to)),
     ...encodeContent(content, replyTo),
     replyTo,
+    media: checkList("media", [...(typeof content === "object" && "media" in content ? [content.media.id] : []), ...(options.media ?? [])], 32).map(checkMediaId),
+    mentions: checkList("mentions", options.mentions ?? [], 64).map((user) => checkName("mentions", user)),
     ttl: options.ttlSeconds ? { seconds: BigInt(checkCount("ttlSeconds", options.ttlSeconds, 2 ** 32 - 1)) } : undefined,
     push: options.push && Send_Push[options.push],
   });
@@ -40,6 +48,6 @@ export function newOwnRecord(id: string, to: Conversation): OutboxRecord {
 }
 
 export function outgoingOf(record: OutboxRecord): Outgoing {
-  const { id, to, replyTo, kind, payload } = fromJson(SendSchema, record.send);
-  return { id, conversation: conversationOf(to), ...present({ replyTo }), content: decodeContent(kind, payload, replyTo), queuedAt: record.queuedAt };
+  const { id, to, replyTo, mentions, kind, payload } = fromJson(SendSchema, record.send);
+  return { id, conversation: conversationOf(to), ...present({ replyTo, mentions }), content: decodeContent(kind, payload, replyTo), queuedAt: record.queuedAt };
 }

@@ -1,4 +1,4 @@
-import { fromJson } from "@bufbuild/protobuf";
+import { fromJson, toJson } from "@bufbuild/protobuf";
 import type { Cipher } from "./cipher.js";
 import { present } from "./content.js";
 import { conversationOf, stampOf } from "./convert.js";
@@ -29,6 +29,8 @@ interface Entry {
   form?: "plain" | "encrypted" | "perDevice";
   /** Set while this connection's server takes no other message of the conversation first. */
   blocks?: boolean;
+  /** Set if it was transmitted with `media` or `mentions`, which an older server refuses. */
+  extended?: boolean;
 }
 
 /** The messages of one conversation whose result is not stored yet, in order. */
@@ -64,6 +66,8 @@ export class Outbox {
   readonly #reconnect: () => void;
   #inFlight = 0;
   #sealing = 0;
+  /** Whether this connection's server knows `media` and `mentions`, once it has answered a message with them. */
+  #extensions: boolean | undefined;
   // A token bucket keeps the client below the server's rate.
   #tokens = Infinity;
   #filledAt = 0;
@@ -122,6 +126,7 @@ export class Outbox {
   disconnected(): void {
     this.#timer.clear();
     this.#inFlight = 0;
+    this.#extensions = undefined;
     for (const lane of this.#lanes.values()) {
       lane.heldUntil = undefined;
       lane.sealing?.abort();
@@ -154,8 +159,8 @@ export class Outbox {
         lane.heldUntil = undefined;
       }
       for (const entry of head) {
-        // The server lets later messages pass one that it refuses for naming the wrong devices.
-        if (lane.sealing ?? (entry.state === "sent" && entry.form === "perDevice")) break;
+        // The server lets later messages pass one that it refuses for naming the wrong devices, or for an unknown field.
+        if (lane.sealing ?? (entry.state === "sent" && (entry.form === "perDevice" || (entry.extended && !this.#extensions)))) break;
         if (entry.state !== "waiting") continue;
         if (this.#tokens < 1) wait = Math.min(wait, (1 - this.#tokens) / perMs);
         if (this.#tokens < 1 || this.#inFlight + this.#sealing >= (inFlight || Infinity)) break;
@@ -163,6 +168,7 @@ export class Outbox {
         const { cipher } = this.#context;
         if (cipher && !tooLarge(session, entry.send)) void this.#seal(cipher, session, lane, entry);
         else this.#transmit(session, entry, entry.send);
+        if (entry.extended && !this.#extensions) break;
       }
     }
     if (wait < Infinity) this.#timer.set(Math.ceil(wait), () => this.pump());
@@ -191,14 +197,22 @@ export class Outbox {
     entry.blocks = false;
     entry.form = !encrypted ? "plain" : send.payloads.length > 0 ? "perDevice" : "encrypted";
     this.#inFlight++;
+    if (this.#extensions === false) send = { ...send, media: [], mentions: [] };
+    entry.extended = send.media.length + send.mentions.length > 0;
     session.send({ case: "send", value: send }, (error) => this.refused(entry.send.id, error));
   }
 
-  sent({ id, order, time }: Sent): void {
+  sent({ id, order, time, payload }: Sent): void {
     const entry = this.#byId.get(id);
     if (entry?.state !== "sent") return;
     this.#inFlight--;
     this.#lane(entry).failures = 0;
+    if (entry.extended) this.#extensions = true;
+    // The before-send hook has rewritten it. The server has no say in the content of an encrypted message.
+    if (payload && entry.form === "plain") {
+      entry.send = { ...entry.send, payload };
+      entry.record.send = toJson(SendSchema, entry.send);
+    }
     this.#settle(entry, { sent: { order: Number(order), ...stampOf(time), ...(entry.form !== "plain" && { protection: "encrypted" }) } });
   }
 
@@ -206,6 +220,11 @@ export class Outbox {
     const entry = this.#byId.get(id);
     if (entry?.state !== "sent") return;
     this.#inFlight--;
+    if (entry.extended && error.reason === "unknown_field") {
+      this.#extensions = false;
+      entry.state = "waiting";
+      return this.pump();
+    }
     const mismatch = error.reason === "devices_mismatch" && entry.form !== "plain";
     if (!error.retryable && !mismatch) return this.#settle(entry, { error });
     entry.state = "waiting";
@@ -256,9 +275,9 @@ export class Outbox {
   /** Tells the waiting caller at once, because that may be the handler, and the handler in its turn. */
   #report({ key, record }: Entry): void {
     const outgoing = outgoingOf(record);
-    const { id, conversation, replyTo, content } = outgoing;
+    const { id, conversation, replyTo, mentions, content } = outgoing;
     const event: Result = record.sent
-      ? { type: "sent", message: { id, conversation, from: this.#self, ...record.sent, ...present({ replyTo }), content } }
+      ? { type: "sent", message: { id, conversation, from: this.#self, ...record.sent, ...present({ replyTo, mentions }), content } }
       : { type: "failed", message: outgoing, error: record.error ?? problem("internal", "the message has no result") };
     if (record.awaited && !this.#inbox.handler) {
       this.#byId.delete(id);

@@ -104,9 +104,14 @@ export class Recovery {
     return this.#forget(conversation, [], signal);
   }
 
-  /** Makes the vault obey one of `Group.timers`, whose message this device never got. */
-  async adoptTimer(group: string, timer: GroupTimer): Promise<void> {
-    if (this.#port.enabled) await this.#port.run({ op: "vaultTimer", conversation: peerOf(checkName("group", group)), timer });
+  /** Makes the vault obey one of `conversations.timers`, whose message this device never got. */
+  async adoptTimer(conversation: Conversation, timer: GroupTimer): Promise<void> {
+    if (this.#port.enabled) await this.#port.run({ op: "vaultTimer", conversation: peerOf(checkName("conversation", conversation)), timer });
+  }
+
+  /** Keeps the highest value of each of these marks, which docs/content.md describes. A recovered history has them in its header. */
+  async keepMarks(marks: [conversation: Conversation, name: string, value: number][]): Promise<void> {
+    if (this.#port.enabled) await this.#port.run({ op: "vaultMarks", marks });
   }
 
   async #forget(conversation: Conversation, ids: string[], signal?: AbortSignal): Promise<void> {

@@ -37,7 +37,12 @@ export interface Media {
 export interface MediaContent {
   type: MediaType;
   media: Media;
+  /** Marks a copy of another message. */
+  forwarded?: true;
 }
+
+/** An application's own JSON object. */
+export type Data = Record<string, unknown>;
 
 /**
  * What a message says. A reaction, an edit and a deletion name their target in `replyTo`.
@@ -45,10 +50,11 @@ export interface MediaContent {
  * from the same user.
  */
 export type Content =
-  | { type: "text"; text: string }
+  /** With `custom`, it is an application's own message, and `text` is for the clients that do not know its type. */
+  | { type: "text"; text: string; custom?: { type: string; data?: Data }; forwarded?: true }
   | MediaContent
-  | { type: "location"; latitude: number; longitude: number; accuracyMeters?: number; name?: string; address?: string }
-  | { type: "contact"; name?: string; user?: string; phones?: string[]; emails?: string[] }
+  | { type: "location"; latitude: number; longitude: number; accuracyMeters?: number; name?: string; address?: string; forwarded?: true }
+  | { type: "contact"; name?: string; user?: string; phones?: string[]; emails?: string[]; forwarded?: true }
   /** An empty emoji removes the sender's reaction. */
   | { type: "reaction"; emoji: string }
   | { type: "edit"; text: string }
@@ -87,6 +93,10 @@ export interface Message extends Stamp {
   replyTo?: string;
   content: Content;
   protection?: Protection;
+  /** User ids, in the sender's spelling. */
+  mentions?: string[];
+  /** In a deletion: who removed the message, or `*` for the backend. An `encrypted` one has it if its sender is an admin, and then applies to any author's message. */
+  removedBy?: string;
   /** Set if this message came as `unreadable` before. */
   replaces?: true;
   /** In a history file: the users who cannot read this message of the user's own. */
@@ -100,6 +110,10 @@ export interface SendOptions {
   /** How long the message may wait on the server. */
   ttlSeconds?: number;
   push?: "NONE" | "NORMAL" | "URGENT";
+  /** Up to 64 users, who are notified even if they have muted the group. The server sees them in an encrypted conversation too. */
+  mentions?: string[];
+  /** Up to 32 files that should live as long as the message. An attachment's own file is added by itself. */
+  media?: string[];
 }
 
 /** A message in the outbox. */
@@ -108,6 +122,7 @@ export interface Outgoing {
   conversation: Conversation;
   replyTo?: string;
   content: Content;
+  mentions?: string[];
   queuedAt: number;
 }
 
@@ -126,6 +141,10 @@ export interface GroupSettings {
   icon: string;
   whoMaySend: Who;
   whoMayAdd: Who;
+  /** New members may read the earlier history. Events have neither this nor `data`. */
+  pastVisible?: boolean;
+  /** Up to 4 KiB. */
+  data?: Data;
 }
 
 export interface Group extends GroupSettings {
@@ -289,6 +308,10 @@ export interface ConnectionState {
   status: "connecting" | "online" | "offline" | "closed";
   /** Whether everything that waited when this connection began has been handled. */
   synced: boolean;
+  /** Set while `online`, if the server keeps delivered messages. */
+  history?: boolean;
+  /** While online: what the server refuses its users, if anything. */
+  cannot?: Rule[];
   /** When the next attempt starts, while `offline`. */
   retryAt?: number;
   /**
@@ -311,7 +334,8 @@ export type LiveEvent =
   | { type: "queued"; message: Outgoing }
   /** The server has refused a message for now. It and the conversation's later messages wait. */
   | { type: "delayed"; id: string; conversation: Conversation; until: number; error: Problem }
-  | { type: "typing"; conversation: Conversation; from: Device; on: boolean }
+  /** `draft` is the whole text so far of the message that will have this `id`. Show it until that arrives, or `on` is false. */
+  | { type: "typing"; conversation: Conversation; from: Device; on: boolean; id?: string; draft?: string }
   | ({ type: "presence" } & Presence)
   | { type: "signal"; from: Device; bytes: Uint8Array; protection?: Protection }
   /** A handler threw, the store failed, or the server refused a read mark, a signal or the like. */
@@ -326,8 +350,28 @@ export interface Profile extends Presence {
   /** A media id from `client.media.uploadPicture`, or empty. */
   picture: string;
   about: string;
+  /** Only the backend sets `bot` and `data`. */
+  bot?: boolean;
+  data?: Data;
   /** Only in this user's own profile. */
-  privacy?: { lastSeen: Visibility };
+  privacy?: Privacy;
+}
+
+export interface Privacy {
+  lastSeen: Visibility;
+  /** Who may add the user to a group. Absent means everyone. */
+  groups?: Visibility;
+}
+
+export type Rule = "start-chats" | "create-groups" | "edit-profile" | "look-up" | "encrypt";
+
+export interface Report {
+  user: string;
+  /** Up to 1,000 characters. */
+  reason: string;
+  conversation?: Conversation;
+  /** Up to 20, with 64 KiB in all. They are sent in plaintext, also from an encrypted conversation. */
+  messages?: Pick<Message, "id" | "content" | "replyTo">[];
 }
 
 export interface StatusPost extends Stamp {
@@ -349,6 +393,10 @@ export interface ConversationSummary {
   muted: boolean;
   /** Absent if the mute does not end. */
   mutedUntil?: number;
+  /** The user has read or written in this direct conversation. */
+  accepted?: boolean;
+  /** The last message with its latest edit, if the server keeps history. */
+  last?: Message;
 }
 
 export interface TransferOptions {

@@ -115,7 +115,7 @@ test("a photo is turned upright, reduced, and loses its metadata", async (t) => 
     const broken = await client.media.upload(jpeg.slice(0, 50)).catch((e) => e.code);
     return [content.type, media.name, media.width, media.height, Boolean(media.thumbnail), file.type, (await file.text()).includes("where I live"), broken];
   });
-  assert.deepEqual(result, ["image", "photo.jpg", 1024, 2048, true, "image/jpeg", false, "bad_image"]);
+  assert.deepEqual(result, ["image", "photo.jpg", 1080, 2160, true, "image/jpeg", false, "bad_image"]);
 });
 
 test("the connected tab encrypts in a worker for all tabs, and the next one continues with its keys", async (t) => {

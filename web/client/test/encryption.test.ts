@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { startNode, until, type TestNode } from "../../test/node.js";
-import { Client, memoryStore, register, type ClientEvent, type ClientOptions, type Message, type Store } from "../src/index.js";
+import { Client, memoryStore, newId, register, type ClientEvent, type ClientOptions, type Message, type Store } from "../src/index.js";
 import { fileStore } from "../src/node.js";
 
 const password = "correct horse";
@@ -296,4 +296,25 @@ test("a file store completes a durable write that was interrupted", async () => 
   await assert.rejects(fileStore(directory).write({ a: "new", b: undefined, c: "new", [long]: "new" }, true), { code: "store" });
   await rm(obstacle, { recursive: true });
   assert.deepEqual(await fileStore(directory).list(""), [["a", "new"], ["c", "new"], [long, "new"]]);
+});
+
+test("beyond the limit of lookups, a message to a stranger fails and holds back no other", { skip: Date.now() % 86_400_000 > 86_000_000, timeout: 120_000 }, async (t) => {
+  const [alice, bob] = await Promise.all([signUp(t), signUp(t)]);
+  await alice.contacts.lookup([bob.user, ...Array.from({ length: 999 }, (_, i) => `u${i}`)]);
+  await Promise.all([assert.rejects(alice.send("stranger", "hi"), { reason: "encryption_failed" }), alice.send(bob.user, "hi")]);
+  assert.deepEqual(await shown(bob, 1), ["encrypted hi"]);
+});
+
+test("an encrypted group has mentions and an admin's deletion, but no drafts in either direction", async (t) => {
+  const [alice, bob, bot] = await Promise.all([signUp(t), signUp(t), signUp(t, { encrypt: false })]);
+  const { group } = await alice.groups.create({ name: "Secret", members: [bob.user, bot.user], encrypted: true });
+  await bot.next("group");
+  const { id } = await bob.send(group, "hello", { mentions: [alice.user] });
+  assert.deepEqual((await alice.next("message")).message.mentions, [alice.user]);
+  for (const [writer, reader] of [[alice, bot], [bot, alice]]) {
+    writer.draft(group, newId(), "plaintext");
+    assert.equal((await reader.next("typing")).draft, undefined);
+  }
+  await alice.send(group, { type: "delete" }, { replyTo: id });
+  assert.equal((await bob.next("message")).message.removedBy, alice.user);
 });

@@ -292,3 +292,56 @@ test("a restored server neither repeats a group's backlog nor takes a delivery b
   const undelivered = [{ first: 2, last: 2 }, { first: 5, last: floor }];
   assert.deepEqual(events.at(-1), { type: "receipt", conversation: "bob", by: "bob", deliveredUpTo: floor + 1, readUpTo: 3, undelivered });
 });
+
+test("drafts leave ten times a second at most, and none follows its message in either direction", async (t) => {
+  const { open, pass } = setUp(t);
+  const client = await open();
+  await socket().welcome();
+  const id = newId();
+  for (let ms = 0; ms < 250; ms += 10) {
+    client.draft("bob", id, String(ms));
+    await turn();
+    await pass(10);
+  }
+  await client.queue("bob", "whole", { id });
+  client.draft("bob", id, "late");
+  await turn();
+  await pass(1000);
+  assert.deepEqual(socket().take("typing").map(({ draft }) => draft), ["0", "90", "190"]);
+
+  const drafts: unknown[] = [];
+  client.on("typing", ({ draft }) => drafts.push(draft));
+  const typing = (draft: string): JsonObject => ({ typing: { from: { user: "bob" }, conversation: { user: "bob" }, on: true, id, draft } });
+  await socket().say(typing("early"), deliver(1, "whole", id), typing("late"));
+  assert.deepEqual(drafts, ["early"]);
+});
+
+test("the outbox keeps files and mentions, and drops them for an older server without changing the order", async (t) => {
+  const { open } = setUp(t);
+  const store = memoryStore();
+  const first = await open(store);
+  const { id } = await first.queue("bob", { type: "document", media: { id: "m_1", sha256: "0".repeat(64), contentType: "a/b", size: 1, name: "a" } }, { mentions: ["bob"] });
+  const next = await first.queue("bob", "next");
+  await first.close();
+  await open(store);
+  await socket().welcome();
+  const sends = () => socket().take("send").map((send) => [send.id, send.media, send.mentions]);
+  assert.deepEqual(sends(), [[id, ["m_1"], ["bob"]]]);
+  await socket().say({ error: { id, code: "invalid_argument", reason: "unknown_field" } });
+  assert.deepEqual(sends(), [[id, undefined, undefined], [next.id, undefined, undefined]]);
+});
+
+test("the result of a rewritten message has the new text, also after a restart", async (t) => {
+  const { open } = setUp(t);
+  const store = memoryStore();
+  let client = await open(store);
+  await socket().welcome();
+  await client.queue("bob", "darn");
+  await turn();
+  await socket().say({ sent: { id: socket().take("send")[0].id, order: 1, payload: btoa("****") } });
+  await client.close();
+  client = await open(store);
+  const event = await new Promise<StoredEvent>((resolve) => client.receive(resolve));
+  assert.deepEqual(event.type === "sent" && event.message.content, { type: "text", text: "****" });
+  await client.close();
+});

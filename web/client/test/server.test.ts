@@ -253,3 +253,34 @@ test("the Go SDK reads every content and file, and this SDK reads the Go SDK's",
     assert.deepEqual(await (await alice.media.download(content.media)).arrayBuffer(), await files[i].arrayBuffer());
   }
 });
+
+test("a new device pages, searches, removes, exports and clears the server's history", async (t) => {
+  const keeper = await startNode({ args: ["--shards", "1", "--history", "forever"] });
+  t.after(() => keeper.stop());
+  const { url } = keeper;
+  const [alice, bob] = await Promise.all([signUp(t, { url }), signUp(t, { url })]);
+  const offer: Content = { type: "text", text: "20 euros", custom: { type: "offer", data: { price: 20 } } };
+  const first = await alice.send(bob.user, "Café");
+  const id = newId();
+  alice.draft(bob.user, id, "20");
+  await bob.next("typing", (event) => event.id === id && event.draft === "20");
+  await alice.send(bob.user, offer, { id, mentions: [bob.user] });
+
+  const { state, conversations, history } = await open(t, { url, user: bob.user, password });
+  const [{ last }] = await conversations.list();
+  assert.deepEqual([state.history, last?.content, last?.mentions], [true, offer, [bob.user]]);
+  const { before } = await history.page(alice.user, { limit: 1 });
+  assert.deepEqual((await history.page(alice.user, { before })).events, [{ type: "message", message: { ...first, conversation: alice.user } }]);
+  assert.deepEqual((await history.search("cafe")).messages.map((found) => found.id), [first.id]);
+
+  await until("the sender's copy", async () => (await alice.history.page(bob.user)).events.length === 2);
+  await alice.history.remove(bob.user, first.id);
+  await bob.next("message", ({ message }) => message.replyTo === first.id && message.removedBy === alice.user);
+  assert.equal(await (await history.export()).slice(0, 2).text(), "PK");
+  await history.clear(alice.user);
+  assert.deepEqual(await history.page(alice.user), { events: [] });
+
+  const { group } = await alice.groups.create({ name: "Order" });
+  const { pastVisible, data } = await alice.groups.update(group, { pastVisible: true, data: { order: 7 } });
+  assert.deepEqual([pastVisible, data], [true, { order: 7 }]);
+});

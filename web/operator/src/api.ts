@@ -72,19 +72,39 @@ export interface User {
   devices: { device: number; name: string; linkedAt: string; lastSeen: string; online: boolean; waiting: number }[];
 }
 
+export interface Report {
+  id: string;
+  createdAt: string;
+  reporter: string;
+  user: string;
+  reason: string;
+  conversation?: { user?: string; group?: string };
+  messages: { id: string; kind: string; payload?: string }[];
+  notice: string;
+}
+
+export interface ReportPage {
+  reports: Report[];
+  next: string;
+  end: boolean;
+}
+
 export type Result<T> = { value: T; error?: undefined } | { value?: undefined; error: string };
 
 /** A node gives up after 5 s, and then says why. */
 const timeoutMs = 7000;
 
-export async function get<T>(path: string): Promise<Result<T>> {
+export const get = <T>(path: string) => call<T>("GET", path);
+export const post = (path: string) => call<object>("POST", path);
+
+async function call<T>(method: string, path: string): Promise<Result<T>> {
   try {
     const sent = token.value;
     const headers = sent ? { Authorization: `Bearer ${sent}` } : undefined;
-    const response = await fetch(path, { cache: "no-store", headers, signal: AbortSignal.timeout(timeoutMs) });
+    const response = await fetch(path, { method, cache: "no-store", headers, signal: AbortSignal.timeout(timeoutMs) });
     // A proxy in front of the node may want a login of its own.
     refused.value = response.status === 401 && response.headers.get("WWW-Authenticate")?.startsWith("Bearer") ? sent : undefined;
-    const body = (await response.json()) as T & { error?: string };
+    const body = (response.status === 204 ? {} : await response.json()) as T & { error?: string };
     return response.ok ? { value: body } : { error: body.error ?? `this node answered with status ${response.status}` };
   } catch {
     return { error: "this node does not answer" };

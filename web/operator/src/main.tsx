@@ -1,4 +1,4 @@
-// The operator's page. It only reads; rookery ctl makes changes.
+// The operator's page. It resolves reports; rookery ctl makes all other changes.
 
 import { render } from "preact";
 import "../../app/src/styles/base.css";
@@ -9,6 +9,7 @@ import { formatClock } from "./format";
 import { Health } from "./Health";
 import { Nodes } from "./Nodes";
 import "./operator.css";
+import { Reports } from "./Reports";
 import { ShardMap } from "./ShardMap";
 import { SignIn } from "./SignIn";
 import { failure, overview, poll } from "./state";
@@ -38,6 +39,7 @@ function Page() {
           </div>
         )}
         <UserLookup />
+        {last && <Reports />}
       </main>}
     </div>
   );

@@ -8,5 +8,11 @@ export interface Notice {
   body: string;
 }
 
-/** `dismiss` closes a chat's notifications of one type, by default those for messages. */
-export type WorkerMessage = { show: Notice } | { dismiss: string; type?: Notice["type"] };
+export type WorkerMessage =
+  | { show: Notice }
+  /** Changes a notification without a sound, if it is still shown. */
+  | { revise: Notice }
+  /** Takes the text out of all notifications for messages. */
+  | { conceal: true }
+  /** Closes a chat's notifications of one type, by default those for messages. */
+  | { dismiss: string; type?: Notice["type"] };

@@ -2,12 +2,17 @@
 // notifications. It never touches /v1/. It imports only types, so it builds to one script.
 import type { Notice, WorkerMessage } from "./messages";
 
-declare const self: ServiceWorkerGlobalScope;
+/** The server adds `site` (transport/webapp/site.go). */
+declare const self: ServiceWorkerGlobalScope & { site?: { name?: string } };
 /** Filled in by web/app/worker-plugin.ts. */
 declare const BUILD: { version: string; files: string[] };
 
-const { version, files } = BUILD;
-const CACHE = `rookery-${version}`;
+const base = new URL(".", location.href).pathname;
+/** As in web/app/src/site.ts. */
+const scoped = (name: string) => (base === "/" ? name : base + name);
+const { version, files: names } = BUILD;
+const files = names.map((name) => base + name);
+const CACHE = scoped(`rookery-${version}`);
 /** After this wait for the server, the page opens from the cache. */
 const PAGE_TIMEOUT_MS = 3000;
 
@@ -17,7 +22,7 @@ self.addEventListener("install", (event) => event.waitUntil(caches.open(CACHE).t
 
 self.addEventListener("activate", (event) => {
   const deleteOld = async () => {
-    for (const name of await caches.keys()) if (name.startsWith("rookery-") && name !== CACHE) await caches.delete(name);
+    for (const name of await caches.keys()) if (name.startsWith(scoped("rookery-")) && name !== CACHE) await caches.delete(name);
   };
   event.waitUntil(Promise.all([deleteOld(), self.clients.claim()]));
 });
@@ -25,7 +30,7 @@ self.addEventListener("activate", (event) => {
 self.addEventListener("fetch", (event) => {
   const { origin, pathname } = new URL(event.request.url);
   if (event.request.method !== "GET" || origin !== location.origin) return;
-  if (pathname.startsWith("/assets/")) event.respondWith(cached(pathname).then((response) => response ?? fetch(event.request)));
+  if (pathname.startsWith(`${base}assets/`)) event.respondWith(cached(pathname).then((response) => response ?? fetch(event.request)));
   else if (files.includes(pathname)) event.respondWith(freshOrCached(event.request, pathname));
 });
 
@@ -68,53 +73,84 @@ self.addEventListener("push", (event) => {
   if (push.type === "badge") return;
   const chat = push.conversation?.user ?? push.conversation?.group ?? "";
   const type = push.type === "call" ? "call" : "message";
-  const body = type === "call" ? "Incoming call" : "New message";
-  event.waitUntil(titleOf(chat).then((title) => show({ type, chat, title, body })));
+  const text = type === "call" ? t("Incoming call") : t("New message");
+  event.waitUntil(Promise.all([titleOf(chat), text]).then(([title, body]) => show({ type, chat, title, body })));
 });
 
-/** A push has only ids. The names are in the app's history (web/app/src/history/database.ts), if it has met them. */
-function titleOf(chat: string): Promise<string> {
-  const group = chat.startsWith("g_");
-  const stored = new Promise<{ name?: string; group?: { name: string } } | undefined>((resolve) => {
-    const opening = indexedDB.open("rookery-history");
+/** Translates with the catalogue that the page has saved (web/app/src/text/language.ts). */
+async function t(text: string): Promise<string> {
+  try {
+    const [saved] = await (await caches.open(scoped("language"))).matchAll();
+    return ((await saved?.json()) as Record<string, string> | undefined)?.[text] ?? text;
+  } catch {
+    return text;
+  }
+}
+
+/** A push has only ids. The rest is in the app's history (web/app/src/history/database.ts), if it has met them. */
+function stored(store: "chats" | "people", id: string) {
+  return new Promise<{ name?: string; group?: { name: string }; stranger?: boolean } | undefined>((resolve) => {
+    const opening = indexedDB.open(scoped("rookery-history"));
     opening.onupgradeneeded = () => opening.transaction?.abort(); // only the app may create it
     opening.onerror = () => resolve(undefined);
     opening.onsuccess = () => {
-      const store = group ? "chats" : "people";
-      const reading = opening.result.transaction(store).objectStore(store).get(chat);
+      const reading = opening.result.transaction(store).objectStore(store).get(id);
       reading.onsuccess = () => resolve(reading.result as object | undefined);
       reading.onerror = () => resolve(undefined);
       opening.result.close();
     };
-  });
-  const fallback = group || !chat ? "Rookery" : chat;
-  return stored.then((row) => (row?.group ?? row)?.name?.trim() || fallback, () => fallback);
+  }).catch(() => undefined);
 }
 
-function show({ type, chat, title, body }: Notice): Promise<void> {
+async function titleOf(chat: string): Promise<string> {
+  const group = chat.startsWith("g_");
+  const row = await stored(group ? "chats" : "people", chat);
+  const fallback = group || !chat ? (self.site?.name ?? "Rookery") : chat;
+  return (row?.group ?? row)?.name?.trim() || fallback;
+}
+
+async function show({ type, chat, title, body }: Notice, quiet = false): Promise<void> {
   // The tag replaces the chat's previous notification, and renotify makes the new one sound.
-  const options = { body, tag: `${type} ${chat}`, renotify: true, data: chat, icon: "/icon-192.png", requireInteraction: type === "call" };
+  const options = { body, tag: `${type} ${chat}`, renotify: true, data: chat, icon: `${base}icon-192.png`, requireInteraction: type === "call" };
+  if (quiet) Object.assign(options, { silent: true, renotify: false });
+  if (type === "call" && ((await stored("chats", chat)) ?? { stranger: true }).stranger) {
+    Object.assign(options, { body: await t("Message request"), silent: true, renotify: false, requireInteraction: false });
+  }
   return self.registration.showNotification(title, options);
 }
 
-function pages(): Promise<readonly WindowClient[]> {
-  return self.clients.matchAll({ type: "window", includeUncontrolled: true });
+/** The app's windows, without the host's other pages. */
+async function pages(): Promise<readonly WindowClient[]> {
+  return (await self.clients.matchAll({ type: "window", includeUncontrolled: true })).filter(({ url }) => files.includes(new URL(url).pathname));
+}
+
+async function revise(notice: Notice): Promise<void> {
+  const [shown] = await self.registration.getNotifications({ tag: `${notice.type} ${notice.chat}` });
+  if (shown && shown.body !== notice.body) await show(notice, true);
 }
 
 async function obey(message: WorkerMessage): Promise<void> {
   if ("dismiss" in message) {
     for (const shown of await self.registration.getNotifications({ tag: `${message.type ?? "message"} ${message.dismiss}` })) shown.close();
-  } else if (!(await pages()).some((page) => page.focused)) {
+  } else if ("revise" in message) {
+    await revise(message.revise);
+  } else if ("conceal" in message) {
+    for (const shown of await self.registration.getNotifications()) await revise({ type: "message", chat: shown.data as string, title: shown.title, body: await t("New message") });
+  } else if ((await pages()).some((page) => page.focused)) {
+    await revise(message.show);
+  } else {
     await show(message.show);
   }
 }
 
-self.addEventListener("message", (event) => event.waitUntil(obey(event.data as WorkerMessage)));
+// One at a time, so that a dismissal cannot overtake its notification.
+let obeyed = Promise.resolve();
+self.addEventListener("message", (event) => event.waitUntil((obeyed = obeyed.catch(() => undefined).then(() => obey(event.data as WorkerMessage)))));
 
 async function open(chat: string): Promise<void> {
-  const page = (await pages()).find(({ url }) => files.includes(new URL(url).pathname));
+  const page = (await pages())[0];
   if (!page) {
-    await self.clients.openWindow(chat ? `/#/chat/${chat}` : "/");
+    await self.clients.openWindow(chat ? `${base}#/chat/${chat}` : base);
     return;
   }
   if (chat) page.postMessage({ open: chat });

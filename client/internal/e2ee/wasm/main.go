@@ -45,6 +45,7 @@ type request struct {
 	Members      e2ee.MemberChange
 	Added        bool
 	Order        uint64
+	Forbidden    bool
 
 	vaultRequest
 }
@@ -128,10 +129,16 @@ func run(m *e2ee.Machine, r request) response {
 		m.Refresh()
 	case "groupChanged":
 		m.GroupChanged(r.Conversation.Group, r.Members)
+	case "promoted":
+		m.Promoted(r.Conversation.Group, r.User)
 	case "contactChanged":
 		m.ContactChanged(r.User, r.Added)
 	case "unannouncedContacts":
 		return response{Result: m.UnannouncedContacts(r.Audience)}
+	case "setForbidden":
+		m.SetForbidden(r.Forbidden)
+	case "allowPlaintext":
+		m.AllowPlaintext(r.Conversation)
 	case "drained":
 		m.Drained()
 	case "offline":
@@ -151,6 +158,16 @@ func run(m *e2ee.Machine, r request) response {
 		m.Settle(r.ID, r.Accepted)
 	case "lookup":
 		return sealed(m.Lookup(r.Conversation))
+	case "lookupDraft":
+		return sealed(m.LookupDraft(r.Conversation, r.ID))
+	case "isEncrypted":
+		return response{Result: m.IsEncrypted(r.Conversation)}
+	case "judge":
+		protections, wait := []e2ee.Protection{}, false
+		for _, in := range r.Entries {
+			protections, wait = append(protections, m.Judge(in)), !m.Knows(in.Conversation) || wait
+		}
+		return response{Wait: wait, Result: protections}
 	case "prepare":
 		return sealed(m.Prepare(r.Conversation))
 

@@ -24,6 +24,7 @@ type vaultRequest struct {
 	Ask    vault.Request
 	Answer vault.Answer
 	IDs    []string
+	Marks  json.RawMessage
 	Sent   *stamp
 	Timer  struct {
 		stamp
@@ -63,7 +64,9 @@ func (d device) run(r request) response {
 	}
 	switch r.Op {
 	case "vaultTimer":
-		d.vault.AdoptTimer(r.Conversation.Group, r.Timer.Seconds, r.Timer.time())
+		d.vault.AdoptTimer(r.Conversation, r.Timer.Seconds, r.Timer.time())
+	case "vaultMarks":
+		d.vault.KeepMarks(r.Marks)
 	case "vaultStart":
 		d.vault.Start(r.Ticket, r.Ask)
 	case "vaultResult":

@@ -14,6 +14,12 @@ tag -XMP:City=Berlin keys.mp4
 film -c:v mpeg4 -metadata location=${place}Berlin -movflags frag_keyframe+empty_moov fragments.mp4
 film -metadata location=$place place.webm
 film plain.webm
+film -c:v mpeg4 camera.avi
+film -f mpegts -mpegts_m2ts_mode 1 camera.mts
+truncate -s 1K camera.avi camera.mts
+sound() { ffmpeg -v error -y -f lavfi -i sine=d=0.05:r=8000 "$@"; }
+for type in m4a mp3 opus; do sound -metadata location=${place}Berlin memo.$type; done
+sound plain.opus
 # A track of timed metadata, made from one of subtitles.
 printf '1\n00:00:00,000 --> 00:00:00,080\nBerlin\n\n2\n00:00:00,120 --> 00:00:00,200\nstill Berlin\n' >route.srt
 film -i route.srt -c:v mpeg4 -c:s mov_text route.mp4

@@ -46,6 +46,7 @@ const (
 	Kind_STATUS           Kind = 8
 	Kind_ENCRYPTED        Kind = 9
 	Kind_CONTROL          Kind = 10
+	Kind_CUSTOM           Kind = 11
 )
 
 // Enum value maps for Kind.
@@ -62,6 +63,7 @@ var (
 		8:  "STATUS",
 		9:  "ENCRYPTED",
 		10: "CONTROL",
+		11: "CUSTOM",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -75,6 +77,7 @@ var (
 		"STATUS":           8,
 		"ENCRYPTED":        9,
 		"CONTROL":          10,
+		"CUSTOM":           11,
 	}
 )
 
@@ -1028,7 +1031,12 @@ type Send struct {
 	Epoch uint64 `protobuf:"varint,9,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// timer repeats the seconds of the disappearing timer that an encrypted
 	// payload sets, so that the group can tell later members. It needs epoch.
-	Timer         *uint32 `protobuf:"varint,10,opt,name=timer,proto3,oneof" json:"timer,omitempty"`
+	Timer *uint32 `protobuf:"varint,10,opt,name=timer,proto3,oneof" json:"timer,omitempty"`
+	// media are the ids of the files that the payload points to. They live as
+	// long as the message.
+	Media []string `protobuf:"bytes,11,rep,name=media,proto3" json:"media,omitempty"`
+	// mentions are user ids. They are notified even if they have muted the group.
+	Mentions      []string `protobuf:"bytes,12,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1131,6 +1139,20 @@ func (x *Send) GetTimer() uint32 {
 		return *x.Timer
 	}
 	return 0
+}
+
+func (x *Send) GetMedia() []string {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+func (x *Send) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
 }
 
 // DevicePayload is the payload for one device.
@@ -1294,9 +1316,13 @@ func (x *Read) GetOrder() uint64 {
 
 // Typing is forwarded to connected devices and never stored.
 type Typing struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  *Conversation          `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Conversation *Conversation          `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	On           bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	// id is the UUID of the message that is being written.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// draft is that message's whole text so far. It needs id, and is never stored.
+	Draft         string `protobuf:"bytes,4,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1343,6 +1369,20 @@ func (x *Typing) GetOn() bool {
 		return x.On
 	}
 	return false
+}
+
+func (x *Typing) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Typing) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
 }
 
 // Watch replaces the set of users whose presence this connection follows.
@@ -1502,8 +1542,13 @@ type Welcome struct {
 	Limits    *Limits              `protobuf:"bytes,5,opt,name=limits,proto3" json:"limits,omitempty"`
 	// time is the server's hybrid logical clock: 48 bits of Unix milliseconds,
 	// 16 bits of counter.
-	Time          uint64 `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
-	Node          string `protobuf:"bytes,7,opt,name=node,proto3" json:"node,omitempty"`
+	Time uint64 `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
+	Node string `protobuf:"bytes,7,opt,name=node,proto3" json:"node,omitempty"`
+	// history is set if the server keeps delivered messages.
+	History bool `protobuf:"varint,8,opt,name=history,proto3" json:"history,omitempty"`
+	// cannot lists what users may not do here: "start-chats", "create-groups",
+	// "edit-profile", "look-up", "encrypt".
+	Cannot        []string `protobuf:"bytes,9,rep,name=cannot,proto3" json:"cannot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1585,6 +1630,20 @@ func (x *Welcome) GetNode() string {
 		return x.Node
 	}
 	return ""
+}
+
+func (x *Welcome) GetHistory() bool {
+	if x != nil {
+		return x.History
+	}
+	return false
+}
+
+func (x *Welcome) GetCannot() []string {
+	if x != nil {
+		return x.Cannot
+	}
+	return nil
 }
 
 // Rate is a token bucket: a refill rate per second and a burst size.
@@ -1782,7 +1841,9 @@ type Sent struct {
 	Time         uint64                 `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
 	// duplicate is set if the id was accepted earlier; order and time are then
 	// the original ones.
-	Duplicate     bool `protobuf:"varint,5,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
+	Duplicate bool `protobuf:"varint,5,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
+	// payload is what the recipients get, if the before-send hook rewrote it.
+	Payload       []byte `protobuf:"bytes,6,opt,name=payload,proto3,oneof" json:"payload,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1852,18 +1913,29 @@ func (x *Sent) GetDuplicate() bool {
 	return false
 }
 
+func (x *Sent) GetPayload() []byte {
+	if x != nil {
+		return x.Payload
+	}
+	return nil
+}
+
 // Deliver is a message for this user.
 type Deliver struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
-	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	From          *Device                `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
-	Conversation  *Conversation          `protobuf:"bytes,4,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Order         uint64                 `protobuf:"varint,5,opt,name=order,proto3" json:"order,omitempty"`
-	Time          uint64                 `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
-	Kind          Kind                   `protobuf:"varint,7,opt,name=kind,proto3,enum=rookery.client.v1.Kind" json:"kind,omitempty"`
-	ReplyTo       string                 `protobuf:"bytes,8,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
-	Payload       []byte                 `protobuf:"bytes,9,opt,name=payload,proto3" json:"payload,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Seq          uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	Id           string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	From         *Device                `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
+	Conversation *Conversation          `protobuf:"bytes,4,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Order        uint64                 `protobuf:"varint,5,opt,name=order,proto3" json:"order,omitempty"`
+	Time         uint64                 `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
+	Kind         Kind                   `protobuf:"varint,7,opt,name=kind,proto3,enum=rookery.client.v1.Kind" json:"kind,omitempty"`
+	ReplyTo      string                 `protobuf:"bytes,8,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Payload      []byte                 `protobuf:"bytes,9,opt,name=payload,proto3" json:"payload,omitempty"`
+	Mentions     []string               `protobuf:"bytes,10,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	// removed_by is set in a deletion that the server has made: the user who
+	// removed the message, or "*" for the server API.
+	RemovedBy     string `protobuf:"bytes,11,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1959,6 +2031,20 @@ func (x *Deliver) GetPayload() []byte {
 		return x.Payload
 	}
 	return nil
+}
+
+func (x *Deliver) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *Deliver) GetRemovedBy() string {
+	if x != nil {
+		return x.RemovedBy
+	}
+	return ""
 }
 
 // Range of orders, both ends included.
@@ -2559,10 +2645,13 @@ func (x *Presence) GetLastSeen() *timestamppb.Timestamp {
 
 // TypingNotice reports that a user started or stopped typing.
 type TypingNotice struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	From          *Device                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	Conversation  *Conversation          `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	On            bool                   `protobuf:"varint,3,opt,name=on,proto3" json:"on,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	From         *Device                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	Conversation *Conversation          `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	On           bool                   `protobuf:"varint,3,opt,name=on,proto3" json:"on,omitempty"`
+	// id and draft are those of Typing.
+	Id            string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2616,6 +2705,20 @@ func (x *TypingNotice) GetOn() bool {
 		return x.On
 	}
 	return false
+}
+
+func (x *TypingNotice) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *TypingNotice) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
 }
 
 // Signal comes from another device and is delivered at most once.
@@ -3153,15 +3256,18 @@ func (x *Unsubscribed) GetReason() string {
 
 // Post is a message in a channel. It has no seq, and is not acked.
 type Post struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	Order         uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
-	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
-	From          *Device                `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
-	Time          uint64                 `protobuf:"varint,5,opt,name=time,proto3" json:"time,omitempty"`
-	Kind          Kind                   `protobuf:"varint,6,opt,name=kind,proto3,enum=rookery.client.v1.Kind" json:"kind,omitempty"`
-	ReplyTo       string                 `protobuf:"bytes,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
-	Payload       []byte                 `protobuf:"bytes,8,opt,name=payload,proto3" json:"payload,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Group    string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Order    uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
+	Id       string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	From     *Device                `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	Time     uint64                 `protobuf:"varint,5,opt,name=time,proto3" json:"time,omitempty"`
+	Kind     Kind                   `protobuf:"varint,6,opt,name=kind,proto3,enum=rookery.client.v1.Kind" json:"kind,omitempty"`
+	ReplyTo  string                 `protobuf:"bytes,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Payload  []byte                 `protobuf:"bytes,8,opt,name=payload,proto3" json:"payload,omitempty"`
+	Mentions []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	// removed_by is as in Deliver.
+	RemovedBy     string `protobuf:"bytes,10,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3252,6 +3358,20 @@ func (x *Post) GetPayload() []byte {
 	return nil
 }
 
+func (x *Post) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *Post) GetRemovedBy() string {
+	if x != nil {
+		return x.RemovedBy
+	}
+	return ""
+}
+
 // Created is the first entry of every group.
 type GroupEvent_Created struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -3261,7 +3381,9 @@ type GroupEvent_Created struct {
 	WhoMaySend  Who                    `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.client.v1.Who" json:"who_may_send,omitempty"`
 	WhoMayAdd   Who                    `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.client.v1.Who" json:"who_may_add,omitempty"`
 	// members include the owner.
-	Members       []*GroupMember `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
+	Members []*GroupMember `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
+	// data_json is the group's data as JSON text, which keeps large numbers exact.
+	DataJson      string `protobuf:"bytes,15,opt,name=data_json,json=dataJson,proto3" json:"data_json,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3336,6 +3458,13 @@ func (x *GroupEvent_Created) GetMembers() []*GroupMember {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *GroupEvent_Created) GetDataJson() string {
+	if x != nil {
+		return x.DataJson
+	}
+	return ""
 }
 
 // Added names users who were added or joined by invitation.
@@ -3484,12 +3613,14 @@ func (x *GroupEvent_RoleChanged) GetMembers() []*GroupMember {
 
 // Updated holds all settings after the change. An absent text is empty.
 type GroupEvent_Updated struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Description   string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
-	Icon          string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
-	WhoMaySend    Who                    `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.client.v1.Who" json:"who_may_send,omitempty"`
-	WhoMayAdd     Who                    `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.client.v1.Who" json:"who_may_add,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Description string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	Icon        string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
+	WhoMaySend  Who                    `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.client.v1.Who" json:"who_may_send,omitempty"`
+	WhoMayAdd   Who                    `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.client.v1.Who" json:"who_may_add,omitempty"`
+	// data_json is the group's data as JSON text, which keeps large numbers exact.
+	DataJson      string `protobuf:"bytes,15,opt,name=data_json,json=dataJson,proto3" json:"data_json,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3557,6 +3688,13 @@ func (x *GroupEvent_Updated) GetWhoMayAdd() Who {
 		return x.WhoMayAdd
 	}
 	return Who_WHO_UNSPECIFIED
+}
+
+func (x *GroupEvent_Updated) GetDataJson() string {
+	if x != nil {
+		return x.DataJson
+	}
+	return ""
 }
 
 // Deleted is the last entry of a group.
@@ -3649,7 +3787,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x127\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x12\x14\n" +
-	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\xc1\x03\n" +
+	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\xf3\x03\n" +
 	"\x04Send\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\x02to\x18\x02 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12+\n" +
@@ -3661,7 +3799,9 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x04push\x18\b \x01(\x0e2\x1c.rookery.client.v1.Send.PushR\x04push\x12\x14\n" +
 	"\x05epoch\x18\t \x01(\x04R\x05epoch\x12\x19\n" +
 	"\x05timer\x18\n" +
-	" \x01(\rH\x00R\x05timer\x88\x01\x01\">\n" +
+	" \x01(\rH\x00R\x05timer\x88\x01\x01\x12\x14\n" +
+	"\x05media\x18\v \x03(\tR\x05media\x12\x1a\n" +
+	"\bmentions\x18\f \x03(\tR\bmentions\">\n" +
 	"\x04Push\x12\x14\n" +
 	"\x10PUSH_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04NONE\x10\x01\x12\n" +
@@ -3678,17 +3818,19 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\"a\n" +
 	"\x04Read\x12C\n" +
 	"\fconversation\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\fconversation\x12\x14\n" +
-	"\x05order\x18\x02 \x01(\x04R\x05order\"]\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\"\x83\x01\n" +
 	"\x06Typing\x12C\n" +
 	"\fconversation\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\fconversation\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\bR\x02on\"\x1d\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x14\n" +
+	"\x05draft\x18\x04 \x01(\tR\x05draft\"\x1d\n" +
 	"\x05Watch\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\"e\n" +
 	"\bSignalTo\x12/\n" +
 	"\x02to\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\x12\x12\n" +
 	"\x04wake\x18\x03 \x01(\bR\x04wake\"\x06\n" +
-	"\x04Ping\"\xe3\x01\n" +
+	"\x04Ping\"\x95\x02\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
@@ -3696,7 +3838,9 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\theartbeat\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x121\n" +
 	"\x06limits\x18\x05 \x01(\v2\x19.rookery.client.v1.LimitsR\x06limits\x12\x12\n" +
 	"\x04time\x18\x06 \x01(\x04R\x04time\x12\x12\n" +
-	"\x04node\x18\a \x01(\tR\x04node\";\n" +
+	"\x04node\x18\a \x01(\tR\x04node\x12\x18\n" +
+	"\ahistory\x18\b \x01(\bR\ahistory\x12\x16\n" +
+	"\x06cannot\x18\t \x03(\tR\x06cannot\";\n" +
 	"\x04Rate\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x14\n" +
@@ -3714,13 +3858,16 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05watch\x18\n" +
 	" \x01(\v2\x17.rookery.client.v1.RateR\x05watch\x121\n" +
 	"\asignals\x18\v \x01(\v2\x17.rookery.client.v1.RateR\asignals\x12/\n" +
-	"\x06frames\x18\f \x01(\v2\x17.rookery.client.v1.RateR\x06frames\"\xa3\x01\n" +
+	"\x06frames\x18\f \x01(\v2\x17.rookery.client.v1.RateR\x06frames\"\xce\x01\n" +
 	"\x04Sent\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12C\n" +
 	"\fconversation\x18\x02 \x01(\v2\x1f.rookery.client.v1.ConversationR\fconversation\x12\x14\n" +
 	"\x05order\x18\x03 \x01(\x04R\x05order\x12\x12\n" +
 	"\x04time\x18\x04 \x01(\x04R\x04time\x12\x1c\n" +
-	"\tduplicate\x18\x05 \x01(\bR\tduplicate\"\xab\x02\n" +
+	"\tduplicate\x18\x05 \x01(\bR\tduplicate\x12\x1d\n" +
+	"\apayload\x18\x06 \x01(\fH\x00R\apayload\x88\x01\x01B\n" +
+	"\n" +
+	"\b_payload\"\xe6\x02\n" +
 	"\aDeliver\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12-\n" +
@@ -3730,7 +3877,11 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x04time\x18\x06 \x01(\x04R\x04time\x12+\n" +
 	"\x04kind\x18\a \x01(\x0e2\x17.rookery.client.v1.KindR\x04kind\x12\x19\n" +
 	"\breply_to\x18\b \x01(\tR\areplyTo\x12\x18\n" +
-	"\apayload\x18\t \x01(\fR\apayload\"1\n" +
+	"\apayload\x18\t \x01(\fR\apayload\x12\x1a\n" +
+	"\bmentions\x18\n" +
+	" \x03(\tR\bmentions\x12\x1d\n" +
+	"\n" +
+	"removed_by\x18\v \x01(\tR\tremovedBy\"1\n" +
 	"\x05Range\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\"\xf2\x01\n" +
@@ -3741,7 +3892,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x0fdelivered_up_to\x18\x04 \x01(\x04R\rdeliveredUpTo\x12\x1c\n" +
 	"\n" +
 	"read_up_to\x18\x05 \x01(\x04R\breadUpTo\x12:\n" +
-	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"\xa3\n" +
+	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"\xdd\n" +
 	"\n" +
 	"\n" +
 	"GroupEvent\x12\x10\n" +
@@ -3757,7 +3908,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\aupdated\x18\n" +
 	" \x01(\v2%.rookery.client.v1.GroupEvent.UpdatedH\x00R\aupdated\x12A\n" +
 	"\adeleted\x18\v \x01(\v2%.rookery.client.v1.GroupEvent.DeletedH\x00R\adeleted\x12\x18\n" +
-	"\achannel\x18\f \x01(\bR\achannel\x1a\xff\x01\n" +
+	"\achannel\x18\f \x01(\bR\achannel\x1a\x9c\x02\n" +
 	"\aCreated\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
@@ -3765,7 +3916,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\fwho_may_send\x18\x04 \x01(\x0e2\x16.rookery.client.v1.WhoR\n" +
 	"whoMaySend\x126\n" +
 	"\vwho_may_add\x18\x05 \x01(\x0e2\x16.rookery.client.v1.WhoR\twhoMayAdd\x128\n" +
-	"\amembers\x18\x06 \x03(\v2\x1e.rookery.client.v1.GroupMemberR\amembers\x1a\xb6\x01\n" +
+	"\amembers\x18\x06 \x03(\v2\x1e.rookery.client.v1.GroupMemberR\amembers\x12\x1b\n" +
+	"\tdata_json\x18\x0f \x01(\tR\bdataJson\x1a\xb6\x01\n" +
 	"\x05Added\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\x12D\n" +
 	"\x05roles\x18\x02 \x03(\v2..rookery.client.v1.GroupEvent.Added.RolesEntryR\x05roles\x1aQ\n" +
@@ -3776,14 +3928,15 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\aRemoved\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\x1aG\n" +
 	"\vRoleChanged\x128\n" +
-	"\amembers\x18\x01 \x03(\v2\x1e.rookery.client.v1.GroupMemberR\amembers\x1a\xc5\x01\n" +
+	"\amembers\x18\x01 \x03(\v2\x1e.rookery.client.v1.GroupMemberR\amembers\x1a\xe2\x01\n" +
 	"\aUpdated\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
 	"\x04icon\x18\x03 \x01(\tR\x04icon\x128\n" +
 	"\fwho_may_send\x18\x04 \x01(\x0e2\x16.rookery.client.v1.WhoR\n" +
 	"whoMaySend\x126\n" +
-	"\vwho_may_add\x18\x05 \x01(\x0e2\x16.rookery.client.v1.WhoR\twhoMayAdd\x1a\t\n" +
+	"\vwho_may_add\x18\x05 \x01(\x0e2\x16.rookery.client.v1.WhoR\twhoMayAdd\x12\x1b\n" +
+	"\tdata_json\x18\x0f \x01(\tR\bdataJson\x1a\t\n" +
 	"\aDeletedB\b\n" +
 	"\x06change\"N\n" +
 	"\vGroupMember\x12\x12\n" +
@@ -3804,11 +3957,13 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\bPresence\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x127\n" +
-	"\tlast_seen\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\blastSeen\"\x92\x01\n" +
+	"\tlast_seen\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\blastSeen\"\xb8\x01\n" +
 	"\fTypingNotice\x12-\n" +
 	"\x04from\x18\x01 \x01(\v2\x19.rookery.client.v1.DeviceR\x04from\x12C\n" +
 	"\fconversation\x18\x02 \x01(\v2\x1f.rookery.client.v1.ConversationR\fconversation\x12\x0e\n" +
-	"\x02on\x18\x03 \x01(\bR\x02on\"M\n" +
+	"\x02on\x18\x03 \x01(\bR\x02on\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\tR\x02id\x12\x14\n" +
+	"\x05draft\x18\x05 \x01(\tR\x05draft\"M\n" +
 	"\x06Signal\x12-\n" +
 	"\x04from\x18\x01 \x01(\v2\x19.rookery.client.v1.DeviceR\x04from\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"5\n" +
@@ -3845,7 +4000,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"<\n" +
 	"\fUnsubscribed\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xe7\x01\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa2\x02\n" +
 	"\x04Post\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x0e\n" +
@@ -3854,7 +4009,11 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x04time\x18\x05 \x01(\x04R\x04time\x12+\n" +
 	"\x04kind\x18\x06 \x01(\x0e2\x17.rookery.client.v1.KindR\x04kind\x12\x19\n" +
 	"\breply_to\x18\a \x01(\tR\areplyTo\x12\x18\n" +
-	"\apayload\x18\b \x01(\fR\apayload*\x98\x01\n" +
+	"\apayload\x18\b \x01(\fR\apayload\x12\x1a\n" +
+	"\bmentions\x18\t \x03(\tR\bmentions\x12\x1d\n" +
+	"\n" +
+	"removed_by\x18\n" +
+	" \x01(\tR\tremovedBy*\xa4\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04TEXT\x10\x01\x12\t\n" +
@@ -3868,7 +4027,9 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x06STATUS\x10\b\x12\r\n" +
 	"\tENCRYPTED\x10\t\x12\v\n" +
 	"\aCONTROL\x10\n" +
-	"*>\n" +
+	"\x12\n" +
+	"\n" +
+	"\x06CUSTOM\x10\v*>\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05OWNER\x10\x01\x12\t\n" +
@@ -4067,6 +4228,7 @@ func file_rookery_client_v1_client_proto_init() {
 		(*Conversation_Group)(nil),
 	}
 	file_rookery_client_v1_client_proto_msgTypes[5].OneofWrappers = []any{}
+	file_rookery_client_v1_client_proto_msgTypes[16].OneofWrappers = []any{}
 	file_rookery_client_v1_client_proto_msgTypes[20].OneofWrappers = []any{
 		(*GroupEvent_Created_)(nil),
 		(*GroupEvent_Added_)(nil),

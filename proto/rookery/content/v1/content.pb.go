@@ -1,4 +1,4 @@
-// What clients put in a message's payload. The server never reads it.
+// What clients put in a message's payload.
 //
 // A TEXT payload is plain UTF-8. The other kinds, except ENCRYPTED, carry one
 // Content in protobuf's JSON mapping. Readers ignore unknown fields.
@@ -15,6 +15,7 @@ package contentpb
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	structpb "google.golang.org/protobuf/types/known/structpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -40,7 +41,10 @@ type Content struct {
 	//	*Content_Edit
 	//	*Content_Delete
 	//	*Content_Timer
-	Body          isContent_Body `protobuf_oneof:"body"`
+	//	*Content_Custom
+	Body isContent_Body `protobuf_oneof:"body"`
+	// forwarded marks a copy of another message. A TEXT payload says so in its first line.
+	Forwarded     bool `protobuf:"varint,10,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -154,6 +158,22 @@ func (x *Content) GetTimer() *Timer {
 	return nil
 }
 
+func (x *Content) GetCustom() *Custom {
+	if x != nil {
+		if x, ok := x.Body.(*Content_Custom); ok {
+			return x.Custom
+		}
+	}
+	return nil
+}
+
+func (x *Content) GetForwarded() bool {
+	if x != nil {
+		return x.Forwarded
+	}
+	return false
+}
+
 type isContent_Body interface {
 	isContent_Body()
 }
@@ -179,7 +199,7 @@ type Content_Contact struct {
 }
 
 type Content_Reaction struct {
-	// The rest are for CONTROL. A reaction, an edit and a deletion name their
+	// The next four are for CONTROL. A reaction, an edit and a deletion name their
 	// target in the message's reply_to.
 	Reaction *Reaction `protobuf:"bytes,5,opt,name=reaction,proto3,oneof"`
 }
@@ -194,6 +214,11 @@ type Content_Delete struct {
 
 type Content_Timer struct {
 	Timer *Timer `protobuf:"bytes,8,opt,name=timer,proto3,oneof"`
+}
+
+type Content_Custom struct {
+	// custom is for CUSTOM.
+	Custom *Custom `protobuf:"bytes,9,opt,name=custom,proto3,oneof"`
 }
 
 func (*Content_Text) isContent_Body() {}
@@ -211,6 +236,8 @@ func (*Content_Edit) isContent_Body() {}
 func (*Content_Delete) isContent_Body() {}
 
 func (*Content_Timer) isContent_Body() {}
+
+func (*Content_Custom) isContent_Body() {}
 
 // Media points to an uploaded file.
 type Media struct {
@@ -668,11 +695,74 @@ func (x *Timer) GetSeconds() uint32 {
 	return 0
 }
 
+// Custom is an application's own message.
+type Custom struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// type is the application's name for this kind of message.
+	Type string           `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	Data *structpb.Struct `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	// text is shown by clients that do not know the type.
+	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Custom) Reset() {
+	*x = Custom{}
+	mi := &file_rookery_content_v1_content_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Custom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Custom) ProtoMessage() {}
+
+func (x *Custom) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_content_v1_content_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Custom.ProtoReflect.Descriptor instead.
+func (*Custom) Descriptor() ([]byte, []int) {
+	return file_rookery_content_v1_content_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Custom) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *Custom) GetData() *structpb.Struct {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Custom) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 var File_rookery_content_v1_content_proto protoreflect.FileDescriptor
 
 const file_rookery_content_v1_content_proto_rawDesc = "" +
 	"\n" +
-	" rookery/content/v1/content.proto\x12\x12rookery.content.v1\"\xa4\x03\n" +
+	" rookery/content/v1/content.proto\x12\x12rookery.content.v1\x1a\x1cgoogle/protobuf/struct.proto\"\xf8\x03\n" +
 	"\aContent\x12\x14\n" +
 	"\x04text\x18\x01 \x01(\tH\x00R\x04text\x121\n" +
 	"\x05media\x18\x02 \x01(\v2\x19.rookery.content.v1.MediaH\x00R\x05media\x12:\n" +
@@ -681,7 +771,10 @@ const file_rookery_content_v1_content_proto_rawDesc = "" +
 	"\breaction\x18\x05 \x01(\v2\x1c.rookery.content.v1.ReactionH\x00R\breaction\x12.\n" +
 	"\x04edit\x18\x06 \x01(\v2\x18.rookery.content.v1.EditH\x00R\x04edit\x124\n" +
 	"\x06delete\x18\a \x01(\v2\x1a.rookery.content.v1.DeleteH\x00R\x06delete\x121\n" +
-	"\x05timer\x18\b \x01(\v2\x19.rookery.content.v1.TimerH\x00R\x05timerB\x06\n" +
+	"\x05timer\x18\b \x01(\v2\x19.rookery.content.v1.TimerH\x00R\x05timer\x124\n" +
+	"\x06custom\x18\t \x01(\v2\x1a.rookery.content.v1.CustomH\x00R\x06custom\x12\x1c\n" +
+	"\tforwarded\x18\n" +
+	" \x01(\bR\tforwardedB\x06\n" +
 	"\x04body\"\x93\x02\n" +
 	"\x05Media\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
@@ -714,7 +807,11 @@ const file_rookery_content_v1_content_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\tR\x04text\"\b\n" +
 	"\x06Delete\"!\n" +
 	"\x05Timer\x12\x18\n" +
-	"\aseconds\x18\x01 \x01(\rR\asecondsBBZ@github.com/rookery-im/rookery/proto/rookery/content/v1;contentpbb\x06proto3"
+	"\aseconds\x18\x01 \x01(\rR\aseconds\"]\n" +
+	"\x06Custom\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12+\n" +
+	"\x04data\x18\x02 \x01(\v2\x17.google.protobuf.StructR\x04data\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04textBBZ@github.com/rookery-im/rookery/proto/rookery/content/v1;contentpbb\x06proto3"
 
 var (
 	file_rookery_content_v1_content_proto_rawDescOnce sync.Once
@@ -728,16 +825,18 @@ func file_rookery_content_v1_content_proto_rawDescGZIP() []byte {
 	return file_rookery_content_v1_content_proto_rawDescData
 }
 
-var file_rookery_content_v1_content_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_rookery_content_v1_content_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_rookery_content_v1_content_proto_goTypes = []any{
-	(*Content)(nil),  // 0: rookery.content.v1.Content
-	(*Media)(nil),    // 1: rookery.content.v1.Media
-	(*Location)(nil), // 2: rookery.content.v1.Location
-	(*Contact)(nil),  // 3: rookery.content.v1.Contact
-	(*Reaction)(nil), // 4: rookery.content.v1.Reaction
-	(*Edit)(nil),     // 5: rookery.content.v1.Edit
-	(*Delete)(nil),   // 6: rookery.content.v1.Delete
-	(*Timer)(nil),    // 7: rookery.content.v1.Timer
+	(*Content)(nil),         // 0: rookery.content.v1.Content
+	(*Media)(nil),           // 1: rookery.content.v1.Media
+	(*Location)(nil),        // 2: rookery.content.v1.Location
+	(*Contact)(nil),         // 3: rookery.content.v1.Contact
+	(*Reaction)(nil),        // 4: rookery.content.v1.Reaction
+	(*Edit)(nil),            // 5: rookery.content.v1.Edit
+	(*Delete)(nil),          // 6: rookery.content.v1.Delete
+	(*Timer)(nil),           // 7: rookery.content.v1.Timer
+	(*Custom)(nil),          // 8: rookery.content.v1.Custom
+	(*structpb.Struct)(nil), // 9: google.protobuf.Struct
 }
 var file_rookery_content_v1_content_proto_depIdxs = []int32{
 	1, // 0: rookery.content.v1.Content.media:type_name -> rookery.content.v1.Media
@@ -747,11 +846,13 @@ var file_rookery_content_v1_content_proto_depIdxs = []int32{
 	5, // 4: rookery.content.v1.Content.edit:type_name -> rookery.content.v1.Edit
 	6, // 5: rookery.content.v1.Content.delete:type_name -> rookery.content.v1.Delete
 	7, // 6: rookery.content.v1.Content.timer:type_name -> rookery.content.v1.Timer
-	7, // [7:7] is the sub-list for method output_type
-	7, // [7:7] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	8, // 7: rookery.content.v1.Content.custom:type_name -> rookery.content.v1.Custom
+	9, // 8: rookery.content.v1.Custom.data:type_name -> google.protobuf.Struct
+	9, // [9:9] is the sub-list for method output_type
+	9, // [9:9] is the sub-list for method input_type
+	9, // [9:9] is the sub-list for extension type_name
+	9, // [9:9] is the sub-list for extension extendee
+	0, // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_rookery_content_v1_content_proto_init() }
@@ -768,6 +869,7 @@ func file_rookery_content_v1_content_proto_init() {
 		(*Content_Edit)(nil),
 		(*Content_Delete)(nil),
 		(*Content_Timer)(nil),
+		(*Content_Custom)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -775,7 +877,7 @@ func file_rookery_content_v1_content_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_content_v1_content_proto_rawDesc), len(file_rookery_content_v1_content_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -532,11 +532,22 @@ func (x *Record) GetExpires() uint64 {
 
 // Settings are those for the whole cluster, in one row. Feature level 8.
 type Settings struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`                                                                        // counts the changes
-	Values        map[string]string      `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // JSON, by the setting's name
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Version uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`                                                                        // counts the changes
+	Values  map[string]string      `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // JSON, by the setting's name
+	// history is how long history is kept, in nanoseconds. It outlives the flag or the entry of values
+	// that set it. While there is such an entry, flags do not change it.
+	History int64 `protobuf:"varint,160,opt,name=history,proto3" json:"history,omitempty"`
+	// history_floor is the time in Unix milliseconds up to which an operator has deleted history.
+	HistoryFloor uint64 `protobuf:"varint,161,opt,name=history_floor,json=historyFloor,proto3" json:"history_floor,omitempty"`
+	// history_quota is the setting history-quota, stored as history is.
+	HistoryQuota int64 `protobuf:"varint,162,opt,name=history_quota,json=historyQuota,proto3" json:"history_quota,omitempty"`
+	// history_time is the time in Unix milliseconds by which history ages. It is behind after an outage.
+	HistoryTime uint64 `protobuf:"varint,163,opt,name=history_time,json=historyTime,proto3" json:"history_time,omitempty"`
+	// history_starting is the version that turned history on, until every data node has saved it.
+	HistoryStarting uint64 `protobuf:"varint,164,opt,name=history_starting,json=historyStarting,proto3" json:"history_starting,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -581,6 +592,41 @@ func (x *Settings) GetValues() map[string]string {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *Settings) GetHistory() int64 {
+	if x != nil {
+		return x.History
+	}
+	return 0
+}
+
+func (x *Settings) GetHistoryFloor() uint64 {
+	if x != nil {
+		return x.HistoryFloor
+	}
+	return 0
+}
+
+func (x *Settings) GetHistoryQuota() int64 {
+	if x != nil {
+		return x.HistoryQuota
+	}
+	return 0
+}
+
+func (x *Settings) GetHistoryTime() uint64 {
+	if x != nil {
+		return x.HistoryTime
+	}
+	return 0
+}
+
+func (x *Settings) GetHistoryStarting() uint64 {
+	if x != nil {
+		return x.HistoryStarting
+	}
+	return 0
 }
 
 // Member is a node of the cluster. Its row stays after removal, so that its id is not
@@ -1969,8 +2015,11 @@ type Response struct {
 	Removed *Member `protobuf:"bytes,70,opt,name=removed,proto3" json:"removed,omitempty"` // in the response to remove_absent
 	// settings_version is the one that the node obeys, in the response to check_settings.
 	SettingsVersion uint64 `protobuf:"varint,60,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	Clock           uint64 `protobuf:"varint,160,opt,name=clock,proto3" json:"clock,omitempty"` // the node's, in Unix milliseconds, in the response to check_settings
+	// saved_settings is the version with which the node would start.
+	SavedSettings uint64 `protobuf:"varint,165,opt,name=saved_settings,json=savedSettings,proto3" json:"saved_settings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
@@ -2097,6 +2146,20 @@ func (x *Response) GetRemoved() *Member {
 func (x *Response) GetSettingsVersion() uint64 {
 	if x != nil {
 		return x.SettingsVersion
+	}
+	return 0
+}
+
+func (x *Response) GetClock() uint64 {
+	if x != nil {
+		return x.Clock
+	}
+	return 0
+}
+
+func (x *Response) GetSavedSettings() uint64 {
+	if x != nil {
+		return x.SavedSettings
 	}
 	return 0
 }
@@ -2766,10 +2829,15 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xa1\x01\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xd8\x02\n" +
 	"\bSettings\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12@\n" +
-	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x1a9\n" +
+	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x12\x19\n" +
+	"\ahistory\x18\xa0\x01 \x01(\x03R\ahistory\x12$\n" +
+	"\rhistory_floor\x18\xa1\x01 \x01(\x04R\fhistoryFloor\x12$\n" +
+	"\rhistory_quota\x18\xa2\x01 \x01(\x03R\fhistoryQuota\x12\"\n" +
+	"\fhistory_time\x18\xa3\x01 \x01(\x04R\vhistoryTime\x12*\n" +
+	"\x10history_starting\x18\xa4\x01 \x01(\x04R\x0fhistoryStarting\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x03\n" +
@@ -2871,7 +2939,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
-	"\x04user\x18\x02 \x01(\tR\x04user\"\x99\x04\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\"\xd8\x04\n" +
 	"\bResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.rookery.control.v1.OutcomeR\aoutcome\x12\x12\n" +
@@ -2886,7 +2954,9 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\x12\x16\n" +
 	"\x06record\x18\x1e \x01(\fR\x06record\x124\n" +
 	"\aremoved\x18F \x01(\v2\x1a.rookery.control.v1.MemberR\aremoved\x12)\n" +
-	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\"\xeb\x03\n" +
+	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\x12\x15\n" +
+	"\x05clock\x18\xa0\x01 \x01(\x04R\x05clock\x12&\n" +
+	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xeb\x03\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +

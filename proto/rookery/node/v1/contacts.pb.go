@@ -149,9 +149,11 @@ func (x *ListContacts) GetUnblocked() bool {
 }
 
 type ContactList struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Contacts      []*v1.Contact          `protobuf:"bytes,1,rep,name=contacts,proto3" json:"contacts,omitempty"` // sorted by user
-	End           bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Contacts []*v1.Contact          `protobuf:"bytes,1,rep,name=contacts,proto3" json:"contacts,omitempty"` // sorted by user
+	End      bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	// uncounted, for FindStrangers, are the contacts whose ids have never counted as lookups.
+	Uncounted     []string `protobuf:"bytes,3,rep,name=uncounted,proto3" json:"uncounted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -198,6 +200,13 @@ func (x *ContactList) GetEnd() bool {
 		return x.End
 	}
 	return false
+}
+
+func (x *ContactList) GetUncounted() []string {
+	if x != nil {
+		return x.Uncounted
+	}
+	return nil
 }
 
 // ChargeLookup counts ids against the user's daily limit: all of them, or none.
@@ -645,10 +654,11 @@ const file_rookery_node_v1_contacts_proto_rawDesc = "" +
 	"\fListContacts\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1c\n" +
-	"\tunblocked\x18\x03 \x01(\bR\tunblocked\"V\n" +
+	"\tunblocked\x18\x03 \x01(\bR\tunblocked\"t\n" +
 	"\vContactList\x125\n" +
 	"\bcontacts\x18\x01 \x03(\v2\x19.rookery.store.v1.ContactR\bcontacts\x12\x10\n" +
-	"\x03end\x18\x02 \x01(\bR\x03end\"6\n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\x12\x1c\n" +
+	"\tuncounted\x18\x03 \x03(\tR\tuncounted\"6\n" +
 	"\fChargeLookup\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\rR\x03ids\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\tR\x05users\"%\n" +

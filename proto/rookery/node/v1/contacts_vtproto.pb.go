@@ -160,6 +160,15 @@ func (m *ContactList) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.Uncounted) > 0 {
+		for iNdEx := len(m.Uncounted) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.Uncounted[iNdEx])
+			copy(dAtA[i:], m.Uncounted[iNdEx])
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Uncounted[iNdEx])))
+			i--
+			dAtA[i] = 0x1a
+		}
+	}
 	if m.End {
 		i--
 		if m.End {
@@ -642,6 +651,12 @@ func (m *ContactList) SizeVT() (n int) {
 	}
 	if m.End {
 		n += 2
+	}
+	if len(m.Uncounted) > 0 {
+		for _, s := range m.Uncounted {
+			l = len(s)
+			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1128,6 +1143,38 @@ func (m *ContactList) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.End = bool(v != 0)
+		case 3:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Uncounted", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Uncounted = append(m.Uncounted, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -9,6 +9,7 @@
 package nodepb
 
 import (
+	v1 "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -138,7 +139,11 @@ type ConversationSummary struct {
 	Muted      bool                   `protobuf:"varint,4,opt,name=muted,proto3" json:"muted,omitempty"`
 	MutedUntil uint64                 `protobuf:"varint,5,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"` // Unix milliseconds; 0 for no end
 	// order is the one to read up to, so that nothing is unread.
-	Order         uint64 `protobuf:"varint,6,opt,name=order,proto3" json:"order,omitempty"`
+	Order uint64 `protobuf:"varint,6,opt,name=order,proto3" json:"order,omitempty"`
+	// last is the newest message of the history.
+	Last *v1.Entry `protobuf:"bytes,140,opt,name=last,proto3" json:"last,omitempty"`
+	// accepted means that the user has read or written in this direct conversation.
+	Accepted      bool `protobuf:"varint,260,opt,name=accepted,proto3" json:"accepted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -213,6 +218,20 @@ func (x *ConversationSummary) GetOrder() uint64 {
 		return x.Order
 	}
 	return 0
+}
+
+func (x *ConversationSummary) GetLast() *v1.Entry {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+func (x *ConversationSummary) GetAccepted() bool {
+	if x != nil {
+		return x.Accepted
+	}
+	return false
 }
 
 // SetMute mutes a conversation or ends that. Answered by Done.
@@ -339,17 +358,62 @@ func (x *Dismiss) GetOrders() []uint64 {
 	return nil
 }
 
+// GetTimers, from feature level Recovery on, reads the timers of a direct chat. Answered by TimersRow.
+type GetTimers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetTimers) Reset() {
+	*x = GetTimers{}
+	mi := &file_rookery_node_v1_conversations_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetTimers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetTimers) ProtoMessage() {}
+
+func (x *GetTimers) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_conversations_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetTimers.ProtoReflect.Descriptor instead.
+func (*GetTimers) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_conversations_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *GetTimers) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
 var File_rookery_node_v1_conversations_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_conversations_proto_rawDesc = "" +
 	"\n" +
-	"#rookery/node/v1/conversations.proto\x12\x0frookery.node.v1\")\n" +
+	"#rookery/node/v1/conversations.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\")\n" +
 	"\x11ListConversations\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\"\x84\x01\n" +
 	"\x10ConversationList\x12J\n" +
 	"\rconversations\x18\x01 \x03(\v2$.rookery.node.v1.ConversationSummaryR\rconversations\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x10\n" +
-	"\x03end\x18\x03 \x01(\bR\x03end\"\xa2\x01\n" +
+	"\x03end\x18\x03 \x01(\bR\x03end\"\xed\x01\n" +
 	"\x13ConversationSummary\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x16\n" +
@@ -357,7 +421,9 @@ const file_rookery_node_v1_conversations_proto_rawDesc = "" +
 	"\x05muted\x18\x04 \x01(\bR\x05muted\x12\x1f\n" +
 	"\vmuted_until\x18\x05 \x01(\x04R\n" +
 	"mutedUntil\x12\x14\n" +
-	"\x05order\x18\x06 \x01(\x04R\x05order\"i\n" +
+	"\x05order\x18\x06 \x01(\x04R\x05order\x12,\n" +
+	"\x04last\x18\x8c\x01 \x01(\v2\x17.rookery.store.v1.EntryR\x04last\x12\x1b\n" +
+	"\baccepted\x18\x84\x02 \x01(\bR\baccepted\"i\n" +
 	"\aSetMute\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05muted\x18\x02 \x01(\bR\x05muted\x12\x14\n" +
@@ -367,7 +433,9 @@ const file_rookery_node_v1_conversations_proto_rawDesc = "" +
 	"generation\"5\n" +
 	"\aDismiss\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x16\n" +
-	"\x06orders\x18\x02 \x03(\x04R\x06ordersB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\x06orders\x18\x02 \x03(\x04R\x06orders\"\x1f\n" +
+	"\tGetTimers\x12\x12\n" +
+	"\x04peer\x18\x01 \x01(\tR\x04peerB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_conversations_proto_rawDescOnce sync.Once
@@ -381,21 +449,24 @@ func file_rookery_node_v1_conversations_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_conversations_proto_rawDescData
 }
 
-var file_rookery_node_v1_conversations_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_rookery_node_v1_conversations_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_rookery_node_v1_conversations_proto_goTypes = []any{
 	(*ListConversations)(nil),   // 0: rookery.node.v1.ListConversations
 	(*ConversationList)(nil),    // 1: rookery.node.v1.ConversationList
 	(*ConversationSummary)(nil), // 2: rookery.node.v1.ConversationSummary
 	(*SetMute)(nil),             // 3: rookery.node.v1.SetMute
 	(*Dismiss)(nil),             // 4: rookery.node.v1.Dismiss
+	(*GetTimers)(nil),           // 5: rookery.node.v1.GetTimers
+	(*v1.Entry)(nil),            // 6: rookery.store.v1.Entry
 }
 var file_rookery_node_v1_conversations_proto_depIdxs = []int32{
 	2, // 0: rookery.node.v1.ConversationList.conversations:type_name -> rookery.node.v1.ConversationSummary
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	6, // 1: rookery.node.v1.ConversationSummary.last:type_name -> rookery.store.v1.Entry
+	2, // [2:2] is the sub-list for method output_type
+	2, // [2:2] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_conversations_proto_init() }
@@ -409,7 +480,7 @@ func file_rookery_node_v1_conversations_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_conversations_proto_rawDesc), len(file_rookery_node_v1_conversations_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -127,8 +127,8 @@ func (m *FollowChannel) Traits() Traits {
 func (m *Ask) Traits() Traits {
 	t := Traits{Conn: m.GetRequest(), Refusal: RefuseRequest, ChangesAttachments: true}
 	switch m.GetBody().(type) {
-	case *Ask_Register, *Ask_GetCredentials, *Ask_LinkDevice, *Ask_GetDevices, *Ask_GetProfile, *Ask_File, *Ask_UsesMedia,
-		*Ask_GetName, *Ask_ClaimPush, *Ask_ReadStatuses, *Ask_GetKeys, *Ask_VaultLists, *Ask_HasAccount:
+	case *Ask_Register, *Ask_GetCredentials, *Ask_LinkDevice, *Ask_GetDevices, *Ask_GetProfile, *Ask_File, *Ask_UsesMedia, *Ask_Journal,
+		*Ask_GetName, *Ask_ClaimPush, *Ask_ReadStatuses, *Ask_GetKeys, *Ask_VaultLists, *Ask_HasAccount, *Ask_HoldsMedia:
 		t.Brief = true
 	}
 	return t

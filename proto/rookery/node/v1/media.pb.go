@@ -40,6 +40,10 @@ type FileRequest struct {
 	//	*FileRequest_Describe_
 	//	*FileRequest_Hold_
 	//	*FileRequest_ListVaults_
+	//	*FileRequest_ListMessages_
+	//	*FileRequest_DropMessages_
+	//	*FileRequest_Discard_
+	//	*FileRequest_TakeDown_
 	Body          isFileRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -170,6 +174,42 @@ func (x *FileRequest) GetListVaults() *FileRequest_ListVaults {
 	return nil
 }
 
+func (x *FileRequest) GetListMessages() *FileRequest_ListMessages {
+	if x != nil {
+		if x, ok := x.Body.(*FileRequest_ListMessages_); ok {
+			return x.ListMessages
+		}
+	}
+	return nil
+}
+
+func (x *FileRequest) GetDropMessages() *FileRequest_DropMessages {
+	if x != nil {
+		if x, ok := x.Body.(*FileRequest_DropMessages_); ok {
+			return x.DropMessages
+		}
+	}
+	return nil
+}
+
+func (x *FileRequest) GetDiscard() *FileRequest_Discard {
+	if x != nil {
+		if x, ok := x.Body.(*FileRequest_Discard_); ok {
+			return x.Discard
+		}
+	}
+	return nil
+}
+
+func (x *FileRequest) GetTakeDown() *FileRequest_TakeDown {
+	if x != nil {
+		if x, ok := x.Body.(*FileRequest_TakeDown_); ok {
+			return x.TakeDown
+		}
+	}
+	return nil
+}
+
 type isFileRequest_Body interface {
 	isFileRequest_Body()
 }
@@ -211,6 +251,22 @@ type FileRequest_ListVaults_ struct {
 	ListVaults *FileRequest_ListVaults `protobuf:"bytes,10,opt,name=list_vaults,json=listVaults,proto3,oneof"`
 }
 
+type FileRequest_ListMessages_ struct {
+	ListMessages *FileRequest_ListMessages `protobuf:"bytes,11,opt,name=list_messages,json=listMessages,proto3,oneof"`
+}
+
+type FileRequest_DropMessages_ struct {
+	DropMessages *FileRequest_DropMessages `protobuf:"bytes,12,opt,name=drop_messages,json=dropMessages,proto3,oneof"`
+}
+
+type FileRequest_Discard_ struct {
+	Discard *FileRequest_Discard `protobuf:"bytes,13,opt,name=discard,proto3,oneof"`
+}
+
+type FileRequest_TakeDown_ struct {
+	TakeDown *FileRequest_TakeDown `protobuf:"bytes,14,opt,name=take_down,json=takeDown,proto3,oneof"`
+}
+
 func (*FileRequest_Reserve_) isFileRequest_Body() {}
 
 func (*FileRequest_Confirm_) isFileRequest_Body() {}
@@ -229,13 +285,22 @@ func (*FileRequest_Hold_) isFileRequest_Body() {}
 
 func (*FileRequest_ListVaults_) isFileRequest_Body() {}
 
+func (*FileRequest_ListMessages_) isFileRequest_Body() {}
+
+func (*FileRequest_DropMessages_) isFileRequest_Body() {}
+
+func (*FileRequest_Discard_) isFileRequest_Body() {}
+
+func (*FileRequest_TakeDown_) isFileRequest_Body() {}
+
 type MediaView struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	File  *v1.MediaFile          `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	Row   *v1.MediaRow           `protobuf:"bytes,3,opt,name=row,proto3" json:"row,omitempty"`
 	// vaults are the users whose vaults hold the id.
-	Vaults        []string `protobuf:"bytes,4,rep,name=vaults,proto3" json:"vaults,omitempty"`
+	Vaults        []string        `protobuf:"bytes,4,rep,name=vaults,proto3" json:"vaults,omitempty"`
+	Messages      []*NumberedHold `protobuf:"bytes,5,rep,name=messages,proto3" json:"messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -298,6 +363,65 @@ func (x *MediaView) GetVaults() []string {
 	return nil
 }
 
+func (x *MediaView) GetMessages() []*NumberedHold {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+type NumberedHold struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Hold          *v1.MessageHold        `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NumberedHold) Reset() {
+	*x = NumberedHold{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NumberedHold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NumberedHold) ProtoMessage() {}
+
+func (x *NumberedHold) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NumberedHold.ProtoReflect.Descriptor instead.
+func (*NumberedHold) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *NumberedHold) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *NumberedHold) GetHold() *v1.MessageHold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
+}
+
 // UploadsRequest goes to the actor that lists one user's uploads. The answer is an UploadsView.
 type UploadsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -316,7 +440,7 @@ type UploadsRequest struct {
 
 func (x *UploadsRequest) Reset() {
 	*x = UploadsRequest{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[2]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -328,7 +452,7 @@ func (x *UploadsRequest) String() string {
 func (*UploadsRequest) ProtoMessage() {}
 
 func (x *UploadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[2]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -341,7 +465,7 @@ func (x *UploadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsRequest.ProtoReflect.Descriptor instead.
 func (*UploadsRequest) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{2}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *UploadsRequest) GetAccount() uint64 {
@@ -447,7 +571,7 @@ type UploadsView struct {
 
 func (x *UploadsView) Reset() {
 	*x = UploadsView{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[3]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +583,7 @@ func (x *UploadsView) String() string {
 func (*UploadsView) ProtoMessage() {}
 
 func (x *UploadsView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[3]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +596,7 @@ func (x *UploadsView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsView.ProtoReflect.Descriptor instead.
 func (*UploadsView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{3}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *UploadsView) GetIds() []string {
@@ -500,7 +624,7 @@ type UsesMedia struct {
 
 func (x *UsesMedia) Reset() {
 	*x = UsesMedia{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[4]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -512,7 +636,7 @@ func (x *UsesMedia) String() string {
 func (*UsesMedia) ProtoMessage() {}
 
 func (x *UsesMedia) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[4]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -525,7 +649,7 @@ func (x *UsesMedia) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsesMedia.ProtoReflect.Descriptor instead.
 func (*UsesMedia) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{4}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *UsesMedia) GetId() string {
@@ -533,6 +657,52 @@ func (x *UsesMedia) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+// CheckHolds asks whether a shard's outbox has delivered the holds of all messages up to a time.
+// The answer is Done, or the fault unavailable.
+type CheckHolds struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Before        uint64                 `protobuf:"varint,1,opt,name=before,proto3" json:"before,omitempty"` // Unix milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckHolds) Reset() {
+	*x = CheckHolds{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckHolds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckHolds) ProtoMessage() {}
+
+func (x *CheckHolds) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckHolds.ProtoReflect.Descriptor instead.
+func (*CheckHolds) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *CheckHolds) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
 }
 
 // Reserve adds a pending id. The file's name applies only if the file is new.
@@ -546,7 +716,7 @@ type FileRequest_Reserve struct {
 
 func (x *FileRequest_Reserve) Reset() {
 	*x = FileRequest_Reserve{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[5]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -558,7 +728,7 @@ func (x *FileRequest_Reserve) String() string {
 func (*FileRequest_Reserve) ProtoMessage() {}
 
 func (x *FileRequest_Reserve) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[5]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -597,7 +767,7 @@ type FileRequest_Confirm struct {
 
 func (x *FileRequest_Confirm) Reset() {
 	*x = FileRequest_Confirm{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[6]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -609,7 +779,7 @@ func (x *FileRequest_Confirm) String() string {
 func (*FileRequest_Confirm) ProtoMessage() {}
 
 func (x *FileRequest_Confirm) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[6]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -633,7 +803,7 @@ type FileRequest_Get struct {
 
 func (x *FileRequest_Get) Reset() {
 	*x = FileRequest_Get{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[7]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -645,7 +815,7 @@ func (x *FileRequest_Get) String() string {
 func (*FileRequest_Get) ProtoMessage() {}
 
 func (x *FileRequest_Get) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[7]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -671,7 +841,7 @@ type FileRequest_Renew struct {
 
 func (x *FileRequest_Renew) Reset() {
 	*x = FileRequest_Renew{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[8]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -683,7 +853,7 @@ func (x *FileRequest_Renew) String() string {
 func (*FileRequest_Renew) ProtoMessage() {}
 
 func (x *FileRequest_Renew) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[8]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -717,7 +887,7 @@ type FileRequest_Delete struct {
 
 func (x *FileRequest_Delete) Reset() {
 	*x = FileRequest_Delete{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[9]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -729,7 +899,7 @@ func (x *FileRequest_Delete) String() string {
 func (*FileRequest_Delete) ProtoMessage() {}
 
 func (x *FileRequest_Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[9]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -774,7 +944,7 @@ type FileRequest_Release struct {
 
 func (x *FileRequest_Release) Reset() {
 	*x = FileRequest_Release{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[10]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -786,7 +956,7 @@ func (x *FileRequest_Release) String() string {
 func (*FileRequest_Release) ProtoMessage() {}
 
 func (x *FileRequest_Release) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[10]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -835,7 +1005,7 @@ type FileRequest_Hold struct {
 
 func (x *FileRequest_Hold) Reset() {
 	*x = FileRequest_Hold{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +1017,7 @@ func (x *FileRequest_Hold) String() string {
 func (*FileRequest_Hold) ProtoMessage() {}
 
 func (x *FileRequest_Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -886,7 +1056,7 @@ type FileRequest_ListVaults struct {
 
 func (x *FileRequest_ListVaults) Reset() {
 	*x = FileRequest_ListVaults{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -898,7 +1068,7 @@ func (x *FileRequest_ListVaults) String() string {
 func (*FileRequest_ListVaults) ProtoMessage() {}
 
 func (x *FileRequest_ListVaults) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,6 +1084,196 @@ func (*FileRequest_ListVaults) Descriptor() ([]byte, []int) {
 	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 7}
 }
 
+// ListMessages is Get, and also fills MediaView.messages with a page that begins at a number.
+type FileRequest_ListMessages struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileRequest_ListMessages) Reset() {
+	*x = FileRequest_ListMessages{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileRequest_ListMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileRequest_ListMessages) ProtoMessage() {}
+
+func (x *FileRequest_ListMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileRequest_ListMessages.ProtoReflect.Descriptor instead.
+func (*FileRequest_ListMessages) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 8}
+}
+
+func (x *FileRequest_ListMessages) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+// DropMessages deletes the holds of messages that are gone. It is safe to repeat at any time.
+type FileRequest_DropMessages struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Numbers []uint64               `protobuf:"varint,1,rep,packed,name=numbers,proto3" json:"numbers,omitempty"`
+	// first is a number below which no hold is left after this request.
+	First uint64 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	// reviewed ends a review.
+	Reviewed      bool `protobuf:"varint,3,opt,name=reviewed,proto3" json:"reviewed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileRequest_DropMessages) Reset() {
+	*x = FileRequest_DropMessages{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileRequest_DropMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileRequest_DropMessages) ProtoMessage() {}
+
+func (x *FileRequest_DropMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileRequest_DropMessages.ProtoReflect.Descriptor instead.
+func (*FileRequest_DropMessages) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 9}
+}
+
+func (x *FileRequest_DropMessages) GetNumbers() []uint64 {
+	if x != nil {
+		return x.Numbers
+	}
+	return nil
+}
+
+func (x *FileRequest_DropMessages) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *FileRequest_DropMessages) GetReviewed() bool {
+	if x != nil {
+		return x.Reviewed
+	}
+	return false
+}
+
+// Discard removes an id that ended at this time, once no earlier hold is on its way.
+type FileRequest_Discard struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ended         uint64                 `protobuf:"varint,1,opt,name=ended,proto3" json:"ended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileRequest_Discard) Reset() {
+	*x = FileRequest_Discard{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileRequest_Discard) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileRequest_Discard) ProtoMessage() {}
+
+func (x *FileRequest_Discard) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileRequest_Discard.ProtoReflect.Descriptor instead.
+func (*FileRequest_Discard) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 10}
+}
+
+func (x *FileRequest_Discard) GetEnded() uint64 {
+	if x != nil {
+		return x.Ended
+	}
+	return 0
+}
+
+// TakeDown removes some of the file's ids, and this one last. Repeat it until the view has no row.
+type FileRequest_TakeDown struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileRequest_TakeDown) Reset() {
+	*x = FileRequest_TakeDown{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileRequest_TakeDown) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileRequest_TakeDown) ProtoMessage() {}
+
+func (x *FileRequest_TakeDown) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileRequest_TakeDown.ProtoReflect.Descriptor instead.
+func (*FileRequest_TakeDown) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 11}
+}
+
 // Describe asks for the file alone. The view is empty if no id refers to it.
 type FileRequest_Describe struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -923,7 +1283,7 @@ type FileRequest_Describe struct {
 
 func (x *FileRequest_Describe) Reset() {
 	*x = FileRequest_Describe{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1295,7 @@ func (x *FileRequest_Describe) String() string {
 func (*FileRequest_Describe) ProtoMessage() {}
 
 func (x *FileRequest_Describe) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1308,7 @@ func (x *FileRequest_Describe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileRequest_Describe.ProtoReflect.Descriptor instead.
 func (*FileRequest_Describe) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 8}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 12}
 }
 
 // Check refuses an upload of this size if it exceeds the quota.
@@ -961,7 +1321,7 @@ type UploadsRequest_Check struct {
 
 func (x *UploadsRequest_Check) Reset() {
 	*x = UploadsRequest_Check{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1333,7 @@ func (x *UploadsRequest_Check) String() string {
 func (*UploadsRequest_Check) ProtoMessage() {}
 
 func (x *UploadsRequest_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1346,7 @@ func (x *UploadsRequest_Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsRequest_Check.ProtoReflect.Descriptor instead.
 func (*UploadsRequest_Check) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{2, 0}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{3, 0}
 }
 
 func (x *UploadsRequest_Check) GetSize() uint64 {
@@ -1008,7 +1368,7 @@ type UploadsRequest_Add struct {
 
 func (x *UploadsRequest_Add) Reset() {
 	*x = UploadsRequest_Add{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +1380,7 @@ func (x *UploadsRequest_Add) String() string {
 func (*UploadsRequest_Add) ProtoMessage() {}
 
 func (x *UploadsRequest_Add) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1033,7 +1393,7 @@ func (x *UploadsRequest_Add) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsRequest_Add.ProtoReflect.Descriptor instead.
 func (*UploadsRequest_Add) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{2, 1}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{3, 1}
 }
 
 func (x *UploadsRequest_Add) GetId() string {
@@ -1067,7 +1427,7 @@ type UploadsRequest_Extend struct {
 
 func (x *UploadsRequest_Extend) Reset() {
 	*x = UploadsRequest_Extend{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1439,7 @@ func (x *UploadsRequest_Extend) String() string {
 func (*UploadsRequest_Extend) ProtoMessage() {}
 
 func (x *UploadsRequest_Extend) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1452,7 @@ func (x *UploadsRequest_Extend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsRequest_Extend.ProtoReflect.Descriptor instead.
 func (*UploadsRequest_Extend) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{2, 2}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{3, 2}
 }
 
 func (x *UploadsRequest_Extend) GetId() string {
@@ -1111,7 +1471,7 @@ type UploadsRequest_Remove struct {
 
 func (x *UploadsRequest_Remove) Reset() {
 	*x = UploadsRequest_Remove{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[17]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1483,7 @@ func (x *UploadsRequest_Remove) String() string {
 func (*UploadsRequest_Remove) ProtoMessage() {}
 
 func (x *UploadsRequest_Remove) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[17]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1496,7 @@ func (x *UploadsRequest_Remove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsRequest_Remove.ProtoReflect.Descriptor instead.
 func (*UploadsRequest_Remove) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{2, 3}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{3, 3}
 }
 
 func (x *UploadsRequest_Remove) GetId() string {
@@ -1148,18 +1508,20 @@ func (x *UploadsRequest_Remove) GetId() string {
 
 // Find lists ids in ascending order. An empty filter matches all.
 type UploadsRequest_Find struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Sha256        []byte                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
-	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Sha256 []byte                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	After  string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	Limit  uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// all, from feature level Recovery on, adds the ids that are too old for a lookup. It takes no filter.
+	All           bool `protobuf:"varint,5,opt,name=all,proto3" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UploadsRequest_Find) Reset() {
 	*x = UploadsRequest_Find{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[18]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1171,7 +1533,7 @@ func (x *UploadsRequest_Find) String() string {
 func (*UploadsRequest_Find) ProtoMessage() {}
 
 func (x *UploadsRequest_Find) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[18]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1184,7 +1546,7 @@ func (x *UploadsRequest_Find) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsRequest_Find.ProtoReflect.Descriptor instead.
 func (*UploadsRequest_Find) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{2, 4}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{3, 4}
 }
 
 func (x *UploadsRequest_Find) GetSha256() []byte {
@@ -1215,11 +1577,18 @@ func (x *UploadsRequest_Find) GetLimit() uint32 {
 	return 0
 }
 
+func (x *UploadsRequest_Find) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
 var File_rookery_node_v1_media_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_media_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/node/v1/media.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/media.proto\"\xe2\a\n" +
+	"\x1brookery/node/v1/media.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/media.proto\"\xbb\v\n" +
 	"\vFileRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12@\n" +
 	"\areserve\x18\x02 \x01(\v2$.rookery.node.v1.FileRequest.ReserveH\x00R\areserve\x12@\n" +
@@ -1232,7 +1601,11 @@ const file_rookery_node_v1_media_proto_rawDesc = "" +
 	"\x04hold\x18\t \x01(\v2!.rookery.node.v1.FileRequest.HoldH\x00R\x04hold\x12J\n" +
 	"\vlist_vaults\x18\n" +
 	" \x01(\v2'.rookery.node.v1.FileRequest.ListVaultsH\x00R\n" +
-	"listVaults\x1ah\n" +
+	"listVaults\x12P\n" +
+	"\rlist_messages\x18\v \x01(\v2).rookery.node.v1.FileRequest.ListMessagesH\x00R\flistMessages\x12P\n" +
+	"\rdrop_messages\x18\f \x01(\v2).rookery.node.v1.FileRequest.DropMessagesH\x00R\fdropMessages\x12@\n" +
+	"\adiscard\x18\r \x01(\v2$.rookery.node.v1.FileRequest.DiscardH\x00R\adiscard\x12D\n" +
+	"\ttake_down\x18\x0e \x01(\v2%.rookery.node.v1.FileRequest.TakeDownH\x00R\btakeDown\x1ah\n" +
 	"\aReserve\x12/\n" +
 	"\x04file\x18\x01 \x01(\v2\x1b.rookery.store.v1.MediaFileR\x04file\x12,\n" +
 	"\x03row\x18\x02 \x01(\v2\x1a.rookery.store.v1.MediaRowR\x03row\x1a\t\n" +
@@ -1251,15 +1624,29 @@ const file_rookery_node_v1_media_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06within\x18\x02 \x01(\x04R\x06within\x1a\f\n" +
 	"\n" +
-	"ListVaults\x1a\n" +
+	"ListVaults\x1a\"\n" +
+	"\fListMessages\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\x04R\x04from\x1aZ\n" +
+	"\fDropMessages\x12\x18\n" +
+	"\anumbers\x18\x01 \x03(\x04R\anumbers\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x1a\n" +
+	"\breviewed\x18\x03 \x01(\bR\breviewed\x1a\x1f\n" +
+	"\aDiscard\x12\x14\n" +
+	"\x05ended\x18\x01 \x01(\x04R\x05ended\x1a\n" +
+	"\n" +
+	"\bTakeDown\x1a\n" +
 	"\n" +
 	"\bDescribeB\x06\n" +
-	"\x04body\"\x92\x01\n" +
+	"\x04body\"\xcd\x01\n" +
 	"\tMediaView\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\x04file\x18\x02 \x01(\v2\x1b.rookery.store.v1.MediaFileR\x04file\x12,\n" +
 	"\x03row\x18\x03 \x01(\v2\x1a.rookery.store.v1.MediaRowR\x03row\x12\x16\n" +
-	"\x06vaults\x18\x04 \x03(\tR\x06vaults\"\xf5\x04\n" +
+	"\x06vaults\x18\x04 \x03(\tR\x06vaults\x129\n" +
+	"\bmessages\x18\x05 \x03(\v2\x1d.rookery.node.v1.NumberedHoldR\bmessages\"Y\n" +
+	"\fNumberedHold\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x121\n" +
+	"\x04hold\x18\x02 \x01(\v2\x1d.rookery.store.v1.MessageHoldR\x04hold\"\x87\x05\n" +
 	"\x0eUploadsRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12=\n" +
 	"\x05check\x18\x02 \x01(\v2%.rookery.node.v1.UploadsRequest.CheckH\x00R\x05check\x127\n" +
@@ -1276,18 +1663,22 @@ const file_rookery_node_v1_media_proto_rawDesc = "" +
 	"\x06Extend\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x1a\x18\n" +
 	"\x06Remove\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x1a^\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x1ap\n" +
 	"\x04Find\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\fR\x06sha256\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limitB\x06\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x10\n" +
+	"\x03all\x18\x05 \x01(\bR\x03allB\x06\n" +
 	"\x04body\"1\n" +
 	"\vUploadsView\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\"\x1b\n" +
 	"\tUsesMedia\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02idB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\x02id\x18\x01 \x01(\tR\x02id\"$\n" +
+	"\n" +
+	"CheckHolds\x12\x16\n" +
+	"\x06before\x18\x01 \x01(\x04R\x06beforeB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_media_proto_rawDescOnce sync.Once
@@ -1301,56 +1692,69 @@ func file_rookery_node_v1_media_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_media_proto_rawDescData
 }
 
-var file_rookery_node_v1_media_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_rookery_node_v1_media_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_rookery_node_v1_media_proto_goTypes = []any{
-	(*FileRequest)(nil),            // 0: rookery.node.v1.FileRequest
-	(*MediaView)(nil),              // 1: rookery.node.v1.MediaView
-	(*UploadsRequest)(nil),         // 2: rookery.node.v1.UploadsRequest
-	(*UploadsView)(nil),            // 3: rookery.node.v1.UploadsView
-	(*UsesMedia)(nil),              // 4: rookery.node.v1.UsesMedia
-	(*FileRequest_Reserve)(nil),    // 5: rookery.node.v1.FileRequest.Reserve
-	(*FileRequest_Confirm)(nil),    // 6: rookery.node.v1.FileRequest.Confirm
-	(*FileRequest_Get)(nil),        // 7: rookery.node.v1.FileRequest.Get
-	(*FileRequest_Renew)(nil),      // 8: rookery.node.v1.FileRequest.Renew
-	(*FileRequest_Delete)(nil),     // 9: rookery.node.v1.FileRequest.Delete
-	(*FileRequest_Release)(nil),    // 10: rookery.node.v1.FileRequest.Release
-	(*FileRequest_Hold)(nil),       // 11: rookery.node.v1.FileRequest.Hold
-	(*FileRequest_ListVaults)(nil), // 12: rookery.node.v1.FileRequest.ListVaults
-	(*FileRequest_Describe)(nil),   // 13: rookery.node.v1.FileRequest.Describe
-	(*UploadsRequest_Check)(nil),   // 14: rookery.node.v1.UploadsRequest.Check
-	(*UploadsRequest_Add)(nil),     // 15: rookery.node.v1.UploadsRequest.Add
-	(*UploadsRequest_Extend)(nil),  // 16: rookery.node.v1.UploadsRequest.Extend
-	(*UploadsRequest_Remove)(nil),  // 17: rookery.node.v1.UploadsRequest.Remove
-	(*UploadsRequest_Find)(nil),    // 18: rookery.node.v1.UploadsRequest.Find
-	(*v1.MediaFile)(nil),           // 19: rookery.store.v1.MediaFile
-	(*v1.MediaRow)(nil),            // 20: rookery.store.v1.MediaRow
-	(*v1.UploadRow)(nil),           // 21: rookery.store.v1.UploadRow
+	(*FileRequest)(nil),              // 0: rookery.node.v1.FileRequest
+	(*MediaView)(nil),                // 1: rookery.node.v1.MediaView
+	(*NumberedHold)(nil),             // 2: rookery.node.v1.NumberedHold
+	(*UploadsRequest)(nil),           // 3: rookery.node.v1.UploadsRequest
+	(*UploadsView)(nil),              // 4: rookery.node.v1.UploadsView
+	(*UsesMedia)(nil),                // 5: rookery.node.v1.UsesMedia
+	(*CheckHolds)(nil),               // 6: rookery.node.v1.CheckHolds
+	(*FileRequest_Reserve)(nil),      // 7: rookery.node.v1.FileRequest.Reserve
+	(*FileRequest_Confirm)(nil),      // 8: rookery.node.v1.FileRequest.Confirm
+	(*FileRequest_Get)(nil),          // 9: rookery.node.v1.FileRequest.Get
+	(*FileRequest_Renew)(nil),        // 10: rookery.node.v1.FileRequest.Renew
+	(*FileRequest_Delete)(nil),       // 11: rookery.node.v1.FileRequest.Delete
+	(*FileRequest_Release)(nil),      // 12: rookery.node.v1.FileRequest.Release
+	(*FileRequest_Hold)(nil),         // 13: rookery.node.v1.FileRequest.Hold
+	(*FileRequest_ListVaults)(nil),   // 14: rookery.node.v1.FileRequest.ListVaults
+	(*FileRequest_ListMessages)(nil), // 15: rookery.node.v1.FileRequest.ListMessages
+	(*FileRequest_DropMessages)(nil), // 16: rookery.node.v1.FileRequest.DropMessages
+	(*FileRequest_Discard)(nil),      // 17: rookery.node.v1.FileRequest.Discard
+	(*FileRequest_TakeDown)(nil),     // 18: rookery.node.v1.FileRequest.TakeDown
+	(*FileRequest_Describe)(nil),     // 19: rookery.node.v1.FileRequest.Describe
+	(*UploadsRequest_Check)(nil),     // 20: rookery.node.v1.UploadsRequest.Check
+	(*UploadsRequest_Add)(nil),       // 21: rookery.node.v1.UploadsRequest.Add
+	(*UploadsRequest_Extend)(nil),    // 22: rookery.node.v1.UploadsRequest.Extend
+	(*UploadsRequest_Remove)(nil),    // 23: rookery.node.v1.UploadsRequest.Remove
+	(*UploadsRequest_Find)(nil),      // 24: rookery.node.v1.UploadsRequest.Find
+	(*v1.MediaFile)(nil),             // 25: rookery.store.v1.MediaFile
+	(*v1.MediaRow)(nil),              // 26: rookery.store.v1.MediaRow
+	(*v1.MessageHold)(nil),           // 27: rookery.store.v1.MessageHold
+	(*v1.UploadRow)(nil),             // 28: rookery.store.v1.UploadRow
 }
 var file_rookery_node_v1_media_proto_depIdxs = []int32{
-	5,  // 0: rookery.node.v1.FileRequest.reserve:type_name -> rookery.node.v1.FileRequest.Reserve
-	6,  // 1: rookery.node.v1.FileRequest.confirm:type_name -> rookery.node.v1.FileRequest.Confirm
-	7,  // 2: rookery.node.v1.FileRequest.get:type_name -> rookery.node.v1.FileRequest.Get
-	8,  // 3: rookery.node.v1.FileRequest.renew:type_name -> rookery.node.v1.FileRequest.Renew
-	9,  // 4: rookery.node.v1.FileRequest.delete:type_name -> rookery.node.v1.FileRequest.Delete
-	10, // 5: rookery.node.v1.FileRequest.release:type_name -> rookery.node.v1.FileRequest.Release
-	13, // 6: rookery.node.v1.FileRequest.describe:type_name -> rookery.node.v1.FileRequest.Describe
-	11, // 7: rookery.node.v1.FileRequest.hold:type_name -> rookery.node.v1.FileRequest.Hold
-	12, // 8: rookery.node.v1.FileRequest.list_vaults:type_name -> rookery.node.v1.FileRequest.ListVaults
-	19, // 9: rookery.node.v1.MediaView.file:type_name -> rookery.store.v1.MediaFile
-	20, // 10: rookery.node.v1.MediaView.row:type_name -> rookery.store.v1.MediaRow
-	14, // 11: rookery.node.v1.UploadsRequest.check:type_name -> rookery.node.v1.UploadsRequest.Check
-	15, // 12: rookery.node.v1.UploadsRequest.add:type_name -> rookery.node.v1.UploadsRequest.Add
-	16, // 13: rookery.node.v1.UploadsRequest.extend:type_name -> rookery.node.v1.UploadsRequest.Extend
-	17, // 14: rookery.node.v1.UploadsRequest.remove:type_name -> rookery.node.v1.UploadsRequest.Remove
-	18, // 15: rookery.node.v1.UploadsRequest.find:type_name -> rookery.node.v1.UploadsRequest.Find
-	19, // 16: rookery.node.v1.FileRequest.Reserve.file:type_name -> rookery.store.v1.MediaFile
-	20, // 17: rookery.node.v1.FileRequest.Reserve.row:type_name -> rookery.store.v1.MediaRow
-	21, // 18: rookery.node.v1.UploadsRequest.Add.row:type_name -> rookery.store.v1.UploadRow
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	7,  // 0: rookery.node.v1.FileRequest.reserve:type_name -> rookery.node.v1.FileRequest.Reserve
+	8,  // 1: rookery.node.v1.FileRequest.confirm:type_name -> rookery.node.v1.FileRequest.Confirm
+	9,  // 2: rookery.node.v1.FileRequest.get:type_name -> rookery.node.v1.FileRequest.Get
+	10, // 3: rookery.node.v1.FileRequest.renew:type_name -> rookery.node.v1.FileRequest.Renew
+	11, // 4: rookery.node.v1.FileRequest.delete:type_name -> rookery.node.v1.FileRequest.Delete
+	12, // 5: rookery.node.v1.FileRequest.release:type_name -> rookery.node.v1.FileRequest.Release
+	19, // 6: rookery.node.v1.FileRequest.describe:type_name -> rookery.node.v1.FileRequest.Describe
+	13, // 7: rookery.node.v1.FileRequest.hold:type_name -> rookery.node.v1.FileRequest.Hold
+	14, // 8: rookery.node.v1.FileRequest.list_vaults:type_name -> rookery.node.v1.FileRequest.ListVaults
+	15, // 9: rookery.node.v1.FileRequest.list_messages:type_name -> rookery.node.v1.FileRequest.ListMessages
+	16, // 10: rookery.node.v1.FileRequest.drop_messages:type_name -> rookery.node.v1.FileRequest.DropMessages
+	17, // 11: rookery.node.v1.FileRequest.discard:type_name -> rookery.node.v1.FileRequest.Discard
+	18, // 12: rookery.node.v1.FileRequest.take_down:type_name -> rookery.node.v1.FileRequest.TakeDown
+	25, // 13: rookery.node.v1.MediaView.file:type_name -> rookery.store.v1.MediaFile
+	26, // 14: rookery.node.v1.MediaView.row:type_name -> rookery.store.v1.MediaRow
+	2,  // 15: rookery.node.v1.MediaView.messages:type_name -> rookery.node.v1.NumberedHold
+	27, // 16: rookery.node.v1.NumberedHold.hold:type_name -> rookery.store.v1.MessageHold
+	20, // 17: rookery.node.v1.UploadsRequest.check:type_name -> rookery.node.v1.UploadsRequest.Check
+	21, // 18: rookery.node.v1.UploadsRequest.add:type_name -> rookery.node.v1.UploadsRequest.Add
+	22, // 19: rookery.node.v1.UploadsRequest.extend:type_name -> rookery.node.v1.UploadsRequest.Extend
+	23, // 20: rookery.node.v1.UploadsRequest.remove:type_name -> rookery.node.v1.UploadsRequest.Remove
+	24, // 21: rookery.node.v1.UploadsRequest.find:type_name -> rookery.node.v1.UploadsRequest.Find
+	25, // 22: rookery.node.v1.FileRequest.Reserve.file:type_name -> rookery.store.v1.MediaFile
+	26, // 23: rookery.node.v1.FileRequest.Reserve.row:type_name -> rookery.store.v1.MediaRow
+	28, // 24: rookery.node.v1.UploadsRequest.Add.row:type_name -> rookery.store.v1.UploadRow
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_media_proto_init() }
@@ -1368,8 +1772,12 @@ func file_rookery_node_v1_media_proto_init() {
 		(*FileRequest_Describe_)(nil),
 		(*FileRequest_Hold_)(nil),
 		(*FileRequest_ListVaults_)(nil),
+		(*FileRequest_ListMessages_)(nil),
+		(*FileRequest_DropMessages_)(nil),
+		(*FileRequest_Discard_)(nil),
+		(*FileRequest_TakeDown_)(nil),
 	}
-	file_rookery_node_v1_media_proto_msgTypes[2].OneofWrappers = []any{
+	file_rookery_node_v1_media_proto_msgTypes[3].OneofWrappers = []any{
 		(*UploadsRequest_Check_)(nil),
 		(*UploadsRequest_Add_)(nil),
 		(*UploadsRequest_Extend_)(nil),
@@ -1382,7 +1790,7 @@ func file_rookery_node_v1_media_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_media_proto_rawDesc), len(file_rookery_node_v1_media_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

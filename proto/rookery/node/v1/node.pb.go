@@ -498,7 +498,12 @@ type Send struct {
 	// From feature level Recovery on: the epoch that the group must have, or 0 for any.
 	Epoch uint64 `protobuf:"varint,26,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// From that level on too: the disappearing timer that an encrypted payload sets.
-	Timer         *uint32 `protobuf:"varint,27,opt,name=timer,proto3,oneof" json:"timer,omitempty"`
+	Timer *uint32 `protobuf:"varint,27,opt,name=timer,proto3,oneof" json:"timer,omitempty"`
+	// From that level on too; see rookery.client.v1.Send.
+	Media    []string `protobuf:"bytes,28,rep,name=media,proto3" json:"media,omitempty"`
+	Mentions []string `protobuf:"bytes,29,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	// From feature level Recovery on: set if the before-send hook has rewritten or refused it.
+	Rewrite       *v1.Rewrite `protobuf:"bytes,200,opt,name=rewrite,proto3" json:"rewrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -680,6 +685,27 @@ func (x *Send) GetTimer() uint32 {
 	return 0
 }
 
+func (x *Send) GetMedia() []string {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+func (x *Send) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *Send) GetRewrite() *v1.Rewrite {
+	if x != nil {
+		return x.Rewrite
+	}
+	return nil
+}
+
 type TargetPayload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
@@ -746,7 +772,10 @@ type Typing struct {
 	Origin *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
 	On     bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	// account of the sender, see Attached. Set for a group only.
-	Account       uint64 `protobuf:"varint,3,opt,name=account,proto3" json:"account,omitempty"`
+	Account uint64 `protobuf:"varint,3,opt,name=account,proto3" json:"account,omitempty"`
+	// From feature level Recovery on; see rookery.client.v1.Typing.
+	Id            []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -800,6 +829,20 @@ func (x *Typing) GetAccount() uint64 {
 		return x.Account
 	}
 	return 0
+}
+
+func (x *Typing) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *Typing) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
 }
 
 // Signal is forwarded like Typing.
@@ -1088,12 +1131,28 @@ type Ask struct {
 	//	*Ask_ClaimPush
 	//	*Ask_NotePushHost
 	//	*Ask_Dismiss
+	//	*Ask_GetRelation
+	//	*Ask_CountStranger
+	//	*Ask_ReadHistory
+	//	*Ask_ClearHistory
+	//	*Ask_AwaitCopies
+	//	*Ask_ReadLatest
+	//	*Ask_GetTimers
+	//	*Ask_FindMessage
+	//	*Ask_RemoveMessage
+	//	*Ask_CheckHolds
+	//	*Ask_DropEvents
 	//	*Ask_FailedJobs
+	//	*Ask_Journal
 	//	*Ask_GetVault
 	//	*Ask_PutVault
 	//	*Ask_DeleteVault
 	//	*Ask_VaultLists
 	//	*Ask_HasAccount
+	//	*Ask_ResolveGroupKey
+	//	*Ask_HoldsMedia
+	//	*Ask_ListChats
+	//	*Ask_ExportRows
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1592,10 +1651,118 @@ func (x *Ask) GetDismiss() *Dismiss {
 	return nil
 }
 
+func (x *Ask) GetGetRelation() *GetRelation {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_GetRelation); ok {
+			return x.GetRelation
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetCountStranger() *CountStranger {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_CountStranger); ok {
+			return x.CountStranger
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetReadHistory() *ReadHistory {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ReadHistory); ok {
+			return x.ReadHistory
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetClearHistory() *ClearHistory {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ClearHistory); ok {
+			return x.ClearHistory
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetAwaitCopies() *AwaitCopies {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_AwaitCopies); ok {
+			return x.AwaitCopies
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetReadLatest() *ReadLatest {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ReadLatest); ok {
+			return x.ReadLatest
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetGetTimers() *GetTimers {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_GetTimers); ok {
+			return x.GetTimers
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetFindMessage() *FindMessage {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_FindMessage); ok {
+			return x.FindMessage
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetRemoveMessage() *RemoveMessage {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_RemoveMessage); ok {
+			return x.RemoveMessage
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetCheckHolds() *CheckHolds {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_CheckHolds); ok {
+			return x.CheckHolds
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetDropEvents() *DropEvents {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_DropEvents); ok {
+			return x.DropEvents
+		}
+	}
+	return nil
+}
+
 func (x *Ask) GetFailedJobs() *FailedJobs {
 	if x != nil {
 		if x, ok := x.Body.(*Ask_FailedJobs); ok {
 			return x.FailedJobs
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetJournal() *JournalRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_Journal); ok {
+			return x.Journal
 		}
 	}
 	return nil
@@ -1641,6 +1808,42 @@ func (x *Ask) GetHasAccount() *HasAccount {
 	if x != nil {
 		if x, ok := x.Body.(*Ask_HasAccount); ok {
 			return x.HasAccount
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetResolveGroupKey() *ResolveGroupKey {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ResolveGroupKey); ok {
+			return x.ResolveGroupKey
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetHoldsMedia() *v1.MediaStep {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_HoldsMedia); ok {
+			return x.HoldsMedia
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetListChats() *ListChats {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ListChats); ok {
+			return x.ListChats
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetExportRows() *ExportRows {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ExportRows); ok {
+			return x.ExportRows
 		}
 	}
 	return nil
@@ -1841,8 +2044,56 @@ type Ask_Dismiss struct {
 	Dismiss *Dismiss `protobuf:"bytes,97,opt,name=dismiss,proto3,oneof"`
 }
 
+type Ask_GetRelation struct {
+	GetRelation *GetRelation `protobuf:"bytes,210,opt,name=get_relation,json=getRelation,proto3,oneof"`
+}
+
+type Ask_CountStranger struct {
+	CountStranger *CountStranger `protobuf:"bytes,211,opt,name=count_stranger,json=countStranger,proto3,oneof"`
+}
+
+type Ask_ReadHistory struct {
+	ReadHistory *ReadHistory `protobuf:"bytes,140,opt,name=read_history,json=readHistory,proto3,oneof"`
+}
+
+type Ask_ClearHistory struct {
+	ClearHistory *ClearHistory `protobuf:"bytes,141,opt,name=clear_history,json=clearHistory,proto3,oneof"`
+}
+
+type Ask_AwaitCopies struct {
+	AwaitCopies *AwaitCopies `protobuf:"bytes,160,opt,name=await_copies,json=awaitCopies,proto3,oneof"`
+}
+
+type Ask_ReadLatest struct {
+	ReadLatest *ReadLatest `protobuf:"bytes,142,opt,name=read_latest,json=readLatest,proto3,oneof"`
+}
+
+type Ask_GetTimers struct {
+	GetTimers *GetTimers `protobuf:"bytes,190,opt,name=get_timers,json=getTimers,proto3,oneof"`
+}
+
+type Ask_FindMessage struct {
+	FindMessage *FindMessage `protobuf:"bytes,150,opt,name=find_message,json=findMessage,proto3,oneof"`
+}
+
+type Ask_RemoveMessage struct {
+	RemoveMessage *RemoveMessage `protobuf:"bytes,151,opt,name=remove_message,json=removeMessage,proto3,oneof"`
+}
+
+type Ask_CheckHolds struct {
+	CheckHolds *CheckHolds `protobuf:"bytes,230,opt,name=check_holds,json=checkHolds,proto3,oneof"` // to a directory
+}
+
+type Ask_DropEvents struct {
+	DropEvents *DropEvents `protobuf:"bytes,152,opt,name=drop_events,json=dropEvents,proto3,oneof"` // to a directory
+}
+
 type Ask_FailedJobs struct {
 	FailedJobs *FailedJobs `protobuf:"bytes,98,opt,name=failed_jobs,json=failedJobs,proto3,oneof"` // to a directory
+}
+
+type Ask_Journal struct {
+	Journal *JournalRequest `protobuf:"bytes,220,opt,name=journal,proto3,oneof"` // to a journal
 }
 
 type Ask_GetVault struct {
@@ -1863,6 +2114,23 @@ type Ask_VaultLists struct {
 
 type Ask_HasAccount struct {
 	HasAccount *HasAccount `protobuf:"bytes,134,opt,name=has_account,json=hasAccount,proto3,oneof"`
+}
+
+type Ask_ResolveGroupKey struct {
+	// From feature level Recovery on.
+	ResolveGroupKey *ResolveGroupKey `protobuf:"bytes,180,opt,name=resolve_group_key,json=resolveGroupKey,proto3,oneof"` // GroupKeyRow
+}
+
+type Ask_HoldsMedia struct {
+	HoldsMedia *v1.MediaStep `protobuf:"bytes,170,opt,name=holds_media,json=holdsMedia,proto3,oneof"` // Done, or not_found if the message is gone
+}
+
+type Ask_ListChats struct {
+	ListChats *ListChats `protobuf:"bytes,171,opt,name=list_chats,json=listChats,proto3,oneof"`
+}
+
+type Ask_ExportRows struct {
+	ExportRows *ExportRows `protobuf:"bytes,172,opt,name=export_rows,json=exportRows,proto3,oneof"`
 }
 
 func (*Ask_Register) isAsk_Body() {}
@@ -1957,7 +2225,31 @@ func (*Ask_NotePushHost) isAsk_Body() {}
 
 func (*Ask_Dismiss) isAsk_Body() {}
 
+func (*Ask_GetRelation) isAsk_Body() {}
+
+func (*Ask_CountStranger) isAsk_Body() {}
+
+func (*Ask_ReadHistory) isAsk_Body() {}
+
+func (*Ask_ClearHistory) isAsk_Body() {}
+
+func (*Ask_AwaitCopies) isAsk_Body() {}
+
+func (*Ask_ReadLatest) isAsk_Body() {}
+
+func (*Ask_GetTimers) isAsk_Body() {}
+
+func (*Ask_FindMessage) isAsk_Body() {}
+
+func (*Ask_RemoveMessage) isAsk_Body() {}
+
+func (*Ask_CheckHolds) isAsk_Body() {}
+
+func (*Ask_DropEvents) isAsk_Body() {}
+
 func (*Ask_FailedJobs) isAsk_Body() {}
+
+func (*Ask_Journal) isAsk_Body() {}
 
 func (*Ask_GetVault) isAsk_Body() {}
 
@@ -1968,6 +2260,14 @@ func (*Ask_DeleteVault) isAsk_Body() {}
 func (*Ask_VaultLists) isAsk_Body() {}
 
 func (*Ask_HasAccount) isAsk_Body() {}
+
+func (*Ask_ResolveGroupKey) isAsk_Body() {}
+
+func (*Ask_HoldsMedia) isAsk_Body() {}
+
+func (*Ask_ListChats) isAsk_Body() {}
+
+func (*Ask_ExportRows) isAsk_Body() {}
 
 type Register struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -2374,11 +2674,16 @@ func (*GetProfile) Descriptor() ([]byte, []int) {
 }
 
 type PatchProfile struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
-	Picture       *string                `protobuf:"bytes,2,opt,name=picture,proto3,oneof" json:"picture,omitempty"`
-	About         *string                `protobuf:"bytes,3,opt,name=about,proto3,oneof" json:"about,omitempty"`
-	LastSeen      *v1.Profile_Privacy    `protobuf:"varint,4,opt,name=last_seen,json=lastSeen,proto3,enum=rookery.store.v1.Profile_Privacy,oneof" json:"last_seen,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Picture  *string                `protobuf:"bytes,2,opt,name=picture,proto3,oneof" json:"picture,omitempty"`
+	About    *string                `protobuf:"bytes,3,opt,name=about,proto3,oneof" json:"about,omitempty"`
+	LastSeen *v1.Profile_Privacy    `protobuf:"varint,4,opt,name=last_seen,json=lastSeen,proto3,enum=rookery.store.v1.Profile_Privacy,oneof" json:"last_seen,omitempty"`
+	// From feature level Recovery on.
+	Groups *v1.Profile_Privacy `protobuf:"varint,210,opt,name=groups,proto3,enum=rookery.store.v1.Profile_Privacy,oneof" json:"groups,omitempty"`
+	// From feature level Recovery on, and only from the server API.
+	Data          *string `protobuf:"bytes,180,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	Bot           *bool   `protobuf:"varint,181,opt,name=bot,proto3,oneof" json:"bot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2439,6 +2744,27 @@ func (x *PatchProfile) GetLastSeen() v1.Profile_Privacy {
 		return *x.LastSeen
 	}
 	return v1.Profile_Privacy(0)
+}
+
+func (x *PatchProfile) GetGroups() v1.Profile_Privacy {
+	if x != nil && x.Groups != nil {
+		return *x.Groups
+	}
+	return v1.Profile_Privacy(0)
+}
+
+func (x *PatchProfile) GetData() string {
+	if x != nil && x.Data != nil {
+		return *x.Data
+	}
+	return ""
+}
+
+func (x *PatchProfile) GetBot() bool {
+	if x != nil && x.Bot != nil {
+		return *x.Bot
+	}
+	return false
 }
 
 // SetPassword replaces the PHC string old, which the API verified.
@@ -3216,11 +3542,13 @@ func (x *Push) GetEntry() *v1.Entry {
 
 // Sent and Refused answer Send by tag. A refused Read has its ref, and tag 0.
 type Sent struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Tag           uint32                 `protobuf:"varint,1,opt,name=tag,proto3" json:"tag,omitempty"`
-	Order         uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
-	Time          uint64                 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
-	Duplicate     bool                   `protobuf:"varint,4,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Tag       uint32                 `protobuf:"varint,1,opt,name=tag,proto3" json:"tag,omitempty"`
+	Order     uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
+	Time      uint64                 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
+	Duplicate bool                   `protobuf:"varint,4,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
+	// rewrite is that of the accepted send, for a duplicate.
+	Rewrite       *v1.Rewrite `protobuf:"bytes,200,opt,name=rewrite,proto3" json:"rewrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3281,6 +3609,13 @@ func (x *Sent) GetDuplicate() bool {
 		return x.Duplicate
 	}
 	return false
+}
+
+func (x *Sent) GetRewrite() *v1.Rewrite {
+	if x != nil {
+		return x.Rewrite
+	}
+	return nil
 }
 
 type Refused struct {
@@ -3640,7 +3975,10 @@ type Notice struct {
 	From  *Origin                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	On    bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	// group is set if the typing is in one.
-	Group         string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	Group string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	// From feature level Recovery on; see rookery.client.v1.Typing.
+	Id            []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3692,6 +4030,20 @@ func (x *Notice) GetOn() bool {
 func (x *Notice) GetGroup() string {
 	if x != nil {
 		return x.Group
+	}
+	return ""
+}
+
+func (x *Notice) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *Notice) GetDraft() string {
+	if x != nil {
+		return x.Draft
 	}
 	return ""
 }
@@ -4010,9 +4362,20 @@ type Answer struct {
 	//	*Answer_Statuses
 	//	*Answer_Push
 	//	*Answer_Conversations
+	//	*Answer_HistoryPage
+	//	*Answer_Timers
 	//	*Answer_FailedJobs
+	//	*Answer_FoundMessage
 	//	*Answer_Keys
 	//	*Answer_Vault
+	//	*Answer_GroupKey
+	//	*Answer_Journal
+	//	*Answer_Bans
+	//	*Answer_Invites
+	//	*Answer_Preview
+	//	*Answer_Relation
+	//	*Answer_Chats
+	//	*Answer_Exported
 	Body          isAnswer_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4296,10 +4659,37 @@ func (x *Answer) GetConversations() *ConversationList {
 	return nil
 }
 
+func (x *Answer) GetHistoryPage() *HistoryPage {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_HistoryPage); ok {
+			return x.HistoryPage
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetTimers() *v1.TimersRow {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Timers); ok {
+			return x.Timers
+		}
+	}
+	return nil
+}
+
 func (x *Answer) GetFailedJobs() *FailedJobList {
 	if x != nil {
 		if x, ok := x.Body.(*Answer_FailedJobs); ok {
 			return x.FailedJobs
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetFoundMessage() *FoundMessage {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_FoundMessage); ok {
+			return x.FoundMessage
 		}
 	}
 	return nil
@@ -4318,6 +4708,78 @@ func (x *Answer) GetVault() *Vault {
 	if x != nil {
 		if x, ok := x.Body.(*Answer_Vault); ok {
 			return x.Vault
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetGroupKey() *v1.GroupKeyRow {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_GroupKey); ok {
+			return x.GroupKey
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetJournal() *JournalPage {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Journal); ok {
+			return x.Journal
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetBans() *BanList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Bans); ok {
+			return x.Bans
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetInvites() *InviteList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Invites); ok {
+			return x.Invites
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetPreview() *InvitePreview {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Preview); ok {
+			return x.Preview
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetRelation() *Relation {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Relation); ok {
+			return x.Relation
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetChats() *ChatList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Chats); ok {
+			return x.Chats
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetExported() *ExportedRows {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Exported); ok {
+			return x.Exported
 		}
 	}
 	return nil
@@ -4431,8 +4893,20 @@ type Answer_Conversations struct {
 	Conversations *ConversationList `protobuf:"bytes,91,opt,name=conversations,proto3,oneof"`
 }
 
+type Answer_HistoryPage struct {
+	HistoryPage *HistoryPage `protobuf:"bytes,140,opt,name=history_page,json=historyPage,proto3,oneof"`
+}
+
+type Answer_Timers struct {
+	Timers *v1.TimersRow `protobuf:"bytes,190,opt,name=timers,proto3,oneof"`
+}
+
 type Answer_FailedJobs struct {
 	FailedJobs *FailedJobList `protobuf:"bytes,92,opt,name=failed_jobs,json=failedJobs,proto3,oneof"`
+}
+
+type Answer_FoundMessage struct {
+	FoundMessage *FoundMessage `protobuf:"bytes,150,opt,name=found_message,json=foundMessage,proto3,oneof"`
 }
 
 type Answer_Keys struct {
@@ -4441,6 +4915,39 @@ type Answer_Keys struct {
 
 type Answer_Vault struct {
 	Vault *Vault `protobuf:"bytes,130,opt,name=vault,proto3,oneof"`
+}
+
+type Answer_GroupKey struct {
+	// From feature level Recovery on.
+	GroupKey *v1.GroupKeyRow `protobuf:"bytes,180,opt,name=group_key,json=groupKey,proto3,oneof"`
+}
+
+type Answer_Journal struct {
+	Journal *JournalPage `protobuf:"bytes,220,opt,name=journal,proto3,oneof"`
+}
+
+type Answer_Bans struct {
+	Bans *BanList `protobuf:"bytes,230,opt,name=bans,proto3,oneof"`
+}
+
+type Answer_Invites struct {
+	Invites *InviteList `protobuf:"bytes,231,opt,name=invites,proto3,oneof"`
+}
+
+type Answer_Preview struct {
+	Preview *InvitePreview `protobuf:"bytes,232,opt,name=preview,proto3,oneof"`
+}
+
+type Answer_Relation struct {
+	Relation *Relation `protobuf:"bytes,210,opt,name=relation,proto3,oneof"`
+}
+
+type Answer_Chats struct {
+	Chats *ChatList `protobuf:"bytes,170,opt,name=chats,proto3,oneof"`
+}
+
+type Answer_Exported struct {
+	Exported *ExportedRows `protobuf:"bytes,171,opt,name=exported,proto3,oneof"`
 }
 
 func (*Answer_Fault) isAnswer_Body() {}
@@ -4495,11 +5002,33 @@ func (*Answer_Push) isAnswer_Body() {}
 
 func (*Answer_Conversations) isAnswer_Body() {}
 
+func (*Answer_HistoryPage) isAnswer_Body() {}
+
+func (*Answer_Timers) isAnswer_Body() {}
+
 func (*Answer_FailedJobs) isAnswer_Body() {}
+
+func (*Answer_FoundMessage) isAnswer_Body() {}
 
 func (*Answer_Keys) isAnswer_Body() {}
 
 func (*Answer_Vault) isAnswer_Body() {}
+
+func (*Answer_GroupKey) isAnswer_Body() {}
+
+func (*Answer_Journal) isAnswer_Body() {}
+
+func (*Answer_Bans) isAnswer_Body() {}
+
+func (*Answer_Invites) isAnswer_Body() {}
+
+func (*Answer_Preview) isAnswer_Body() {}
+
+func (*Answer_Relation) isAnswer_Body() {}
+
+func (*Answer_Chats) isAnswer_Body() {}
+
+func (*Answer_Exported) isAnswer_Body() {}
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4990,6 +5519,15 @@ type GroupRequest struct {
 	//	*GroupRequest_Join
 	//	*GroupRequest_History
 	//	*GroupRequest_Receipts
+	//	*GroupRequest_FindMessage
+	//	*GroupRequest_RemoveMessage
+	//	*GroupRequest_ReadHistory
+	//	*GroupRequest_ReadLatest
+	//	*GroupRequest_ClearHistory
+	//	*GroupRequest_ListBans
+	//	*GroupRequest_LiftBan
+	//	*GroupRequest_ListInvites
+	//	*GroupRequest_Preview
 	Body          isGroupRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5147,6 +5685,87 @@ func (x *GroupRequest) GetReceipts() *GetReceipts {
 	return nil
 }
 
+func (x *GroupRequest) GetFindMessage() *FindMessage {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_FindMessage); ok {
+			return x.FindMessage
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetRemoveMessage() *RemoveMessage {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_RemoveMessage); ok {
+			return x.RemoveMessage
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetReadHistory() *ReadHistory {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_ReadHistory); ok {
+			return x.ReadHistory
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetReadLatest() *ReadLatest {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_ReadLatest); ok {
+			return x.ReadLatest
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetClearHistory() *ClearHistory {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_ClearHistory); ok {
+			return x.ClearHistory
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetListBans() *ListBans {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_ListBans); ok {
+			return x.ListBans
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetLiftBan() *LiftBan {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_LiftBan); ok {
+			return x.LiftBan
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetListInvites() *ListInvites {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_ListInvites); ok {
+			return x.ListInvites
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetPreview() *PreviewInvite {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Preview); ok {
+			return x.Preview
+		}
+	}
+	return nil
+}
+
 type isGroupRequest_Body interface {
 	isGroupRequest_Body()
 }
@@ -5199,6 +5818,43 @@ type GroupRequest_Receipts struct {
 	Receipts *GetReceipts `protobuf:"bytes,13,opt,name=receipts,proto3,oneof"` // GroupReceipts
 }
 
+type GroupRequest_FindMessage struct {
+	// From feature level Recovery on.
+	FindMessage *FindMessage `protobuf:"bytes,150,opt,name=find_message,json=findMessage,proto3,oneof"` // FoundMessage
+}
+
+type GroupRequest_RemoveMessage struct {
+	RemoveMessage *RemoveMessage `protobuf:"bytes,151,opt,name=remove_message,json=removeMessage,proto3,oneof"` // Done
+}
+
+type GroupRequest_ReadHistory struct {
+	ReadHistory *ReadHistory `protobuf:"bytes,152,opt,name=read_history,json=readHistory,proto3,oneof"` // HistoryPage
+}
+
+type GroupRequest_ReadLatest struct {
+	ReadLatest *ReadLatest `protobuf:"bytes,153,opt,name=read_latest,json=readLatest,proto3,oneof"` // HistoryPage with one entry
+}
+
+type GroupRequest_ClearHistory struct {
+	ClearHistory *ClearHistory `protobuf:"bytes,154,opt,name=clear_history,json=clearHistory,proto3,oneof"` // Done
+}
+
+type GroupRequest_ListBans struct {
+	ListBans *ListBans `protobuf:"bytes,230,opt,name=list_bans,json=listBans,proto3,oneof"` // BanList
+}
+
+type GroupRequest_LiftBan struct {
+	LiftBan *LiftBan `protobuf:"bytes,231,opt,name=lift_ban,json=liftBan,proto3,oneof"` // Done
+}
+
+type GroupRequest_ListInvites struct {
+	ListInvites *ListInvites `protobuf:"bytes,232,opt,name=list_invites,json=listInvites,proto3,oneof"` // InviteList
+}
+
+type GroupRequest_Preview struct {
+	Preview *PreviewInvite `protobuf:"bytes,233,opt,name=preview,proto3,oneof"` // InvitePreview
+}
+
 func (*GroupRequest_Create) isGroupRequest_Body() {}
 
 func (*GroupRequest_Get) isGroupRequest_Body() {}
@@ -5223,6 +5879,24 @@ func (*GroupRequest_History) isGroupRequest_Body() {}
 
 func (*GroupRequest_Receipts) isGroupRequest_Body() {}
 
+func (*GroupRequest_FindMessage) isGroupRequest_Body() {}
+
+func (*GroupRequest_RemoveMessage) isGroupRequest_Body() {}
+
+func (*GroupRequest_ReadHistory) isGroupRequest_Body() {}
+
+func (*GroupRequest_ReadLatest) isGroupRequest_Body() {}
+
+func (*GroupRequest_ClearHistory) isGroupRequest_Body() {}
+
+func (*GroupRequest_ListBans) isGroupRequest_Body() {}
+
+func (*GroupRequest_LiftBan) isGroupRequest_Body() {}
+
+func (*GroupRequest_ListInvites) isGroupRequest_Body() {}
+
+func (*GroupRequest_Preview) isGroupRequest_Body() {}
+
 // CreateGroup makes the asker the owner. If the group exists, the request is a
 // retry, because ids derive from the creator's account.
 type CreateGroup struct {
@@ -5233,7 +5907,9 @@ type CreateGroup struct {
 	// From feature level Channels on.
 	Channel bool `protobuf:"varint,3,opt,name=channel,proto3" json:"channel,omitempty"`
 	// From feature level Recovery on.
-	Encrypted     bool `protobuf:"varint,4,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	Encrypted bool `protobuf:"varint,4,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	// With a key, the request fails with already_exists unless it creates the group.
+	Key           string `protobuf:"bytes,180,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5296,15 +5972,78 @@ func (x *CreateGroup) GetEncrypted() bool {
 	return false
 }
 
-type GetGroup struct {
+func (x *CreateGroup) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+// ResolveGroupKey asks a key's actor for its group. If next is set and the key stands
+// for was (empty: for none), it stands for next from now on.
+type ResolveGroupKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Was           string                 `protobuf:"bytes,1,opt,name=was,proto3" json:"was,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResolveGroupKey) Reset() {
+	*x = ResolveGroupKey{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResolveGroupKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResolveGroupKey) ProtoMessage() {}
+
+func (x *ResolveGroupKey) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResolveGroupKey.ProtoReflect.Descriptor instead.
+func (*ResolveGroupKey) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *ResolveGroupKey) GetWas() string {
+	if x != nil {
+		return x.Was
+	}
+	return ""
+}
+
+func (x *ResolveGroupKey) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+type GetGroup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// From feature level Recovery on: tell a deleted group from one that was never created.
+	OrDeleted     bool `protobuf:"varint,1,opt,name=or_deleted,json=orDeleted,proto3" json:"or_deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetGroup) Reset() {
 	*x = GetGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5316,7 +6055,7 @@ func (x *GetGroup) String() string {
 func (*GetGroup) ProtoMessage() {}
 
 func (x *GetGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5329,7 +6068,14 @@ func (x *GetGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroup.ProtoReflect.Descriptor instead.
 func (*GetGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *GetGroup) GetOrDeleted() bool {
+	if x != nil {
+		return x.OrDeleted
+	}
+	return false
 }
 
 type UpdateGroup struct {
@@ -5340,14 +6086,16 @@ type UpdateGroup struct {
 	WhoMaySend  *v1.GroupSettings_Who  `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_send,omitempty"`
 	WhoMayAdd   *v1.GroupSettings_Who  `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_add,omitempty"`
 	// From feature level Recovery on.
-	Encrypted     *bool `protobuf:"varint,6,opt,name=encrypted,proto3,oneof" json:"encrypted,omitempty"`
+	Encrypted     *bool   `protobuf:"varint,6,opt,name=encrypted,proto3,oneof" json:"encrypted,omitempty"`
+	PastVisible   *bool   `protobuf:"varint,150,opt,name=past_visible,json=pastVisible,proto3,oneof" json:"past_visible,omitempty"`
+	Data          *string `protobuf:"bytes,180,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateGroup) Reset() {
 	*x = UpdateGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5359,7 +6107,7 @@ func (x *UpdateGroup) String() string {
 func (*UpdateGroup) ProtoMessage() {}
 
 func (x *UpdateGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5372,7 +6120,7 @@ func (x *UpdateGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroup.ProtoReflect.Descriptor instead.
 func (*UpdateGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *UpdateGroup) GetName() string {
@@ -5417,6 +6165,20 @@ func (x *UpdateGroup) GetEncrypted() bool {
 	return false
 }
 
+func (x *UpdateGroup) GetPastVisible() bool {
+	if x != nil && x.PastVisible != nil {
+		return *x.PastVisible
+	}
+	return false
+}
+
+func (x *UpdateGroup) GetData() string {
+	if x != nil && x.Data != nil {
+		return *x.Data
+	}
+	return ""
+}
+
 type DeleteGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -5425,7 +6187,7 @@ type DeleteGroup struct {
 
 func (x *DeleteGroup) Reset() {
 	*x = DeleteGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5437,7 +6199,7 @@ func (x *DeleteGroup) String() string {
 func (*DeleteGroup) ProtoMessage() {}
 
 func (x *DeleteGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5450,7 +6212,7 @@ func (x *DeleteGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroup.ProtoReflect.Descriptor instead.
 func (*DeleteGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 type ListMembers struct {
@@ -5463,7 +6225,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5475,7 +6237,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5488,7 +6250,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListMembers) GetAfter() string {
@@ -5518,7 +6280,7 @@ type SetMember struct {
 
 func (x *SetMember) Reset() {
 	*x = SetMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5530,7 +6292,7 @@ func (x *SetMember) String() string {
 func (*SetMember) ProtoMessage() {}
 
 func (x *SetMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5543,7 +6305,7 @@ func (x *SetMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMember.ProtoReflect.Descriptor instead.
 func (*SetMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetMember) GetUser() string {
@@ -5568,15 +6330,17 @@ func (x *SetMember) GetAccount() uint64 {
 }
 
 type RemoveMember struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	// ban, from feature level Recovery on, also keeps the user out.
+	Ban           bool `protobuf:"varint,2,opt,name=ban,proto3" json:"ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5588,7 +6352,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5601,7 +6365,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RemoveMember) GetUser() string {
@@ -5609,6 +6373,13 @@ func (x *RemoveMember) GetUser() string {
 		return x.User
 	}
 	return ""
+}
+
+func (x *RemoveMember) GetBan() bool {
+	if x != nil {
+		return x.Ban
+	}
+	return false
 }
 
 type CreateInvite struct {
@@ -5621,7 +6392,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5633,7 +6404,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5646,7 +6417,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -5672,7 +6443,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5684,7 +6455,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5697,7 +6468,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -5718,7 +6489,7 @@ type JoinGroup struct {
 
 func (x *JoinGroup) Reset() {
 	*x = JoinGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5730,7 +6501,7 @@ func (x *JoinGroup) String() string {
 func (*JoinGroup) ProtoMessage() {}
 
 func (x *JoinGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5743,7 +6514,7 @@ func (x *JoinGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinGroup.ProtoReflect.Descriptor instead.
 func (*JoinGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *JoinGroup) GetHash() []byte {
@@ -5770,7 +6541,7 @@ type GroupHistory struct {
 
 func (x *GroupHistory) Reset() {
 	*x = GroupHistory{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5782,7 +6553,7 @@ func (x *GroupHistory) String() string {
 func (*GroupHistory) ProtoMessage() {}
 
 func (x *GroupHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5795,7 +6566,7 @@ func (x *GroupHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupHistory.ProtoReflect.Descriptor instead.
 func (*GroupHistory) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *GroupHistory) GetAfter() uint64 {
@@ -5821,7 +6592,7 @@ type GetReceipts struct {
 
 func (x *GetReceipts) Reset() {
 	*x = GetReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5833,7 +6604,7 @@ func (x *GetReceipts) String() string {
 func (*GetReceipts) ProtoMessage() {}
 
 func (x *GetReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5846,7 +6617,7 @@ func (x *GetReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReceipts.ProtoReflect.Descriptor instead.
 func (*GetReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GetReceipts) GetOrder() uint64 {
@@ -5866,7 +6637,7 @@ type NeedsAccount struct {
 
 func (x *NeedsAccount) Reset() {
 	*x = NeedsAccount{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5878,7 +6649,7 @@ func (x *NeedsAccount) String() string {
 func (*NeedsAccount) ProtoMessage() {}
 
 func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5891,7 +6662,7 @@ func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NeedsAccount.ProtoReflect.Descriptor instead.
 func (*NeedsAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 type GroupView struct {
@@ -5909,14 +6680,17 @@ type GroupView struct {
 	Epoch     uint64           `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Timers    []*v1.GroupTimer `protobuf:"bytes,9,rep,name=timers,proto3" json:"timers,omitempty"`
 	// admin_count of a channel, for its owner.
-	AdminCount    uint32 `protobuf:"varint,10,opt,name=admin_count,json=adminCount,proto3" json:"admin_count,omitempty"`
+	AdminCount uint32 `protobuf:"varint,10,opt,name=admin_count,json=adminCount,proto3" json:"admin_count,omitempty"`
+	Key        string `protobuf:"bytes,180,opt,name=key,proto3" json:"key,omitempty"`
+	// deleted answers GetGroup.or_deleted. No other field is set then.
+	Deleted       bool `protobuf:"varint,181,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5928,7 +6702,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5941,7 +6715,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GroupView) GetSettings() *v1.GroupSettings {
@@ -6014,6 +6788,20 @@ func (x *GroupView) GetAdminCount() uint32 {
 	return 0
 }
 
+func (x *GroupView) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *GroupView) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
 type GroupMembers struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*v1.GroupMember      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
@@ -6026,7 +6814,7 @@ type GroupMembers struct {
 
 func (x *GroupMembers) Reset() {
 	*x = GroupMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6038,7 +6826,7 @@ func (x *GroupMembers) String() string {
 func (*GroupMembers) ProtoMessage() {}
 
 func (x *GroupMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6051,7 +6839,7 @@ func (x *GroupMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMembers.ProtoReflect.Descriptor instead.
 func (*GroupMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GroupMembers) GetMembers() []*v1.GroupMember {
@@ -6085,7 +6873,7 @@ type GroupReceipts struct {
 
 func (x *GroupReceipts) Reset() {
 	*x = GroupReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6097,7 +6885,7 @@ func (x *GroupReceipts) String() string {
 func (*GroupReceipts) ProtoMessage() {}
 
 func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6110,7 +6898,7 @@ func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReceipts.ProtoReflect.Descriptor instead.
 func (*GroupReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *GroupReceipts) GetDelivered() []string {
@@ -6142,7 +6930,7 @@ type ReadChannel struct {
 
 func (x *ReadChannel) Reset() {
 	*x = ReadChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6942,7 @@ func (x *ReadChannel) String() string {
 func (*ReadChannel) ProtoMessage() {}
 
 func (x *ReadChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6955,7 @@ func (x *ReadChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadChannel.ProtoReflect.Descriptor instead.
 func (*ReadChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ReadChannel) GetOrigin() *Origin {
@@ -6215,7 +7003,7 @@ type ChannelPage struct {
 
 func (x *ChannelPage) Reset() {
 	*x = ChannelPage{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6227,7 +7015,7 @@ func (x *ChannelPage) String() string {
 func (*ChannelPage) ProtoMessage() {}
 
 func (x *ChannelPage) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6240,7 +7028,7 @@ func (x *ChannelPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelPage.ProtoReflect.Descriptor instead.
 func (*ChannelPage) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ChannelPage) GetTag() uint32 {
@@ -6300,7 +7088,7 @@ type FollowChannel struct {
 
 func (x *FollowChannel) Reset() {
 	*x = FollowChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6312,7 +7100,7 @@ func (x *FollowChannel) String() string {
 func (*FollowChannel) ProtoMessage() {}
 
 func (x *FollowChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6325,7 +7113,7 @@ func (x *FollowChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowChannel.ProtoReflect.Descriptor instead.
 func (*FollowChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *FollowChannel) GetConn() uint64 {
@@ -6369,7 +7157,7 @@ type ChannelUpdate struct {
 
 func (x *ChannelUpdate) Reset() {
 	*x = ChannelUpdate{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6381,7 +7169,7 @@ func (x *ChannelUpdate) String() string {
 func (*ChannelUpdate) ProtoMessage() {}
 
 func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6394,7 +7182,7 @@ func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelUpdate.ProtoReflect.Descriptor instead.
 func (*ChannelUpdate) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ChannelUpdate) GetGroup() string {
@@ -6457,7 +7245,7 @@ type GetName struct {
 
 func (x *GetName) Reset() {
 	*x = GetName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6469,7 +7257,7 @@ func (x *GetName) String() string {
 func (*GetName) ProtoMessage() {}
 
 func (x *GetName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6482,7 +7270,7 @@ func (x *GetName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetName.ProtoReflect.Descriptor instead.
 func (*GetName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *GetName) GetGroups() bool {
@@ -6506,7 +7294,7 @@ type NameInfo struct {
 
 func (x *NameInfo) Reset() {
 	*x = NameInfo{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6518,7 +7306,7 @@ func (x *NameInfo) String() string {
 func (*NameInfo) ProtoMessage() {}
 
 func (x *NameInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6531,7 +7319,7 @@ func (x *NameInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameInfo.ProtoReflect.Descriptor instead.
 func (*NameInfo) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *NameInfo) GetExists() bool {
@@ -6571,7 +7359,7 @@ type ReportName struct {
 
 func (x *ReportName) Reset() {
 	*x = ReportName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6583,7 +7371,7 @@ func (x *ReportName) String() string {
 func (*ReportName) ProtoMessage() {}
 
 func (x *ReportName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6596,7 +7384,7 @@ func (x *ReportName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportName.ProtoReflect.Descriptor instead.
 func (*ReportName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 // ListBlocks is answered by BlockList.
@@ -6610,7 +7398,7 @@ type ListBlocks struct {
 
 func (x *ListBlocks) Reset() {
 	*x = ListBlocks{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6622,7 +7410,7 @@ func (x *ListBlocks) String() string {
 func (*ListBlocks) ProtoMessage() {}
 
 func (x *ListBlocks) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6635,7 +7423,7 @@ func (x *ListBlocks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocks.ProtoReflect.Descriptor instead.
 func (*ListBlocks) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ListBlocks) GetAfter() string {
@@ -6662,7 +7450,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6674,7 +7462,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6687,7 +7475,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *BlockList) GetBlocks() []*SetBlock {
@@ -6721,7 +7509,7 @@ type ManageUser struct {
 
 func (x *ManageUser) Reset() {
 	*x = ManageUser{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6733,7 +7521,7 @@ func (x *ManageUser) String() string {
 func (*ManageUser) ProtoMessage() {}
 
 func (x *ManageUser) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6746,7 +7534,7 @@ func (x *ManageUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageUser.ProtoReflect.Descriptor instead.
 func (*ManageUser) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ManageUser) GetBody() isManageUser_Body {
@@ -6849,7 +7637,7 @@ type UserSummary struct {
 
 func (x *UserSummary) Reset() {
 	*x = UserSummary{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6861,7 +7649,7 @@ func (x *UserSummary) String() string {
 func (*UserSummary) ProtoMessage() {}
 
 func (x *UserSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6874,7 +7662,7 @@ func (x *UserSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserSummary.ProtoReflect.Descriptor instead.
 func (*UserSummary) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *UserSummary) GetUser() string {
@@ -6918,17 +7706,19 @@ type UserDetails struct {
 	HasPassword bool                   `protobuf:"varint,2,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
 	Devices     []*DeviceDetails       `protobuf:"bytes,3,rep,name=devices,proto3" json:"devices,omitempty"`
 	// entries and bytes are what counts in the mailbox's quota.
-	Entries       uint32 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
-	Bytes         uint64 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Groups        uint32 `protobuf:"varint,6,opt,name=groups,proto3" json:"groups,omitempty"`
-	Blocks        uint32 `protobuf:"varint,7,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	Entries uint32 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
+	Bytes   uint64 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Groups  uint32 `protobuf:"varint,6,opt,name=groups,proto3" json:"groups,omitempty"`
+	Blocks  uint32 `protobuf:"varint,7,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	// From feature level Recovery on.
+	Profile       *v1.Profile `protobuf:"bytes,180,opt,name=profile,proto3" json:"profile,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UserDetails) Reset() {
 	*x = UserDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6940,7 +7730,7 @@ func (x *UserDetails) String() string {
 func (*UserDetails) ProtoMessage() {}
 
 func (x *UserDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6953,7 +7743,7 @@ func (x *UserDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserDetails.ProtoReflect.Descriptor instead.
 func (*UserDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *UserDetails) GetSummary() *UserSummary {
@@ -7005,6 +7795,13 @@ func (x *UserDetails) GetBlocks() uint32 {
 	return 0
 }
 
+func (x *UserDetails) GetProfile() *v1.Profile {
+	if x != nil {
+		return x.Profile
+	}
+	return nil
+}
+
 type DeviceDetails struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Row      *v1.DeviceRow          `protobuf:"bytes,1,opt,name=row,proto3" json:"row,omitempty"`
@@ -7018,7 +7815,7 @@ type DeviceDetails struct {
 
 func (x *DeviceDetails) Reset() {
 	*x = DeviceDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7030,7 +7827,7 @@ func (x *DeviceDetails) String() string {
 func (*DeviceDetails) ProtoMessage() {}
 
 func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7043,7 +7840,7 @@ func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceDetails.ProtoReflect.Descriptor instead.
 func (*DeviceDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DeviceDetails) GetRow() *v1.DeviceRow {
@@ -7085,7 +7882,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7097,7 +7894,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7110,7 +7907,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -7132,7 +7929,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7144,7 +7941,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7157,7 +7954,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *UserList) GetUsers() []*UserSummary {
@@ -7192,7 +7989,7 @@ type NameIndex struct {
 
 func (x *NameIndex) Reset() {
 	*x = NameIndex{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7204,7 +8001,7 @@ func (x *NameIndex) String() string {
 func (*NameIndex) ProtoMessage() {}
 
 func (x *NameIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7217,7 +8014,7 @@ func (x *NameIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIndex.ProtoReflect.Descriptor instead.
 func (*NameIndex) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{88}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *NameIndex) GetComplete() bool {
@@ -7231,7 +8028,7 @@ var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1erookery/node/v1/contacts.proto\x1a#rookery/node/v1/conversations.proto\x1a\x1arookery/node/v1/jobs.proto\x1a\x1arookery/node/v1/keys.proto\x1a\x1brookery/node/v1/media.proto\x1a\x1arookery/node/v1/push.proto\x1a\x1brookery/node/v1/vault.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
+	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1arookery/node/v1/bans.proto\x1a\x1erookery/node/v1/contacts.proto\x1a#rookery/node/v1/conversations.proto\x1a\x1drookery/node/v1/history.proto\x1a\x1arookery/node/v1/jobs.proto\x1a\x1drookery/node/v1/journal.proto\x1a\x1arookery/node/v1/keys.proto\x1a\x1brookery/node/v1/media.proto\x1a\x1arookery/node/v1/push.proto\x1a\x1drookery/node/v1/removal.proto\x1a\x1brookery/node/v1/rules.proto\x1a\x1crookery/node/v1/search.proto\x1a\x1brookery/node/v1/vault.proto\x1a\x1crookery/store/v1/media.proto\x1a\x1frookery/store/v1/rewrites.proto\x1a\x1crookery/store/v1/store.proto\x1a\x1drookery/store/v1/timers.proto\"\x82\x01\n" +
 	"\x06Origin\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x16\n" +
@@ -7265,7 +8062,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03ref\x18\x02 \x01(\rR\x03ref\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x18\n" +
-	"\awritten\x18\x05 \x01(\x04R\awritten\"\xb2\x04\n" +
+	"\awritten\x18\x05 \x01(\x04R\awritten\"\x9a\x05\n" +
 	"\x04Send\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -7289,16 +8086,21 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aaccount\x18\x12 \x01(\x04R\aaccount\x12\x12\n" +
 	"\x04push\x18\x19 \x01(\rR\x04push\x12\x14\n" +
 	"\x05epoch\x18\x1a \x01(\x04R\x05epoch\x12\x19\n" +
-	"\x05timer\x18\x1b \x01(\rH\x00R\x05timer\x88\x01\x01B\b\n" +
+	"\x05timer\x18\x1b \x01(\rH\x00R\x05timer\x88\x01\x01\x12\x14\n" +
+	"\x05media\x18\x1c \x03(\tR\x05media\x12\x1a\n" +
+	"\bmentions\x18\x1d \x03(\tR\bmentions\x124\n" +
+	"\arewrite\x18\xc8\x01 \x01(\v2\x19.rookery.store.v1.RewriteR\arewriteB\b\n" +
 	"\x06_timer\"U\n" +
 	"\rTargetPayload\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
-	"\apayload\x18\x03 \x01(\fR\apayload\"c\n" +
+	"\apayload\x18\x03 \x01(\fR\apayload\"\x89\x01\n" +
 	"\x06Typing\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x18\n" +
-	"\aaccount\x18\x03 \x01(\x04R\aaccount\"c\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccount\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\fR\x02id\x12\x14\n" +
+	"\x05draft\x18\x05 \x01(\tR\x05draft\"c\n" +
 	"\x06Signal\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\x12\x12\n" +
@@ -7311,7 +8113,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xf8\x1a\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xb3#\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -7382,16 +8184,39 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"claim_push\x18_ \x01(\v2\x1a.rookery.node.v1.ClaimPushH\x00R\tclaimPush\x12E\n" +
 	"\x0enote_push_host\x18` \x01(\v2\x1d.rookery.node.v1.NotePushHostH\x00R\fnotePushHost\x124\n" +
-	"\adismiss\x18a \x01(\v2\x18.rookery.node.v1.DismissH\x00R\adismiss\x12>\n" +
+	"\adismiss\x18a \x01(\v2\x18.rookery.node.v1.DismissH\x00R\adismiss\x12B\n" +
+	"\fget_relation\x18\xd2\x01 \x01(\v2\x1c.rookery.node.v1.GetRelationH\x00R\vgetRelation\x12H\n" +
+	"\x0ecount_stranger\x18\xd3\x01 \x01(\v2\x1e.rookery.node.v1.CountStrangerH\x00R\rcountStranger\x12B\n" +
+	"\fread_history\x18\x8c\x01 \x01(\v2\x1c.rookery.node.v1.ReadHistoryH\x00R\vreadHistory\x12E\n" +
+	"\rclear_history\x18\x8d\x01 \x01(\v2\x1d.rookery.node.v1.ClearHistoryH\x00R\fclearHistory\x12B\n" +
+	"\fawait_copies\x18\xa0\x01 \x01(\v2\x1c.rookery.node.v1.AwaitCopiesH\x00R\vawaitCopies\x12?\n" +
+	"\vread_latest\x18\x8e\x01 \x01(\v2\x1b.rookery.node.v1.ReadLatestH\x00R\n" +
+	"readLatest\x12<\n" +
+	"\n" +
+	"get_timers\x18\xbe\x01 \x01(\v2\x1a.rookery.node.v1.GetTimersH\x00R\tgetTimers\x12B\n" +
+	"\ffind_message\x18\x96\x01 \x01(\v2\x1c.rookery.node.v1.FindMessageH\x00R\vfindMessage\x12H\n" +
+	"\x0eremove_message\x18\x97\x01 \x01(\v2\x1e.rookery.node.v1.RemoveMessageH\x00R\rremoveMessage\x12?\n" +
+	"\vcheck_holds\x18\xe6\x01 \x01(\v2\x1b.rookery.node.v1.CheckHoldsH\x00R\n" +
+	"checkHolds\x12?\n" +
+	"\vdrop_events\x18\x98\x01 \x01(\v2\x1b.rookery.node.v1.DropEventsH\x00R\n" +
+	"dropEvents\x12>\n" +
 	"\vfailed_jobs\x18b \x01(\v2\x1b.rookery.node.v1.FailedJobsH\x00R\n" +
-	"failedJobs\x129\n" +
+	"failedJobs\x12<\n" +
+	"\ajournal\x18\xdc\x01 \x01(\v2\x1f.rookery.node.v1.JournalRequestH\x00R\ajournal\x129\n" +
 	"\tget_vault\x18\x82\x01 \x01(\v2\x19.rookery.node.v1.GetVaultH\x00R\bgetVault\x129\n" +
 	"\tput_vault\x18\x83\x01 \x01(\v2\x19.rookery.node.v1.PutVaultH\x00R\bputVault\x12B\n" +
 	"\fdelete_vault\x18\x84\x01 \x01(\v2\x1c.rookery.node.v1.DeleteVaultH\x00R\vdeleteVault\x12?\n" +
 	"\vvault_lists\x18\x85\x01 \x01(\v2\x1b.rookery.node.v1.VaultListsH\x00R\n" +
 	"vaultLists\x12?\n" +
 	"\vhas_account\x18\x86\x01 \x01(\v2\x1b.rookery.node.v1.HasAccountH\x00R\n" +
-	"hasAccountB\x06\n" +
+	"hasAccount\x12O\n" +
+	"\x11resolve_group_key\x18\xb4\x01 \x01(\v2 .rookery.node.v1.ResolveGroupKeyH\x00R\x0fresolveGroupKey\x12?\n" +
+	"\vholds_media\x18\xaa\x01 \x01(\v2\x1b.rookery.store.v1.MediaStepH\x00R\n" +
+	"holdsMedia\x12<\n" +
+	"\n" +
+	"list_chats\x18\xab\x01 \x01(\v2\x1a.rookery.node.v1.ListChatsH\x00R\tlistChats\x12?\n" +
+	"\vexport_rows\x18\xac\x01 \x01(\v2\x1b.rookery.node.v1.ExportRowsH\x00R\n" +
+	"exportRowsB\x06\n" +
 	"\x04body\"V\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -7417,18 +8242,24 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\fUnlinkDevice\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\"\f\n" +
 	"\n" +
-	"GetProfile\"\xd3\x01\n" +
+	"GetProfile\"\xe2\x02\n" +
 	"\fPatchProfile\x12\x17\n" +
 	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1d\n" +
 	"\apicture\x18\x02 \x01(\tH\x01R\apicture\x88\x01\x01\x12\x19\n" +
 	"\x05about\x18\x03 \x01(\tH\x02R\x05about\x88\x01\x01\x12C\n" +
-	"\tlast_seen\x18\x04 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyH\x03R\blastSeen\x88\x01\x01B\a\n" +
+	"\tlast_seen\x18\x04 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyH\x03R\blastSeen\x88\x01\x01\x12?\n" +
+	"\x06groups\x18\xd2\x01 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyH\x04R\x06groups\x88\x01\x01\x12\x18\n" +
+	"\x04data\x18\xb4\x01 \x01(\tH\x05R\x04data\x88\x01\x01\x12\x16\n" +
+	"\x03bot\x18\xb5\x01 \x01(\bH\x06R\x03bot\x88\x01\x01B\a\n" +
 	"\x05_nameB\n" +
 	"\n" +
 	"\b_pictureB\b\n" +
 	"\x06_aboutB\f\n" +
 	"\n" +
-	"_last_seen\"V\n" +
+	"_last_seenB\t\n" +
+	"\a_groupsB\a\n" +
+	"\x05_dataB\x06\n" +
+	"\x04_bot\"V\n" +
 	"\vSetPassword\x12\x10\n" +
 	"\x03old\x18\x01 \x01(\tR\x03old\x12\x10\n" +
 	"\x03new\x18\x02 \x01(\tR\x03new\x12#\n" +
@@ -7485,12 +8316,13 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04Push\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x1a\n" +
 	"\bprevious\x18\x02 \x01(\x04R\bprevious\x12-\n" +
-	"\x05entry\x18\x03 \x01(\v2\x17.rookery.store.v1.EntryR\x05entry\"`\n" +
+	"\x05entry\x18\x03 \x01(\v2\x17.rookery.store.v1.EntryR\x05entry\"\x96\x01\n" +
 	"\x04Sent\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\rR\x03tag\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
 	"\x04time\x18\x03 \x01(\x04R\x04time\x12\x1c\n" +
-	"\tduplicate\x18\x04 \x01(\bR\tduplicate\"[\n" +
+	"\tduplicate\x18\x04 \x01(\bR\tduplicate\x124\n" +
+	"\arewrite\x18\xc8\x01 \x01(\v2\x19.rookery.store.v1.RewriteR\arewrite\"[\n" +
 	"\aRefused\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\rR\x03tag\x12,\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultR\x05fault\x12\x10\n" +
@@ -7517,11 +8349,13 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
 	"\tlast_seen\x18\x03 \x01(\x04R\blastSeen\x12\x10\n" +
-	"\x03ref\x18\x04 \x01(\rR\x03ref\"[\n" +
+	"\x03ref\x18\x04 \x01(\rR\x03ref\"\x81\x01\n" +
 	"\x06Notice\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +
-	"\x05group\x18\x03 \x01(\tR\x05group\"I\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\fR\x02id\x12\x14\n" +
+	"\x05draft\x18\x05 \x01(\tR\x05draft\"I\n" +
 	"\x04Ring\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"L\n" +
@@ -7538,7 +8372,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\xa8\r\n" +
+	"\x05Woken\"\xb9\x12\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -7569,11 +8403,22 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\bcontacts\x18? \x01(\v2\x1c.rookery.node.v1.ContactListH\x00R\bcontacts\x129\n" +
 	"\bstatuses\x18@ \x01(\v2\x1b.rookery.node.v1.StatusListH\x00R\bstatuses\x12/\n" +
 	"\x04push\x18Z \x01(\v2\x19.rookery.node.v1.PushViewH\x00R\x04push\x12I\n" +
-	"\rconversations\x18[ \x01(\v2!.rookery.node.v1.ConversationListH\x00R\rconversations\x12A\n" +
+	"\rconversations\x18[ \x01(\v2!.rookery.node.v1.ConversationListH\x00R\rconversations\x12B\n" +
+	"\fhistory_page\x18\x8c\x01 \x01(\v2\x1c.rookery.node.v1.HistoryPageH\x00R\vhistoryPage\x126\n" +
+	"\x06timers\x18\xbe\x01 \x01(\v2\x1b.rookery.store.v1.TimersRowH\x00R\x06timers\x12A\n" +
 	"\vfailed_jobs\x18\\ \x01(\v2\x1e.rookery.node.v1.FailedJobListH\x00R\n" +
-	"failedJobs\x12+\n" +
+	"failedJobs\x12E\n" +
+	"\rfound_message\x18\x96\x01 \x01(\v2\x1d.rookery.node.v1.FoundMessageH\x00R\ffoundMessage\x12+\n" +
 	"\x04keys\x18n \x01(\v2\x15.rookery.node.v1.KeysH\x00R\x04keys\x12/\n" +
-	"\x05vault\x18\x82\x01 \x01(\v2\x16.rookery.node.v1.VaultH\x00R\x05vaultB\x06\n" +
+	"\x05vault\x18\x82\x01 \x01(\v2\x16.rookery.node.v1.VaultH\x00R\x05vault\x12=\n" +
+	"\tgroup_key\x18\xb4\x01 \x01(\v2\x1d.rookery.store.v1.GroupKeyRowH\x00R\bgroupKey\x129\n" +
+	"\ajournal\x18\xdc\x01 \x01(\v2\x1c.rookery.node.v1.JournalPageH\x00R\ajournal\x12/\n" +
+	"\x04bans\x18\xe6\x01 \x01(\v2\x18.rookery.node.v1.BanListH\x00R\x04bans\x128\n" +
+	"\ainvites\x18\xe7\x01 \x01(\v2\x1b.rookery.node.v1.InviteListH\x00R\ainvites\x12;\n" +
+	"\apreview\x18\xe8\x01 \x01(\v2\x1e.rookery.node.v1.InvitePreviewH\x00R\apreview\x128\n" +
+	"\brelation\x18\xd2\x01 \x01(\v2\x19.rookery.node.v1.RelationH\x00R\brelation\x122\n" +
+	"\x05chats\x18\xaa\x01 \x01(\v2\x19.rookery.node.v1.ChatListH\x00R\x05chats\x12<\n" +
+	"\bexported\x18\xab\x01 \x01(\v2\x1d.rookery.node.v1.ExportedRowsH\x00R\bexportedB\x06\n" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
@@ -7604,7 +8449,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\bGroupIDs\x12\x16\n" +
 	"\x06groups\x18\x01 \x03(\tR\x06groups\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x18\n" +
-	"\aaccount\x18\x03 \x01(\x04R\aaccount\"\x82\x06\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccount\"\xd0\n" +
+	"\n" +
 	"\fGroupRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x126\n" +
 	"\x06create\x18\x02 \x01(\v2\x1c.rookery.node.v1.CreateGroupH\x00R\x06create\x12-\n" +
@@ -7620,15 +8466,30 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	" \x01(\v2\x1d.rookery.node.v1.RevokeInviteH\x00R\frevokeInvite\x120\n" +
 	"\x04join\x18\v \x01(\v2\x1a.rookery.node.v1.JoinGroupH\x00R\x04join\x129\n" +
 	"\ahistory\x18\f \x01(\v2\x1d.rookery.node.v1.GroupHistoryH\x00R\ahistory\x12:\n" +
-	"\breceipts\x18\r \x01(\v2\x1c.rookery.node.v1.GetReceiptsH\x00R\breceiptsB\x06\n" +
-	"\x04body\"\xbb\x01\n" +
+	"\breceipts\x18\r \x01(\v2\x1c.rookery.node.v1.GetReceiptsH\x00R\breceipts\x12B\n" +
+	"\ffind_message\x18\x96\x01 \x01(\v2\x1c.rookery.node.v1.FindMessageH\x00R\vfindMessage\x12H\n" +
+	"\x0eremove_message\x18\x97\x01 \x01(\v2\x1e.rookery.node.v1.RemoveMessageH\x00R\rremoveMessage\x12B\n" +
+	"\fread_history\x18\x98\x01 \x01(\v2\x1c.rookery.node.v1.ReadHistoryH\x00R\vreadHistory\x12?\n" +
+	"\vread_latest\x18\x99\x01 \x01(\v2\x1b.rookery.node.v1.ReadLatestH\x00R\n" +
+	"readLatest\x12E\n" +
+	"\rclear_history\x18\x9a\x01 \x01(\v2\x1d.rookery.node.v1.ClearHistoryH\x00R\fclearHistory\x129\n" +
+	"\tlist_bans\x18\xe6\x01 \x01(\v2\x19.rookery.node.v1.ListBansH\x00R\blistBans\x126\n" +
+	"\blift_ban\x18\xe7\x01 \x01(\v2\x18.rookery.node.v1.LiftBanH\x00R\aliftBan\x12B\n" +
+	"\flist_invites\x18\xe8\x01 \x01(\v2\x1c.rookery.node.v1.ListInvitesH\x00R\vlistInvites\x12;\n" +
+	"\apreview\x18\xe9\x01 \x01(\v2\x1e.rookery.node.v1.PreviewInviteH\x00R\apreviewB\x06\n" +
+	"\x04body\"\xce\x01\n" +
 	"\vCreateGroup\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
 	"\amembers\x18\x02 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x18\n" +
 	"\achannel\x18\x03 \x01(\bR\achannel\x12\x1c\n" +
-	"\tencrypted\x18\x04 \x01(\bR\tencrypted\"\n" +
+	"\tencrypted\x18\x04 \x01(\bR\tencrypted\x12\x11\n" +
+	"\x03key\x18\xb4\x01 \x01(\tR\x03key\"7\n" +
+	"\x0fResolveGroupKey\x12\x10\n" +
+	"\x03was\x18\x01 \x01(\tR\x03was\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\")\n" +
+	"\bGetGroup\x12\x1d\n" +
 	"\n" +
-	"\bGetGroup\"\xf0\x02\n" +
+	"or_deleted\x18\x01 \x01(\bR\torDeleted\"\xcd\x03\n" +
 	"\vUpdateGroup\x12\x17\n" +
 	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12%\n" +
 	"\vdescription\x18\x02 \x01(\tH\x01R\vdescription\x88\x01\x01\x12\x17\n" +
@@ -7636,14 +8497,18 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\fwho_may_send\x18\x04 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoH\x03R\n" +
 	"whoMaySend\x88\x01\x01\x12H\n" +
 	"\vwho_may_add\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoH\x04R\twhoMayAdd\x88\x01\x01\x12!\n" +
-	"\tencrypted\x18\x06 \x01(\bH\x05R\tencrypted\x88\x01\x01B\a\n" +
+	"\tencrypted\x18\x06 \x01(\bH\x05R\tencrypted\x88\x01\x01\x12'\n" +
+	"\fpast_visible\x18\x96\x01 \x01(\bH\x06R\vpastVisible\x88\x01\x01\x12\x18\n" +
+	"\x04data\x18\xb4\x01 \x01(\tH\aR\x04data\x88\x01\x01B\a\n" +
 	"\x05_nameB\x0e\n" +
 	"\f_descriptionB\a\n" +
 	"\x05_iconB\x0f\n" +
 	"\r_who_may_sendB\x0e\n" +
 	"\f_who_may_addB\f\n" +
 	"\n" +
-	"_encrypted\"\r\n" +
+	"_encryptedB\x0f\n" +
+	"\r_past_visibleB\a\n" +
+	"\x05_data\"\r\n" +
 	"\vDeleteGroup\"9\n" +
 	"\vListMembers\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
@@ -7652,9 +8517,10 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12;\n" +
 	"\x04role\x18\x02 \x01(\x0e2\".rookery.store.v1.GroupMember.RoleH\x00R\x04role\x88\x01\x01\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\x04R\aaccountB\a\n" +
-	"\x05_role\"\"\n" +
+	"\x05_role\"4\n" +
 	"\fRemoveMember\x12\x12\n" +
-	"\x04user\x18\x01 \x01(\tR\x04user\"<\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x10\n" +
+	"\x03ban\x18\x02 \x01(\bR\x03ban\"<\n" +
 	"\fCreateInvite\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\"\n" +
@@ -7668,7 +8534,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"#\n" +
 	"\vGetReceipts\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\x04R\x05order\"\x0e\n" +
-	"\fNeedsAccount\"\xf8\x02\n" +
+	"\fNeedsAccount\"\xa6\x03\n" +
 	"\tGroupView\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12!\n" +
 	"\fmember_count\x18\x02 \x01(\rR\vmemberCount\x12\x14\n" +
@@ -7681,7 +8547,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06timers\x18\t \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x12\x1f\n" +
 	"\vadmin_count\x18\n" +
 	" \x01(\rR\n" +
-	"adminCount\"q\n" +
+	"adminCount\x12\x11\n" +
+	"\x03key\x18\xb4\x01 \x01(\tR\x03key\x12\x19\n" +
+	"\adeleted\x18\xb5\x01 \x01(\bR\adeleted\"q\n" +
 	"\fGroupMembers\x127\n" +
 	"\amembers\x18\x01 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x16\n" +
@@ -7744,7 +8612,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\acreated\x18\x03 \x01(\x04R\acreated\x12\x16\n" +
 	"\x06banned\x18\x04 \x01(\bR\x06banned\x12%\n" +
-	"\x0epush_unclaimed\x18\x05 \x01(\bR\rpushUnclaimed\"\x82\x02\n" +
+	"\x0epush_unclaimed\x18\x05 \x01(\bR\rpushUnclaimed\"\xb8\x02\n" +
 	"\vUserDetails\x126\n" +
 	"\asummary\x18\x01 \x01(\v2\x1c.rookery.node.v1.UserSummaryR\asummary\x12!\n" +
 	"\fhas_password\x18\x02 \x01(\bR\vhasPassword\x128\n" +
@@ -7752,7 +8620,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aentries\x18\x04 \x01(\rR\aentries\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06groups\x18\x06 \x01(\rR\x06groups\x12\x16\n" +
-	"\x06blocks\x18\a \x01(\rR\x06blocks\"\x8d\x01\n" +
+	"\x06blocks\x18\a \x01(\rR\x06blocks\x124\n" +
+	"\aprofile\x18\xb4\x01 \x01(\v2\x19.rookery.store.v1.ProfileR\aprofile\"\x8d\x01\n" +
 	"\rDeviceDetails\x12-\n" +
 	"\x03row\x18\x01 \x01(\v2\x1b.rookery.store.v1.DeviceRowR\x03row\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
@@ -7779,7 +8648,7 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
 var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Origin)(nil),            // 0: rookery.node.v1.Origin
 	(*Attach)(nil),            // 1: rookery.node.v1.Attach
@@ -7839,82 +8708,114 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*GroupIDs)(nil),          // 55: rookery.node.v1.GroupIDs
 	(*GroupRequest)(nil),      // 56: rookery.node.v1.GroupRequest
 	(*CreateGroup)(nil),       // 57: rookery.node.v1.CreateGroup
-	(*GetGroup)(nil),          // 58: rookery.node.v1.GetGroup
-	(*UpdateGroup)(nil),       // 59: rookery.node.v1.UpdateGroup
-	(*DeleteGroup)(nil),       // 60: rookery.node.v1.DeleteGroup
-	(*ListMembers)(nil),       // 61: rookery.node.v1.ListMembers
-	(*SetMember)(nil),         // 62: rookery.node.v1.SetMember
-	(*RemoveMember)(nil),      // 63: rookery.node.v1.RemoveMember
-	(*CreateInvite)(nil),      // 64: rookery.node.v1.CreateInvite
-	(*RevokeInvite)(nil),      // 65: rookery.node.v1.RevokeInvite
-	(*JoinGroup)(nil),         // 66: rookery.node.v1.JoinGroup
-	(*GroupHistory)(nil),      // 67: rookery.node.v1.GroupHistory
-	(*GetReceipts)(nil),       // 68: rookery.node.v1.GetReceipts
-	(*NeedsAccount)(nil),      // 69: rookery.node.v1.NeedsAccount
-	(*GroupView)(nil),         // 70: rookery.node.v1.GroupView
-	(*GroupMembers)(nil),      // 71: rookery.node.v1.GroupMembers
-	(*GroupReceipts)(nil),     // 72: rookery.node.v1.GroupReceipts
-	(*ReadChannel)(nil),       // 73: rookery.node.v1.ReadChannel
-	(*ChannelPage)(nil),       // 74: rookery.node.v1.ChannelPage
-	(*FollowChannel)(nil),     // 75: rookery.node.v1.FollowChannel
-	(*ChannelUpdate)(nil),     // 76: rookery.node.v1.ChannelUpdate
-	(*GetName)(nil),           // 77: rookery.node.v1.GetName
-	(*NameInfo)(nil),          // 78: rookery.node.v1.NameInfo
-	(*ReportName)(nil),        // 79: rookery.node.v1.ReportName
-	(*ListBlocks)(nil),        // 80: rookery.node.v1.ListBlocks
-	(*BlockList)(nil),         // 81: rookery.node.v1.BlockList
-	(*ManageUser)(nil),        // 82: rookery.node.v1.ManageUser
-	(*UserSummary)(nil),       // 83: rookery.node.v1.UserSummary
-	(*UserDetails)(nil),       // 84: rookery.node.v1.UserDetails
-	(*DeviceDetails)(nil),     // 85: rookery.node.v1.DeviceDetails
-	(*ListUsers)(nil),         // 86: rookery.node.v1.ListUsers
-	(*UserList)(nil),          // 87: rookery.node.v1.UserList
-	(*NameIndex)(nil),         // 88: rookery.node.v1.NameIndex
-	(*FileRequest)(nil),       // 89: rookery.node.v1.FileRequest
-	(*UploadsRequest)(nil),    // 90: rookery.node.v1.UploadsRequest
-	(*UsesMedia)(nil),         // 91: rookery.node.v1.UsesMedia
-	(*SetContact)(nil),        // 92: rookery.node.v1.SetContact
-	(*ListContacts)(nil),      // 93: rookery.node.v1.ListContacts
-	(*ChargeLookup)(nil),      // 94: rookery.node.v1.ChargeLookup
-	(*FindStrangers)(nil),     // 95: rookery.node.v1.FindStrangers
-	(*PostStatus)(nil),        // 96: rookery.node.v1.PostStatus
-	(*ReadStatuses)(nil),      // 97: rookery.node.v1.ReadStatuses
-	(*ViewStatus)(nil),        // 98: rookery.node.v1.ViewStatus
-	(*ManageStatus)(nil),      // 99: rookery.node.v1.ManageStatus
-	(*SetPushTarget)(nil),     // 100: rookery.node.v1.SetPushTarget
-	(*DropPushTarget)(nil),    // 101: rookery.node.v1.DropPushTarget
-	(*GetPush)(nil),           // 102: rookery.node.v1.GetPush
-	(*ListConversations)(nil), // 103: rookery.node.v1.ListConversations
-	(*SetMute)(nil),           // 104: rookery.node.v1.SetMute
-	(*PutKeys)(nil),           // 105: rookery.node.v1.PutKeys
-	(*GetKeys)(nil),           // 106: rookery.node.v1.GetKeys
-	(*ClaimPush)(nil),         // 107: rookery.node.v1.ClaimPush
-	(*NotePushHost)(nil),      // 108: rookery.node.v1.NotePushHost
-	(*Dismiss)(nil),           // 109: rookery.node.v1.Dismiss
-	(*FailedJobs)(nil),        // 110: rookery.node.v1.FailedJobs
-	(*GetVault)(nil),          // 111: rookery.node.v1.GetVault
-	(*PutVault)(nil),          // 112: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),       // 113: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),        // 114: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),        // 115: rookery.node.v1.HasAccount
-	(v1.Profile_Privacy)(0),   // 116: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 117: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 118: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 119: rookery.node.v1.UploadsView
-	(*ContactList)(nil),       // 120: rookery.node.v1.ContactList
-	(*StatusList)(nil),        // 121: rookery.node.v1.StatusList
-	(*PushView)(nil),          // 122: rookery.node.v1.PushView
-	(*ConversationList)(nil),  // 123: rookery.node.v1.ConversationList
-	(*FailedJobList)(nil),     // 124: rookery.node.v1.FailedJobList
-	(*Keys)(nil),              // 125: rookery.node.v1.Keys
-	(*Vault)(nil),             // 126: rookery.node.v1.Vault
-	(*v1.DeviceRow)(nil),      // 127: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 128: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 129: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 130: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 131: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 132: rookery.store.v1.GroupMember.Role
-	(*v1.GroupTimer)(nil),     // 133: rookery.store.v1.GroupTimer
+	(*ResolveGroupKey)(nil),   // 58: rookery.node.v1.ResolveGroupKey
+	(*GetGroup)(nil),          // 59: rookery.node.v1.GetGroup
+	(*UpdateGroup)(nil),       // 60: rookery.node.v1.UpdateGroup
+	(*DeleteGroup)(nil),       // 61: rookery.node.v1.DeleteGroup
+	(*ListMembers)(nil),       // 62: rookery.node.v1.ListMembers
+	(*SetMember)(nil),         // 63: rookery.node.v1.SetMember
+	(*RemoveMember)(nil),      // 64: rookery.node.v1.RemoveMember
+	(*CreateInvite)(nil),      // 65: rookery.node.v1.CreateInvite
+	(*RevokeInvite)(nil),      // 66: rookery.node.v1.RevokeInvite
+	(*JoinGroup)(nil),         // 67: rookery.node.v1.JoinGroup
+	(*GroupHistory)(nil),      // 68: rookery.node.v1.GroupHistory
+	(*GetReceipts)(nil),       // 69: rookery.node.v1.GetReceipts
+	(*NeedsAccount)(nil),      // 70: rookery.node.v1.NeedsAccount
+	(*GroupView)(nil),         // 71: rookery.node.v1.GroupView
+	(*GroupMembers)(nil),      // 72: rookery.node.v1.GroupMembers
+	(*GroupReceipts)(nil),     // 73: rookery.node.v1.GroupReceipts
+	(*ReadChannel)(nil),       // 74: rookery.node.v1.ReadChannel
+	(*ChannelPage)(nil),       // 75: rookery.node.v1.ChannelPage
+	(*FollowChannel)(nil),     // 76: rookery.node.v1.FollowChannel
+	(*ChannelUpdate)(nil),     // 77: rookery.node.v1.ChannelUpdate
+	(*GetName)(nil),           // 78: rookery.node.v1.GetName
+	(*NameInfo)(nil),          // 79: rookery.node.v1.NameInfo
+	(*ReportName)(nil),        // 80: rookery.node.v1.ReportName
+	(*ListBlocks)(nil),        // 81: rookery.node.v1.ListBlocks
+	(*BlockList)(nil),         // 82: rookery.node.v1.BlockList
+	(*ManageUser)(nil),        // 83: rookery.node.v1.ManageUser
+	(*UserSummary)(nil),       // 84: rookery.node.v1.UserSummary
+	(*UserDetails)(nil),       // 85: rookery.node.v1.UserDetails
+	(*DeviceDetails)(nil),     // 86: rookery.node.v1.DeviceDetails
+	(*ListUsers)(nil),         // 87: rookery.node.v1.ListUsers
+	(*UserList)(nil),          // 88: rookery.node.v1.UserList
+	(*NameIndex)(nil),         // 89: rookery.node.v1.NameIndex
+	(*v1.Rewrite)(nil),        // 90: rookery.store.v1.Rewrite
+	(*FileRequest)(nil),       // 91: rookery.node.v1.FileRequest
+	(*UploadsRequest)(nil),    // 92: rookery.node.v1.UploadsRequest
+	(*UsesMedia)(nil),         // 93: rookery.node.v1.UsesMedia
+	(*SetContact)(nil),        // 94: rookery.node.v1.SetContact
+	(*ListContacts)(nil),      // 95: rookery.node.v1.ListContacts
+	(*ChargeLookup)(nil),      // 96: rookery.node.v1.ChargeLookup
+	(*FindStrangers)(nil),     // 97: rookery.node.v1.FindStrangers
+	(*PostStatus)(nil),        // 98: rookery.node.v1.PostStatus
+	(*ReadStatuses)(nil),      // 99: rookery.node.v1.ReadStatuses
+	(*ViewStatus)(nil),        // 100: rookery.node.v1.ViewStatus
+	(*ManageStatus)(nil),      // 101: rookery.node.v1.ManageStatus
+	(*SetPushTarget)(nil),     // 102: rookery.node.v1.SetPushTarget
+	(*DropPushTarget)(nil),    // 103: rookery.node.v1.DropPushTarget
+	(*GetPush)(nil),           // 104: rookery.node.v1.GetPush
+	(*ListConversations)(nil), // 105: rookery.node.v1.ListConversations
+	(*SetMute)(nil),           // 106: rookery.node.v1.SetMute
+	(*PutKeys)(nil),           // 107: rookery.node.v1.PutKeys
+	(*GetKeys)(nil),           // 108: rookery.node.v1.GetKeys
+	(*ClaimPush)(nil),         // 109: rookery.node.v1.ClaimPush
+	(*NotePushHost)(nil),      // 110: rookery.node.v1.NotePushHost
+	(*Dismiss)(nil),           // 111: rookery.node.v1.Dismiss
+	(*GetRelation)(nil),       // 112: rookery.node.v1.GetRelation
+	(*CountStranger)(nil),     // 113: rookery.node.v1.CountStranger
+	(*ReadHistory)(nil),       // 114: rookery.node.v1.ReadHistory
+	(*ClearHistory)(nil),      // 115: rookery.node.v1.ClearHistory
+	(*AwaitCopies)(nil),       // 116: rookery.node.v1.AwaitCopies
+	(*ReadLatest)(nil),        // 117: rookery.node.v1.ReadLatest
+	(*GetTimers)(nil),         // 118: rookery.node.v1.GetTimers
+	(*FindMessage)(nil),       // 119: rookery.node.v1.FindMessage
+	(*RemoveMessage)(nil),     // 120: rookery.node.v1.RemoveMessage
+	(*CheckHolds)(nil),        // 121: rookery.node.v1.CheckHolds
+	(*DropEvents)(nil),        // 122: rookery.node.v1.DropEvents
+	(*FailedJobs)(nil),        // 123: rookery.node.v1.FailedJobs
+	(*JournalRequest)(nil),    // 124: rookery.node.v1.JournalRequest
+	(*GetVault)(nil),          // 125: rookery.node.v1.GetVault
+	(*PutVault)(nil),          // 126: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),       // 127: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),        // 128: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),        // 129: rookery.node.v1.HasAccount
+	(*v1.MediaStep)(nil),      // 130: rookery.store.v1.MediaStep
+	(*ListChats)(nil),         // 131: rookery.node.v1.ListChats
+	(*ExportRows)(nil),        // 132: rookery.node.v1.ExportRows
+	(v1.Profile_Privacy)(0),   // 133: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 134: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 135: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 136: rookery.node.v1.UploadsView
+	(*ContactList)(nil),       // 137: rookery.node.v1.ContactList
+	(*StatusList)(nil),        // 138: rookery.node.v1.StatusList
+	(*PushView)(nil),          // 139: rookery.node.v1.PushView
+	(*ConversationList)(nil),  // 140: rookery.node.v1.ConversationList
+	(*HistoryPage)(nil),       // 141: rookery.node.v1.HistoryPage
+	(*v1.TimersRow)(nil),      // 142: rookery.store.v1.TimersRow
+	(*FailedJobList)(nil),     // 143: rookery.node.v1.FailedJobList
+	(*FoundMessage)(nil),      // 144: rookery.node.v1.FoundMessage
+	(*Keys)(nil),              // 145: rookery.node.v1.Keys
+	(*Vault)(nil),             // 146: rookery.node.v1.Vault
+	(*v1.GroupKeyRow)(nil),    // 147: rookery.store.v1.GroupKeyRow
+	(*JournalPage)(nil),       // 148: rookery.node.v1.JournalPage
+	(*BanList)(nil),           // 149: rookery.node.v1.BanList
+	(*InviteList)(nil),        // 150: rookery.node.v1.InviteList
+	(*InvitePreview)(nil),     // 151: rookery.node.v1.InvitePreview
+	(*Relation)(nil),          // 152: rookery.node.v1.Relation
+	(*ChatList)(nil),          // 153: rookery.node.v1.ChatList
+	(*ExportedRows)(nil),      // 154: rookery.node.v1.ExportedRows
+	(*v1.DeviceRow)(nil),      // 155: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 156: rookery.store.v1.Profile
+	(*ListBans)(nil),          // 157: rookery.node.v1.ListBans
+	(*LiftBan)(nil),           // 158: rookery.node.v1.LiftBan
+	(*ListInvites)(nil),       // 159: rookery.node.v1.ListInvites
+	(*PreviewInvite)(nil),     // 160: rookery.node.v1.PreviewInvite
+	(*v1.GroupSettings)(nil),  // 161: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 162: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 163: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 164: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),     // 165: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -7924,144 +8825,184 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 4: rookery.node.v1.Read.origin:type_name -> rookery.node.v1.Origin
 	0,   // 5: rookery.node.v1.Send.origin:type_name -> rookery.node.v1.Origin
 	7,   // 6: rookery.node.v1.Send.payloads:type_name -> rookery.node.v1.TargetPayload
-	0,   // 7: rookery.node.v1.Typing.origin:type_name -> rookery.node.v1.Origin
-	0,   // 8: rookery.node.v1.Signal.origin:type_name -> rookery.node.v1.Origin
-	0,   // 9: rookery.node.v1.Watch.origin:type_name -> rookery.node.v1.Origin
-	0,   // 10: rookery.node.v1.Unwatch.origin:type_name -> rookery.node.v1.Origin
-	0,   // 11: rookery.node.v1.DevicesSeen.origin:type_name -> rookery.node.v1.Origin
-	14,  // 12: rookery.node.v1.Ask.register:type_name -> rookery.node.v1.Register
-	15,  // 13: rookery.node.v1.Ask.get_credentials:type_name -> rookery.node.v1.GetCredentials
-	16,  // 14: rookery.node.v1.Ask.link_device:type_name -> rookery.node.v1.LinkDevice
-	19,  // 15: rookery.node.v1.Ask.get_devices:type_name -> rookery.node.v1.GetDevices
-	20,  // 16: rookery.node.v1.Ask.unlink_device:type_name -> rookery.node.v1.UnlinkDevice
-	21,  // 17: rookery.node.v1.Ask.get_profile:type_name -> rookery.node.v1.GetProfile
-	22,  // 18: rookery.node.v1.Ask.patch_profile:type_name -> rookery.node.v1.PatchProfile
-	23,  // 19: rookery.node.v1.Ask.set_password:type_name -> rookery.node.v1.SetPassword
-	24,  // 20: rookery.node.v1.Ask.delete_account:type_name -> rookery.node.v1.DeleteAccount
-	25,  // 21: rookery.node.v1.Ask.set_block:type_name -> rookery.node.v1.SetBlock
-	6,   // 22: rookery.node.v1.Ask.send:type_name -> rookery.node.v1.Send
-	26,  // 23: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
-	28,  // 24: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
-	52,  // 25: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
-	54,  // 26: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
-	56,  // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
-	17,  // 28: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
-	18,  // 29: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
-	77,  // 30: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
-	79,  // 31: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
-	80,  // 32: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
-	82,  // 33: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
-	86,  // 34: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
-	88,  // 35: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
-	5,   // 36: rookery.node.v1.Ask.read:type_name -> rookery.node.v1.Read
-	89,  // 37: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
-	90,  // 38: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
-	91,  // 39: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
-	92,  // 40: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
-	93,  // 41: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
-	94,  // 42: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
-	95,  // 43: rookery.node.v1.Ask.find_strangers:type_name -> rookery.node.v1.FindStrangers
-	96,  // 44: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
-	97,  // 45: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
-	98,  // 46: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
-	99,  // 47: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
-	100, // 48: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
-	101, // 49: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
-	102, // 50: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
-	103, // 51: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
-	104, // 52: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
-	105, // 53: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
-	106, // 54: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
-	107, // 55: rookery.node.v1.Ask.claim_push:type_name -> rookery.node.v1.ClaimPush
-	108, // 56: rookery.node.v1.Ask.note_push_host:type_name -> rookery.node.v1.NotePushHost
-	109, // 57: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
-	110, // 58: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
-	111, // 59: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	112, // 60: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	113, // 61: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	114, // 62: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	115, // 63: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
-	116, // 64: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 65: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 66: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 67: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	117, // 68: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 69: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 70: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 71: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	117, // 72: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	36,  // 73: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 74: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 75: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 76: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 77: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 78: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 79: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 80: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 81: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 82: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 83: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 84: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 85: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 86: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 87: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 88: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 89: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	70,  // 90: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	71,  // 91: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	72,  // 92: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	69,  // 93: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	78,  // 94: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	81,  // 95: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	84,  // 96: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	87,  // 97: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	88,  // 98: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	118, // 99: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	119, // 100: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	120, // 101: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	121, // 102: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	122, // 103: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	123, // 104: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	124, // 105: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
-	125, // 106: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	126, // 107: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	127, // 108: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	128, // 109: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 110: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	58,  // 111: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	59,  // 112: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	60,  // 113: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	61,  // 114: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	62,  // 115: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	63,  // 116: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	64,  // 117: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	65,  // 118: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	66,  // 119: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	67,  // 120: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	68,  // 121: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	129, // 122: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	130, // 123: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	131, // 124: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	131, // 125: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	132, // 126: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	129, // 127: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	132, // 128: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	133, // 129: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
-	130, // 130: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 131: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 132: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	117, // 133: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	117, // 134: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 135: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	83,  // 136: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	85,  // 137: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	127, // 138: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	83,  // 139: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	140, // [140:140] is the sub-list for method output_type
-	140, // [140:140] is the sub-list for method input_type
-	140, // [140:140] is the sub-list for extension type_name
-	140, // [140:140] is the sub-list for extension extendee
-	0,   // [0:140] is the sub-list for field type_name
+	90,  // 7: rookery.node.v1.Send.rewrite:type_name -> rookery.store.v1.Rewrite
+	0,   // 8: rookery.node.v1.Typing.origin:type_name -> rookery.node.v1.Origin
+	0,   // 9: rookery.node.v1.Signal.origin:type_name -> rookery.node.v1.Origin
+	0,   // 10: rookery.node.v1.Watch.origin:type_name -> rookery.node.v1.Origin
+	0,   // 11: rookery.node.v1.Unwatch.origin:type_name -> rookery.node.v1.Origin
+	0,   // 12: rookery.node.v1.DevicesSeen.origin:type_name -> rookery.node.v1.Origin
+	14,  // 13: rookery.node.v1.Ask.register:type_name -> rookery.node.v1.Register
+	15,  // 14: rookery.node.v1.Ask.get_credentials:type_name -> rookery.node.v1.GetCredentials
+	16,  // 15: rookery.node.v1.Ask.link_device:type_name -> rookery.node.v1.LinkDevice
+	19,  // 16: rookery.node.v1.Ask.get_devices:type_name -> rookery.node.v1.GetDevices
+	20,  // 17: rookery.node.v1.Ask.unlink_device:type_name -> rookery.node.v1.UnlinkDevice
+	21,  // 18: rookery.node.v1.Ask.get_profile:type_name -> rookery.node.v1.GetProfile
+	22,  // 19: rookery.node.v1.Ask.patch_profile:type_name -> rookery.node.v1.PatchProfile
+	23,  // 20: rookery.node.v1.Ask.set_password:type_name -> rookery.node.v1.SetPassword
+	24,  // 21: rookery.node.v1.Ask.delete_account:type_name -> rookery.node.v1.DeleteAccount
+	25,  // 22: rookery.node.v1.Ask.set_block:type_name -> rookery.node.v1.SetBlock
+	6,   // 23: rookery.node.v1.Ask.send:type_name -> rookery.node.v1.Send
+	26,  // 24: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
+	28,  // 25: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
+	52,  // 26: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
+	54,  // 27: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
+	56,  // 28: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
+	17,  // 29: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
+	18,  // 30: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
+	78,  // 31: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
+	80,  // 32: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
+	81,  // 33: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
+	83,  // 34: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
+	87,  // 35: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
+	89,  // 36: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
+	5,   // 37: rookery.node.v1.Ask.read:type_name -> rookery.node.v1.Read
+	91,  // 38: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
+	92,  // 39: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
+	93,  // 40: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
+	94,  // 41: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
+	95,  // 42: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
+	96,  // 43: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
+	97,  // 44: rookery.node.v1.Ask.find_strangers:type_name -> rookery.node.v1.FindStrangers
+	98,  // 45: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
+	99,  // 46: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
+	100, // 47: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
+	101, // 48: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
+	102, // 49: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
+	103, // 50: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
+	104, // 51: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
+	105, // 52: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
+	106, // 53: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
+	107, // 54: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
+	108, // 55: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
+	109, // 56: rookery.node.v1.Ask.claim_push:type_name -> rookery.node.v1.ClaimPush
+	110, // 57: rookery.node.v1.Ask.note_push_host:type_name -> rookery.node.v1.NotePushHost
+	111, // 58: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
+	112, // 59: rookery.node.v1.Ask.get_relation:type_name -> rookery.node.v1.GetRelation
+	113, // 60: rookery.node.v1.Ask.count_stranger:type_name -> rookery.node.v1.CountStranger
+	114, // 61: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
+	115, // 62: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
+	116, // 63: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
+	117, // 64: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
+	118, // 65: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
+	119, // 66: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
+	120, // 67: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	121, // 68: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
+	122, // 69: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
+	123, // 70: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
+	124, // 71: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
+	125, // 72: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	126, // 73: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	127, // 74: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	128, // 75: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	129, // 76: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	58,  // 77: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
+	130, // 78: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
+	131, // 79: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
+	132, // 80: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
+	133, // 81: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	133, // 82: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 83: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 84: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 85: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	134, // 86: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 87: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 88: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 89: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	134, // 90: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	90,  // 91: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
+	36,  // 92: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 93: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 94: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 95: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 96: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 97: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 98: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 99: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 100: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 101: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 102: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 103: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 104: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 105: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 106: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 107: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 108: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	71,  // 109: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	72,  // 110: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	73,  // 111: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	70,  // 112: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	79,  // 113: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	82,  // 114: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	85,  // 115: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	88,  // 116: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	89,  // 117: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	135, // 118: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	136, // 119: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	137, // 120: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	138, // 121: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	139, // 122: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	140, // 123: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	141, // 124: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
+	142, // 125: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
+	143, // 126: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
+	144, // 127: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
+	145, // 128: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	146, // 129: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	147, // 130: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
+	148, // 131: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
+	149, // 132: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
+	150, // 133: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
+	151, // 134: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
+	152, // 135: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
+	153, // 136: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
+	154, // 137: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
+	155, // 138: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	156, // 139: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 140: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	59,  // 141: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	60,  // 142: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	61,  // 143: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	62,  // 144: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	63,  // 145: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	64,  // 146: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	65,  // 147: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	66,  // 148: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	67,  // 149: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	68,  // 150: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	69,  // 151: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	119, // 152: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
+	120, // 153: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	114, // 154: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
+	117, // 155: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
+	115, // 156: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
+	157, // 157: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
+	158, // 158: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
+	159, // 159: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
+	160, // 160: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
+	161, // 161: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	162, // 162: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	163, // 163: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	163, // 164: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	164, // 165: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	161, // 166: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	164, // 167: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	165, // 168: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	162, // 169: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 170: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 171: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	134, // 172: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	134, // 173: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 174: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	84,  // 175: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	86,  // 176: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	156, // 177: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
+	155, // 178: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	84,  // 179: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	180, // [180:180] is the sub-list for method output_type
+	180, // [180:180] is the sub-list for method input_type
+	180, // [180:180] is the sub-list for extension type_name
+	180, // [180:180] is the sub-list for extension extendee
+	0,   // [0:180] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -8069,12 +9010,18 @@ func file_rookery_node_v1_node_proto_init() {
 	if File_rookery_node_v1_node_proto != nil {
 		return
 	}
+	file_rookery_node_v1_bans_proto_init()
 	file_rookery_node_v1_contacts_proto_init()
 	file_rookery_node_v1_conversations_proto_init()
+	file_rookery_node_v1_history_proto_init()
 	file_rookery_node_v1_jobs_proto_init()
+	file_rookery_node_v1_journal_proto_init()
 	file_rookery_node_v1_keys_proto_init()
 	file_rookery_node_v1_media_proto_init()
 	file_rookery_node_v1_push_proto_init()
+	file_rookery_node_v1_removal_proto_init()
+	file_rookery_node_v1_rules_proto_init()
+	file_rookery_node_v1_search_proto_init()
 	file_rookery_node_v1_vault_proto_init()
 	file_rookery_node_v1_node_proto_msgTypes[6].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[13].OneofWrappers = []any{
@@ -8124,12 +9071,28 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_ClaimPush)(nil),
 		(*Ask_NotePushHost)(nil),
 		(*Ask_Dismiss)(nil),
+		(*Ask_GetRelation)(nil),
+		(*Ask_CountStranger)(nil),
+		(*Ask_ReadHistory)(nil),
+		(*Ask_ClearHistory)(nil),
+		(*Ask_AwaitCopies)(nil),
+		(*Ask_ReadLatest)(nil),
+		(*Ask_GetTimers)(nil),
+		(*Ask_FindMessage)(nil),
+		(*Ask_RemoveMessage)(nil),
+		(*Ask_CheckHolds)(nil),
+		(*Ask_DropEvents)(nil),
 		(*Ask_FailedJobs)(nil),
+		(*Ask_Journal)(nil),
 		(*Ask_GetVault)(nil),
 		(*Ask_PutVault)(nil),
 		(*Ask_DeleteVault)(nil),
 		(*Ask_VaultLists)(nil),
 		(*Ask_HasAccount)(nil),
+		(*Ask_ResolveGroupKey)(nil),
+		(*Ask_HoldsMedia)(nil),
+		(*Ask_ListChats)(nil),
+		(*Ask_ExportRows)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[32].OneofWrappers = []any{
@@ -8163,9 +9126,20 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_Statuses)(nil),
 		(*Answer_Push)(nil),
 		(*Answer_Conversations)(nil),
+		(*Answer_HistoryPage)(nil),
+		(*Answer_Timers)(nil),
 		(*Answer_FailedJobs)(nil),
+		(*Answer_FoundMessage)(nil),
 		(*Answer_Keys)(nil),
 		(*Answer_Vault)(nil),
+		(*Answer_GroupKey)(nil),
+		(*Answer_Journal)(nil),
+		(*Answer_Bans)(nil),
+		(*Answer_Invites)(nil),
+		(*Answer_Preview)(nil),
+		(*Answer_Relation)(nil),
+		(*Answer_Chats)(nil),
+		(*Answer_Exported)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[56].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),
@@ -8180,10 +9154,19 @@ func file_rookery_node_v1_node_proto_init() {
 		(*GroupRequest_Join)(nil),
 		(*GroupRequest_History)(nil),
 		(*GroupRequest_Receipts)(nil),
+		(*GroupRequest_FindMessage)(nil),
+		(*GroupRequest_RemoveMessage)(nil),
+		(*GroupRequest_ReadHistory)(nil),
+		(*GroupRequest_ReadLatest)(nil),
+		(*GroupRequest_ClearHistory)(nil),
+		(*GroupRequest_ListBans)(nil),
+		(*GroupRequest_LiftBan)(nil),
+		(*GroupRequest_ListInvites)(nil),
+		(*GroupRequest_Preview)(nil),
 	}
-	file_rookery_node_v1_node_proto_msgTypes[59].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[62].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[82].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[60].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[63].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[83].OneofWrappers = []any{
 		(*ManageUser_Inspect)(nil),
 		(*ManageUser_Password)(nil),
 		(*ManageUser_Unlink)(nil),
@@ -8196,7 +9179,7 @@ func file_rookery_node_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   89,
+			NumMessages:   90,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

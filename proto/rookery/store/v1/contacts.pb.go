@@ -27,7 +27,11 @@ const (
 type ContactRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// generation of the contact's account. Later owners of the name are not contacts.
-	Generation    uint32 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	Generation uint32 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	// uncounted, from feature level Recovery on, is set until the id has counted as a lookup.
+	Uncounted bool `protobuf:"varint,2,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
+	// by_backend, from that level on too, is set if the server API added the contact.
+	ByBackend     bool `protobuf:"varint,3,opt,name=by_backend,json=byBackend,proto3" json:"by_backend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -67,6 +71,20 @@ func (x *ContactRow) GetGeneration() uint32 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *ContactRow) GetUncounted() bool {
+	if x != nil {
+		return x.Uncounted
+	}
+	return false
+}
+
+func (x *ContactRow) GetByBackend() bool {
+	if x != nil {
+		return x.ByBackend
+	}
+	return false
 }
 
 // Contact is one owner of a user name.
@@ -326,16 +344,72 @@ func (x *StatusViewersRow) GetViewers() []*Contact {
 	return nil
 }
 
+// StrangersRow, from feature level Recovery on, has the strangers that a user approached on one day.
+type StrangersRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Day           uint64                 `protobuf:"varint,1,opt,name=day,proto3" json:"day,omitempty"`
+	Digests       []uint64               `protobuf:"fixed64,2,rep,packed,name=digests,proto3" json:"digests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StrangersRow) Reset() {
+	*x = StrangersRow{}
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StrangersRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StrangersRow) ProtoMessage() {}
+
+func (x *StrangersRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_contacts_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StrangersRow.ProtoReflect.Descriptor instead.
+func (*StrangersRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_contacts_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *StrangersRow) GetDay() uint64 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *StrangersRow) GetDigests() []uint64 {
+	if x != nil {
+		return x.Digests
+	}
+	return nil
+}
+
 var File_rookery_store_v1_contacts_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_contacts_proto_rawDesc = "" +
 	"\n" +
-	"\x1frookery/store/v1/contacts.proto\x12\x10rookery.store.v1\",\n" +
+	"\x1frookery/store/v1/contacts.proto\x12\x10rookery.store.v1\"i\n" +
 	"\n" +
 	"ContactRow\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\rR\n" +
-	"generation\"=\n" +
+	"generation\x12\x1c\n" +
+	"\tuncounted\x18\x02 \x01(\bR\tuncounted\x12\x1d\n" +
+	"\n" +
+	"by_backend\x18\x03 \x01(\bR\tbyBackend\"=\n" +
 	"\aContact\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x1e\n" +
 	"\n" +
@@ -351,7 +425,10 @@ const file_rookery_store_v1_contacts_proto_rawDesc = "" +
 	"\x10StatusPayloadRow\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\"G\n" +
 	"\x10StatusViewersRow\x123\n" +
-	"\aviewers\x18\x01 \x03(\v2\x19.rookery.store.v1.ContactR\aviewersB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\aviewers\x18\x01 \x03(\v2\x19.rookery.store.v1.ContactR\aviewers\":\n" +
+	"\fStrangersRow\x12\x10\n" +
+	"\x03day\x18\x01 \x01(\x04R\x03day\x12\x18\n" +
+	"\adigests\x18\x02 \x03(\x06R\adigestsB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_contacts_proto_rawDescOnce sync.Once
@@ -365,7 +442,7 @@ func file_rookery_store_v1_contacts_proto_rawDescGZIP() []byte {
 	return file_rookery_store_v1_contacts_proto_rawDescData
 }
 
-var file_rookery_store_v1_contacts_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_rookery_store_v1_contacts_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_rookery_store_v1_contacts_proto_goTypes = []any{
 	(*ContactRow)(nil),       // 0: rookery.store.v1.ContactRow
 	(*Contact)(nil),          // 1: rookery.store.v1.Contact
@@ -373,6 +450,7 @@ var file_rookery_store_v1_contacts_proto_goTypes = []any{
 	(*StatusRow)(nil),        // 3: rookery.store.v1.StatusRow
 	(*StatusPayloadRow)(nil), // 4: rookery.store.v1.StatusPayloadRow
 	(*StatusViewersRow)(nil), // 5: rookery.store.v1.StatusViewersRow
+	(*StrangersRow)(nil),     // 6: rookery.store.v1.StrangersRow
 }
 var file_rookery_store_v1_contacts_proto_depIdxs = []int32{
 	1, // 0: rookery.store.v1.StatusRow.only:type_name -> rookery.store.v1.Contact
@@ -395,7 +473,7 @@ func file_rookery_store_v1_contacts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_contacts_proto_rawDesc), len(file_rookery_store_v1_contacts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -230,7 +230,9 @@ type WebhookEvent struct {
 	Device  *DeviceRow  `protobuf:"bytes,6,opt,name=device,proto3" json:"device,omitempty"`
 	Change  *GroupEvent `protobuf:"bytes,7,opt,name=change,proto3" json:"change,omitempty"`
 	// name is the display name of a new user.
-	Name          string `protobuf:"bytes,8,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,8,opt,name=name,proto3" json:"name,omitempty"`
+	// From feature level Recovery on.
+	Report        *JournalRecord `protobuf:"bytes,19,opt,name=report,proto3" json:"report,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,11 +323,18 @@ func (x *WebhookEvent) GetName() string {
 	return ""
 }
 
+func (x *WebhookEvent) GetReport() *JournalRecord {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
 var File_rookery_store_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/store.proto\"\xe3\x01\n" +
+	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1erookery/store/v1/journal.proto\x1a\x1crookery/store/v1/store.proto\"\xe3\x01\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12 \n" +
@@ -341,7 +350,7 @@ const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\adeleted\x18\x01 \x01(\x04R\adeleted\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x12\n" +
 	"\x04jobs\x18\x03 \x01(\x04R\x04jobs\x12\x12\n" +
-	"\x04size\x18\x04 \x01(\x04R\x04size\"\xb7\x02\n" +
+	"\x04size\x18\x04 \x01(\x04R\x04size\"\xf0\x02\n" +
 	"\fWebhookEvent\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\rR\x04type\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x123\n" +
@@ -350,7 +359,8 @@ const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\areceipt\x18\x05 \x01(\v2\x1b.rookery.store.v1.WatermarkR\areceipt\x123\n" +
 	"\x06device\x18\x06 \x01(\v2\x1b.rookery.store.v1.DeviceRowR\x06device\x124\n" +
 	"\x06change\x18\a \x01(\v2\x1c.rookery.store.v1.GroupEventR\x06change\x12\x12\n" +
-	"\x04name\x18\b \x01(\tR\x04nameB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\x04name\x18\b \x01(\tR\x04name\x127\n" +
+	"\x06report\x18\x13 \x01(\v2\x1f.rookery.store.v1.JournalRecordR\x06reportB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_jobs_proto_rawDescOnce sync.Once
@@ -366,24 +376,26 @@ func file_rookery_store_v1_jobs_proto_rawDescGZIP() []byte {
 
 var file_rookery_store_v1_jobs_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_rookery_store_v1_jobs_proto_goTypes = []any{
-	(*Job)(nil),          // 0: rookery.store.v1.Job
-	(*JobQueueRow)(nil),  // 1: rookery.store.v1.JobQueueRow
-	(*WebhookEvent)(nil), // 2: rookery.store.v1.WebhookEvent
-	(*Message)(nil),      // 3: rookery.store.v1.Message
-	(*Watermark)(nil),    // 4: rookery.store.v1.Watermark
-	(*DeviceRow)(nil),    // 5: rookery.store.v1.DeviceRow
-	(*GroupEvent)(nil),   // 6: rookery.store.v1.GroupEvent
+	(*Job)(nil),           // 0: rookery.store.v1.Job
+	(*JobQueueRow)(nil),   // 1: rookery.store.v1.JobQueueRow
+	(*WebhookEvent)(nil),  // 2: rookery.store.v1.WebhookEvent
+	(*Message)(nil),       // 3: rookery.store.v1.Message
+	(*Watermark)(nil),     // 4: rookery.store.v1.Watermark
+	(*DeviceRow)(nil),     // 5: rookery.store.v1.DeviceRow
+	(*GroupEvent)(nil),    // 6: rookery.store.v1.GroupEvent
+	(*JournalRecord)(nil), // 7: rookery.store.v1.JournalRecord
 }
 var file_rookery_store_v1_jobs_proto_depIdxs = []int32{
 	3, // 0: rookery.store.v1.WebhookEvent.message:type_name -> rookery.store.v1.Message
 	4, // 1: rookery.store.v1.WebhookEvent.receipt:type_name -> rookery.store.v1.Watermark
 	5, // 2: rookery.store.v1.WebhookEvent.device:type_name -> rookery.store.v1.DeviceRow
 	6, // 3: rookery.store.v1.WebhookEvent.change:type_name -> rookery.store.v1.GroupEvent
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	7, // 4: rookery.store.v1.WebhookEvent.report:type_name -> rookery.store.v1.JournalRecord
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_jobs_proto_init() }
@@ -391,6 +403,7 @@ func file_rookery_store_v1_jobs_proto_init() {
 	if File_rookery_store_v1_jobs_proto != nil {
 		return
 	}
+	file_rookery_store_v1_journal_proto_init()
 	file_rookery_store_v1_store_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -111,7 +111,17 @@ type MediaRow struct {
 	// holders are the users and groups that have made this id their picture.
 	Holders []string `protobuf:"bytes,9,rep,name=holders,proto3" json:"holders,omitempty"`
 	// vaults, from feature level Recovery on, counts the id's VaultHoldRows.
-	Vaults        uint32 `protobuf:"varint,10,opt,name=vaults,proto3" json:"vaults,omitempty"`
+	Vaults uint32 `protobuf:"varint,10,opt,name=vaults,proto3" json:"vaults,omitempty"`
+	// From feature level Recovery on.
+	// The id's MessageHold rows have numbers from first_message up to, but without, next_message.
+	FirstMessage uint64 `protobuf:"varint,11,opt,name=first_message,json=firstMessage,proto3" json:"first_message,omitempty"`
+	NextMessage  uint64 `protobuf:"varint,12,opt,name=next_message,json=nextMessage,proto3" json:"next_message,omitempty"`
+	// review, Unix milliseconds, is when the sweep next asks about those messages.
+	Review uint64 `protobuf:"varint,13,opt,name=review,proto3" json:"review,omitempty"`
+	// ended, Unix milliseconds, is set once clients cannot use the id. The row stays at least until expires.
+	Ended uint64 `protobuf:"varint,14,opt,name=ended,proto3" json:"ended,omitempty"`
+	// listed is set once the owner's uploads have been sent an UploadChange.
+	Listed        bool `protobuf:"varint,15,opt,name=listed,proto3" json:"listed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -214,6 +224,41 @@ func (x *MediaRow) GetVaults() uint32 {
 		return x.Vaults
 	}
 	return 0
+}
+
+func (x *MediaRow) GetFirstMessage() uint64 {
+	if x != nil {
+		return x.FirstMessage
+	}
+	return 0
+}
+
+func (x *MediaRow) GetNextMessage() uint64 {
+	if x != nil {
+		return x.NextMessage
+	}
+	return 0
+}
+
+func (x *MediaRow) GetReview() uint64 {
+	if x != nil {
+		return x.Review
+	}
+	return 0
+}
+
+func (x *MediaRow) GetEnded() uint64 {
+	if x != nil {
+		return x.Ended
+	}
+	return 0
+}
+
+func (x *MediaRow) GetListed() bool {
+	if x != nil {
+		return x.Listed
+	}
+	return false
 }
 
 // UploadRow lists a media id among its owner's uploads.
@@ -338,6 +383,220 @@ func (x *UploaderRow) GetBytes() uint64 {
 	return 0
 }
 
+// MediaStep goes to a media actor, from feature level Recovery on.
+type MediaStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Types that are valid to be assigned to Body:
+	//
+	//	*MediaStep_Hold
+	//	*MediaStep_Upload
+	Body          isMediaStep_Body `protobuf_oneof:"body"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MediaStep) Reset() {
+	*x = MediaStep{}
+	mi := &file_rookery_store_v1_media_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MediaStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MediaStep) ProtoMessage() {}
+
+func (x *MediaStep) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_media_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MediaStep.ProtoReflect.Descriptor instead.
+func (*MediaStep) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_media_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *MediaStep) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *MediaStep) GetBody() isMediaStep_Body {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *MediaStep) GetHold() *MessageHold {
+	if x != nil {
+		if x, ok := x.Body.(*MediaStep_Hold); ok {
+			return x.Hold
+		}
+	}
+	return nil
+}
+
+func (x *MediaStep) GetUpload() *UploadChange {
+	if x != nil {
+		if x, ok := x.Body.(*MediaStep_Upload); ok {
+			return x.Upload
+		}
+	}
+	return nil
+}
+
+type isMediaStep_Body interface {
+	isMediaStep_Body()
+}
+
+type MediaStep_Hold struct {
+	Hold *MessageHold `protobuf:"bytes,2,opt,name=hold,proto3,oneof"` // for a file
+}
+
+type MediaStep_Upload struct {
+	Upload *UploadChange `protobuf:"bytes,3,opt,name=upload,proto3,oneof"` // for a user's uploads
+}
+
+func (*MediaStep_Hold) isMediaStep_Body() {}
+
+func (*MediaStep_Upload) isMediaStep_Body() {}
+
+// MessageHold names a message in a history that points to a media id.
+type MessageHold struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// holder is the user or the group that has the history.
+	Holder        string `protobuf:"bytes,1,opt,name=holder,proto3" json:"holder,omitempty"`
+	Conversation  string `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Position      uint64 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"`
+	Sent          uint64 `protobuf:"varint,4,opt,name=sent,proto3" json:"sent,omitempty"` // Unix milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MessageHold) Reset() {
+	*x = MessageHold{}
+	mi := &file_rookery_store_v1_media_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MessageHold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MessageHold) ProtoMessage() {}
+
+func (x *MessageHold) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_media_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MessageHold.ProtoReflect.Descriptor instead.
+func (*MessageHold) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_media_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *MessageHold) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *MessageHold) GetConversation() string {
+	if x != nil {
+		return x.Conversation
+	}
+	return ""
+}
+
+func (x *MessageHold) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *MessageHold) GetSent() uint64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+// UploadChange says that an account has a new media id, or that the id is gone.
+type UploadChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	Gone          bool                   `protobuf:"varint,2,opt,name=gone,proto3" json:"gone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UploadChange) Reset() {
+	*x = UploadChange{}
+	mi := &file_rookery_store_v1_media_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UploadChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UploadChange) ProtoMessage() {}
+
+func (x *UploadChange) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_media_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UploadChange.ProtoReflect.Descriptor instead.
+func (*UploadChange) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_media_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UploadChange) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *UploadChange) GetGone() bool {
+	if x != nil {
+		return x.Gone
+	}
+	return false
+}
+
 var File_rookery_store_v1_media_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_media_proto_rawDesc = "" +
@@ -347,7 +606,7 @@ const file_rookery_store_v1_media_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\fR\x06sha256\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x1c\n" +
-	"\tchecksums\x18\x04 \x01(\fR\tchecksums\"\x85\x02\n" +
+	"\tchecksums\x18\x04 \x01(\fR\tchecksums\"\x93\x03\n" +
 	"\bMediaRow\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
@@ -359,7 +618,12 @@ const file_rookery_store_v1_media_proto_rawDesc = "" +
 	"\apending\x18\b \x01(\bR\apending\x12\x18\n" +
 	"\aholders\x18\t \x03(\tR\aholders\x12\x16\n" +
 	"\x06vaults\x18\n" +
-	" \x01(\rR\x06vaults\"Q\n" +
+	" \x01(\rR\x06vaults\x12#\n" +
+	"\rfirst_message\x18\v \x01(\x04R\ffirstMessage\x12!\n" +
+	"\fnext_message\x18\f \x01(\x04R\vnextMessage\x12\x16\n" +
+	"\x06review\x18\r \x01(\x04R\x06review\x12\x14\n" +
+	"\x05ended\x18\x0e \x01(\x04R\x05ended\x12\x16\n" +
+	"\x06listed\x18\x0f \x01(\bR\x06listed\"Q\n" +
 	"\tUploadRow\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\fR\x06sha256\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -367,7 +631,20 @@ const file_rookery_store_v1_media_proto_rawDesc = "" +
 	"\vUploaderRow\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x10\n" +
 	"\x03day\x18\x02 \x01(\x04R\x03day\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x04R\x05bytesB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\"\x92\x01\n" +
+	"\tMediaStep\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x123\n" +
+	"\x04hold\x18\x02 \x01(\v2\x1d.rookery.store.v1.MessageHoldH\x00R\x04hold\x128\n" +
+	"\x06upload\x18\x03 \x01(\v2\x1e.rookery.store.v1.UploadChangeH\x00R\x06uploadB\x06\n" +
+	"\x04body\"y\n" +
+	"\vMessageHold\x12\x16\n" +
+	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\"\n" +
+	"\fconversation\x18\x02 \x01(\tR\fconversation\x12\x1a\n" +
+	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x12\n" +
+	"\x04sent\x18\x04 \x01(\x04R\x04sent\"<\n" +
+	"\fUploadChange\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x12\n" +
+	"\x04gone\x18\x02 \x01(\bR\x04goneB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_media_proto_rawDescOnce sync.Once
@@ -381,19 +658,24 @@ func file_rookery_store_v1_media_proto_rawDescGZIP() []byte {
 	return file_rookery_store_v1_media_proto_rawDescData
 }
 
-var file_rookery_store_v1_media_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_rookery_store_v1_media_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_rookery_store_v1_media_proto_goTypes = []any{
-	(*MediaFile)(nil),   // 0: rookery.store.v1.MediaFile
-	(*MediaRow)(nil),    // 1: rookery.store.v1.MediaRow
-	(*UploadRow)(nil),   // 2: rookery.store.v1.UploadRow
-	(*UploaderRow)(nil), // 3: rookery.store.v1.UploaderRow
+	(*MediaFile)(nil),    // 0: rookery.store.v1.MediaFile
+	(*MediaRow)(nil),     // 1: rookery.store.v1.MediaRow
+	(*UploadRow)(nil),    // 2: rookery.store.v1.UploadRow
+	(*UploaderRow)(nil),  // 3: rookery.store.v1.UploaderRow
+	(*MediaStep)(nil),    // 4: rookery.store.v1.MediaStep
+	(*MessageHold)(nil),  // 5: rookery.store.v1.MessageHold
+	(*UploadChange)(nil), // 6: rookery.store.v1.UploadChange
 }
 var file_rookery_store_v1_media_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	5, // 0: rookery.store.v1.MediaStep.hold:type_name -> rookery.store.v1.MessageHold
+	6, // 1: rookery.store.v1.MediaStep.upload:type_name -> rookery.store.v1.UploadChange
+	2, // [2:2] is the sub-list for method output_type
+	2, // [2:2] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_media_proto_init() }
@@ -401,13 +683,17 @@ func file_rookery_store_v1_media_proto_init() {
 	if File_rookery_store_v1_media_proto != nil {
 		return
 	}
+	file_rookery_store_v1_media_proto_msgTypes[4].OneofWrappers = []any{
+		(*MediaStep_Hold)(nil),
+		(*MediaStep_Upload)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_media_proto_rawDesc), len(file_rookery_store_v1_media_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -451,7 +451,9 @@ type PushJob struct {
 	Urgent  bool   `protobuf:"varint,6,opt,name=urgent,proto3" json:"urgent,omitempty"`
 	Expires uint64 `protobuf:"varint,7,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
 	// badge_only, from feature level Recovery on, updates the badge and shows nothing.
-	BadgeOnly     bool `protobuf:"varint,8,opt,name=badge_only,json=badgeOnly,proto3" json:"badge_only,omitempty"`
+	BadgeOnly bool `protobuf:"varint,8,opt,name=badge_only,json=badgeOnly,proto3" json:"badge_only,omitempty"`
+	// From feature level Recovery on: a message in that conversation mentions the user.
+	Mention       bool `protobuf:"varint,28,opt,name=mention,proto3" json:"mention,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -542,6 +544,13 @@ func (x *PushJob) GetBadgeOnly() bool {
 	return false
 }
 
+func (x *PushJob) GetMention() bool {
+	if x != nil {
+		return x.Mention
+	}
+	return false
+}
+
 var File_rookery_store_v1_push_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_push_proto_rawDesc = "" +
@@ -576,7 +585,7 @@ const file_rookery_store_v1_push_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x04R\x02at\x12\"\n" +
 	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x16\n" +
-	"\x06urgent\x18\x04 \x01(\bR\x06urgent\"\xd0\x01\n" +
+	"\x06urgent\x18\x04 \x01(\bR\x06urgent\"\xea\x01\n" +
 	"\aPushJob\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\"\n" +
@@ -586,7 +595,8 @@ const file_rookery_store_v1_push_proto_rawDesc = "" +
 	"\x06urgent\x18\x06 \x01(\bR\x06urgent\x12\x18\n" +
 	"\aexpires\x18\a \x01(\x04R\aexpires\x12\x1d\n" +
 	"\n" +
-	"badge_only\x18\b \x01(\bR\tbadgeOnlyB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"badge_only\x18\b \x01(\bR\tbadgeOnly\x12\x18\n" +
+	"\amention\x18\x1c \x01(\bR\amentionB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_push_proto_rawDescOnce sync.Once

@@ -457,6 +457,18 @@ func (m *PushJob) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Mention {
+		i--
+		if m.Mention {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xe0
+	}
 	if m.BadgeOnly {
 		i--
 		if m.BadgeOnly {
@@ -713,6 +725,9 @@ func (m *PushJob) SizeVT() (n int) {
 	}
 	if m.BadgeOnly {
 		n += 2
+	}
+	if m.Mention {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1775,6 +1790,26 @@ func (m *PushJob) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.BadgeOnly = bool(v != 0)
+		case 28:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Mention", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Mention = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -958,9 +958,16 @@ type Step struct {
 	//	*Step_SentNotice
 	//	*Step_DevicesChanged
 	//	*Step_PushClaim
+	//	*Step_FormerNotice
+	//	*Step_Media
 	Body isStep_Body `protobuf_oneof:"body"`
+	// request, from feature level Recovery on, is answered by Done once the copy of a removal is applied.
+	Request uint64 `protobuf:"varint,30,opt,name=request,proto3" json:"request,omitempty"`
 	// expires, Unix milliseconds, of a copy.
-	Expires       uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
+	Expires uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
+	// keep_until, from feature level Recovery on, is set if a copy belongs in its sender's history. It is
+	// Unix milliseconds, or 1 if the message has no end of its own.
+	KeepUntil     uint64 `protobuf:"varint,24,opt,name=keep_until,json=keepUntil,proto3" json:"keep_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,9 +1142,41 @@ func (x *Step) GetPushClaim() *PushClaim {
 	return nil
 }
 
+func (x *Step) GetFormerNotice() *FormerNotice {
+	if x != nil {
+		if x, ok := x.Body.(*Step_FormerNotice); ok {
+			return x.FormerNotice
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetMedia() *MediaStep {
+	if x != nil {
+		if x, ok := x.Body.(*Step_Media); ok {
+			return x.Media
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetRequest() uint64 {
+	if x != nil {
+		return x.Request
+	}
+	return 0
+}
+
 func (x *Step) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
+	}
+	return 0
+}
+
+func (x *Step) GetKeepUntil() uint64 {
+	if x != nil {
+		return x.KeepUntil
 	}
 	return 0
 }
@@ -1207,6 +1246,14 @@ type Step_PushClaim struct {
 	PushClaim *PushClaim `protobuf:"bytes,20,opt,name=push_claim,json=pushClaim,proto3,oneof"`
 }
 
+type Step_FormerNotice struct {
+	FormerNotice *FormerNotice `protobuf:"bytes,23,opt,name=former_notice,json=formerNotice,proto3,oneof"`
+}
+
+type Step_Media struct {
+	Media *MediaStep `protobuf:"bytes,27,opt,name=media,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
@@ -1235,6 +1282,10 @@ func (*Step_DevicesChanged) isStep_Body() {}
 
 func (*Step_PushClaim) isStep_Body() {}
 
+func (*Step_FormerNotice) isStep_Body() {}
+
+func (*Step_Media) isStep_Body() {}
+
 // Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1254,8 +1305,10 @@ type Entry struct {
 	Body isEntry_Body `protobuf_oneof:"body"`
 	// From feature level Jobs on. notify_at, Unix milliseconds, is the arrival of a message
 	// that devices with a push target are to be notified of.
-	NotifyAt      uint64 `protobuf:"varint,9,opt,name=notify_at,json=notifyAt,proto3" json:"notify_at,omitempty"`
-	NotifyUrgent  bool   `protobuf:"varint,10,opt,name=notify_urgent,json=notifyUrgent,proto3" json:"notify_urgent,omitempty"`
+	NotifyAt     uint64 `protobuf:"varint,9,opt,name=notify_at,json=notifyAt,proto3" json:"notify_at,omitempty"`
+	NotifyUrgent bool   `protobuf:"varint,10,opt,name=notify_urgent,json=notifyUrgent,proto3" json:"notify_urgent,omitempty"`
+	// From feature level Recovery on: that message is in a group, and mentions the user.
+	NotifyMention bool `protobuf:"varint,28,opt,name=notify_mention,json=notifyMention,proto3" json:"notify_mention,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1386,6 +1439,13 @@ func (x *Entry) GetNotifyUrgent() bool {
 	return false
 }
 
+func (x *Entry) GetNotifyMention() bool {
+	if x != nil {
+		return x.NotifyMention
+	}
+	return false
+}
+
 type isEntry_Body interface {
 	isEntry_Body()
 }
@@ -1446,6 +1506,14 @@ type Message struct {
 	Push uint32 `protobuf:"varint,11,opt,name=push,proto3" json:"push,omitempty"`
 	// From feature level Recovery on, and only in a group's log: the order of the message that this one deletes.
 	Deletes uint64 `protobuf:"varint,20,opt,name=deletes,proto3" json:"deletes,omitempty"`
+	// From feature level Recovery on; see Send and Deliver in rookery.client.v1.
+	Media     []string `protobuf:"bytes,21,rep,name=media,proto3" json:"media,omitempty"`
+	Mentions  []string `protobuf:"bytes,22,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	RemovedBy string   `protobuf:"bytes,23,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
+	// From feature level Recovery on, and only in a group's log: the orders that a removal deletes.
+	Erases []uint64 `protobuf:"varint,25,rep,packed,name=erases,proto3" json:"erases,omitempty"`
+	// Likewise: the former members whom their branches tell of a removal.
+	Former []*FormerMember `protobuf:"bytes,26,rep,name=former,proto3" json:"former,omitempty"`
 	// generation of from, see AccountRow. It is set only in the copy of a message from
 	// device 0, which is the server API. From feature level Jobs on.
 	Generation    uint32 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -1565,6 +1633,41 @@ func (x *Message) GetDeletes() uint64 {
 		return x.Deletes
 	}
 	return 0
+}
+
+func (x *Message) GetMedia() []string {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+func (x *Message) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *Message) GetRemovedBy() string {
+	if x != nil {
+		return x.RemovedBy
+	}
+	return ""
+}
+
+func (x *Message) GetErases() []uint64 {
+	if x != nil {
+		return x.Erases
+	}
+	return nil
+}
+
+func (x *Message) GetFormer() []*FormerMember {
+	if x != nil {
+		return x.Former
+	}
+	return nil
 }
 
 func (x *Message) GetGeneration() uint32 {
@@ -2482,9 +2585,13 @@ type AccountRow struct {
 	PushClaimed bool `protobuf:"varint,22,opt,name=push_claimed,json=pushClaimed,proto3" json:"push_claimed,omitempty"`
 	// has_keys, from feature level Keys on, is set once a device has uploaded keys.
 	HasKeys bool `protobuf:"varint,30,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`
+	// has_timers, from feature level Recovery on, is set once a direct chat has had a timer.
+	HasTimers bool `protobuf:"varint,190,opt,name=has_timers,json=hasTimers,proto3" json:"has_timers,omitempty"`
 	// From feature level Recovery on. vault_version is the last that was given, and outlives the vault.
-	HasVault      bool   `protobuf:"varint,40,opt,name=has_vault,json=hasVault,proto3" json:"has_vault,omitempty"`
-	VaultVersion  uint64 `protobuf:"varint,41,opt,name=vault_version,json=vaultVersion,proto3" json:"vault_version,omitempty"`
+	HasVault     bool   `protobuf:"varint,40,opt,name=has_vault,json=hasVault,proto3" json:"has_vault,omitempty"`
+	VaultVersion uint64 `protobuf:"varint,41,opt,name=vault_version,json=vaultVersion,proto3" json:"vault_version,omitempty"`
+	// From feature level Recovery on. It stays after a deletion.
+	Rewrites      *RewritePeriods `protobuf:"bytes,200,opt,name=rewrites,proto3" json:"rewrites,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2645,6 +2752,13 @@ func (x *AccountRow) GetHasKeys() bool {
 	return false
 }
 
+func (x *AccountRow) GetHasTimers() bool {
+	if x != nil {
+		return x.HasTimers
+	}
+	return false
+}
+
 func (x *AccountRow) GetHasVault() bool {
 	if x != nil {
 		return x.HasVault
@@ -2659,12 +2773,24 @@ func (x *AccountRow) GetVaultVersion() uint64 {
 	return 0
 }
 
+func (x *AccountRow) GetRewrites() *RewritePeriods {
+	if x != nil {
+		return x.Rewrites
+	}
+	return nil
+}
+
 type Profile struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Picture       string                 `protobuf:"bytes,2,opt,name=picture,proto3" json:"picture,omitempty"`
-	About         string                 `protobuf:"bytes,3,opt,name=about,proto3" json:"about,omitempty"`
-	LastSeen      Profile_Privacy        `protobuf:"varint,4,opt,name=last_seen,json=lastSeen,proto3,enum=rookery.store.v1.Profile_Privacy" json:"last_seen,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Picture  string                 `protobuf:"bytes,2,opt,name=picture,proto3" json:"picture,omitempty"`
+	About    string                 `protobuf:"bytes,3,opt,name=about,proto3" json:"about,omitempty"`
+	LastSeen Profile_Privacy        `protobuf:"varint,4,opt,name=last_seen,json=lastSeen,proto3,enum=rookery.store.v1.Profile_Privacy" json:"last_seen,omitempty"`
+	// From feature level Recovery on. data is a JSON object, or empty.
+	Data string `protobuf:"bytes,28,opt,name=data,proto3" json:"data,omitempty"`
+	Bot  bool   `protobuf:"varint,29,opt,name=bot,proto3" json:"bot,omitempty"`
+	// groups says who may add the user to a group.
+	Groups        Profile_Privacy `protobuf:"varint,17,opt,name=groups,proto3,enum=rookery.store.v1.Profile_Privacy" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2723,6 +2849,27 @@ func (x *Profile) GetAbout() string {
 func (x *Profile) GetLastSeen() Profile_Privacy {
 	if x != nil {
 		return x.LastSeen
+	}
+	return Profile_EVERYONE
+}
+
+func (x *Profile) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *Profile) GetBot() bool {
+	if x != nil {
+		return x.Bot
+	}
+	return false
+}
+
+func (x *Profile) GetGroups() Profile_Privacy {
+	if x != nil {
+		return x.Groups
 	}
 	return Profile_EVERYONE
 }
@@ -3034,12 +3181,16 @@ func (x *GroupRef) GetEncryptedAt() uint64 {
 }
 
 type GroupSettings struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Description   string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
-	Icon          string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
-	WhoMaySend    GroupSettings_Who      `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_send,omitempty"`
-	WhoMayAdd     GroupSettings_Who      `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_add,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Description string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	Icon        string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
+	WhoMaySend  GroupSettings_Who      `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_send,omitempty"`
+	WhoMayAdd   GroupSettings_Who      `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_add,omitempty"`
+	// From feature level Recovery on: members may read the history from before they joined.
+	PastVisible bool `protobuf:"varint,6,opt,name=past_visible,json=pastVisible,proto3" json:"past_visible,omitempty"`
+	// From feature level Recovery on: a JSON object, or empty.
+	Data          string `protobuf:"bytes,28,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3107,6 +3258,20 @@ func (x *GroupSettings) GetWhoMayAdd() GroupSettings_Who {
 		return x.WhoMayAdd
 	}
 	return GroupSettings_EVERYONE
+}
+
+func (x *GroupSettings) GetPastVisible() bool {
+	if x != nil {
+		return x.PastVisible
+	}
+	return false
+}
+
+func (x *GroupSettings) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
 }
 
 // GroupMember is an account, not a name: a deleted name can be registered again.
@@ -3303,7 +3468,15 @@ type GroupRow struct {
 	// leavers were the last recipients of messages that are owed a receipt, oldest first.
 	Leavers []*GroupLeaver `protobuf:"bytes,9,rep,name=leavers,proto3" json:"leavers,omitempty"`
 	// timers are the latest changes of the disappearing timer, oldest first.
-	Timers        []*GroupTimer `protobuf:"bytes,10,rep,name=timers,proto3" json:"timers,omitempty"`
+	Timers []*GroupTimer `protobuf:"bytes,10,rep,name=timers,proto3" json:"timers,omitempty"`
+	// removed has a hash of the author and id of the latest removed messages, oldest first.
+	Removed []uint64 `protobuf:"varint,23,rep,packed,name=removed,proto3" json:"removed,omitempty"`
+	// has_bans is set from the first ban on. Without it, no bans are read.
+	HasBans bool `protobuf:"varint,21,opt,name=has_bans,json=hasBans,proto3" json:"has_bans,omitempty"`
+	// From feature level Recovery on: the application's key.
+	Key string `protobuf:"bytes,28,opt,name=key,proto3" json:"key,omitempty"`
+	// From feature level Recovery on. It stays after a deletion.
+	Rewrites      *RewritePeriods `protobuf:"bytes,200,opt,name=rewrites,proto3" json:"rewrites,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3408,6 +3581,34 @@ func (x *GroupRow) GetTimers() []*GroupTimer {
 	return nil
 }
 
+func (x *GroupRow) GetRemoved() []uint64 {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
+func (x *GroupRow) GetHasBans() bool {
+	if x != nil {
+		return x.HasBans
+	}
+	return false
+}
+
+func (x *GroupRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *GroupRow) GetRewrites() *RewritePeriods {
+	if x != nil {
+		return x.Rewrites
+	}
+	return nil
+}
+
 type GroupLeaver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// row has the member, joined and progress.
@@ -3470,6 +3671,113 @@ func (x *GroupLeaver) GetAnswered() bool {
 	return false
 }
 
+// FormerMember has left a group since a message.
+type FormerMember struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Member *GroupMember           `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	// joined_later means that it can have the message only from the group's history.
+	JoinedLater   bool `protobuf:"varint,2,opt,name=joined_later,json=joinedLater,proto3" json:"joined_later,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerMember) Reset() {
+	*x = FormerMember{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerMember) ProtoMessage() {}
+
+func (x *FormerMember) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerMember.ProtoReflect.Descriptor instead.
+func (*FormerMember) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *FormerMember) GetMember() *GroupMember {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+func (x *FormerMember) GetJoinedLater() bool {
+	if x != nil {
+		return x.JoinedLater
+	}
+	return false
+}
+
+// FormerNotice tells a former member of a removal.
+type FormerNotice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	To            *FormerMember          `protobuf:"bytes,1,opt,name=to,proto3" json:"to,omitempty"`
+	Entry         *Entry                 `protobuf:"bytes,2,opt,name=entry,proto3" json:"entry,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerNotice) Reset() {
+	*x = FormerNotice{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerNotice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerNotice) ProtoMessage() {}
+
+func (x *FormerNotice) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerNotice.ProtoReflect.Descriptor instead.
+func (*FormerNotice) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *FormerNotice) GetTo() *FormerMember {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *FormerNotice) GetEntry() *Entry {
+	if x != nil {
+		return x.Entry
+	}
+	return nil
+}
+
 type GroupTimer struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Seconds uint32                 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
@@ -3481,7 +3789,7 @@ type GroupTimer struct {
 
 func (x *GroupTimer) Reset() {
 	*x = GroupTimer{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3493,7 +3801,7 @@ func (x *GroupTimer) String() string {
 func (*GroupTimer) ProtoMessage() {}
 
 func (x *GroupTimer) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3506,7 +3814,7 @@ func (x *GroupTimer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTimer.ProtoReflect.Descriptor instead.
 func (*GroupTimer) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GroupTimer) GetSeconds() uint32 {
@@ -3536,7 +3844,7 @@ type LogExpiryRow struct {
 
 func (x *LogExpiryRow) Reset() {
 	*x = LogExpiryRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3548,7 +3856,7 @@ func (x *LogExpiryRow) String() string {
 func (*LogExpiryRow) ProtoMessage() {}
 
 func (x *LogExpiryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3561,7 +3869,7 @@ func (x *LogExpiryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogExpiryRow.ProtoReflect.Descriptor instead.
 func (*LogExpiryRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LogExpiryRow) GetSpans() []*LogExpiryRow_Span {
@@ -3587,13 +3895,14 @@ type MemberStatus struct {
 	NoDevice bool `protobuf:"varint,3,opt,name=no_device,json=noDevice,proto3" json:"no_device,omitempty"`
 	// progress is in an answer.
 	Progress      *Watermark `protobuf:"bytes,4,opt,name=progress,proto3" json:"progress,omitempty"`
+	Bot           bool       `protobuf:"varint,28,opt,name=bot,proto3" json:"bot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3605,7 +3914,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3618,7 +3927,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *MemberStatus) GetAsked() bool {
@@ -3649,6 +3958,13 @@ func (x *MemberStatus) GetProgress() *Watermark {
 	return nil
 }
 
+func (x *MemberStatus) GetBot() bool {
+	if x != nil {
+		return x.Bot
+	}
+	return false
+}
+
 // ChannelRow holds the counters of a channel's members.
 type ChannelRow struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -3663,7 +3979,7 @@ type ChannelRow struct {
 
 func (x *ChannelRow) Reset() {
 	*x = ChannelRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +3991,7 @@ func (x *ChannelRow) String() string {
 func (*ChannelRow) ProtoMessage() {}
 
 func (x *ChannelRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +4004,7 @@ func (x *ChannelRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRow.ProtoReflect.Descriptor instead.
 func (*ChannelRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ChannelRow) GetMembers() uint32 {
@@ -3729,15 +4045,20 @@ type GroupMemberRow struct {
 	// From feature level Recovery on: the group's epoch at the member's joining or last change of devices.
 	Epoch uint64 `protobuf:"varint,7,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// From that level on too: the member's last MemberStatus.
-	Banned        bool `protobuf:"varint,8,opt,name=banned,proto3" json:"banned,omitempty"`
-	NoDevice      bool `protobuf:"varint,9,opt,name=no_device,json=noDevice,proto3" json:"no_device,omitempty"`
+	Banned   bool `protobuf:"varint,8,opt,name=banned,proto3" json:"banned,omitempty"`
+	NoDevice bool `protobuf:"varint,9,opt,name=no_device,json=noDevice,proto3" json:"no_device,omitempty"`
+	// From that level on too: the order up to which the member has cleared its view of the history.
+	Cleared uint64 `protobuf:"varint,15,opt,name=cleared,proto3" json:"cleared,omitempty"`
+	// hidden are the later orders that the member has deleted from its view, ascending.
+	Hidden        []uint64 `protobuf:"varint,23,rep,packed,name=hidden,proto3" json:"hidden,omitempty"`
+	Bot           bool     `protobuf:"varint,28,opt,name=bot,proto3" json:"bot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupMemberRow) Reset() {
 	*x = GroupMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3749,7 +4070,7 @@ func (x *GroupMemberRow) String() string {
 func (*GroupMemberRow) ProtoMessage() {}
 
 func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3762,7 +4083,7 @@ func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMemberRow.ProtoReflect.Descriptor instead.
 func (*GroupMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GroupMemberRow) GetMember() *GroupMember {
@@ -3828,6 +4149,27 @@ func (x *GroupMemberRow) GetNoDevice() bool {
 	return false
 }
 
+func (x *GroupMemberRow) GetCleared() uint64 {
+	if x != nil {
+		return x.Cleared
+	}
+	return 0
+}
+
+func (x *GroupMemberRow) GetHidden() []uint64 {
+	if x != nil {
+		return x.Hidden
+	}
+	return nil
+}
+
+func (x *GroupMemberRow) GetBot() bool {
+	if x != nil {
+		return x.Bot
+	}
+	return false
+}
+
 // GroupInviteRow is keyed by the hash of its code.
 type GroupInviteRow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3839,7 +4181,7 @@ type GroupInviteRow struct {
 
 func (x *GroupInviteRow) Reset() {
 	*x = GroupInviteRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +4193,7 @@ func (x *GroupInviteRow) String() string {
 func (*GroupInviteRow) ProtoMessage() {}
 
 func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +4206,7 @@ func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInviteRow.ProtoReflect.Descriptor instead.
 func (*GroupInviteRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GroupInviteRow) GetBy() string {
@@ -3891,7 +4233,7 @@ type FanoutRow struct {
 
 func (x *FanoutRow) Reset() {
 	*x = FanoutRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3903,7 +4245,7 @@ func (x *FanoutRow) String() string {
 func (*FanoutRow) ProtoMessage() {}
 
 func (x *FanoutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3916,7 +4258,7 @@ func (x *FanoutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutRow.ProtoReflect.Descriptor instead.
 func (*FanoutRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FanoutRow) GetCursors() []*FanoutCursor {
@@ -3938,7 +4280,7 @@ type FanoutCursor struct {
 
 func (x *FanoutCursor) Reset() {
 	*x = FanoutCursor{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3950,7 +4292,7 @@ func (x *FanoutCursor) String() string {
 func (*FanoutCursor) ProtoMessage() {}
 
 func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3963,7 +4305,7 @@ func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutCursor.ProtoReflect.Descriptor instead.
 func (*FanoutCursor) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FanoutCursor) GetShard() uint32 {
@@ -3993,14 +4335,16 @@ type BranchMemberRow struct {
 	Account uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
 	// spans are the orders that the account may read, from the event that added it
 	// to the one that removed it. last is 0 while it is a member.
-	Spans         []*Range `protobuf:"bytes,2,rep,name=spans,proto3" json:"spans,omitempty"`
+	Spans []*Range `protobuf:"bytes,2,rep,name=spans,proto3" json:"spans,omitempty"`
+	// From feature level Recovery on: the order of the last mention that had to wake the member.
+	Mentioned     uint64 `protobuf:"varint,28,opt,name=mentioned,proto3" json:"mentioned,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BranchMemberRow) Reset() {
 	*x = BranchMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4012,7 +4356,7 @@ func (x *BranchMemberRow) String() string {
 func (*BranchMemberRow) ProtoMessage() {}
 
 func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4025,7 +4369,7 @@ func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BranchMemberRow.ProtoReflect.Descriptor instead.
 func (*BranchMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *BranchMemberRow) GetAccount() uint64 {
@@ -4040,6 +4384,13 @@ func (x *BranchMemberRow) GetSpans() []*Range {
 		return x.Spans
 	}
 	return nil
+}
+
+func (x *BranchMemberRow) GetMentioned() uint64 {
+	if x != nil {
+		return x.Mentioned
+	}
+	return 0
 }
 
 // MembershipRow lists a group in a user's own rows.
@@ -4057,7 +4408,7 @@ type MembershipRow struct {
 
 func (x *MembershipRow) Reset() {
 	*x = MembershipRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4069,7 +4420,7 @@ func (x *MembershipRow) String() string {
 func (*MembershipRow) ProtoMessage() {}
 
 func (x *MembershipRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4082,7 +4433,7 @@ func (x *MembershipRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipRow.ProtoReflect.Descriptor instead.
 func (*MembershipRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *MembershipRow) GetConfirmed() bool {
@@ -4120,7 +4471,7 @@ type Fanout struct {
 
 func (x *Fanout) Reset() {
 	*x = Fanout{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4132,7 +4483,7 @@ func (x *Fanout) String() string {
 func (*Fanout) ProtoMessage() {}
 
 func (x *Fanout) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4145,7 +4496,7 @@ func (x *Fanout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fanout.ProtoReflect.Descriptor instead.
 func (*Fanout) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Fanout) GetShard() uint32 {
@@ -4180,7 +4531,7 @@ type FanoutAck struct {
 
 func (x *FanoutAck) Reset() {
 	*x = FanoutAck{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4192,7 +4543,7 @@ func (x *FanoutAck) String() string {
 func (*FanoutAck) ProtoMessage() {}
 
 func (x *FanoutAck) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4205,7 +4556,7 @@ func (x *FanoutAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutAck.ProtoReflect.Descriptor instead.
 func (*FanoutAck) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FanoutAck) GetShard() uint32 {
@@ -4236,7 +4587,7 @@ type GroupProgress struct {
 
 func (x *GroupProgress) Reset() {
 	*x = GroupProgress{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4599,7 @@ func (x *GroupProgress) String() string {
 func (*GroupProgress) ProtoMessage() {}
 
 func (x *GroupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4612,7 @@ func (x *GroupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupProgress.ProtoReflect.Descriptor instead.
 func (*GroupProgress) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupProgress) GetMembers() []*Watermark {
@@ -4291,7 +4642,7 @@ type MembershipChange struct {
 
 func (x *MembershipChange) Reset() {
 	*x = MembershipChange{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4303,7 +4654,7 @@ func (x *MembershipChange) String() string {
 func (*MembershipChange) ProtoMessage() {}
 
 func (x *MembershipChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4316,7 +4667,7 @@ func (x *MembershipChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipChange.ProtoReflect.Descriptor instead.
 func (*MembershipChange) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *MembershipChange) GetGroup() string {
@@ -4351,7 +4702,7 @@ type AccountDeleted struct {
 
 func (x *AccountDeleted) Reset() {
 	*x = AccountDeleted{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4363,7 +4714,7 @@ func (x *AccountDeleted) String() string {
 func (*AccountDeleted) ProtoMessage() {}
 
 func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4376,7 +4727,7 @@ func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
 func (*AccountDeleted) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AccountDeleted) GetUser() string {
@@ -4411,7 +4762,7 @@ type DevicesChanged struct {
 
 func (x *DevicesChanged) Reset() {
 	*x = DevicesChanged{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4423,7 +4774,7 @@ func (x *DevicesChanged) String() string {
 func (*DevicesChanged) ProtoMessage() {}
 
 func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4436,7 +4787,7 @@ func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DevicesChanged.ProtoReflect.Descriptor instead.
 func (*DevicesChanged) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DevicesChanged) GetUser() string {
@@ -4481,19 +4832,68 @@ func (x *DevicesChanged) GetStatusOnly() bool {
 	return false
 }
 
+// GroupKeyRow names the group that an application's key stands for. That group
+// may be deleted, or not created yet. From feature level Recovery on.
+type GroupKeyRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupKeyRow) Reset() {
+	*x = GroupKeyRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupKeyRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupKeyRow) ProtoMessage() {}
+
+func (x *GroupKeyRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupKeyRow.ProtoReflect.Descriptor instead.
+func (*GroupKeyRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *GroupKeyRow) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
 // GroupTyping carries a member's typing to a branch.
 type GroupTyping struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	Device        uint32                 `protobuf:"varint,2,opt,name=device,proto3" json:"device,omitempty"`
-	On            bool                   `protobuf:"varint,3,opt,name=on,proto3" json:"on,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	User   string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Device uint32                 `protobuf:"varint,2,opt,name=device,proto3" json:"device,omitempty"`
+	On     bool                   `protobuf:"varint,3,opt,name=on,proto3" json:"on,omitempty"`
+	// From feature level Recovery on; see rookery.client.v1.Typing.
+	Id            []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4505,7 +4905,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4518,7 +4918,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -4542,6 +4942,20 @@ func (x *GroupTyping) GetOn() bool {
 	return false
 }
 
+func (x *GroupTyping) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *GroupTyping) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
+}
+
 // Spelling reserves a name for one id that is not in lower case.
 type Spelling struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4556,7 +4970,7 @@ type Spelling struct {
 
 func (x *Spelling) Reset() {
 	*x = Spelling{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4568,7 +4982,7 @@ func (x *Spelling) String() string {
 func (*Spelling) ProtoMessage() {}
 
 func (x *Spelling) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4581,7 +4995,7 @@ func (x *Spelling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spelling.ProtoReflect.Descriptor instead.
 func (*Spelling) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Spelling) GetUser() string {
@@ -4618,7 +5032,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4630,7 +5044,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4643,7 +5057,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CreateAccount) GetRequest() uint64 {
@@ -4682,7 +5096,7 @@ type NameStatus struct {
 
 func (x *NameStatus) Reset() {
 	*x = NameStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4694,7 +5108,7 @@ func (x *NameStatus) String() string {
 func (*NameStatus) ProtoMessage() {}
 
 func (x *NameStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4707,7 +5121,7 @@ func (x *NameStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameStatus.ProtoReflect.Descriptor instead.
 func (*NameStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *NameStatus) GetUser() string {
@@ -4749,7 +5163,7 @@ type BlockRow struct {
 
 func (x *BlockRow) Reset() {
 	*x = BlockRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4761,7 +5175,7 @@ func (x *BlockRow) String() string {
 func (*BlockRow) ProtoMessage() {}
 
 func (x *BlockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4774,7 +5188,7 @@ func (x *BlockRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRow.ProtoReflect.Descriptor instead.
 func (*BlockRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *BlockRow) GetGeneration() uint32 {
@@ -4803,7 +5217,7 @@ type PushClaim struct {
 
 func (x *PushClaim) Reset() {
 	*x = PushClaim{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4815,7 +5229,7 @@ func (x *PushClaim) String() string {
 func (*PushClaim) ProtoMessage() {}
 
 func (x *PushClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4828,7 +5242,7 @@ func (x *PushClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClaim.ProtoReflect.Descriptor instead.
 func (*PushClaim) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PushClaim) GetUser() string {
@@ -4893,7 +5307,7 @@ type LogExpiryRow_Span struct {
 
 func (x *LogExpiryRow_Span) Reset() {
 	*x = LogExpiryRow_Span{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4905,7 +5319,7 @@ func (x *LogExpiryRow_Span) String() string {
 func (*LogExpiryRow_Span) ProtoMessage() {}
 
 func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4918,7 +5332,7 @@ func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogExpiryRow_Span.ProtoReflect.Descriptor instead.
 func (*LogExpiryRow_Span) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38, 0}
 }
 
 func (x *LogExpiryRow_Span) GetFirst() uint64 {
@@ -4946,7 +5360,7 @@ var File_rookery_store_v1_store_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
-	"\x1crookery/store/v1/store.proto\x12\x10rookery.store.v1\"g\n" +
+	"\x1crookery/store/v1/store.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/media.proto\x1a\x1frookery/store/v1/rewrites.proto\"g\n" +
 	"\x05Batch\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x04R\x03now\x128\n" +
@@ -5000,7 +5414,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xe4\a\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\x99\t\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -5021,9 +5435,14 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"sentNotice\x12K\n" +
 	"\x0fdevices_changed\x18\x0e \x01(\v2 .rookery.store.v1.DevicesChangedH\x00R\x0edevicesChanged\x12<\n" +
 	"\n" +
-	"push_claim\x18\x14 \x01(\v2\x1b.rookery.store.v1.PushClaimH\x00R\tpushClaim\x12\x18\n" +
-	"\aexpires\x18\x04 \x01(\x04R\aexpiresB\x06\n" +
-	"\x04body\"\xf0\x03\n" +
+	"push_claim\x18\x14 \x01(\v2\x1b.rookery.store.v1.PushClaimH\x00R\tpushClaim\x12E\n" +
+	"\rformer_notice\x18\x17 \x01(\v2\x1e.rookery.store.v1.FormerNoticeH\x00R\fformerNotice\x123\n" +
+	"\x05media\x18\x1b \x01(\v2\x1b.rookery.store.v1.MediaStepH\x00R\x05media\x12\x18\n" +
+	"\arequest\x18\x1e \x01(\x04R\arequest\x12\x18\n" +
+	"\aexpires\x18\x04 \x01(\x04R\aexpires\x12\x1d\n" +
+	"\n" +
+	"keep_until\x18\x18 \x01(\x04R\tkeepUntilB\x06\n" +
+	"\x04body\"\x97\x04\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04skip\x18\x02 \x01(\rR\x04skip\x12\x18\n" +
@@ -5037,8 +5456,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04post\x18\x0f \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04post\x12\x1b\n" +
 	"\tnotify_at\x18\t \x01(\x04R\bnotifyAt\x12#\n" +
 	"\rnotify_urgent\x18\n" +
-	" \x01(\bR\fnotifyUrgentB\x06\n" +
-	"\x04body\"\xd7\x02\n" +
+	" \x01(\bR\fnotifyUrgent\x12%\n" +
+	"\x0enotify_mention\x18\x1c \x01(\bR\rnotifyMentionB\x06\n" +
+	"\x04body\"\xf8\x03\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
@@ -5052,7 +5472,13 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\bpayloads\x18\n" +
 	" \x03(\v2\x1f.rookery.store.v1.DevicePayloadR\bpayloads\x12\x12\n" +
 	"\x04push\x18\v \x01(\rR\x04push\x12\x18\n" +
-	"\adeletes\x18\x14 \x01(\x04R\adeletes\x12\x1e\n" +
+	"\adeletes\x18\x14 \x01(\x04R\adeletes\x12\x14\n" +
+	"\x05media\x18\x15 \x03(\tR\x05media\x12\x1a\n" +
+	"\bmentions\x18\x16 \x03(\tR\bmentions\x12\x1d\n" +
+	"\n" +
+	"removed_by\x18\x17 \x01(\tR\tremovedBy\x12\x16\n" +
+	"\x06erases\x18\x19 \x03(\x04R\x06erases\x126\n" +
+	"\x06former\x18\x1a \x03(\v2\x1e.rookery.store.v1.FormerMemberR\x06former\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x0f \x01(\rR\n" +
 	"generation\"A\n" +
@@ -5125,7 +5551,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06silent\x18\x04 \x01(\bR\x06silent\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x93\x05\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xf2\x05\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -5151,14 +5577,20 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\bhas_push\x18\x14 \x01(\bR\ahasPush\x12\x1b\n" +
 	"\thas_mutes\x18\x15 \x01(\bR\bhasMutes\x12!\n" +
 	"\fpush_claimed\x18\x16 \x01(\bR\vpushClaimed\x12\x19\n" +
-	"\bhas_keys\x18\x1e \x01(\bR\ahasKeys\x12\x1b\n" +
+	"\bhas_keys\x18\x1e \x01(\bR\ahasKeys\x12\x1e\n" +
+	"\n" +
+	"has_timers\x18\xbe\x01 \x01(\bR\thasTimers\x12\x1b\n" +
 	"\thas_vault\x18( \x01(\bR\bhasVault\x12#\n" +
-	"\rvault_version\x18) \x01(\x04R\fvaultVersion\"\xc0\x01\n" +
+	"\rvault_version\x18) \x01(\x04R\fvaultVersion\x12=\n" +
+	"\brewrites\x18\xc8\x01 \x01(\v2 .rookery.store.v1.RewritePeriodsR\brewrites\"\xa1\x02\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apicture\x18\x02 \x01(\tR\apicture\x12\x14\n" +
 	"\x05about\x18\x03 \x01(\tR\x05about\x12>\n" +
-	"\tlast_seen\x18\x04 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyR\blastSeen\"1\n" +
+	"\tlast_seen\x18\x04 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyR\blastSeen\x12\x12\n" +
+	"\x04data\x18\x1c \x01(\tR\x04data\x12\x10\n" +
+	"\x03bot\x18\x1d \x01(\bR\x03bot\x129\n" +
+	"\x06groups\x18\x11 \x01(\x0e2!.rookery.store.v1.Profile.PrivacyR\x06groups\"1\n" +
 	"\aPrivacy\x12\f\n" +
 	"\bEVERYONE\x10\x00\x12\f\n" +
 	"\bCONTACTS\x10\x01\x12\n" +
@@ -5186,14 +5618,16 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\rR\x04size\x12\x1c\n" +
 	"\treceipted\x18\x04 \x01(\bR\treceipted\x12!\n" +
-	"\fencrypted_at\x18\x05 \x01(\x04R\vencryptedAt\"\x86\x02\n" +
+	"\fencrypted_at\x18\x05 \x01(\x04R\vencryptedAt\"\xbd\x02\n" +
 	"\rGroupSettings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
 	"\x04icon\x18\x03 \x01(\tR\x04icon\x12E\n" +
 	"\fwho_may_send\x18\x04 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoR\n" +
 	"whoMaySend\x12C\n" +
-	"\vwho_may_add\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoR\twhoMayAdd\"\x1f\n" +
+	"\vwho_may_add\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoR\twhoMayAdd\x12!\n" +
+	"\fpast_visible\x18\x06 \x01(\bR\vpastVisible\x12\x12\n" +
+	"\x04data\x18\x1c \x01(\tR\x04data\"\x1f\n" +
 	"\x03Who\x12\f\n" +
 	"\bEVERYONE\x10\x00\x12\n" +
 	"\n" +
@@ -5225,7 +5659,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aREMOVED\x10\x03\x12\x10\n" +
 	"\fROLE_CHANGED\x10\x04\x12\v\n" +
 	"\aUPDATED\x10\x05\x12\v\n" +
-	"\aDELETED\x10\x06\"\x88\x03\n" +
+	"\aDELETED\x10\x06\"\x8e\x04\n" +
 	"\bGroupRow\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
@@ -5237,11 +5671,21 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04heir\x18\b \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x04heir\x127\n" +
 	"\aleavers\x18\t \x03(\v2\x1d.rookery.store.v1.GroupLeaverR\aleavers\x124\n" +
 	"\x06timers\x18\n" +
-	" \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\"q\n" +
+	" \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x12\x18\n" +
+	"\aremoved\x18\x17 \x03(\x04R\aremoved\x12\x19\n" +
+	"\bhas_bans\x18\x15 \x01(\bR\ahasBans\x12\x10\n" +
+	"\x03key\x18\x1c \x01(\tR\x03key\x12=\n" +
+	"\brewrites\x18\xc8\x01 \x01(\v2 .rookery.store.v1.RewritePeriodsR\brewrites\"q\n" +
 	"\vGroupLeaver\x122\n" +
 	"\x03row\x18\x01 \x01(\v2 .rookery.store.v1.GroupMemberRowR\x03row\x12\x12\n" +
 	"\x04left\x18\x02 \x01(\x04R\x04left\x12\x1a\n" +
-	"\banswered\x18\x03 \x01(\bR\banswered\":\n" +
+	"\banswered\x18\x03 \x01(\bR\banswered\"h\n" +
+	"\fFormerMember\x125\n" +
+	"\x06member\x18\x01 \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x06member\x12!\n" +
+	"\fjoined_later\x18\x02 \x01(\bR\vjoinedLater\"m\n" +
+	"\fFormerNotice\x12.\n" +
+	"\x02to\x18\x01 \x01(\v2\x1e.rookery.store.v1.FormerMemberR\x02to\x12-\n" +
+	"\x05entry\x18\x02 \x01(\v2\x17.rookery.store.v1.EntryR\x05entry\":\n" +
 	"\n" +
 	"GroupTimer\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\rR\aseconds\x12\x12\n" +
@@ -5252,17 +5696,18 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04Span\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x10\n" +
-	"\x03due\x18\x03 \x01(\x04R\x03due\"\x92\x01\n" +
+	"\x03due\x18\x03 \x01(\x04R\x03due\"\xa4\x01\n" +
 	"\fMemberStatus\x12\x14\n" +
 	"\x05asked\x18\x01 \x01(\bR\x05asked\x12\x16\n" +
 	"\x06banned\x18\x02 \x01(\bR\x06banned\x12\x1b\n" +
 	"\tno_device\x18\x03 \x01(\bR\bnoDevice\x127\n" +
-	"\bprogress\x18\x04 \x01(\v2\x1b.rookery.store.v1.WatermarkR\bprogress\"\\\n" +
+	"\bprogress\x18\x04 \x01(\v2\x1b.rookery.store.v1.WatermarkR\bprogress\x12\x10\n" +
+	"\x03bot\x18\x1c \x01(\bR\x03bot\"\\\n" +
 	"\n" +
 	"ChannelRow\x12\x18\n" +
 	"\amembers\x18\x01 \x01(\rR\amembers\x12\x1a\n" +
 	"\bremovals\x18\x02 \x01(\x04R\bremovals\x12\x18\n" +
-	"\achanges\x18\x03 \x01(\x04R\achanges\"\xc4\x02\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\x88\x03\n" +
 	"\x0eGroupMemberRow\x125\n" +
 	"\x06member\x18\x01 \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x06member\x12\x16\n" +
 	"\x06joined\x18\x02 \x01(\x04R\x06joined\x127\n" +
@@ -5272,7 +5717,10 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\tread_told\x18\x06 \x01(\x04R\breadTold\x12\x14\n" +
 	"\x05epoch\x18\a \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06banned\x18\b \x01(\bR\x06banned\x12\x1b\n" +
-	"\tno_device\x18\t \x01(\bR\bnoDevice\":\n" +
+	"\tno_device\x18\t \x01(\bR\bnoDevice\x12\x18\n" +
+	"\acleared\x18\x0f \x01(\x04R\acleared\x12\x16\n" +
+	"\x06hidden\x18\x17 \x03(\x04R\x06hidden\x12\x10\n" +
+	"\x03bot\x18\x1c \x01(\bR\x03bot\":\n" +
 	"\x0eGroupInviteRow\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x04R\aexpires\"E\n" +
@@ -5281,10 +5729,11 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\fFanoutCursor\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x14\n" +
 	"\x05acked\x18\x02 \x01(\x04R\x05acked\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x04R\x05until\"Z\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\"x\n" +
 	"\x0fBranchMemberRow\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12-\n" +
-	"\x05spans\x18\x02 \x03(\v2\x17.rookery.store.v1.RangeR\x05spans\"j\n" +
+	"\x05spans\x18\x02 \x03(\v2\x17.rookery.store.v1.RangeR\x05spans\x12\x1c\n" +
+	"\tmentioned\x18\x1c \x01(\x04R\tmentioned\"j\n" +
 	"\rMembershipRow\x12\x1c\n" +
 	"\tconfirmed\x18\x01 \x01(\bR\tconfirmed\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x04R\x05until\x12%\n" +
@@ -5313,11 +5762,15 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\fconfirmed_by\x18\x04 \x01(\tR\vconfirmedBy\x126\n" +
 	"\x06status\x18\x05 \x01(\v2\x1e.rookery.store.v1.MemberStatusR\x06status\x12\x1f\n" +
 	"\vstatus_only\x18\x06 \x01(\bR\n" +
-	"statusOnly\"I\n" +
+	"statusOnly\"#\n" +
+	"\vGroupKeyRow\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\"o\n" +
 	"\vGroupTyping\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x0e\n" +
-	"\x02on\x18\x03 \x01(\bR\x02on\"P\n" +
+	"\x02on\x18\x03 \x01(\bR\x02on\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\fR\x02id\x12\x14\n" +
+	"\x05draft\x18\x05 \x01(\tR\x05draft\"P\n" +
 	"\bSpelling\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12\x18\n" +
@@ -5358,7 +5811,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),      // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),    // 1: rookery.store.v1.GroupSettings.Who
@@ -5399,29 +5852,34 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*GroupEvent)(nil),        // 36: rookery.store.v1.GroupEvent
 	(*GroupRow)(nil),          // 37: rookery.store.v1.GroupRow
 	(*GroupLeaver)(nil),       // 38: rookery.store.v1.GroupLeaver
-	(*GroupTimer)(nil),        // 39: rookery.store.v1.GroupTimer
-	(*LogExpiryRow)(nil),      // 40: rookery.store.v1.LogExpiryRow
-	(*MemberStatus)(nil),      // 41: rookery.store.v1.MemberStatus
-	(*ChannelRow)(nil),        // 42: rookery.store.v1.ChannelRow
-	(*GroupMemberRow)(nil),    // 43: rookery.store.v1.GroupMemberRow
-	(*GroupInviteRow)(nil),    // 44: rookery.store.v1.GroupInviteRow
-	(*FanoutRow)(nil),         // 45: rookery.store.v1.FanoutRow
-	(*FanoutCursor)(nil),      // 46: rookery.store.v1.FanoutCursor
-	(*BranchMemberRow)(nil),   // 47: rookery.store.v1.BranchMemberRow
-	(*MembershipRow)(nil),     // 48: rookery.store.v1.MembershipRow
-	(*Fanout)(nil),            // 49: rookery.store.v1.Fanout
-	(*FanoutAck)(nil),         // 50: rookery.store.v1.FanoutAck
-	(*GroupProgress)(nil),     // 51: rookery.store.v1.GroupProgress
-	(*MembershipChange)(nil),  // 52: rookery.store.v1.MembershipChange
-	(*AccountDeleted)(nil),    // 53: rookery.store.v1.AccountDeleted
-	(*DevicesChanged)(nil),    // 54: rookery.store.v1.DevicesChanged
-	(*GroupTyping)(nil),       // 55: rookery.store.v1.GroupTyping
-	(*Spelling)(nil),          // 56: rookery.store.v1.Spelling
-	(*CreateAccount)(nil),     // 57: rookery.store.v1.CreateAccount
-	(*NameStatus)(nil),        // 58: rookery.store.v1.NameStatus
-	(*BlockRow)(nil),          // 59: rookery.store.v1.BlockRow
-	(*PushClaim)(nil),         // 60: rookery.store.v1.PushClaim
-	(*LogExpiryRow_Span)(nil), // 61: rookery.store.v1.LogExpiryRow.Span
+	(*FormerMember)(nil),      // 39: rookery.store.v1.FormerMember
+	(*FormerNotice)(nil),      // 40: rookery.store.v1.FormerNotice
+	(*GroupTimer)(nil),        // 41: rookery.store.v1.GroupTimer
+	(*LogExpiryRow)(nil),      // 42: rookery.store.v1.LogExpiryRow
+	(*MemberStatus)(nil),      // 43: rookery.store.v1.MemberStatus
+	(*ChannelRow)(nil),        // 44: rookery.store.v1.ChannelRow
+	(*GroupMemberRow)(nil),    // 45: rookery.store.v1.GroupMemberRow
+	(*GroupInviteRow)(nil),    // 46: rookery.store.v1.GroupInviteRow
+	(*FanoutRow)(nil),         // 47: rookery.store.v1.FanoutRow
+	(*FanoutCursor)(nil),      // 48: rookery.store.v1.FanoutCursor
+	(*BranchMemberRow)(nil),   // 49: rookery.store.v1.BranchMemberRow
+	(*MembershipRow)(nil),     // 50: rookery.store.v1.MembershipRow
+	(*Fanout)(nil),            // 51: rookery.store.v1.Fanout
+	(*FanoutAck)(nil),         // 52: rookery.store.v1.FanoutAck
+	(*GroupProgress)(nil),     // 53: rookery.store.v1.GroupProgress
+	(*MembershipChange)(nil),  // 54: rookery.store.v1.MembershipChange
+	(*AccountDeleted)(nil),    // 55: rookery.store.v1.AccountDeleted
+	(*DevicesChanged)(nil),    // 56: rookery.store.v1.DevicesChanged
+	(*GroupKeyRow)(nil),       // 57: rookery.store.v1.GroupKeyRow
+	(*GroupTyping)(nil),       // 58: rookery.store.v1.GroupTyping
+	(*Spelling)(nil),          // 59: rookery.store.v1.Spelling
+	(*CreateAccount)(nil),     // 60: rookery.store.v1.CreateAccount
+	(*NameStatus)(nil),        // 61: rookery.store.v1.NameStatus
+	(*BlockRow)(nil),          // 62: rookery.store.v1.BlockRow
+	(*PushClaim)(nil),         // 63: rookery.store.v1.PushClaim
+	(*LogExpiryRow_Span)(nil), // 64: rookery.store.v1.LogExpiryRow.Span
+	(*MediaStep)(nil),         // 65: rookery.store.v1.MediaStep
+	(*RewritePeriods)(nil),    // 66: rookery.store.v1.RewritePeriods
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -5445,61 +5903,70 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	13, // 18: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
 	15, // 19: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
 	24, // 20: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	49, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
-	50, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
-	51, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
-	52, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	53, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	55, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	51, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	52, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	53, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	54, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	55, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	58, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
 	36, // 27: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	57, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
-	58, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	60, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	61, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
 	25, // 30: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
-	54, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
-	60, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
-	15, // 33: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	17, // 34: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	19, // 35: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	33, // 36: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	36, // 37: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
-	15, // 38: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
-	16, // 39: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	18, // 40: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	31, // 41: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 42: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 43: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	18, // 44: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
-	18, // 45: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
-	17, // 46: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	29, // 47: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	56, // 48: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	0,  // 49: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 50: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 51: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 52: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 53: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 54: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	34, // 55: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 56: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	34, // 57: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 58: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
-	38, // 59: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
-	39, // 60: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
-	43, // 61: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
-	61, // 62: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	24, // 63: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	35, // 64: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 65: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	46, // 66: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 67: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 68: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 69: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	41, // 70: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	71, // [71:71] is the sub-list for method output_type
-	71, // [71:71] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	56, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
+	63, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
+	40, // 33: rookery.store.v1.Step.former_notice:type_name -> rookery.store.v1.FormerNotice
+	65, // 34: rookery.store.v1.Step.media:type_name -> rookery.store.v1.MediaStep
+	15, // 35: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 36: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 37: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	33, // 38: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	36, // 39: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	15, // 40: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
+	16, // 41: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	39, // 42: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
+	18, // 43: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	31, // 44: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 45: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 46: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	18, // 47: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
+	18, // 48: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
+	17, // 49: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	29, // 50: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	59, // 51: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	66, // 52: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	0,  // 53: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	0,  // 54: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 55: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 56: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 57: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 58: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 59: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	34, // 60: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 61: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	34, // 62: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 63: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
+	38, // 64: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	41, // 65: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	66, // 66: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	45, // 67: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	35, // 68: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
+	39, // 69: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
+	14, // 70: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
+	64, // 71: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	24, // 72: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	35, // 73: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 74: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	48, // 75: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 76: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 77: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 78: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	43, // 79: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -5507,6 +5974,8 @@ func file_rookery_store_v1_store_proto_init() {
 	if File_rookery_store_v1_store_proto != nil {
 		return
 	}
+	file_rookery_store_v1_media_proto_init()
+	file_rookery_store_v1_rewrites_proto_init()
 	file_rookery_store_v1_store_proto_msgTypes[1].OneofWrappers = []any{
 		(*Mutation_Accept)(nil),
 		(*Mutation_Append)(nil),
@@ -5532,6 +6001,8 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Step_SentNotice)(nil),
 		(*Step_DevicesChanged)(nil),
 		(*Step_PushClaim)(nil),
+		(*Step_FormerNotice)(nil),
+		(*Step_Media)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),
@@ -5547,7 +6018,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   58,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

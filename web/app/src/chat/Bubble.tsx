@@ -3,21 +3,29 @@ import { useState } from "preact/hooks";
 import { PlainMark, showEncryption, Warning } from "../encryption/marks";
 import { Outlook, Unreadable } from "../encryption/unreadable";
 import { isFile, isGroup, isNotice, isPlaceholder, isQuiet, isSuspect, textOf, type Message } from "../history/model";
+import { choicesIn, pollOf } from "../history/polls";
 import { countReactions, type Tick } from "../history/rules";
 import { isChannel, summaryOf, whyReadOnly } from "../state/chats";
 import { openChat, wantedMessage } from "../state/navigation";
 import { nameOf } from "../state/people";
 import { retry } from "../state/sending";
 import { me } from "../state/session";
-import { maxReaders } from "../text/describe";
+import { isStarred } from "../state/stars";
+import { maxReaders, shownText } from "../text/describe";
+import { describeFailure } from "../text/errors";
 import { colorOf, formatTime, isOnlyEmoji, isRightToLeft, opening } from "../text/format";
+import { rightToLeft, t } from "../text/language";
+import { isMentioned } from "../text/mentions";
 import { Avatar } from "../ui/Avatar";
+import { BotMark } from "../ui/BotMark";
 import { Icon } from "../ui/Icon";
-import { RichText } from "../ui/RichText";
 import { attempt } from "../ui/toast";
 import { react, showMessageMenu, startReply } from "./actions";
 import { ContactCard, LocationCard } from "./Cards";
 import { FileView } from "./FileView";
+import { Formatted } from "./Formatted";
+import { PollCard } from "./PollCard";
+import { selection, toggleSelected } from "./selection";
 import { Quote, Summary, Ticks } from "./Summary";
 
 interface BubbleProps {
@@ -34,15 +42,17 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   // Reading the conversation directly would render every bubble again for each new message.
   const channel = useComputed(() => isChannel(chat)).value;
   const writable = useComputed(() => !whyReadOnly(chat)).value;
+  const starred = useComputed(() => isStarred(chat, id)).value;
+  const selected = useComputed(() => selection.value?.includes(id)).value;
   if (isNotice(body)) {
     return (
       <div class={body.type === "readers" && !isQuiet(body) ? "message notice alarming" : "message notice"} data-id={id}>
         <span>
           {summaryOf(message)}
-          {message.state && (message.error ? `. Not sent: ${message.error}` : " (waiting)")}
+          {message.state && (message.error ? `. ${t("Not sent: {reason}", { reason: describeFailure(message) })}` : ` ${t("(waiting)")}`)}
           {body.type === "readers" && body.users.length > maxReaders && (
             <details>
-              <summary>All usernames</summary>
+              <summary>{t("All usernames")}</summary>
               {body.users.join(", ")}
             </details>
           )}
@@ -50,7 +60,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
             <>
               {". "}
               <button type="button" class="link-button" onClick={() => showEncryption(from)}>
-                Details
+                {t("Details")}
               </button>
             </>
           )}
@@ -61,70 +71,82 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
 
   const own = from === me();
   const named = isGroup(chat) && !own && !channel;
-  const text = textOf(body);
+  const poll = pollOf(message);
+  const text = poll ? "" : shownText(textOf(body));
   const missed = (tick === "unreadable" || tick === "undelivered" || tick === "unconfirmed") && body.type !== "deleted";
   const picture = body.type === "image" || body.type === "video";
   const look = [picture && "picture", picture && !text && !message.error && !missed && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
+  if (!own && isMentioned(me(), message.mentions)) look.push("mentioned");
   const onContextMenu = (event: MouseEvent) => {
     // Links and selected text keep the browser's menu.
     if (!(event.target as Element).closest("a") && getSelection()?.isCollapsed) showMessageMenu(event, message);
   };
   const onClick = (event: MouseEvent) => {
     // A touch screen has no hover to show the menu's button.
-    if (matchMedia("(hover: none)").matches && !(event.target as Element).closest("a, button, input, video")) showMessageMenu(event, message);
+    if (matchMedia("(hover: none)").matches && !(event.target as Element).closest("a, button, input, label, video")) showMessageMenu(event, message);
   };
   return (
     <article class={`message ${own ? "own" : ""} ${first ? "first" : ""} ${named ? "named" : ""}`} data-id={id}>
+      {selected !== undefined && (
+        <label class="message-choice">
+          <input type="checkbox" class="message-check" aria-label={`${nameOf(from)}: ${summaryOf(message)}`} checked={selected} onChange={() => toggleSelected(id)} />
+        </label>
+      )}
       {named && first && (
-        <button type="button" class="message-avatar" tabIndex={-1} aria-label={`Write to ${nameOf(from)}`} title={from} onClick={() => openChat(from)}>
+        <button type="button" class="message-avatar" tabIndex={-1} aria-label={t("Write to {name}", { name: nameOf(from) })} title={from} onClick={() => openChat(from)}>
           <Avatar id={from} size={30} />
         </button>
       )}
-      <div class="message-body">
+      <div class="message-body" inert={selected !== undefined}>
         <div class={`bubble ${look.filter(Boolean).join(" ")}`} onContextMenu={onContextMenu} onClick={onClick}>
-          <bdi class={named && first ? `sender ellipsis color-${colorOf(from)}` : "visually-hidden"}>{own ? "You" : nameOf(from)}</bdi>
+          <bdi class={named && first ? `sender ellipsis color-${colorOf(from)}` : "visually-hidden"}>{own ? t("You") : nameOf(from)}<BotMark user={from} /></bdi>
+          {"forwarded" in body && <p class="forwarded"><Icon name="forward" size={14} />{t("Forwarded")}</p>}
           {replyTo && (
-            <button type="button" class="quote-button" title="Go to the original message" onClick={() => (wantedMessage.value = replyTo)}>
+            <button type="button" class="quote-button" title={t("Go to the original message")} onClick={() => (wantedMessage.value = replyTo)}>
               <Quote chat={chat} id={replyTo} />
             </button>
           )}
           {isFile(body) && <FileView message={message} content={body} />}
           {body.type === "location" && <LocationCard place={body} />}
           {body.type === "contact" && <ContactCard card={body} />}
-          <div class="bubble-text" dir={isRightToLeft(text) ? "rtl" : "ltr"}>
-            {text && <Text text={text} />}
-            {(body.type === "deleted" || body.type === "raw") && (
+          {poll && <PollCard message={message} poll={poll} writable={writable} />}
+          <div class="bubble-text" dir={(text ? isRightToLeft(text) : rightToLeft) ? "rtl" : "ltr"}>
+            {text && <Text text={text} mentions={message.mentions} />}
+            {(body.type === "deleted" || body.type === "raw" || (body.type === "text" && !body.text)) && (
               <span class="placeholder">
                 <Summary message={message} />
               </span>
             )}
             <span class="meta">
-              {message.editOrder !== undefined && <span>Edited</span>}
+              {message.editOrder !== undefined && <span>{t("Edited")}</span>}
+              {starred && body.type !== "deleted" && <Icon name="star" size={12} label={t("Starred")} />}
               <PlainMark message={message} />
-              {message.expiresAt && <Icon name="timer" size={13} label="Disappears" />}
-              <time dateTime={new Date(message.time).toISOString()}>{formatTime(message.time)}</time>
+              {message.expiresAt && <Icon name="timer" size={13} label={t("Disappears")} />}
+              <time dir="auto" dateTime={new Date(message.time).toISOString()}>{formatTime(message.time)}</time>
               {tick && <Ticks tick={tick} message={message} />}
             </span>
           </div>
           <Warning protection={message.protection} />
+          {message.changeRefused && body.type !== "deleted" && <p class="failure warning">{t("An edit or deletion of this message was ignored. It came from an unapproved device, or with a new safety number that you had not verified.")}</p>}
+          {message.removalRefused && body.type !== "deleted" && <p class="failure warning">{t("Someone asked to remove this message. This device cannot confirm their right to, and has kept it.")}</p>}
           {isPlaceholder(message) && <Outlook message={message} />}
           {missed && <Unreadable message={message} unconfirmed={tick === "unconfirmed"} />}
           {message.state === "failed" && (
             <p class="failure">
-              Not sent. {message.error}{" "}
+              {t("Not sent.")} {describeFailure(message)}{" "}
               <button type="button" class="link-button" onClick={() => attempt(retry(message))}>
-                Try again
+                {t("Try again")}
               </button>
             </p>
           )}
         </div>
         {message.reactions && <Reactions message={message} writable={writable} />}
       </div>
-      <button type="button" class="icon-button message-menu" tabIndex={last ? 0 : -1} aria-label="Message actions" aria-haspopup="menu" onClick={(event) => showMessageMenu(event, message)}>
+      <button type="button" class="icon-button message-menu" tabIndex={last ? 0 : -1} aria-label={t("Message actions")} aria-haspopup="menu" onClick={(event) => showMessageMenu(event, message)}>
         <Icon name="more" size={18} />
       </button>
       {writable && !message.state && body.type !== "deleted" && (
-        <button type="button" class="icon-button desktop-only" tabIndex={-1} aria-label="Reply" title="Reply" onClick={() => startReply(message)}>
+        <button type="button" class="icon-button desktop-only" tabIndex={-1} aria-label={t("Reply")} title={t("Reply")} onClick={() => startReply(message)}>
           <Icon name="reply" size={18} />
         </button>
       )}
@@ -132,18 +154,18 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   );
 }
 
-function Text({ text }: { text: string }) {
+function Text({ text, mentions }: { text: string; mentions?: string[] }) {
   const [whole, setWhole] = useState(false);
   const shown = whole ? text : opening(text);
   return (
     <>
       <span class="text" dir="auto">
-        <RichText text={shown} />
+        <Formatted text={shown} mentions={mentions} />
         {shown !== text && "…"}
       </span>
       {shown !== text && (
         <button type="button" class="link-button" onClick={() => setWhole(true)}>
-          Read more
+          {t("Read more")}
         </button>
       )}
     </>
@@ -151,14 +173,15 @@ function Text({ text }: { text: string }) {
 }
 
 function Reactions({ message, writable }: { message: Message; writable: boolean }) {
-  const reactions = countReactions(message);
+  const poll = pollOf(message);
+  const reactions = countReactions(message).filter(({ emoji }) => !poll || choicesIn(poll, emoji).length === 0);
   if (reactions.length === 0) return null;
   return (
-    <div class="reactions" role="group" aria-label="Reactions">
+    <div class="reactions" role="group" aria-label={t("Reactions")}>
       {reactions.map(({ emoji, users }) => {
-        const names = users.slice(0, 10).map((user) => (user === me() ? "You" : nameOf(user))).join(", ");
+        const names = users.slice(0, 10).map((user) => (user === me() ? t("You") : nameOf(user))).join(", ");
         return (
-          <button key={emoji} type="button" aria-pressed={users.includes(me())} title={names} disabled={!writable} onClick={() => react(message, emoji)}>
+          <button key={emoji} type="button" aria-pressed={users.includes(me())} title={names} disabled={!writable || Boolean(poll)} onClick={() => react(message, emoji)}>
             <bdi class="ellipsis">{emoji}</bdi>
             <span class="visually-hidden">{names}</span>
             {users.length > 1 && <span>{users.length}</span>}

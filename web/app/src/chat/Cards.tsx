@@ -1,6 +1,9 @@
 import type { Content } from "@rookery/client";
 import { isUserId } from "../history/model";
 import { openChat } from "../state/navigation";
+import { formatUnit } from "../text/format";
+import { t } from "../text/language";
+import { plainCode } from "../text/typed";
 import { Icon } from "../ui/Icon";
 
 /** The app loads no map, because that would tell a third party about the place. The user can follow a link to one. */
@@ -12,14 +15,14 @@ export function LocationCard({ place }: { place: Extract<Content, { type: "locat
         <Icon name="location" />
       </span>
       <span class="row-text">
-        <bdi class="card-title">{place.name || "Location"}</bdi>
+        <bdi class="card-title">{place.name || t("Location")}</bdi>
         {place.address && <bdi>{place.address}</bdi>}
         <span class="hint">
           {latitude}, {longitude}
-          {place.accuracyMeters ? ` (±${place.accuracyMeters} m)` : ""}
+          {place.accuracyMeters ? ` (±${formatUnit(place.accuracyMeters, "meter", "short")})` : ""}
         </span>
         <a href={`https://www.openstreetmap.org/?mlat=${latitude}&mlon=${longitude}#map=16/${latitude}/${longitude}`} target="_blank" rel="noopener noreferrer">
-          Open in OpenStreetMap
+          {t("Open in OpenStreetMap")}
         </a>
       </span>
     </div>
@@ -34,20 +37,20 @@ export function ContactCard({ card }: { card: Extract<Content, { type: "contact"
         <Icon name="user" />
       </span>
       <span class="row-text">
-        <bdi class="card-title">{name || user || "Contact"}</bdi>
+        <bdi class="card-title">{name || user || t("Contact")}</bdi>
         {phones.map((phone, i) => (
-          <a key={`phone ${i}`} href={`tel:${phone.replace(/[^\d+]/g, "")}`}>
+          <a key={`phone ${i}`} dir="ltr" href={`tel:${plainCode(phone).replace(/[^\d+]/g, "")}`}>
             {phone}
           </a>
         ))}
         {emails.map((email, i) => (
-          <a key={`email ${i}`} href={`mailto:${email.split("@").map((part) => encodeURIComponent(part.replace(/\p{Cs}/gu, ""))).join("@")}`}>
+          <a key={`email ${i}`} dir="ltr" href={`mailto:${email.split("@").map((part) => encodeURIComponent(part.replace(/\p{Cs}/gu, ""))).join("@")}`}>
             {email}
           </a>
         ))}
         {user && isUserId(user) && (
           <button type="button" class="link-button" onClick={() => openChat(user)}>
-            Write to {user}
+            {t("Write to {name}", { name: user })}
           </button>
         )}
       </span>

@@ -2,19 +2,26 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import { checkLock } from "../encryption/state";
 import { textOf } from "../history/model";
 import { getMessage, messagesFrom, positionBefore } from "../history/queries";
+import { isChannel } from "../state/chats";
 import { draftOf, sendDraft, updateDraft } from "../state/drafts";
+import { isRequest } from "../state/requests";
 import { amendMessage, send } from "../state/sending";
 import { client } from "../state/session";
+import { t } from "../text/language";
+import { typedMention } from "../text/mentions";
 import { closeDialog, showDialog } from "../ui/Dialog";
 import { Icon, IconButton } from "../ui/Icon";
+import { isShortcut } from "../ui/keys";
 import { MenuButton, type MenuItem } from "../ui/Menu";
 import { lazy } from "../ui/Panel";
 import { attempt } from "../ui/toast";
 import { EmojiPicker, leaveChat, mayEdit, startEdit } from "./actions";
+import { Suggestions, useSuggestions } from "./mentions";
 import { Recorder } from "./Recorder";
 import { Quote } from "./Summary";
 
 const SendFiles = lazy(() => import("./dialogs/SendFiles").then((m) => m.SendFiles), closeDialog);
+const NewPoll = lazy(() => import("./dialogs/NewPoll").then((m) => m.NewPoll), closeDialog);
 const ShareLocation = lazy(() => import("./dialogs/Share").then((m) => m.ShareLocation), closeDialog);
 const ShareContact = lazy(() => import("./dialogs/Share").then((m) => m.ShareContact), closeDialog);
 
@@ -22,7 +29,7 @@ const ShareContact = lazy(() => import("./dialogs/Share").then((m) => m.ShareCon
 const maxTextBytes = 64_000;
 const typingRepeatMs = 3000;
 
-const hasKeyboard = () => matchMedia("(hover: hover)").matches;
+const hasKeyboard = () => matchMedia("(hover: hover), (pointer: none)").matches;
 
 /** Shows files in a dialog, from which the user sends them. */
 export function attach(chat: string, files: FileList | null, asDocuments = false): void {
@@ -35,6 +42,7 @@ function typingReporter(chat: string): (on: boolean) => void {
   let pause: ReturnType<typeof setTimeout> | undefined;
   return function report(on) {
     clearTimeout(pause);
+    if (isRequest(chat)) return;
     if (on) pause = setTimeout(report, typingRepeatMs + 1000, false);
     if (on ? Date.now() - reported < typingRepeatMs : reported === 0) return;
     if (on && reported === 0) void checkLock(chat, true);
@@ -51,8 +59,8 @@ async function editLastMessage(chat: string): Promise<void> {
 
 async function saveEdit(chat: string, id: string, text: string): Promise<void> {
   const message = await getMessage(chat, id);
-  if (!message || !mayEdit(message)) throw new Error("the message that you are editing is gone");
-  if (text === "" && message.body.type === "text") throw new Error("a message cannot be empty. To remove it, choose Delete in its menu");
+  if (!message || !mayEdit(message)) throw new Error(t("the message that you are editing is gone"));
+  if (text === "" && message.body.type === "text") throw new Error(t("a message cannot be empty. To remove it, choose Delete in its menu"));
   if (text !== textOf(message.body)) await amendMessage(message, { type: "edit", text });
   updateDraft(chat, { edit: undefined });
 }
@@ -65,12 +73,19 @@ export function Composer({ chat }: { chat: string }) {
   const reportTyping = useMemo(() => typingReporter(chat), [chat]);
   const [recording, setRecording] = useState(false);
   const tooLong = text.length > maxTextBytes / 4 && new TextEncoder().encode(text).length > maxTextBytes;
+  const [caret, setCaret] = useState(0);
+  const followCaret = () => setCaret(input.current?.selectionStart ?? 0);
+  const typedName = edit ? undefined : typedMention(text.slice(0, caret));
+  const suggestions = useSuggestions(chat, typedName, (user) => {
+    input.current?.setSelectionRange(caret - (typedName?.length ?? 0) - 1, caret);
+    insert(`@${user} `);
+  });
 
   useEffect(() => () => reportTyping(false), [reportTyping]);
   useEffect(() => {
     // Typing or pasting anywhere in the conversation goes to the composer.
     const redirect = (event: KeyboardEvent) => {
-      const writes = event.ctrlKey || event.metaKey ? event.key === "v" : /^\S$/u.test(event.key);
+      const writes = event.ctrlKey || event.metaKey ? isShortcut(event, "V") : /^\S$/u.test(event.key);
       if (writes && !(event.target as Element).closest("input, textarea, select, dialog, .details")) input.current?.focus();
     };
     addEventListener("keydown", redirect);
@@ -91,6 +106,7 @@ export function Composer({ chat }: { chat: string }) {
   }, [text, recording]);
 
   const setText = (text: string) => {
+    followCaret();
     updateDraft(chat, edit ? { edit: { id: edit.id, text } } : { text });
     if (!edit) reportTyping(text !== "");
   };
@@ -104,8 +120,7 @@ export function Composer({ chat }: { chat: string }) {
   const cancel = () => updateDraft(chat, edit ? { edit: undefined } : { replyTo: undefined });
 
   const onKeyDown = (event: KeyboardEvent) => {
-    // Safari ends a composition before the Enter that confirms it, and marks that key only with the code 229.
-    if (event.isComposing || (event as { keyCode: number }).keyCode === 229) return;
+    if (suggestions.takeKey(event)) return event.preventDefault();
     if (event.key === "Enter" && !event.shiftKey && (hasKeyboard() || event.ctrlKey || event.metaKey)) submit();
     else if (event.key === "Escape") (edit || replyTo ? cancel : leaveChat)();
     else if (event.key === "ArrowUp" && text === "" && !event.altKey) attempt(editLastMessage(chat));
@@ -119,10 +134,10 @@ export function Composer({ chat }: { chat: string }) {
     event.preventDefault();
     attach(chat, data.files);
   };
-  const insert = (emoji: string) => {
+  const insert = (added: string) => {
     const area = input.current;
     if (!area) return;
-    area.setRangeText(emoji, area.selectionStart, area.selectionEnd, "end");
+    area.setRangeText(added, area.selectionStart, area.selectionEnd, "end");
     setText(area.value);
     requestAnimationFrame(() => area.focus());
   };
@@ -131,47 +146,50 @@ export function Composer({ chat }: { chat: string }) {
     picker.current?.click();
   };
   const attachments = (): MenuItem[] => [
-    { label: "Photos and videos", icon: "image", run: pick("image/*,video/*") },
-    { label: "Document", icon: "file", run: pick("") },
-    { label: "Location", icon: "location", run: () => showDialog(<ShareLocation chat={chat} />) },
-    { label: "Contact", icon: "user", run: () => showDialog(<ShareContact chat={chat} />) },
+    { label: t("Photos and videos"), icon: "image", run: pick("image/*,video/*") },
+    { label: t("Document"), icon: "file", run: pick("") },
+    { label: t("Location"), icon: "location", run: () => showDialog(<ShareLocation chat={chat} />) },
+    { label: t("Contact"), icon: "user", run: () => showDialog(<ShareContact chat={chat} />) },
+    // The subscribers of a channel could not vote.
+    ...(isChannel(chat) ? [] : [{ label: t("Poll"), icon: "poll" as const, run: () => showDialog(<NewPoll chat={chat} />) }]),
   ];
 
   const quoted = edit?.id ?? replyTo;
   return (
     <div class="composer">
       {quoted && (
-        <div class="composer-context" role="group" aria-label={edit ? "Editing" : "Replying to"}>
+        <div class="composer-context" role="group" aria-label={edit ? t("Editing") : t("Replying to")}>
           <Icon name={edit ? "edit" : "reply"} />
           <Quote chat={chat} id={quoted} />
-          <IconButton icon="close" label={edit ? "Cancel editing" : "Cancel reply"} onClick={cancel} />
+          <IconButton icon="close" label={edit ? t("Cancel editing") : t("Cancel reply")} onClick={cancel} />
         </div>
       )}
+      <Suggestions {...suggestions} />
       {tooLong && (
         <p class="hint error-text padded" role="alert">
-          This message is too long. Shorten it to 64 kB, or send it as a document.
+          {t("This message is too long. Shorten it to 64 kB, or send it as a document.")}
         </p>
       )}
       {recording ? (
         <Recorder chat={chat} onDone={() => setRecording(false)} />
       ) : (
         <div class="composer-row">
-          <MenuButton label="Attach" icon="plus" items={attachments} />
+          <MenuButton label={t("Attach")} icon="plus" items={attachments} />
           <div class="composer-field">
-            <textarea ref={input} rows={1} dir="auto" aria-label="Message" placeholder="Write a message" value={text} onInput={(e) => setText(e.currentTarget.value)} onKeyDown={onKeyDown} onPaste={onPaste} />
-            <IconButton icon="smile" label="Emoji" onClick={() => showDialog(<EmojiPicker onPick={insert} />)} />
+            <textarea ref={input} rows={1} dir="auto" aria-label={t("Message")} placeholder={t("Write a message")} value={text} onInput={(e) => setText(e.currentTarget.value)} onKeyDown={onKeyDown} onKeyUp={followCaret} onClick={followCaret} onPaste={onPaste} />
+            <IconButton icon="smile" label={t("Emoji")} onClick={() => showDialog(<EmojiPicker onPick={insert} />)} />
           </div>
           {edit || text.trim() ? (
-            <IconButton key="send" class="primary" icon={edit ? "check" : "send"} label={edit ? "Save" : "Send"} disabled={tooLong} onClick={submit} />
+            <IconButton key="send" class="primary" icon={edit ? "check" : "send"} label={edit ? t("Save") : t("Send")} disabled={tooLong} onClick={submit} />
           ) : (
-            <IconButton key="record" icon="mic" label="Record a voice message" onClick={() => setRecording(true)} />
+            <IconButton key="record" icon="mic" label={t("Record a voice message")} onClick={() => setRecording(true)} />
           )}
         </div>
       )}
       <input
         ref={picker}
         type="file"
-        aria-label="Files to send"
+        aria-label={t("Files to send")}
         multiple
         hidden
         onChange={({ currentTarget }) => {

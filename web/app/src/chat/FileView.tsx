@@ -6,10 +6,14 @@ import { online } from "../state/session";
 import { describeError } from "../text/errors";
 import { previewSize } from "../text/files";
 import { formatDuration, formatSize } from "../text/format";
-import { Dialog, showDialog } from "../ui/Dialog";
+import { t } from "../text/language";
+import { closeDialog, showDialog } from "../ui/Dialog";
 import { Icon, IconButton } from "../ui/Icon";
+import { lazy } from "../ui/Panel";
 import { attempt } from "../ui/toast";
 import { downloadProgress, loadFile, saveFile, storedFile, useObjectUrl } from "./files";
+
+const Viewer = lazy(() => import("./viewer/Viewer").then((m) => m.Viewer), closeDialog);
 
 /** Larger pictures load only on a click. */
 const autoLoadBytes = 8 << 20;
@@ -34,15 +38,15 @@ function Transfer({ message, media }: Props) {
     const done = uploadProgress(message.id).value;
     return (
       <div class="transfer">
-        <progress aria-label="Upload" value={done ?? 0} />
+        <progress aria-label={t("Upload")} value={done ?? 0} />
         <button type="button" class="link-button" onClick={() => attempt(removeMessage(message))}>
-          Cancel
+          {t("Cancel")}
         </button>
       </div>
     );
   }
   const done = downloadProgress(media.id).value;
-  return done === undefined ? null : <progress class="download" aria-label="Download" value={done} />;
+  return done === undefined ? null : <progress class="download" aria-label={t("Download")} value={done} />;
 }
 
 function useFile({ message, media }: Props) {
@@ -57,7 +61,7 @@ function useFile({ message, media }: Props) {
       setError(describeError(error));
     }
   };
-  return { url: useObjectUrl(blob), error, load, unplayable: () => setError("This browser cannot show this file. You can save it from the message's menu.") };
+  return { url: useObjectUrl(blob), error, load, unplayable: () => setError(t("This browser cannot show this file. You can save it from the message's menu.")) };
 }
 
 function useThumbnail({ thumbnail }: Media): string | undefined {
@@ -86,39 +90,25 @@ function Photo({ message, media }: Props) {
     return () => observer.disconnect();
   }, [url, connected]);
 
-  const open = () => (url ? showDialog(<Viewer message={message} media={media} />) : void load());
+  const open = () => (url ? showDialog(<Viewer first={message} />) : void load());
   return (
-    <button ref={frame} type="button" class="frame" style={frameStyle(media)} title={url ? "Open photo" : "Load photo"} onClick={open}>
+    <button ref={frame} type="button" class="frame" style={frameStyle(media)} title={url ? t("Open photo") : t("Load photo")} onClick={open}>
       {!url && thumbnail && <img class="blurred" src={thumbnail} alt="" />}
-      {url && !error && <img src={url} alt={`Photo ${media.name}`} onError={unplayable} />}
-      {(error || (!url && !automatic)) && <span class="frame-note">{error || `Load photo (${formatSize(media.size)})`}</span>}
+      {url && !error && <img src={url} alt={t("Photo {name}", { name: media.name })} onError={unplayable} />}
+      {(error || (!url && !automatic)) && <span class="frame-note">{error || t("Load photo ({size})", { size: formatSize(media.size) })}</span>}
     </button>
-  );
-}
-
-function Viewer({ message, media }: Props) {
-  const { url, load } = useFile({ message, media });
-  useEffect(() => void load(), []);
-  return (
-    <Dialog title={media.name || "Photo"} class="viewer">
-      {url && <img src={url} alt={media.caption || "Photo"} />}
-      <div class="actions">
-        <p dir="auto">{media.caption}</p>
-        <IconButton icon="download" label="Save" onClick={() => attempt(saveFile(message, media))} />
-      </div>
-    </Dialog>
   );
 }
 
 function Video({ message, media }: Props) {
   const { url, error, load, unplayable } = useFile({ message, media });
   const thumbnail = useThumbnail(media);
-  if (url && !error) return <video class="frame" style={frameStyle(media)} src={url} aria-label="Video" controls autoplay playsInline onError={unplayable} />;
+  if (url && !error) return <video class="frame" style={frameStyle(media)} src={url} aria-label={t("Video")} controls autoplay playsInline onError={unplayable} />;
   return (
     <button type="button" class="frame" style={frameStyle(media)} onClick={() => void load()}>
       {thumbnail && <img src={thumbnail} alt="" />}
       <span class="frame-note">
-        <Icon name="play" size={18} label="Play video" />
+        <Icon name="play" size={18} label={t("Play video")} />
         {error || [media.durationMs && formatDuration(media.durationMs), formatSize(media.size)].filter(Boolean).join(" · ")}
       </span>
     </button>
@@ -146,11 +136,11 @@ function Audio({ message, media }: Props) {
   };
   return (
     <div class="audio">
-      <IconButton class="primary" icon={playing ? "pause" : "play"} label={playing ? "Pause" : "Play"} onClick={toggle} />
+      <IconButton class="primary" icon={playing ? "pause" : "play"} label={playing ? t("Pause") : t("Play")} onClick={toggle} />
       <span class="row-text">
         <input
           type="range"
-          aria-label="Position"
+          aria-label={t("Position")}
           aria-valuetext={formatDuration(at)}
           max={length}
           step="any"
@@ -179,12 +169,12 @@ function Audio({ message, media }: Props) {
 function Document({ message, media }: Props) {
   const extension = /\.(\w{1,8})$/.exec(media.name)?.[1]?.toUpperCase();
   return (
-    <button type="button" class="card" title="Save" onClick={() => attempt(saveFile(message, media))}>
+    <button type="button" class="card" title={t("Save")} onClick={() => attempt(saveFile(message, media))}>
       <span class="card-icon">
         <Icon name="file" />
       </span>
       <span class="row-text">
-        <bdi class="card-title">{media.name || "Document"}</bdi>
+        <bdi class="card-title">{media.name || t("Document")}</bdi>
         <span class="hint">{[extension, formatSize(media.size)].filter(Boolean).join(" · ")}</span>
       </span>
       <Icon name="download" size={20} />

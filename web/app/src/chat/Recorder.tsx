@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { takeReply } from "../state/drafts";
 import { sendFile } from "../state/sending";
 import { formatDuration } from "../text/format";
+import { t } from "../text/language";
 import { Icon, IconButton } from "../ui/Icon";
 import { attempt, toast } from "../ui/toast";
 
@@ -44,7 +45,7 @@ export function Recorder({ chat, onDone }: { chat: string; onDone: () => void })
     const starting = startRecording().then(
       (started) => (recording.current = started),
       () => {
-        toast(isSecureContext ? "The microphone is not available. Allow this site to use it, and try again." : "Voice messages need an https address.", true);
+        toast(isSecureContext ? t("The microphone is not available. Allow this site to use it, and try again.") : t("Voice messages need an https address."), true);
         onDone();
       },
     );
@@ -64,17 +65,17 @@ export function Recorder({ chat, onDone }: { chat: string; onDone: () => void })
     if (!current) return;
     onDone();
     const file = await current.stop();
-    if (file.size === 0) throw new Error("nothing was recorded");
+    if (file.size === 0) throw new Error(t("nothing was recorded"));
     const name = `voice.${file.type.includes("mp4") ? "m4a" : file.type.includes("ogg") ? "ogg" : "webm"}`;
     await sendFile(chat, { type: "audio", file, name, durationMs: current.elapsed() }, takeReply(chat));
   };
   return (
     <div class="composer-row recorder" onKeyDown={(event) => event.key === "Escape" && onDone()}>
-      <IconButton icon="trash" label="Discard the recording" onClick={onDone} />
-      <span class="recording" role="timer" aria-label="Recording">
+      <IconButton icon="trash" label={t("Discard the recording")} onClick={onDone} />
+      <span class="recording" role="timer" aria-label={t("Recording")}>
         {formatDuration(elapsed)}
       </span>
-      <button ref={sendButton} type="button" class="icon-button primary" aria-label="Send the voice message" onClick={() => attempt(finish())}>
+      <button ref={sendButton} type="button" class="icon-button primary" aria-label={t("Send the voice message")} onClick={() => attempt(finish())}>
         <Icon name="send" />
       </button>
     </div>

@@ -6,9 +6,10 @@ import { getMessage } from "../history/queries";
 import type { Tick } from "../history/rules";
 import { summaryOf } from "../state/chats";
 import { nameOf } from "../state/people";
-import { me } from "../state/session";
+import { me, serverHistory } from "../state/session";
 import { describeWarning } from "../text/describe";
 import { colorOf } from "../text/format";
+import { t } from "../text/language";
 import { Icon, type IconName } from "../ui/Icon";
 import { attempt } from "../ui/toast";
 
@@ -36,13 +37,13 @@ export function Summary({ message }: { message: Message }) {
 }
 
 const ticks: Record<Exclude<Tick, "unreadable">, [IconName, string]> = {
-  waiting: ["clock", "Waiting"],
-  failed: ["alert", "Not sent"],
-  sent: ["check", "Sent"],
-  undelivered: ["alert", "Not delivered"],
-  unconfirmed: ["alert", "May not have arrived"],
-  delivered: ["checks", "Delivered"],
-  read: ["checks", "Read"],
+  waiting: ["clock", t("Waiting")],
+  failed: ["alert", t("Not sent")],
+  sent: ["check", t("Sent")],
+  undelivered: ["alert", t("Not delivered")],
+  unconfirmed: ["alert", t("May not have arrived")],
+  delivered: ["checks", t("Delivered")],
+  read: ["checks", t("state of a message|Read")],
 };
 
 export function Ticks({ tick, message }: { tick: Tick; message: Message }) {
@@ -67,10 +68,10 @@ export function Quote({ chat, id }: { chat: string; id: string }) {
     load();
     return onChange((chats) => chats.includes(chat) && load());
   }, [chat, id]);
-  if (typeof message !== "object") return <span class="quote">{message && <span class="muted">The original message is not on this device</span>}</span>;
+  if (typeof message !== "object") return <span class="quote">{message && <span class="muted">{serverHistory.value ? t("An earlier message") : t("The original message is not on this device")}</span>}</span>;
   return (
     <span class={`quote color-${colorOf(message.from)}`}>
-      <bdi class="sender ellipsis">{message.from === me() ? "You" : nameOf(message.from)}</bdi>
+      <bdi class="sender ellipsis">{message.from === me() ? t("You") : nameOf(message.from)}</bdi>
       <span class="muted ellipsis">
         <Summary message={message} />
       </span>

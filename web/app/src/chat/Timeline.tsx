@@ -5,23 +5,27 @@ import { onChange } from "../history/database";
 import { isAmendment, isNotice, type Message } from "../history/model";
 import { firstUnread, getMessage } from "../history/queries";
 import { tickOf } from "../history/rules";
+import { spanAt } from "../history/spans";
 import { chatOf, markRead } from "../state/chats";
 import { wantedMessage } from "../state/navigation";
-import { nameOf } from "../state/people";
+import { fetchAround, hasPast } from "../state/past";
 import { sendCount } from "../state/sending";
-import { client, me } from "../state/session";
-import { formatDay, plural, startOfDay } from "../text/format";
+import { client, me, online } from "../state/session";
+import { formatDay, startOfDay } from "../text/format";
+import { plural, t } from "../text/language";
 import { Icon } from "../ui/Icon";
 import { moveFocus } from "../ui/Menu";
-import { attempt, toast } from "../ui/toast";
+import { attempt, toast, toastError } from "../ui/toast";
 import { Bubble } from "./Bubble";
 import { Scroller } from "./scroller";
+import { Streams } from "./Streams";
 import { MessageWindow } from "./window";
 
 /** The window moves when the user is this many pixels from its edge. */
 const preloadDistance = 900;
 /** Messages of one sender within this time are drawn as one run. */
 const runMs = 5 * 60_000;
+const sealedText = t("Earlier messages are end-to-end encrypted, so the server cannot show them to a new login. They come from the device that approves this one, or with your recovery key.");
 
 export function Timeline({ chat }: { chat: string }) {
   const view = useMemo(() => new MessageWindow(chat), [chat]);
@@ -33,10 +37,12 @@ export function Timeline({ chat }: { chat: string }) {
   const [target, setTarget] = useState<{ id: string; flash: boolean }>();
   const slice = view.slice.value;
   const summary = chatOf(chat);
+  const moreOnServer = hasPast(summary) && spanAt(summary?.spans, slice?.messages[0]?.position ?? "~")?.from !== "";
 
   const readIfSeen = () => {
     if (view.slice.peek() && scroller.current?.pinned && scroller.current.visible && document.hasFocus()) attempt(markRead(chat));
   };
+  useEffect(readIfSeen, [summary?.stranger]);
   const followScroller = () => {
     atEnd.value = scroller.current?.pinned ?? true;
     if (atEnd.peek()) view.follow();
@@ -45,6 +51,7 @@ export function Timeline({ chat }: { chat: string }) {
   const showMessage = async (message: Message, flash: boolean) => {
     if (scroller.current) scroller.current.pinned = false;
     moving.current = true;
+    if (message.fetched) for (const side of ["before", "after"] as const) await view.fetch(message.position, side);
     await view.moveTo(message.position).finally(() => (moving.current = false));
     setTarget({ id: message.id, flash });
   };
@@ -67,6 +74,8 @@ export function Timeline({ chat }: { chat: string }) {
 
     const wanted = wantedMessage.peek();
     const open = async () => {
+      // The unread messages may reach back beyond what has been fetched.
+      if (summary?.last?.fetched && summary.unread.length > 0) await view.fetch("~", "before", summary.unread.length);
       const first = summary && (await firstUnread(summary, me()));
       if (first) setDivider({ id: first.id, count: summary.unread.length });
       if (!wanted) await (first ? showMessage(first, false) : view.load());
@@ -86,14 +95,17 @@ export function Timeline({ chat }: { chat: string }) {
     return () => stops.forEach((stop) => stop());
   }, []);
 
+  useEffect(() => void view.fetch(), [online.value, summary?.spans === undefined]);
+
   useSignalEffect(() => {
     const id = wantedMessage.value;
     if (!id) return;
     wantedMessage.value = undefined;
     const show = async () => {
+      if (!(await getMessage(chat, id))) await fetchAround(chat, id).catch(toastError);
       const message = await getMessage(chat, id);
       if (message) return showMessage(message, true);
-      toast("That message is not on this device.");
+      toast(t("That message is not on this device."));
       await view.load();
     };
     attempt(show());
@@ -105,6 +117,7 @@ export function Timeline({ chat }: { chat: string }) {
   useLayoutEffect(() => {
     if (!target) return;
     const element = scroller.current?.reveal(target.id, view.slice.peek()?.hasNewer ?? false);
+    if (box.current?.querySelector(".quote-button:focus-visible")) element?.querySelector<HTMLElement>(".message-menu")?.focus({ preventScroll: true });
     if (target.flash) element?.animate({ backgroundColor: ["#2fb59c66", "#2fb59c66", "transparent"] }, 1800);
     followScroller();
   }, [target]);
@@ -124,49 +137,70 @@ export function Timeline({ chat }: { chat: string }) {
     current.scrolled(slice.hasNewer);
     if (moving.current) return;
     followScroller();
-    const up = slice.hasOlder && current.toTop < preloadDistance;
+    const up = (slice.hasOlder || (moreOnServer && view.fetching.peek() === "done")) && current.toTop < preloadDistance;
     if (current.pinned || !(up || (slice.hasNewer && current.toEnd < preloadDistance))) return;
     moving.current = true;
     attempt((up ? view.older() : view.newer()).finally(() => (moving.current = false)));
   };
 
   const rows: VNode[] = [];
+  // Tab leads to this one, and the arrow keys to the others.
+  const lastBubble = slice?.messages.findLast(({ body }) => !isNotice(body));
+  // One notice stands for all that the server has encrypted.
+  let sealed = summary?.sealed?.at(-1)?.clock;
   slice?.messages.forEach((message, i) => {
     const previous = slice.messages[i - 1];
+    if (sealed && sealed < message.position) {
+      if (previous ?? !slice.hasOlder) rows.push(<Label key="sealed" text={sealedText} />);
+      sealed = undefined;
+    }
     const newDay = !previous || startOfDay(previous.time) !== startOfDay(message.time);
     if (newDay) rows.push(<Label key={`day ${message.id}`} text={formatDay(message.time)} />);
-    if (message.id === divider?.id) rows.push(<Label key="unread" text={plural(divider.count, "unread message")} class="divider" />);
+    if (message.id === divider?.id) rows.push(<Label key="unread" text={plural(divider.count, "{count} unread message", "{count} unread messages")} class="divider" />);
     const first = newDay || previous.from !== message.from || isNotice(previous.body) || message.time - previous.time > runMs;
     const tick = message.from === me() ? tickOf(message, summary) : undefined;
-    rows.push(<Bubble key={message.id} message={message} first={first} last={i === slice.messages.length - 1} tick={tick} />);
+    rows.push(<Bubble key={message.id} message={message} first={first} last={message === lastBubble} tick={tick} />);
   });
+  if (sealed && slice && !slice.hasNewer) rows.push(<Label key="sealed" text={sealedText} />);
   const unread = summary?.unread.length ?? 0;
-  const last = summary?.last;
 
   return (
     <div class="timeline">
-      <div ref={box} class="scroller" role="log" aria-label="Messages" aria-live="off" tabIndex={0} onScroll={onScroll} onKeyDown={stepThroughMessages}>
+      <div ref={box} class="scroller" role="log" aria-label={t("Messages")} aria-live="off" tabIndex={0} onScroll={onScroll} onKeyDown={stepThroughMessages}>
         <div class="messages">
-          {slice?.messages.length === 0 && !slice.hasOlder && <Label text="No messages here yet." />}
+          {slice && !slice.hasOlder && (moreOnServer ? <Earlier view={view} /> : rows.length === 0 && <Label text={t("No messages here yet.")} />)}
           {rows}
+          {slice && !slice.hasNewer && <Streams chat={chat} shown={slice.messages} />}
         </div>
       </div>
       {!atEnd.value && (
-        <button type="button" class="icon-button to-end" aria-label="Go to the newest message" onClick={toEnd}>
+        <button type="button" class="icon-button to-end" aria-label={t("Go to the newest message")} onClick={toEnd}>
           <Icon name="down" />
           {unread > 0 && <span class="badge">{unread}</span>}
         </button>
       )}
-      <p class="visually-hidden" aria-live="polite">
-        {unread > 0 && last && last.from !== me() && `New message from ${nameOf(last.from)}`}
-      </p>
+    </div>
+  );
+}
+
+function Earlier({ view }: { view: MessageWindow }) {
+  if (!online.value) return <Label text={t("Earlier messages need a connection.")} />;
+  if (view.fetching.value === "running") return <Label text={t("Loading earlier messages…")} />;
+  return (
+    <div class="notice">
+      <span>
+        {view.fetching.value === "failed" && `${t("The server did not send the history.")} `}
+        <button type="button" class="link-button" onClick={() => attempt(view.older())}>{t("Load earlier messages")}</button>
+      </span>
     </div>
   );
 }
 
 function stepThroughMessages(event: KeyboardEvent): void {
   if (event.key !== "ArrowUp" && event.key !== "ArrowDown") return;
-  if ((event.target as Element).matches(".message-menu")) moveFocus(event, ".message-menu");
+  for (const control of [".message-menu", ".message-check"]) {
+    if ((event.target as Element).matches(control)) moveFocus(event, control);
+  }
 }
 
 function Label({ text, class: extra = "" }: { text: string; class?: string }) {

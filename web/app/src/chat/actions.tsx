@@ -1,14 +1,21 @@
 // The menus of a conversation and of a message.
-import { isFile, textOf, type Message } from "../history/model";
+import { checkLock } from "../encryption/state";
+import { isFile, isUserId, textOf, type Message } from "../history/model";
+import { pollOf } from "../history/polls";
 import { timerAt } from "../history/rules";
+import { arrangeMenu } from "../list/arrange";
+import { showReport } from "../panels/showReport";
 import { plugins } from "../plugins";
 import { vault } from "../recovery/state";
-import { chatOf, clearChat, markRead, whyReadOnly } from "../state/chats";
+import { chatOf, clearChat, isChannel, markRead, whyReadOnly } from "../state/chats";
 import { updateDraft } from "../state/drafts";
 import { closeChat, openChatId } from "../state/navigation";
 import { amendMessage, removeMessage, send } from "../state/sending";
-import { me } from "../state/session";
+import { checkHistory, patiently } from "../state/past";
+import { client, me, requireConnection, serverHistory } from "../state/session";
+import { isStarred, setStarred } from "../state/stars";
 import { formatPeriod } from "../text/format";
+import { plural, t } from "../text/language";
 import { Choices } from "../ui/Choices";
 import { closeDialog, confirm, showDialog } from "../ui/Dialog";
 import { Icon } from "../ui/Icon";
@@ -16,6 +23,7 @@ import { closeMenu, showMenu, type MenuItem } from "../ui/Menu";
 import { lazy } from "../ui/Panel";
 import { attempt, toast } from "../ui/toast";
 import { saveFile } from "./files";
+import { endSelection, toggleSelected } from "./selection";
 
 export const EmojiPicker = lazy(() => import("./dialogs/EmojiPicker").then((m) => m.EmojiPicker), closeDialog);
 const Forward = lazy(() => import("./dialogs/Share").then((m) => m.Forward), closeDialog);
@@ -24,18 +32,21 @@ const MessageInfo = lazy(() => import("./dialogs/MessageInfo").then((m) => m.Mes
 const quickReactions = ["👍", "❤️", "😂", "😮", "😢", "🙏"];
 const timerChoices = [0, 30, 300, 3600, 86_400, 7 * 86_400, 90 * 86_400];
 
-function ownCopies(): string {
-  return vault.peek()?.active ? "this device and your vault" : "this device";
+function describeClearing(chat: string): string {
+  const onServer = serverHistory.peek() && !isChannel(chat);
+  if (vault.peek()?.active) return onServer ? t("This deletes its messages from this device and your vault, and from your history on the server. Others keep their copies.") : t("This deletes its messages from this device and your vault. Others keep their copies.");
+  return onServer ? t("This deletes its messages from this device, and from your history on the server. Others keep their copies.") : t("This deletes its messages from this device. Others keep their copies.");
 }
 
 export function chatMenu(chat: string): MenuItem[] {
-  const items = plugins.chatMenu(chat);
-  if (chatOf(chat)?.unread.length) items.push({ label: "Mark as read", icon: "checks", run: () => attempt(markRead(chat)) });
-  if (!whyReadOnly(chat)) items.push({ label: "Disappearing messages", icon: "timer", run: () => chooseTimer(chat) });
+  const items = [...arrangeMenu(chat), ...plugins.chatMenu(chat)];
+  if (!whyReadOnly(chat)) items.push({ label: t("Disappearing messages"), icon: "timer", run: () => chooseTimer(chat) });
+  if (isUserId(chat) && chat !== me()) items.push({ label: t("verb|Report"), icon: "alert", run: () => showReport(chat, chat) });
   const stays = chatOf(chat)?.group && !chatOf(chat)?.left;
-  const label = stays ? "Clear chat" : "Delete chat";
+  const label = stays ? t("Clear chat") : t("Delete chat");
   const clear = async () => {
-    if (!(await confirm(`${label}?`, `This deletes its messages from ${ownCopies()}. Others keep their copies.`, label))) return;
+    await checkHistory();
+    if (!(await confirm(t("{action}?", { action: label }), describeClearing(chat), label))) return;
     if (!stays && openChatId.value === chat) closeChat();
     await markRead(chat);
     await clearChat(chat);
@@ -55,9 +66,9 @@ function chooseTimer(chat: string): void {
   const seconds = [...new Set([...timerChoices, current])].sort((a, b) => a - b);
   showDialog(
     <Choices
-      title="Disappearing messages"
-      text="New messages in this chat are deleted for everyone this long after they were sent. Anyone can still save a copy before that."
-      options={seconds.map((value): [number, string] => [value, value ? formatPeriod(value) : "Off"])}
+      title={t("Disappearing messages")}
+      text={t("New messages in this chat are deleted for everyone this long after they were sent. Anyone can still save a copy before that.")}
+      options={seconds.map((value): [number, string] => [value, value ? formatPeriod(value) : t("Off")])}
       value={current}
       onChoose={(seconds) => attempt(send(chat, { type: "timer", seconds }))}
     />,
@@ -71,7 +82,20 @@ export function react(message: Message, emoji: string): void {
 }
 
 export function mayEdit({ from, state, body }: Message): boolean {
-  return from === me() && !state && (body.type === "text" || isFile(body));
+  if ("forwarded" in body || pollOf({ body })) return false;
+  return from === me() && !state && ((body.type === "text" && !body.custom) || isFile(body));
+}
+
+export function mayForward({ state, body }: Message): boolean {
+  return !state && body.type !== "deleted" && body.type !== "raw";
+}
+
+export function startForward(messages: Message[]): void {
+  showDialog(<Forward messages={messages} />);
+}
+
+export function showDetails(message: Message): void {
+  showDialog(<MessageInfo message={message} />);
 }
 
 export function startReply({ chat, id }: Message): void {
@@ -87,27 +111,74 @@ export function showMessageMenu(event: MouseEvent, message: Message): void {
   const accepted = !state && body.type !== "deleted";
   const answerable = accepted && !whyReadOnly(chat);
   const text = textOf(body);
+  const starred = isStarred(chat, message.id);
   const items: (MenuItem | false)[] = [
-    answerable && { label: "Reply", icon: "reply", run: () => startReply(message) },
-    answerable && mayEdit(message) && { label: "Edit", icon: "edit", run: () => startEdit(message) },
+    answerable && { label: t("Reply"), icon: "reply", run: () => startReply(message) },
+    answerable && mayEdit(message) && { label: t("Edit"), icon: "edit", run: () => startEdit(message) },
     // A page that is served over plain http has no clipboard.
-    text !== "" && "clipboard" in navigator && { label: "Copy text", icon: "copy", run: () => attempt(navigator.clipboard.writeText(text).then(() => toast("Copied."))) },
-    isFile(body) && { label: "Save", icon: "download", run: () => attempt(saveFile(message, body.media)) },
-    accepted && body.type !== "raw" && { label: "Forward", icon: "forward", run: () => showDialog(<Forward message={message} />) },
-    { label: "Details", icon: "info", run: () => showDialog(<MessageInfo message={message} />) },
-    // The outbox cannot take a message back, because the server may have it already.
-    state !== "queued" && { label: "Delete for me", icon: "trash", danger: true, run: () => attempt(deleteHere(message)) },
-    (answerable || state === "queued") && message.from === me() && { label: "Delete for everyone", icon: "trash", danger: true, run: () => attempt(deleteEverywhere(message)) },
+    text !== "" && "clipboard" in navigator && { label: t("Copy text"), icon: "copy", run: () => attempt(navigator.clipboard.writeText(text).then(() => toast(t("Copied.")))) },
+    isFile(body) && { label: t("Save"), icon: "download", run: () => attempt(saveFile(message, body.media)) },
+    mayForward(message) && { label: t("Forward"), icon: "forward", run: () => startForward([message]) },
+    accepted && { label: starred ? t("Unstar") : t("verb|Star"), icon: "star", run: () => attempt(setStarred(chat, [message.id], !starred)) },
+    { label: t("Select"), icon: "check", run: () => toggleSelected(message.id) },
+    { label: t("Details"), icon: "info", run: () => showDetails(message) },
+    accepted && message.from !== me() && isUserId(message.from) && { label: t("verb|Report"), icon: "alert", run: () => showReport(message.from, chat, message) },
+    ...deletions([message]),
   ];
-  showMenu(event, "Message actions", items.filter((item) => item !== false), answerable && <QuickReactions message={message} />);
+  showMenu(event, t("Message actions"), items.filter((item) => item !== false), answerable && !pollOf(message) && <QuickReactions message={message} />);
 }
 
-async function deleteHere(message: Message): Promise<void> {
-  if (await confirm("Delete for me?", `This deletes the message from ${ownCopies()} only.`, "Delete")) await removeMessage(message);
+/** The ways of deleting that suit all these messages of one conversation. */
+export function deletions(messages: Message[]): MenuItem[] {
+  const chat = messages[0]?.chat;
+  if (!chat) return [];
+  const admin = (chatOf(chat)?.group?.role ?? "MEMBER") !== "MEMBER";
+  const own = messages.every(({ from }) => from === me());
+  const reachable = messages.every(({ state, body }) => state === "queued" || (!state && body.type !== "deleted" && !whyReadOnly(chat)));
+  const item = (label: string, ask: (messages: Message[]) => Promise<boolean>, remove: (message: Message) => Promise<void>): MenuItem => {
+    const run = async () => {
+      if (!(await ask(messages))) return;
+      endSelection();
+      for (const message of messages) await patiently(() => remove(message));
+    };
+    return { label, icon: "trash", danger: true, run: () => attempt(run()) };
+  };
+  return [
+    // The outbox cannot take a message back, because the server may have it already.
+    messages.every(({ state }) => state !== "queued") && item(t("Delete for me"), askToDeleteHere, removeMessage),
+    reachable && own && item(t("Delete for everyone"), askToDeleteEverywhere, deleteEverywhere),
+    reachable && !own && admin && item(t("Remove for everyone"), askToRemove, deleteEverywhere),
+  ].filter((way) => way !== false);
+}
+
+function askToDeleteHere(messages: Message[]): Promise<boolean> {
+  const count = messages.length;
+  const text = vault.peek()?.active
+    ? plural(count, "This deletes the message from this device and your vault only.", "This deletes {count} messages from this device and your vault only.")
+    : plural(count, "This deletes the message from this device only.", "This deletes {count} messages from this device only.");
+  const kept = serverHistory.peek() && messages.some(({ state, protection }) => !state && protection !== "encrypted");
+  const onServer = plural(count, "This deletes the message from this device and from your history on the server. Your other devices keep it.", "This deletes {count} messages from this device and from your history on the server. Your other devices keep them.");
+  return confirm(t("Delete for me?"), kept ? onServer : text, t("Delete"));
+}
+
+async function askToDeleteEverywhere({ length }: Message[]): Promise<boolean> {
+  await checkHistory();
+  return confirm(t("Delete for everyone?"), plural(length, "Everyone in this chat will see that you deleted a message.", "Everyone in this chat will see that you deleted {count} messages."), t("Delete"));
+}
+
+function askToRemove({ length }: Message[]): Promise<boolean> {
+  return confirm(t("Remove for everyone?"), plural(length, "Everyone in this chat will see that an admin removed a message.", "Everyone in this chat will see that an admin removed {count} messages."), t("Remove"));
 }
 
 async function deleteEverywhere(message: Message): Promise<void> {
-  if (await confirm("Delete for everyone?", "Everyone in this chat will see that you deleted a message.", "Delete")) await amendMessage(message, { type: "delete" });
+  if (message.from === me()) return amendMessage(message, { type: "delete" });
+  requireConnection();
+  const lock = await checkLock(message.chat);
+  if (!lock) throw new Error(t("the app could not get the keys for this chat. Try again later"));
+  if (lock === "plain") return client().history.remove(message.chat, message.id);
+  // In an encrypted chat, devices obey only the admin's own message.
+  await amendMessage(message, { type: "delete" });
+  await client().recovery.forgetMessages(message.chat, [message.id]);
 }
 
 function QuickReactions({ message }: { message: Message }) {
@@ -117,13 +188,13 @@ function QuickReactions({ message }: { message: Message }) {
     run();
   };
   return (
-    <div class="quick-reactions" role="group" aria-label="React">
+    <div class="quick-reactions" role="group" aria-label={t("React")}>
       {quickReactions.map((emoji) => (
         <button key={emoji} type="button" role="menuitem" class={emoji === mine ? "chosen" : ""} onClick={closing(() => react(message, emoji))}>
           {emoji}
         </button>
       ))}
-      <button type="button" role="menuitem" aria-label="More reactions" onClick={closing(() => showDialog(<EmojiPicker onPick={(emoji) => react(message, emoji)} />))}>
+      <button type="button" role="menuitem" aria-label={t("More reactions")} onClick={closing(() => showDialog(<EmojiPicker onPick={(emoji) => react(message, emoji)} />))}>
         <Icon name="plus" size={20} />
       </button>
     </div>

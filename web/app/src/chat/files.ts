@@ -5,6 +5,7 @@ import { isFile, type Message } from "../history/model";
 import { keyedSignals } from "../state/keyed";
 import { client } from "../state/session";
 import { safeBlob } from "../text/files";
+import { t } from "../text/language";
 
 /** The fraction of a download that is done, by media id. */
 export const downloadProgress = keyedSignals<number | undefined>(() => undefined);
@@ -39,7 +40,7 @@ async function download(message: Message, media: Media): Promise<Blob> {
     await keep.catch(() => undefined);
     return file;
   } catch (error) {
-    if ((error as { code?: unknown }).code === "not_found") throw new Error("this file is no longer on the server", { cause: error });
+    if ((error as { code?: unknown }).code === "not_found") throw new Error(t("this file is no longer on the server"), { cause: error });
     throw error;
   } finally {
     progress.value = undefined;

@@ -4,6 +4,7 @@ import { isAmendment, type Message } from "../history/model";
 import { messagesFrom, positionBefore } from "../history/queries";
 import { amend } from "../history/rules";
 import { coalesce } from "../state/keyed";
+import { reach } from "../state/past";
 import { client, me } from "../state/session";
 
 const step = 80;
@@ -17,6 +18,8 @@ export interface Slice {
 
 export class MessageWindow {
   readonly slice = signal<Slice | undefined>(undefined);
+  /** How the last request for the server's history stands. */
+  readonly fetching = signal<"running" | "done" | "failed">("running");
   readonly #chat: string;
   /** The position of the first message. Without one, the window follows the end. */
   #start: string | undefined;
@@ -61,6 +64,12 @@ export class MessageWindow {
     this.#start ??= slice?.hasOlder ? (slice.messages[0]?.position ?? "") : "";
   }
 
+  /** Gets from the server what a move from this position would show. After a failure, the window shows what the device has. */
+  async fetch(position = "~", side: "before" | "after" = "before", count = side === "before" ? step : capacity): Promise<void> {
+    this.fetching.value = "running";
+    this.fetching.value = await reach(this.#chat, position, side, count).then(() => "done" as const, () => "failed" as const);
+  }
+
   /** Moves the window so that it starts a step before a position. */
   async moveTo(position: string): Promise<void> {
     this.#start = await positionBefore(this.#chat, position, step);
@@ -68,13 +77,19 @@ export class MessageWindow {
   }
 
   async older(): Promise<void> {
-    const start = await positionBefore(this.#chat, this.slice.peek()?.messages[0]?.position, step);
+    const first = this.slice.peek()?.messages[0]?.position;
+    // What is fetched must not push the shown messages out of the window.
+    if (this.#start === "") this.#start = first ?? "";
+    await this.fetch(first);
+    const start = await positionBefore(this.#chat, first, step);
     if (!this.following) this.#start = start;
     await this.load();
   }
 
   async newer(): Promise<void> {
-    this.#start = this.slice.peek()?.messages[step]?.position ?? this.#start;
+    const start = this.slice.peek()?.messages[step]?.position ?? this.#start;
+    await this.fetch(start, "after");
+    if (!this.following) this.#start = start;
     await this.load();
   }
 }

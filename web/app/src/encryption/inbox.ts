@@ -3,7 +3,7 @@ import { RookeryError, type Media, type StoredEvent } from "@rookery/client";
 import { coalesce } from "../state/keyed";
 import { accountPrefix, me } from "../state/session";
 import { describeError } from "../text/errors";
-import { plural } from "../text/format";
+import { plural, t } from "../text/language";
 import { attempt, toast } from "../ui/toast";
 
 /** Starts the keys of the files that are yet to be imported. */
@@ -26,10 +26,10 @@ export const importHistories = coalesce(async () => {
     try {
       const { importHistory } = await import("./transfer");
       const skipped = await importHistory({ ...pointer, key: pointer.key && Uint8Array.from(pointer.key) });
-      toast(`Your chat history has arrived${skipped > 0 ? `, without ${plural(skipped, "damaged message")}` : ""}.`);
+      toast(skipped > 0 ? plural(skipped, "Your chat history has arrived, without {count} damaged message.", "Your chat history has arrived, without {count} damaged messages.") : t("Your chat history has arrived."));
     } catch (error) {
       const final = error instanceof RookeryError && ["not_found", "media_damaged", "invalid_argument"].includes(error.code);
-      toast(`Your chat history was not imported. ${describeError(error)}${final ? "" : " The app tries again when it next connects."}`, true);
+      toast(t("Your chat history was not imported. {reason}", { reason: describeError(error) }) + (final ? "" : ` ${t("The app tries again when it next connects.")}`), true);
       if (!final) continue;
     }
     localStorage.removeItem(name);

@@ -7,14 +7,17 @@ import { askForKey } from "../recovery/beginRestore";
 import { recoveredBesideOthers, vault } from "../recovery/state";
 import { chatOf, everyChat } from "../state/chats";
 import { closePanel, openPanel } from "../state/navigation";
-import { client, me } from "../state/session";
+import { client, may, me } from "../state/session";
 import { describeWarning } from "../text/describe";
 import { describeError } from "../text/errors";
+import { plural, t } from "../text/language";
+import { rich } from "../text/rich";
 import { Action, Dismissible } from "../ui/banner";
 import { closeDialog, showDialog } from "../ui/Dialog";
 import { Icon } from "../ui/Icon";
 import { lazy } from "../ui/Panel";
-import { checkLock, deviceStatus, keylessDevices, lockOf, showMemberNotices, trustChanges } from "./state";
+import { attempt } from "../ui/toast";
+import { checkLock, deviceStatus, isRefusal, keylessDevices, lockOf, showMemberNotices, trustChanged, trustChanges } from "./state";
 import "./encryption.css";
 
 const ThisDevice = lazy(() => import("./dialogs").then((m) => m.ThisDevice), closeDialog);
@@ -28,36 +31,37 @@ export function showEncryption(chat: string): void {
 
 /** Asks for this device's approval, or for that of a new one. */
 export function DeviceBanner() {
-  const { approved, code, problem, waiting = [] } = deviceStatus.value ?? {};
+  const { approved, code, problem, waiting = [] } = (may("encrypt") ? deviceStatus.value : undefined) ?? {};
   const replaced = chatOf(me())?.trustNotices?.certificateReplaced;
-  const showDevices = <Action label="Show devices" run={() => openPanel(<Devices />)} />;
+  const showDevices = <Action label={t("Show devices")} run={() => openPanel(<Devices />)} />;
   return (
-    <div role="status" aria-label="Devices">
+    <div role="status" aria-label={t("Devices")}>
       {(code || (approved === false && !problem)) && (
         <div class="banner wrapping">
-          {code ? <span>Approve this device on another of yours. Its code is <b class="code">{code}</b></span> : <span>This device cannot read your encrypted chats yet.</span>}
-          {(vault.value?.exists ?? !code) && <Action label="Enter your recovery key" run={askForKey} />}
-          <Action label="Help" run={() => showDialog(<ThisDevice />)} />
+          {code ? <span>{rich("Approve this device on another of yours. Its code is {code}", { code: <b class="code">{code}</b> })}</span> : <span>{t("This device cannot read your encrypted chats yet.")}</span>}
+          {(vault.value?.exists ?? !code) && <Action label={t("Enter your recovery key")} run={askForKey} />}
+          {code && <Action label={t("QR code")} run={() => showDialog(<ThisDevice />)} />}
+          <Action label={t("Help")} run={() => showDialog(<ThisDevice />)} />
         </div>
       )}
       {waiting.slice(0, 1).map((device) => (
         <div key={device.device} class="banner">
-          <span>{waiting.length > 1 ? `${waiting.length} new devices wait` : "A new device waits"} for your approval.</span>
-          <Action label="Review" run={() => showDialog(<NewDevice {...device} />)} />
+          <span>{plural(waiting.length, "A new device waits for your approval.", "{count} new devices wait for your approval.")}</span>
+          <Action label={t("Review")} run={() => showDialog(<NewDevice {...device} />)} />
         </div>
       ))}
       {approved && problem && <Dismissible name="encryption" cases={[problem]} text={describeError({ message: problem })}>{showDevices}</Dismissible>}
       {replaced && (
-        <Dismissible name="certificate" cases={[replaced.time]} text="Someone with access to your account replaced this device's certificate. The device has put it back. Unlink devices that you do not know, and change your password.">
+        <Dismissible name="certificate" cases={[replaced.time]} text={t("Someone with access to your account replaced this device's certificate. The device has put it back. Unlink devices that you do not know, and change your password.")}>
           {showDevices}
         </Dismissible>
       )}
       {recoveredBesideOthers.value && (
-        <Dismissible name="recovered" cases={[recoveredBesideOthers.value]} text="A device that you have lost stays linked, and can read new messages until you unlink it.">
+        <Dismissible name="recovered" cases={[recoveredBesideOthers.value]} text={t("A device that you have lost stays linked, and can read new messages until you unlink it.")}>
           {showDevices}
         </Dismissible>
       )}
-      <Dismissible name="keyless" cases={keylessDevices.value} text="A device without encryption keys is linked to your account. It cannot read encrypted chats. If it is not yours, unlink it.">
+      <Dismissible name="keyless" cases={may("encrypt") ? keylessDevices.value : []} text={t("A device without encryption keys is linked to your account. It cannot read encrypted chats. If it is not yours, unlink it.")}>
         {showDevices}
       </Dismissible>
     </div>
@@ -73,11 +77,11 @@ export function LockButton({ chat }: { chat: string }) {
   useEffect(() => void showMemberNotices(chat).catch(() => undefined), [chat, noticed.value, trustChanges.value]);
   const lock = lockOf(chat);
   if (!lock) return null;
-  const label = lock === "plain" ? "Not encrypted" : "End-to-end encrypted";
+  const label = lock === "plain" ? t("Not encrypted") : t("End-to-end encrypted");
   return (
     <button type="button" class={`lock ${lock}`} aria-label={label} title={label} onClick={() => showEncryption(chat)}>
       <Icon name={lock === "plain" ? "unlock" : "lock"} size={18} />
-      {lock === "plain" && <span>Not encrypted</span>}
+      {lock === "plain" && <span>{t("Not encrypted")}</span>}
     </button>
   );
 }
@@ -85,11 +89,19 @@ export function LockButton({ chat }: { chat: string }) {
 /** Says why messages to a conversation are refused, and offers the remedy. */
 export function Refusal({ chat }: { chat: string }) {
   const reason = lockOf(chat);
-  if (reason !== "device_not_approved" && reason !== "safety_number_changed") return null;
+  if (!isRefusal(reason)) return null;
+  if (reason === "encrypt") {
+    return (
+      <div class="banner wrapping" role="status" aria-label={t("Sending")}>
+        <span>{t("This server no longer allows encryption. If you continue, it can read your new messages in this chat.")}</span>
+        <Action label={t("Continue without encryption")} run={() => attempt(client().encryption.allowPlaintext(chat).then(trustChanged))} />
+      </div>
+    );
+  }
   return (
-    <div class="banner" role="status" aria-label="Sending">
+    <div class="banner" role="status" aria-label={t("Sending")}>
       <span>{describeError({ reason })}</span>
-      {reason === "device_not_approved" ? <Action label={deviceStatus.value?.code ? "Show code" : "What to do"} run={() => showDialog(<ThisDevice />)} /> : <Action label="Check it" run={() => showEncryption(chat)} />}
+      {reason === "device_not_approved" ? <Action label={deviceStatus.value?.code ? t("Show code") : t("What to do")} run={() => showDialog(<ThisDevice />)} /> : <Action label={t("Check it")} run={() => showEncryption(chat)} />}
     </div>
   );
 }
@@ -98,7 +110,7 @@ export function Warning({ protection }: { protection: Protection | undefined }) 
   if (!isSuspect(protection)) return null;
   return (
     <p class="failure warning">
-      <Icon name="alert" size={15} /> {describeWarning(protection)}. It may not be from this sender.
+      <Icon name="alert" size={15} /> {t("{warning}. It may not be from this sender.", { warning: describeWarning(protection) })}
     </p>
   );
 }
@@ -108,5 +120,5 @@ export function PlainMark({ message: { chat, from, device, protection, state } }
   const encrypted = useComputed(() => (lockOf(chat) ?? "plain") !== "plain").value;
   // The history from another device may not say how that device sent its own messages.
   const known = from !== me() || device === client().device;
-  return encrypted && known && !protection && !state ? <Icon name="unlock" size={13} label="Sent without encryption" /> : null;
+  return encrypted && known && !protection && !state ? <Icon name="unlock" size={13} label={t("Sent without encryption")} /> : null;
 }

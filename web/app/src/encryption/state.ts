@@ -3,14 +3,20 @@ import { effect, signal } from "@preact/signals";
 import { RookeryError, type EncryptionStatus } from "@rookery/client";
 import { write } from "../history/database";
 import { isGroup } from "../history/model";
+import { messagesFrom } from "../history/queries";
 import { chatOf, everyChat, isChannel } from "../state/chats";
 import { coalesce, keyedSignals } from "../state/keyed";
 import { client, me, online } from "../state/session";
+import { t } from "../text/language";
 import { attempt, toast } from "../ui/toast";
 import { importHistories } from "./inbox";
 
-/** The last two are encrypted conversations to which this device may not send. */
-export type Lock = "plain" | "encrypted" | "device_not_approved" | "safety_number_changed";
+/** The last three are encrypted conversations to which this device may not send. */
+export type Lock = "plain" | "encrypted" | "device_not_approved" | "safety_number_changed" | "encrypt";
+
+export function isRefusal(reason: unknown): reason is Exclude<Lock, "plain" | "encrypted"> {
+  return reason === "device_not_approved" || reason === "safety_number_changed" || reason === "encrypt";
+}
 
 export const deviceStatus = signal<EncryptionStatus | undefined>(undefined);
 
@@ -36,7 +42,7 @@ export async function checkLock(chat: string, prepare = false): Promise<Lock | u
     locks(chat).value = (await (prepare ? encryption.prepare(chat) : encryption.isEncrypted(chat))) ? "encrypted" : "plain";
   } catch (error) {
     const reason = error instanceof RookeryError && error.reason;
-    if (reason === "device_not_approved" || reason === "safety_number_changed") locks(chat).value = reason;
+    if (isRefusal(reason)) locks(chat).value = reason;
     // An encrypted conversation stays so, but a plain one may have changed. A send would report the error.
     else if (locks(chat).peek() === "plain") locks(chat).value = undefined;
   }
@@ -50,9 +56,14 @@ export async function showMemberNotices(group: string): Promise<void> {
   const notices = everyChat().flatMap(({ trustNotices }) => Object.values(trustNotices ?? {})).filter(({ time }) => time > (chat.noticedAt ?? 0));
   if (notices.length === 0) return;
   const members = new Set((await client().groups.members(group)).map(({ user }) => user));
+  const [first] = await messagesFrom(group, "", 1);
   await write(async (writer) => {
     (await writer.chat(group)).noticedAt = Math.max(...notices.map(({ time }) => time));
-    for (const notice of notices) if (members.has(notice.from)) await writer.put({ ...notice, chat: group });
+    for (const notice of notices) {
+      const { from, body, time } = notice;
+      const oldDevice = body.type === "trust" && body.change === "unapprovedDevice" && time < (first?.time ?? Infinity);
+      if (members.has(from) && !oldDevice) await writer.put({ ...notice, chat: group });
+    }
   });
 }
 
@@ -73,7 +84,7 @@ export function startEncryption(): void {
   client().on("trust", trustChanged);
   client().on("devices", trustChanged);
   client().on("readers", ({ group, source }) => {
-    if (!group && source === "unannounced") toast("A contact that none of your approved devices added can read your status posts. See Status.", true);
+    if (!group && source === "unannounced") toast(t("A contact that none of your approved devices added can read your status posts. See Status."), true);
   });
   client().on("failed", ({ message }) => void checkLock(message.conversation));
   // Another tab may have approved a device, or accepted a safety number.

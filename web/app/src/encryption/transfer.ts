@@ -1,6 +1,7 @@
 // Moves the chat history between the user's devices, as an encrypted file.
 import { decodeHistory, encodeHistory, newId, type Media } from "@rookery/client";
 import { database, write } from "../history/database";
+import { lastingEntries, markEntries, recordMarks, tickEntries, type Entry } from "../history/marks";
 import { isGroup, type Chat } from "../history/model";
 import { record } from "../history/record";
 import { replay, replayTimers } from "../history/replay";
@@ -12,23 +13,28 @@ import { client, me } from "../state/session";
 const batchSize = 200;
 
 /** This device's history, as a history file. */
-export async function storedHistory(): Promise<Blob> {
+export async function storedHistory(marks = everyChat().flatMap(lastingEntries)): Promise<Blob> {
   const stored = (await (await database()).getAll("messages")).filter(({ chat }) => !isChannel(chat));
-  return encodeHistory([...replayTimers(sharedChats(), stored), ...replay(stored, newId)].sort((a, b) => a.time - b.time));
+  return encodeHistory([...replayTimers(sharedChats(), stored), ...replay(stored, newId)].sort((a, b) => a.time - b.time), undefined, marks);
 }
 
 function sharedChats(): Chat[] {
   return everyChat().filter(({ id, left }) => !isChannel(id) && !left);
 }
 
-export async function sendHistory(device: number): Promise<void> {
-  await sendFile(device, await storedHistory());
+/** The new device also asks for the marks, but this one may be closed by then. */
+function allMarks(): Entry[] {
+  return everyChat().flatMap((chat) => markEntries(chat, true));
 }
 
-/** A device that gets no history still needs the disappearing timers. */
+export async function sendHistory(device: number): Promise<void> {
+  await sendFile(device, await storedHistory([...everyChat().flatMap(tickEntries), ...allMarks()]));
+}
+
+/** A device that gets no history still needs the disappearing timers and the marks. */
 export async function sendTimers(device: number): Promise<void> {
-  const timers = replayTimers(sharedChats(), []);
-  if (timers.length > 0) await sendFile(device, encodeHistory(timers));
+  const [timers, marks] = [replayTimers(sharedChats(), []), allMarks()];
+  if (timers.length + marks.length > 0) await sendFile(device, encodeHistory(timers, undefined, marks));
 }
 
 async function sendFile(device: number, history: Blob): Promise<void> {
@@ -52,7 +58,8 @@ export async function importHistory(media: Media): Promise<number> {
 
 /** Adds the messages of a history file that this device lacks, and returns the number of damaged ones. */
 export async function importText(history: string): Promise<number> {
-  const { messages, skipped } = decodeHistory(history);
+  const { messages, skipped, marks } = decodeHistory(history);
+  if (marks) await write((writer) => recordMarks(writer, JSON.stringify(marks)));
   for (let i = 0; i < messages.length; i += batchSize) {
     // An approved device vouches for these, so they replace placeholders, and its changes count.
     const events = messages.slice(i, i + batchSize).map((message) => ({ type: "message", message: { ...message, replaces: true } }) as const);

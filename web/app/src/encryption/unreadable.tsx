@@ -7,14 +7,14 @@ import { nameOf } from "../state/people";
 import { sendCopy } from "../state/sending";
 import { client, me, requireConnection } from "../state/session";
 import { listUsers } from "../text/describe";
-import { isolate } from "../text/format";
+import { plural, t } from "../text/language";
 import { confirm } from "../ui/Dialog";
 import { attempt, toast } from "../ui/toast";
 import { showEncryption } from "./marks";
 import { checkLock, deviceStatus } from "./state";
 
 export function whoCouldNotRead({ unreadableFor = [] }: Message): string {
-  return `${listUsers(unreadableFor, { me: me(), nameOf })} could not read this message`;
+  return plural(unreadableFor.length, "{names} could not read this message", "{names} could not read this message", { names: listUsers(unreadableFor, { me: me(), nameOf }) });
 }
 
 /** Tells the sender who could not read a message, or that no device got it, and offers to send it again. */
@@ -24,12 +24,12 @@ export function Unreadable({ message, unconfirmed }: { message: Message; unconfi
     setBusy(true);
     attempt(sendAgain(message).finally(() => setBusy(false)));
   };
-  const reason = unconfirmed ? "May not have arrived: the server was restored from a backup" : "Not delivered";
+  const reason = unconfirmed ? t("May not have arrived: the server was restored from a backup") : t("Not delivered");
   const offered = !message.copied && isContent(message.body) && message.body.type !== "raw";
   return (
     <p class="failure">
-      {message.unreadableFor?.length ? whoCouldNotRead(message) : reason}. {message.copied && "You sent it as a new message."}
-      {offered && <button type="button" class="link-button" disabled={busy} onClick={run}>Send again</button>}
+      {message.unreadableFor?.length ? whoCouldNotRead(message) : reason}. {message.copied && t("You sent it as a new message.")}
+      {offered && <button type="button" class="link-button" disabled={busy} onClick={run}>{t("Send again")}</button>}
     </p>
   );
 }
@@ -38,9 +38,9 @@ async function sendAgain(message: Message): Promise<void> {
   requireConnection();
   const { chat, unreadableFor = [] } = message;
   // A copy cannot be a duplicate for a user who never got the original.
-  if (unreadableFor.length === 0) return isGroup(chat) ? offerCopy(message, "The original expired before every member had it.") : copy(message);
+  if (unreadableFor.length === 0) return isGroup(chat) ? offerCopy(message, t("The original expired before every member had it.")) : copy(message);
   // The client has kept the text from before the edit.
-  if (message.editOrder !== undefined) return offerCopy(message, "This message was edited, so it cannot be sent again in its place.");
+  if (message.editOrder !== undefined) return offerCopy(message, t("This message was edited, so it cannot be sent again in its place."));
   const refused: string[] = [];
   for (const user of unreadableFor) {
     try {
@@ -55,13 +55,13 @@ async function sendAgain(message: Message): Promise<void> {
       refused.push(user);
     }
   }
-  if (refused.length === 0) return toast("The message was sent again.");
-  await offerCopy(message, `This device cannot send the original to ${listUsers(refused, { me: me(), nameOf })} again.`);
+  if (refused.length === 0) return toast(t("The message was sent again."));
+  await offerCopy(message, t("This device cannot send the original to {names} again.", { names: listUsers(refused, { me: me(), nameOf }) }));
 }
 
 async function offerCopy(message: Message, why: string): Promise<void> {
-  const text = `${why}${isGroup(message.chat) ? " All members get the new message." : ""}`;
-  if (await confirm("Send it as a new message?", text, "Send as new message", "primary")) await copy(message);
+  const text = `${why}${isGroup(message.chat) ? ` ${t("All members get the new message.")}` : ""}`;
+  if (await confirm(t("Send it as a new message?"), text, t("Send as new message"), "primary")) await copy(message);
 }
 
 async function copy(message: Message): Promise<void> {
@@ -75,7 +75,9 @@ async function copy(message: Message): Promise<void> {
 
 /** Tells the reader of a placeholder what happens next. */
 export function Outlook({ message: { from } }: { message: Message }) {
-  const sender = from === me() ? "Your other device" : isolate(nameOf(from));
-  const first = deviceStatus.value?.approved === false ? "Approve this device first. " : "";
-  return <p class="hint outlook">{first}{sender} is asked to send it again. It appears here if the sending device still has it.</p>;
+  const asked = from === me()
+    ? t("Your other device is asked to send it again. It appears here if the sending device still has it.")
+    : t("{name} is asked to send it again. It appears here if the sending device still has it.", { name: nameOf(from) });
+  const first = deviceStatus.value?.approved === false ? `${t("Approve this device first.")} ` : "";
+  return <p class="hint outlook">{first}{asked}</p>;
 }

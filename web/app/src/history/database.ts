@@ -1,8 +1,9 @@
 // The local history. All tabs share it, and tell each other which conversations they changed.
+import { signal } from "@preact/signals";
 import { openDB, type DBSchema, type IDBPDatabase, type IDBPTransaction } from "idb";
+import { scoped } from "../site";
 import { isQuiet, newChat, type Chat, type Message, type Person } from "./model";
-import { markGone } from "./rules";
-import { isMissed } from "./rules";
+import { isMissed, markGone } from "./rules";
 
 type Key = [chat: string, id: string];
 
@@ -15,10 +16,22 @@ interface Schema extends DBSchema {
 }
 
 let opened: Promise<IDBPDatabase<Schema>> | undefined;
+let reopening = false;
+
+/** This page found no history, and began one. */
+export let createdHistory = false;
+/** The browser has deleted the app's data under this page. Nothing may be stored, and so acked, from then on. */
+export const dataCleared = signal(false);
 
 export function database(): Promise<IDBPDatabase<Schema>> {
-  opened ??= openDB<Schema>("rookery-history", 1, {
-    upgrade(db) {
+  opened ??= openDB<Schema>(scoped("rookery-history"), 1, {
+    upgrade(db, _from, _to, tx) {
+      if (reopening) {
+        dataCleared.value = true;
+        tx.done.catch(() => undefined);
+        return tx.abort();
+      }
+      createdHistory = true;
       db.createObjectStore("chats", { keyPath: "id" });
       db.createObjectStore("people", { keyPath: "user" });
       db.createObjectStore("files");
@@ -26,11 +39,33 @@ export function database(): Promise<IDBPDatabase<Schema>> {
       messages.createIndex("position", ["chat", "position"]);
       for (const field of ["expiresAt", "state"] as const) messages.createIndex(field, field);
     },
-    // A newer version of the app waits in another tab.
-    blocking: () => location.reload(),
-    terminated: () => (opened = undefined),
+    blocking(_from, to, event) {
+      // A newer version of the app waits in another tab.
+      if (to !== null) return location.reload();
+      (event.target as IDBDatabase).close();
+      dataCleared.value = true;
+    },
+    // A browser may also drop the connection and keep the data. Opening it again shows which it was.
+    terminated() {
+      [opened, reopening] = [undefined, true];
+      database().catch(() => {
+        if (!dataCleared.peek()) opened = undefined;
+      });
+    },
   });
   return opened;
+}
+
+/** Asks for a new version of the history, on which every release of the app reloads. It keeps the old version, so that the server can be rolled back. */
+export async function reloadOtherTabs(): Promise<void> {
+  await new Promise((resolve) => {
+    const request = indexedDB.open(scoped("rookery-history"), Number.MAX_SAFE_INTEGER);
+    request.onupgradeneeded = () => request.transaction?.abort();
+    request.onerror = (event) => {
+      event.preventDefault();
+      resolve(undefined);
+    };
+  });
 }
 
 export async function eraseHistory(): Promise<void> {
@@ -43,7 +78,7 @@ export function within(chat: string, from = "", to = "\uffff"): IDBKeyRange {
   return IDBKeyRange.bound([chat, from], [chat, to]);
 }
 
-const tabs = new BroadcastChannel("rookery-history");
+const tabs = new BroadcastChannel(scoped("rookery-history"));
 const listeners = new Set<(chats: string[]) => void>();
 tabs.onmessage = (event: MessageEvent<string[]>) => listeners.forEach((listener) => listener(event.data));
 
@@ -104,14 +139,16 @@ export class Writer {
   }
 
   async removeAll(chat: string): Promise<void> {
-    (await this.chat(chat)).unread = [];
+    Object.assign(await this.chat(chat), { unread: [], starred: undefined, calls: undefined });
     await this.#tx.objectStore("messages").delete(within(chat));
     await this.#tx.objectStore("files").delete(within(chat));
   }
 
   /** Runs `work`, which may await only this writer's methods, and commits all of it or nothing. */
   async run<T>(work: (writer: Writer) => Promise<T>): Promise<T> {
-    const [result] = await Promise.all([this.#finish(work), this.#tx.done]);
+    const [result] = await Promise.all([this.#finish(work), this.#tx.done]).catch((error: unknown) => {
+      throw this.#tx.error ?? error; // a request says only that it was aborted
+    });
     const changed = [...this.#chats.keys()];
     if (changed.length > 0) {
       tabs.postMessage(changed);
@@ -129,7 +166,7 @@ export class Writer {
         chat.last = cursor?.value;
         while (cursor && (cursor.value.body.type === "trust" || isQuiet(cursor.value.body))) cursor = await cursor.continue();
         chat.missed = cursor && isMissed(cursor.value, chat) ? cursor.value : undefined;
-        chat.time = chat.last?.time ?? chat.time;
+        chat.time = Math.max(chat.last?.time ?? chat.time, parseInt(chat.sealed?.at(-1)?.clock.slice(0, 12) ?? "0", 16));
         await this.#tx.objectStore("chats").put(chat);
       }
       return result;

@@ -40,9 +40,11 @@ export interface Message {
   position: string;
   body: Body;
   replyTo?: string;
-  /** A file is `uploading` before it is `queued` in the client's outbox. Absent once the server has the message. */
+  /** A file, and what waits behind one, is `uploading` before it is `queued` in the client's outbox. Absent once the server has the message. */
   state?: "uploading" | "queued" | "failed";
   error?: string;
+  /** What `error` was made from, to say it in another language. */
+  problem?: Record<string, string>;
   reactions?: Reaction[];
   editOrder?: number;
   expiresAt?: number;
@@ -50,8 +52,35 @@ export interface Message {
   unreadableFor?: string[];
   /** The user has sent its content to them as a new message. */
   copied?: boolean;
+  mentions?: string[];
+  /** Someone other than the author has deleted it. */
+  removed?: boolean;
+  /** This device has refused its deletion by someone other than the author. */
+  removalRefused?: boolean;
+  /** This device has refused an edit or a deletion in the author's name. */
+  changeRefused?: boolean;
+  /** It is known only from the server's history, and gives way to a copy that comes another way. */
+  fetched?: boolean;
   /** Counts the writes of this record, so that a view can skip unchanged ones. */
   revision: number;
+}
+
+/** A part of the server's history between two clocks, with the cursors that lead on. At the ends, `from` is empty and `to` is "~". */
+export interface Span {
+  from: string;
+  to: string;
+  before?: string;
+  after?: string;
+}
+
+export interface CallRecord {
+  id: string;
+  time: number;
+  video: boolean;
+  outgoing: boolean;
+  /** `reported` is a missed call that is known only from the caller's text. */
+  result: "reported" | "missed" | "elsewhere" | "declined" | "failed" | "answered";
+  durationMs?: number;
 }
 
 export interface Chat {
@@ -81,8 +110,10 @@ export interface Chat {
   unannounced?: { user: string; id: string }[];
   /** The changes of the disappearing timer, oldest first. */
   timers: { seconds: number; position: string }[];
-  /** The clock from which on the server has yet to name a group's timer. Empty once it has. */
+  /** The clock from which on the server has yet to name the timer. Empty once it has. */
   timerOwed?: string;
+  /** The clock of the newest encrypted message. No timer of the server begins before it. */
+  newestEncrypted?: string;
   /** Since the last timer, someone has come who lacks it (`untold`), or this device may have missed a change (`unsure`). */
   timerState?: "untold" | "unsure";
   /** A message has shown that the conversation is encrypted. */
@@ -93,7 +124,36 @@ export interface Chat {
   noticedAt?: number;
   /** In the user's own conversation: what another device or the server last did to the vault. */
   vaultChange?: { change: VaultEvent["change"]; time: number };
+  /** The server's last message and unread count have been taken. */
+  listed?: boolean;
+  /** What has been fetched of the server's history, oldest first. */
+  spans?: Span[];
+  /** Nothing up to this clock is taken from there, nor the messages with the `forgotten` ids. */
+  clearedAt?: string;
+  forgotten?: string[];
+  /** The oldest and the newest message that the server has encrypted, and this device lacks. */
+  sealed?: { id: string; clock: string }[];
+  /** Counts the amendments whose target was not stored. A page that was on its way may lack one. */
+  missedChanges?: number;
+  /** The ids of messages that the user has deleted for everyone, until the server has removed its copies. */
+  unremoved?: string[];
+  /** The same for those that the user has deleted only for themselves. */
+  uncleared?: string[];
+  /** The order of the latest message that mentions the user. */
+  mentioned?: number;
+  /** The ids of the starred messages, which may be gone. */
+  starred?: string[];
   group?: Group;
+  /** A direct conversation that the user has not accepted yet. */
+  stranger?: boolean;
+  /** Oldest first. */
+  calls?: CallRecord[];
+  /** What the user's devices share; see marks.ts. */
+  marks?: Record<string, number>;
+  /** The marks that this device has changed, until the server has the message for the others. */
+  unshared?: string[];
+  /** In the user's own conversation: the latest request for all marks, until it is answered. */
+  marksAsked?: string;
   /** The user is no longer a member. */
   left?: boolean;
   /** Deleted from the list, until the next message. */
@@ -105,6 +165,7 @@ export interface Person {
   name?: string;
   picture?: string;
   about?: string;
+  bot?: boolean;
   /** The server has no such user. */
   missing?: boolean;
 }
@@ -119,8 +180,11 @@ export function isUserId(text: string): boolean {
 }
 
 export function newChat(id: string): Chat {
-  return { id, time: 0, unread: [], received: 0, seen: 0, delivered: 0, read: 0, undelivered: [], timers: [] };
+  return { id, time: 0, unread: [], received: 0, seen: 0, delivered: 0, read: 0, undelivered: [], timers: [], stranger: !isGroup(id) };
 }
+
+/** Begins the id of a timer that the server has named, and whose author is unknown. */
+export const adoptedPrefix = "00000000-0000-8000-";
 
 /** Notices are shown between the bubbles. They are never unread, and do not disappear. */
 export function isNotice(body: Body): boolean {

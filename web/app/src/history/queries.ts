@@ -30,7 +30,19 @@ export async function firstUnread({ id, unread }: Chat, me: string): Promise<Mes
   if (cursor && unread.length > 1) cursor = await cursor.advance(unread.length - 1);
   for (; cursor; cursor = await cursor.continue()) {
     const message = cursor.value;
-    if (message.from !== me && !isNotice(message.body) && message.order <= order) return message;
+    if (message.from !== me && !isNotice(message.body) && message.body.type !== "deleted" && message.order <= order) return message;
+  }
+  return undefined;
+}
+
+/** The newest unread message that passes the test, among a conversation's last 1,000. */
+export async function lastUnread(chat: string, me: string, test: (message: Message) => boolean): Promise<Message | undefined> {
+  const tx = (await database()).transaction(["chats", "messages"]);
+  const unread = new Set((await tx.objectStore("chats").get(chat))?.unread);
+  let cursor = await tx.objectStore("messages").index("position").openCursor(within(chat), "prev");
+  for (let left = 1000; cursor && unread.size > 0 && left > 0; left--, cursor = await cursor.continue()) {
+    const message = cursor.value;
+    if (message.from !== me && !isNotice(message.body) && unread.delete(message.order) && test(message)) return message;
   }
   return undefined;
 }
@@ -62,4 +74,12 @@ export async function removeExpired(me: string): Promise<number | undefined> {
     });
   }
   return (await db.transaction("messages").store.index("expiresAt").openKeyCursor())?.key;
+}
+
+/** Keeps the files of unsent messages. It only deletes, because a full browser refuses any other write. */
+export async function removeSavedFiles(): Promise<void> {
+  const tx = (await database()).transaction(["messages", "files"], "readwrite");
+  const unsent = new Set((await tx.objectStore("messages").index("state").getAllKeys()).map(String));
+  const files = tx.objectStore("files");
+  await Promise.all([...(await files.getAllKeys()).filter((key) => !unsent.has(String(key))).map((key) => files.delete(key)), tx.done]);
 }

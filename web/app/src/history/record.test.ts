@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import type { Content, GroupChange, Media, Message as Accepted, StoredEvent } from "@rookery/client";
+import type { Content, GroupChange, Media, Message as Accepted, MessagePage, StoredEvent } from "@rookery/client";
 import type { Records } from "./database";
+import { hasMark } from "./marks";
 import { newChat, statusAudience, textOf, type Chat, type Message } from "./model";
+import { adoptUnread, recordPage } from "./pages";
 import { record, waitingMessage } from "./record";
 import { replay, replayTimers } from "./replay";
 import { countReactions, markSeen, tickOf } from "./rules";
-import { adoptTimers, missingTimers, untoldTimer } from "./timers";
+import { adoptTimers, missingTimers, oweTimer, untoldTimer } from "./timers";
 
 /** The history of the user "me", in memory. */
 class History implements Records {
@@ -36,6 +39,11 @@ class History implements Records {
   }
   add(...events: StoredEvent[]) {
     return record(this, events, "me");
+  }
+  async page(events: MessagePage["events"], cursors: Omit<MessagePage, "events"> = {}, follow?: [span: number, "before" | "after"]) {
+    const chat = await this.chat("g_1");
+    await recordPage(this, chat, { events, ...cursors }, "me", follow && [chat.spans?.at(follow[0]) ?? assert.fail("no span"), follow[1]]);
+    return chat;
   }
   message(id: string, chat = "g_1"): Message {
     return this.messages.get(`${chat} ${id}`) ?? assert.fail(`no message ${id}`);
@@ -239,7 +247,7 @@ test("only an encrypted message changes an encrypted one", async () => {
   for (const protection of ["downgraded", "unverified", undefined] as const) {
     await history.add(...changes.map((change, i) => marked(from("bob", 2 + i, change, "m1"), { protection })));
     if (protection) await history.add(marked(from("bob", 5, { type: "timer", seconds: 1 }), { protection }));
-    assert.deepEqual([...history.messages.values()], [original]);
+    assert.deepEqual([...history.messages.values()], [protection === "downgraded" ? original : { ...original, changeRefused: true }]);
   }
   assert.deepEqual((await history.chat("g_1")).timers, []);
   await history.add(marked(from("bob", 6, { type: "edit", text: "pay 6" }, "m1"), { protection: "encrypted" }));
@@ -324,3 +332,121 @@ test("an announcement corrects the warning about its reader, unless that reader 
   assert.equal((await history.chat(statusAudience)).hidden, true);
   assert.deepEqual(replay([...history.messages.values()], () => ""), []);
 });
+
+const having = (fields: Partial<Accepted>, { message }: ReturnType<typeof from>) => ({ type: "message", message: { ...message, ...fields } }) as const;
+const said = (order: number) => from("ann", order, text(String(order)));
+
+await test("a message that a page has brought first is shown once, keeps its edit, and is unread once", async () => {
+  const history = new History();
+  const chat = await history.page([said(1), from("ann", 9, { type: "delete" }, "m2"), said(3), from("me", 4, text("mine")), said(5), from("ann", 8, { type: "edit", text: "new" }, "m5"), said(6)]);
+  adoptUnread(chat, { order: 5, unread: 2 }, [...history.messages.values()], "me");
+  await history.add(said(5), said(6));
+  assert.deepEqual(history.shown(), ["m1", "m2", "m3", "m4", "m5", "m6"]);
+  assert.deepEqual([history.message("m2").body.type, textOf(history.message("m5").body), chat.unread], ["deleted", "new", [3, 5, 6]]);
+  assert.equal(tickOf(history.message("m2"), chat), "sent");
+});
+
+await test("the gap after a jump closes, also across an empty page", async () => {
+  const history = new History();
+  const cursors = (chat: Chat) => chat.spans?.map(({ before, after }) => [before, after]);
+  await history.page([said(8), said(9)], { before: "b8" });
+  await history.page([said(2), said(3)], { before: "b2", after: "a3" });
+  assert.deepEqual(cursors(await history.page([], { before: "b6", after: "a7" }, [1, "before"])), [["b2", "a3"], ["b6", undefined]]);
+  assert.deepEqual(cursors(await history.page([said(4), said(8)], { before: "b4", after: "a8" }, [0, "after"])), [["b2", undefined]]);
+  assert.deepEqual(cursors(await history.page([said(1)], { after: "a1" }, [0, "before"])), [[undefined, undefined]]);
+});
+
+await test("what was cleared or deleted, or has disappeared, does not come back in a page", async () => {
+  const history = new History();
+  Object.assign(await history.chat("g_1"), { clearedAt: stamp(1).clock, forgotten: ["m2", "m3"] });
+  const chat = await history.page([said(1), said(2), from("ann", 9, { type: "delete" }, "m3"), said(4), from("ann", 5, { type: "timer", seconds: 1 }), said(6)], { before: "b1" });
+  assert.deepEqual([history.shown(), chat.spans?.[0]?.before], [["m4", "m5"], undefined]);
+});
+
+await test("a group's past is fetched anew after joining again, and disappears by the timer of its time", async () => {
+  const history = new History();
+  const settings = { name: "", description: "", icon: "", whoMaySend: "EVERYONE", whoMayAdd: "EVERYONE" } as const;
+  const keepsSpans = async (order: number, change: GroupChange) => {
+    const chat = await history.page([said(5)]);
+    await history.add({ type: "group", group: "g_1", channel: false, by: "ann", order, change, ...stamp(order) });
+    return chat.spans !== undefined;
+  };
+  assert.equal(await keepsSpans(7, { type: "updated", settings }), true);
+  assert.equal(await keepsSpans(8, { type: "added", members: [{ user: "me", role: "MEMBER" }] }), false);
+
+  ((await history.chat("g_1")).group ?? assert.fail()).timers = [{ seconds: 60, clock: stamp(2).clock }];
+  await history.page([said(1), said(3)]);
+  assert.deepEqual([history.message("m1").expiresAt, history.message("m3").expiresAt], [undefined, 63_000]);
+});
+
+await test("in an encrypted chat a page changes nothing, and takes no message's place", async () => {
+  const history = new History();
+  await history.add(said(1), having({ protection: "encrypted" }, said(2)));
+  await history.put(waitingMessage({ conversation: "g_1", id: "m3", content: text("waits"), queuedAt: 0 }, "me") ?? assert.fail());
+  const before = structuredClone(history.messages);
+  const changes: Content[] = [{ type: "edit", text: "forged" }, { type: "reaction", emoji: "👍" }, { type: "delete" }, { type: "timer", seconds: 1 }];
+  const amendments = ["m1", "m2", "m4"].flatMap((id) => changes.map((change) => having({ removedBy: "ann" }, from("ann", 9, change, id))));
+  const chat = await history.page([from("ann", 2, text("forged")), from("me", 3, text("forged")), ...amendments]);
+  assert.deepEqual([history.messages, chat.timers], [before, []]);
+
+  await history.page([from("bob", 4, text("forged"))]);
+  assert.equal(history.message("m4").protection, "downgraded");
+  assert.deepEqual(replay([history.message("m4")], () => "id"), []);
+  await history.add(having({ protection: "encrypted" }, said(4)));
+  assert.deepEqual([history.message("m4").from, history.message("m4").body], ["ann", text("4")]);
+});
+
+await test("stored ciphertext makes no rows, and its notice ends when the messages come", async () => {
+  const history = new History();
+  const chat = await history.page([1, 2, 3].map((order) => having({ protection: "unreadable" }, said(order))));
+  assert.deepEqual([history.shown(), chat.sealed?.at(-1)?.id], [[], "m3"]);
+  await record(history, [1, 2, 3].map((order) => having({ protection: "encrypted" }, said(order))), "me", true);
+  assert.deepEqual(chat.sealed, []);
+});
+
+await test("only an admin's encrypted deletion removes another's encrypted message", async () => {
+  const history = new History();
+  const deletion = (fields: Partial<Accepted>) => having(fields, from("bob", 2, { type: "delete" }, "m1"));
+  await history.add(having({ protection: "encrypted" }, said(1)), deletion({ protection: "encrypted" }), deletion({ protection: "downgraded", removedBy: "bob" }), deletion({ removedBy: "bob" }));
+  assert.equal(history.message("m1").body.type, "text");
+  assert.ok(history.message("m1").removalRefused);
+  await history.add(deletion({ protection: "encrypted", removedBy: "bob" }));
+  assert.deepEqual([history.message("m1").body.type, history.message("m1").removed], ["deleted", true]);
+});
+
+await test("a change under an unverified key is ignored, and the message says so", async () => {
+  const history = new History();
+  await history.add(having({ protection: "encrypted" }, said(1)));
+  await history.add(having({ protection: "unverified" }, from(history.message("m1").from, 2, { type: "delete" }, "m1")));
+  assert.deepEqual([history.message("m1").body.type, history.message("m1").changeRefused], ["text", true]);
+});
+
+await test("a backdated joining brings no timer for the encrypted messages that are here", async () => {
+  const history = new History();
+  await history.add(having({ protection: "encrypted" }, said(5)));
+  const chat = await history.chat("g_1");
+  chat.timerOwed = "";
+  oweTimer(chat, stamp(2).clock, true);
+  await adoptTimers(history, chat, missingTimers(chat, chat.timerOwed, [{ seconds: 1, ...stamp(1) }]), [...history.messages.values()]);
+  assert.equal(history.message("m5").expiresAt, undefined);
+});
+
+// Each fixture has the rows that `record` of that commit made. Never write one again.
+for (const [commit, marked] of [["725681e", false], ["574836d", true]] as const) {
+  await test(`the history of ${commit} opens, and takes new messages`, async () => {
+    const rows = JSON.parse(readFileSync(new URL(`testdata/${commit}.json`, import.meta.url), "utf8")) as { chats: Chat[]; messages: Message[] };
+    const history = new History();
+    for (const chat of rows.chats) history.chats.set(chat.id, chat);
+    for (const message of rows.messages) await history.put(message);
+    await history.add(from("ann", 5, text("brief")), from("ann", 7, text("new")));
+
+    const chat = await history.chat("g_1");
+    assert.deepEqual(history.shown(), ["m1", "m4", "m5", "m6", "m7"]);
+    assert.deepEqual(chat.unread, [5, 7]);
+    assert.deepEqual([history.message("m5").expiresAt, history.message("m7").expiresAt], [65_000, 67_000]);
+    const contents = replay([history.message("m1")], () => "id").map(({ content }) => content);
+    assert.deepEqual(contents, [text("edited"), { type: "edit", text: "edited" }, { type: "reaction", emoji: "+" }]);
+    assert.deepEqual([hasMark(chat, "pin"), hasMark(chat, "star:m1")], [marked, marked]);
+    assert.ok(!(await history.chat("bob")).stranger);
+  });
+}

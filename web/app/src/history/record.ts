@@ -1,22 +1,29 @@
 // Turns the client's events into history. The client may repeat events after a crash, so each step is idempotent.
 import type { GroupEvent, Message as Accepted, Outgoing, StoredEvent, TrustEvent } from "@rookery/client";
-import { describeError } from "../text/errors";
+import { describeError, problemOf } from "../text/errors";
+import { isMentioned } from "../text/mentions";
 import { serverTime } from "./clock";
 import type { Records } from "./database";
-import { isAmendment, isNotice, isPlaceholder, isSuspect, type Message } from "./model";
+import { marksId, recordMarks } from "./marks";
+import { isAmendment, isNotice, isPlaceholder, isSuspect, type Amendment, type Chat, type Message } from "./model";
 import { forgetWarnings, recordReadability, recordReaders, takeEarlyReport } from "./readers";
 import { addTimer, amend, applyReceipt, localPosition, markUnseen, timerAt } from "./rules";
 import { oweTimer } from "./timers";
+
+/** `fetched` is the past that comes from the server's history. */
+type Past = boolean | "fetched";
 
 /**
  * Stores the events, and returns the messages that became unread. `past` marks
  * a group's history or another device's, which is neither unread nor covered by read marks.
  */
-export async function record(records: Records, events: StoredEvent[], me: string, past = false): Promise<Message[]> {
+export async function record(records: Records, events: StoredEvent[], me: string, past: Past = false): Promise<Message[]> {
   const unread: Message[] = [];
   for (const event of events) {
     if (event.type === "message" || event.type === "sent") {
-      const message = await recordMessage(records, event.message, me, past);
+      // The app deletes another's message only as an admin.
+      const own = event.type === "sent" && event.message.content.type === "delete";
+      const message = await recordMessage(records, own ? { ...event.message, removedBy: me } : event.message, me, past);
       if (message) unread.push(message);
     } else if (event.type === "receipt") {
       applyReceipt(await records.chat(event.conversation), event, me);
@@ -40,75 +47,108 @@ export async function record(records: Records, events: StoredEvent[], me: string
 }
 
 /** The bubble of a message in the outbox. An amendment has none. */
-export function waitingMessage({ conversation, id, content, replyTo, queuedAt }: Outgoing, me: string): Message | undefined {
+export function waitingMessage({ conversation, id, content, replyTo, mentions, queuedAt }: Outgoing, me: string): Message | undefined {
   if (isAmendment(content)) return undefined;
   const time = serverTime(queuedAt);
   const position = `w${localPosition(queuedAt)}${id}`;
-  return { chat: conversation, id, from: me, order: 0, time, position, body: content, replyTo, state: "queued", revision: 0 };
+  return { chat: conversation, id, from: me, order: 0, time, position, body: content, replyTo, mentions, state: "queued", revision: 0 };
 }
 
 /** A message that was not sent stops sorting last, so that later ones appear below it. */
 export function failed(message: Message, error: unknown): Message {
-  return { ...message, state: "failed", error: describeError(error), position: localPosition(message.time) + message.id };
+  return { ...message, state: "failed", error: describeError(error), problem: problemOf(error), position: localPosition(message.time) + message.id };
 }
 
-async function recordMessage(records: Records, accepted: Accepted, me: string, past: boolean): Promise<Message | undefined> {
-  const { id, order, time, content, replyTo, protection } = accepted;
+async function recordMessage(records: Records, accepted: Accepted, me: string, past: Past): Promise<Message | undefined> {
+  const { id, order, time, content, replyTo, mentions, protection } = accepted;
   const { user: from, device } = accepted.from;
+  if (replyTo === marksId && content.type === "edit" && from === me && accepted.conversation === me) {
+    if (!isSuspect(protection) && past !== "fetched") await recordMarks(records, content.text);
+    return undefined;
+  }
   const chat = await records.chat(accepted.conversation);
   if (!past) oweTimer(chat, accepted.clock);
   const incoming = from !== me && !past;
   if (incoming) chat.received = Math.max(chat.received, order);
   if (protection === "encrypted") chat.encrypted = true;
+  if (protection === "encrypted" && accepted.clock > (chat.newestEncrypted ?? "")) chat.newestEncrypted = accepted.clock;
   // The keys of a group's earlier messages are gone, so nothing would make these readable.
   if (past && content.type === "raw" && (content.kind === "ENCRYPTED" || content.kind === "CONTROL")) return undefined;
+
+  const unknownControl = content.type === "raw" && content.kind === "CONTROL";
+  if (from === me && !unknownControl) chat.stranger = false;
+  // CONTROL messages can pass the server's rules and limits, so they must not open a request.
+  const silent = chat.stranger === true && from !== me && (unknownControl || content.type === "timer");
+
+  const fetched = past === "fetched";
+  if (!fetched) chat.sealed &&= chat.sealed.filter((sealed) => sealed.id !== id);
+  if (from !== me && isMentioned(me, mentions)) chat.mentioned = Math.max(chat.mentioned ?? 0, order);
 
   const stored = await records.get(chat.id, id);
   const placeholder = stored && isPlaceholder(stored) && stored.from === from && (accepted.replaces || protection === "encrypted") ? stored : undefined;
   const changesOthers = isAmendment(content) || content.type === "timer";
   const unseen = placeholder && from !== me ? markUnseen(chat, placeholder.order) : order > chat.seen;
-  if (protection === "unreadable" || (content.type === "timer" && isSuspect(protection))) chat.timerState = "unsure";
+  if (!fetched && (protection === "unreadable" || (content.type === "timer" && isSuspect(protection)))) chat.timerState = "unsure";
   if (placeholder && changesOthers) await records.remove(placeholder, me);
+  if (isAmendment(content)) return recordAmendment(records, chat, accepted, content, me, past);
   if (isSuspect(protection) && (changesOthers || stored?.state)) return undefined;
 
-  if (isAmendment(content)) {
-    const target = replyTo ? await records.get(chat.id, replyTo) : undefined;
-    if (target?.protection && !protection && !accepted.replaces) return undefined;
-    const amended = target && amend(target, from, order, content);
-    if (!amended || amended === target) return undefined;
-    if (amended.body.type === "deleted") await records.release(amended, me);
-    await records.put(amended);
-    return undefined;
-  }
-
-  // Only a placeholder, or a waiting message of this user, gives way to another with its id.
-  if (stored && !placeholder && !(stored.state && from === me)) return undefined;
+  // Only a placeholder, a waiting message of this user, or the server's copy gives way to another with its id.
+  const overtaken = stored?.fetched && !fetched && (stored.from === from || protection === "encrypted");
+  if (stored && !placeholder && !overtaken && !(stored.state && from === me && !fetched)) return undefined;
   const place = placeholder ?? { order, time, position: positionOf(accepted, from), revision: stored?.revision ?? 0 };
-  const message: Message = { ...place, chat: chat.id, id, from, device, protection, body: content, replyTo };
+  const message: Message = { ...place, chat: chat.id, id, from, device, protection, body: content, replyTo, mentions, ...(fetched && { fetched }) };
+  if (overtaken && (protection === "encrypted" || protection === "unreadable")) await records.release({ ...stored, from: me }, me); // only its file
+  else if (overtaken) Object.assign(message, { body: stored.body, reactions: stored.reactions, editOrder: stored.editOrder });
   const unreadableFor = from === me && (takeEarlyReport(chat, id) ?? stored?.unreadableFor ?? accepted.unreadableFor);
   if (unreadableFor) message.unreadableFor = unreadableFor;
   if (content.type === "timer") addTimer(chat, content.seconds, message.position);
-  const seconds = isNotice(content) ? 0 : timerAt(chat, message.position);
+  // A timer from before the user joined may be many pages away.
+  const groupTimer = fetched ? chat.group?.timers?.findLast(({ clock }) => clock < accepted.clock) : undefined;
+  const seconds = isNotice(content) ? 0 : timerAt(chat, message.position) || (groupTimer?.seconds ?? 0);
   if (seconds > 0) message.expiresAt = message.time + seconds * 1000;
-  chat.hidden = false;
+  chat.hidden = silent && (chat.hidden ?? chat.time === 0);
   await records.put(message);
-  if (!incoming || !unseen || isNotice(content)) return undefined;
-  if (placeholder) chat.unread = [...new Set([...chat.unread, message.order])].sort((a, b) => a - b);
+  if (silent || !incoming || !unseen || isNotice(content) || message.body.type === "deleted") return undefined;
+  if (placeholder ?? order <= (chat.unread.at(-1) ?? 0)) chat.unread = [...new Set([...chat.unread, message.order])].sort((a, b) => a - b);
   else chat.unread.push(order);
   return message;
 }
 
-async function recordGroupEvent(records: Records, event: GroupEvent, me: string, past: boolean): Promise<void> {
+async function recordAmendment(records: Records, chat: Chat, accepted: Accepted, change: Amendment, me: string, past: Past): Promise<undefined> {
+  const { from, order, replyTo, protection, removedBy } = accepted;
+  const target = replyTo ? await records.get(chat.id, replyTo) : undefined;
+  if (!target && !past) chat.missedChanges = (chat.missedChanges ?? 0) + 1;
+  if (!target) return;
+  // The server may change what already carries a warning that it is the server's word.
+  if (isSuspect(protection) && !(target.fetched && isSuspect(target.protection))) {
+    if (protection === "unverified" && change.type !== "reaction" && target.from === from.user) await records.put({ ...target, changeRefused: true });
+    return;
+  }
+  if (protection === "encrypted" && change.type === "edit" && target.from === from.user) delete target.changeRefused;
+  if (target.protection && !protection && !accepted.replaces) return;
+  const byAdmin = change.type === "delete" && protection === "encrypted" && removedBy === from.user;
+  const amended = amend(target, byAdmin ? target.from : from.user, order, change);
+  const refused = change.type === "delete" && protection === "encrypted" && target.body.type !== "deleted" && target.from !== from.user && !byAdmin;
+  if (refused) await records.put({ ...target, removalRefused: true });
+  if (amended === target) return;
+  if (amended.body.type === "deleted") await records.release(amended, me);
+  await records.put(change.type === "delete" && removedBy && removedBy !== target.from ? { ...amended, removed: true } : amended);
+}
+
+async function recordGroupEvent(records: Records, event: GroupEvent, me: string, past: Past): Promise<void> {
   const { change, order, time, by } = event;
   const chat = await records.chat(event.group);
   const id = `event:${order || event.clock}`;
-  if (change.type === "unknown" || (await records.get(chat.id, id))) return;
+  const stored = await records.get(chat.id, id);
+  if (change.type === "unknown" || (stored && (past || !stored.fetched))) return;
   chat.noticedAt ??= serverTime();
   if (!past) {
     if (change.type === "removed") forgetWarnings(chat, change.users);
     if (change.type === "deleted" || (change.type === "removed" && change.users.includes(me))) chat.left = true;
     const joined = change.type === "added" && change.members.some((member) => member.user === me);
-    if (joined) chat.left = false;
+    // The server may show what was said while the user was no member.
+    if (joined) Object.assign(chat, { left: false, spans: undefined });
     if (change.type === "added") chat.timerState = joined ? "unsure" : (chat.timerState ?? "untold");
     oweTimer(chat, change.type === "created" ? "" : event.clock, joined);
     // This names the group until the server has been asked, and for good if the user has left by then.
@@ -118,7 +158,7 @@ async function recordGroupEvent(records: Records, event: GroupEvent, me: string,
     }
   }
   chat.hidden = false;
-  await records.put({ chat: chat.id, id, from: by, order, time, position: positionOf(event, by), body: { type: "event", change }, revision: 0 });
+  await records.put({ chat: chat.id, id, from: by, order, time, position: positionOf(event, by), body: { type: "event", change }, ...(past === "fetched" && { fetched: true }), revision: 0 });
 }
 
 /** Adds a notice to the chat with the user. It does not bring that chat onto the list, because the user may be only a member of a group. */
@@ -137,6 +177,6 @@ async function recordTrust(records: Records, { change, user, device }: TrustEven
   await records.put(notice);
 }
 
-function positionOf({ clock, order }: { clock: string; order: number }, from: string): string {
+export function positionOf({ clock, order }: { clock: string; order: number }, from: string): string {
   return clock + order.toString(16).padStart(12, "0") + from;
 }

@@ -1,6 +1,6 @@
 // The reverse of `record`: turns stored messages into those that give another device the same history.
 import type { Content, Message as Accepted } from "@rookery/client";
-import { isContent, isPlaceholder, textOf, type Chat, type Message } from "./model";
+import { isContent, isPlaceholder, isSuspect, textOf, type Chat, type Message } from "./model";
 
 /** It leaves out notices, placeholders, and messages that are unsent or that disappear. */
 export function replay(messages: Message[], newId: () => string): Accepted[] {
@@ -23,6 +23,8 @@ export function replayTimers(chats: Chat[], messages: Message[]): Accepted[] {
 function replayOne(stored: Message, newId: () => string): Accepted[] {
   const { chat, id, from, device = 0, order, time, position, body, replyTo, state, expiresAt, editOrder, reactions = [], protection, unreadableFor } = stored;
   if (state || expiresAt || !(isContent(body) || body.type === "deleted") || isPlaceholder(stored)) return [];
+  // This device would vouch for what only the server has said.
+  if (stored.fetched && (isSuspect(protection) || body.type === "deleted")) return [];
   const shared = { conversation: chat, time, clock: position.slice(0, 16) };
   // An amendment was stored only if its protection allowed it.
   const amendment = (user: string, order: number, content: Content): Accepted => ({
@@ -31,7 +33,7 @@ function replayOne(stored: Message, newId: () => string): Accepted[] {
   const message = { ...shared, id, from: { user: from, device }, order, replyTo, protection, unreadableFor };
   if (body.type === "deleted") return [{ ...message, protection: protection && "encrypted", content: { type: "text", text: "" } }, amendment(from, order, { type: "delete" })];
   return [
-    { ...message, content: body },
+    { ...message, mentions: stored.mentions, content: body },
     ...(editOrder === undefined ? [] : [amendment(from, editOrder, { type: "edit", text: textOf(body) })]),
     ...reactions.filter(({ emoji }) => emoji).map(({ user, order, emoji }) => amendment(user, order, { type: "reaction", emoji })),
   ];

@@ -1,6 +1,7 @@
 // The rules of docs/content.md and of receipts, as pure functions.
 import type { ReceiptEvent } from "@rookery/client";
 import { isFile, isGroup, isNotice, textOf, type Amendment, type Body, type Chat, type Message } from "./model";
+import { pollOf, pollSign } from "./polls";
 
 const maxTimers = 64;
 /** A restore of the server skips to a multiple of `eraSpan`. It lists the skipped orders, and cannot know whether they arrived. */
@@ -18,10 +19,10 @@ export function amend(target: Message, from: string, order: number, change: Amen
   }
   if (from !== target.from) return target;
   if (change.type === "delete") {
-    return { ...target, body: { type: "deleted" }, reactions: undefined, editOrder: undefined, replyTo: undefined };
+    return { ...target, body: { type: "deleted" }, reactions: undefined, editOrder: undefined, replyTo: undefined, mentions: undefined };
   }
   if (order < (target.editOrder ?? 0)) return target;
-  if (body.type === "text") return { ...target, editOrder: order, body: { type: "text", text: change.text } };
+  if (body.type === "text") return { ...target, editOrder: order, body: { ...body, text: change.text } };
   if (isFile(body)) return { ...target, editOrder: order, body: { ...body, media: { ...body.media, caption: change.text } } };
   return target;
 }
@@ -67,6 +68,7 @@ export function markUnseen(chat: Chat, order: number): boolean {
 export function applyReceipt(chat: Chat, receipt: ReceiptEvent, me: string): void {
   if (receipt.by === me) {
     markSeen(chat, receipt.readUpTo);
+    if (receipt.readUpTo > 0) chat.stranger = false;
     chat.seenElsewhere = Math.max(chat.seenElsewhere ?? 0, receipt.readUpTo);
   }
   if (receipt.by !== chat.id) return;
@@ -89,6 +91,8 @@ export function tickOf({ state, order, body, unreadableFor }: Message, chat: Cha
   // An empty list means that the message has become readable, which the server's receipts do not know.
   if (unreadableFor && !isGroup(chat.id)) return order <= chat.read ? "read" : "delivered";
   const range = chat.undelivered.find(({ first, last }) => first <= order && order <= last);
+  // The server lists a message that it has removed as undelivered, and its history does not have the order of one.
+  if (body.type === "deleted" && (range ?? order === 0)) return "sent";
   if (range) return range.last >= firstRestored && order < range.last - (range.last % eraSpan) ? "unconfirmed" : "undelivered";
   // The read watermark can pass a message that still waits for a lost device.
   if (order > chat.delivered) return "sent";
@@ -110,5 +114,6 @@ export function searchText(body: Body): string {
   if (isFile(body)) return `${textOf(body)} ${body.media.name}`.trim();
   if (body.type === "location") return [body.name, body.address].join(" ").trim();
   if (body.type === "contact") return [body.name, body.user, ...(body.phones ?? []), ...(body.emails ?? [])].join(" ").trim();
-  return textOf(body);
+  const poll = pollOf({ body });
+  return poll ? [pollSign + poll.question, ...poll.options].join("\n") : textOf(body);
 }

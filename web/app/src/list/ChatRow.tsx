@@ -1,5 +1,7 @@
+import { useComputed } from "@preact/signals";
 import { chatMenu } from "../chat/actions";
 import { Summary, Ticks } from "../chat/Summary";
+import { hasMark } from "../history/marks";
 import { isGroup, isNotice, type Chat } from "../history/model";
 import { tickOf } from "../history/rules";
 import { plugins } from "../plugins";
@@ -9,14 +11,19 @@ import { openChat, openChatId } from "../state/navigation";
 import { nameOf, typingText } from "../state/people";
 import { me } from "../state/session";
 import { formatWhen } from "../text/format";
+import { plural, t } from "../text/language";
 import { Avatar } from "../ui/Avatar";
+import { BotMark } from "../ui/BotMark";
 import { Icon } from "../ui/Icon";
 import { showMenu } from "../ui/Menu";
+import { isUnread } from "./arrange";
 
 export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
   const { id, time } = chat;
   const unread = chat.unread.length;
   const muted = plugins.isMuted(id);
+  // Opening a chat renders two rows, and not all.
+  const current = useComputed(() => openChatId.value === id).value;
   const open = () => {
     openChat(id);
     onOpen?.();
@@ -25,24 +32,28 @@ export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
     <li>
       <button
         type="button"
-        class={`row chat-row ${unread > 0 && !muted ? "unread" : ""}`}
-        aria-current={openChatId.value === id}
+        class={`row chat-row ${isUnread(chat) && !muted ? "unread" : ""}`}
+        aria-current={current}
         onClick={open}
-        onContextMenu={(event) => showMenu(event, "Chat menu", chatMenu(id))}
+        onContextMenu={(event) => showMenu(event, t("Chat menu"), chatMenu(id))}
       >
         <Avatar id={id} size={48} />
         <span class="row-text">
           <span class="row-line">
             <bdi class="row-title ellipsis">{chatTitle(id)}</bdi>
+            <BotMark user={id} />
             {time > 0 && <span class="row-time">{formatWhen(time)}</span>}
           </span>
           <span class="row-line muted">
-            <Preview chat={chat} />
-            {muted && <Icon name="bellOff" size={16} label="Muted" />}
+            <Preview chat={chat} current={current} />
+            {muted && <Icon name="bellOff" size={16} label={t("Muted")} />}
+            {hasMark(chat, "pin") && <Icon name="pin" size={16} label={t("Pinned")} />}
+            {unread === 0 && isUnread(chat) && <span class="badge dot" role="img" aria-label={t("Marked as unread")} />}
+            {chat.unread.includes(chat.mentioned ?? -1) && <span class="badge" role="img" aria-label={t("You are mentioned")}>@</span>}
             {unread > 0 && (
               <span class={muted ? "badge quiet" : "badge"}>
                 {unread > 999 ? "999+" : unread}
-                <span class="visually-hidden"> unread</span>
+                <span class="visually-hidden"> {plural(unread, "after a number|unread", "after a number|unread")}</span>
               </span>
             )}
           </span>
@@ -52,19 +63,20 @@ export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
   );
 }
 
-function Preview({ chat }: { chat: Chat }) {
+function Preview({ chat, current }: { chat: Chat; current: boolean }) {
   const { id, missed } = chat;
   const last = missed?.from === me() ? missed : chat.last;
   const typing = typingText(id);
   if (typing) return <span class="preview ellipsis typing">{typing}</span>;
-  const draft = openChatId.value === id ? "" : draftOf(id).text.trim();
+  const draft = current ? "" : draftOf(id).text.trim();
   if (draft) {
     return (
       <span class="preview ellipsis">
-        <span class="typing">Draft:</span> <bdi>{draft.slice(0, 200)}</bdi>
+        <span class="typing">{t("Draft:")}</span> <bdi>{draft.slice(0, 200)}</bdi>
       </span>
     );
   }
+  if ((chat.sealed?.at(-1)?.clock ?? "") > (last?.position ?? "")) return <span class="preview ellipsis"><Icon name="lock" size={16} />{t("Encrypted messages")}</span>;
   const spoken = last && !isNotice(last.body) && last.body.type !== "deleted";
   return (
     <span class="preview ellipsis">

@@ -1,14 +1,19 @@
+import type { Message as Accepted } from "@rookery/client";
 import { useEffect, useState } from "preact/hooks";
 import { onChange } from "../history/database";
-import { isUserId, type Message } from "../history/model";
+import { isSuspect, isUserId, type Message } from "../history/model";
 import { searchMessages } from "../history/queries";
 import { searchText } from "../history/rules";
 import { chatList, chatSearchText, chatTitle } from "../state/chats";
 import { closePanel, openChat } from "../state/navigation";
+import { noteHistoryOff, patiently, unknownHits } from "../state/past";
 import { nameOf } from "../state/people";
-import { me } from "../state/session";
+import { client, me, online, serverHistory } from "../state/session";
+import { describeWarning } from "../text/describe";
 import { formatWhen } from "../text/format";
+import { t } from "../text/language";
 import { excerpt, matches, searchWords } from "../text/search";
+import { Icon } from "../ui/Icon";
 import { moveFocus } from "../ui/Menu";
 import { Empty, Panel } from "../ui/Panel";
 import { SearchBox } from "../ui/SearchBox";
@@ -16,16 +21,55 @@ import { attempt } from "../ui/toast";
 import { ChatRow } from "./ChatRow";
 
 const maxResults = 100;
+const searching = t("Searching the server…");
 
-/** The matching messages, or undefined during the first search. */
-function useSearch(query: string, chat?: string): Message[] | undefined {
-  const [found, setFound] = useState<Message[]>();
+interface ServerSearch {
+  hits: Accepted[];
+  /** Says why results may be missing. */
+  note?: string;
+}
+
+function useServerSearch(query: string, conversation?: string): ServerSearch {
+  const [state, setState] = useState<ServerSearch>({ hits: [] });
+  const [round, setRound] = useState(0);
+  useEffect(() => {
+    if (!serverHistory.value) return setState({ hits: [] });
+    const stop = new AbortController();
+    let hits: Accepted[] = [];
+    const show = (note?: string) => !stop.signal.aborted && setState({ hits, note });
+    const search = async (before?: string): Promise<unknown> => {
+      const page = await patiently(() => client().history.search(query, { conversation, before, limit: maxResults, signal: stop.signal }));
+      if (page.messages.length > 0) hits = [...hits, ...page.messages];
+      if (!page.before || hits.length >= maxResults) return show();
+      show(searching);
+      return search(page.before);
+    };
+    show(searching);
+    const timer = setTimeout(() => void search().catch((error: unknown) => show(noteHistoryOff(error) ? undefined : t("The server was not searched, so earlier messages may be missing."))), 300);
+    // The results are not stored, so only another search applies an edit or a deletion to them.
+    const unlisten = client().on("message", ({ message: { content, replyTo } }) => {
+      if ((content.type === "edit" || content.type === "delete") && hits.some(({ id }) => id === replyTo)) setRound(round + 1);
+    });
+    return () => {
+      stop.abort();
+      unlisten();
+      clearTimeout(timer);
+    };
+  }, [query, conversation, online.value, round]);
+  return state;
+}
+
+/** The matching messages of this device and of the server, which are undefined during the first search. */
+function useSearch(query: string, chat?: string): { messages?: Message[]; note?: string } {
+  const [found, setFound] = useState<{ messages: Message[]; hits: Accepted[] }>();
+  const { hits, note } = useServerSearch(query, chat);
   useEffect(() => {
     const stop = new AbortController();
     const search = async () => {
-      const messages = await searchMessages(searchWords(query), chat, maxResults, stop.signal);
+      const all = [...(await searchMessages(searchWords(query), chat, maxResults, stop.signal)), ...(await unknownHits(hits))];
+      const messages = all.sort((a, b) => b.time - a.time).slice(0, maxResults);
       timer = undefined;
-      if (!stop.signal.aborted) setFound(messages);
+      if (!stop.signal.aborted) setFound({ messages, hits });
     };
     let timer: ReturnType<typeof setTimeout> | undefined = setTimeout(() => attempt(search()), 150);
     // A message that is deleted or disappears must leave the results too.
@@ -35,14 +79,14 @@ function useSearch(query: string, chat?: string): Message[] | undefined {
       unlisten();
       clearTimeout(timer);
     };
-  }, [query, chat]);
-  return found;
+  }, [query, chat, hits]);
+  return { messages: found?.messages.length === 0 && found.hits !== hits ? undefined : found?.messages, note };
 }
 
 export function SearchResults({ query, onOpenChat }: { query: string; onOpenChat: () => void }) {
   const words = searchWords(query);
   const chats = chatList.value.filter(({ id }) => matches(chatSearchText(id), words));
-  const messages = useSearch(query);
+  const { messages, note } = useSearch(query);
   const user = query.trim();
   const writeToUser = () => {
     openChat(user);
@@ -50,20 +94,20 @@ export function SearchResults({ query, onOpenChat }: { query: string; onOpenChat
   };
   return (
     <>
-      {chats.length > 0 && <h2 class="section-title">Chats</h2>}
+      {chats.length > 0 && <h2 class="section-title">{t("Chats")}</h2>}
       <ul class="rows">
         {chats.map((chat) => (
           <ChatRow key={chat.id} chat={chat} onOpen={onOpenChat} />
         ))}
       </ul>
-      {messages && messages.length > 0 && <h2 class="section-title">Messages</h2>}
-      <Hits messages={messages ?? []} query={query} />
-      {chats.length === 0 && messages?.length === 0 && (
-        <Empty icon="search" title="Nothing found">
-          <p>No chat or message on this device matches.</p>
+      {messages && messages.length > 0 && <h2 class="section-title">{t("Messages")}</h2>}
+      <Hits messages={messages ?? []} query={query} note={note} />
+      {chats.length === 0 && note !== searching && messages?.length === 0 && (
+        <Empty icon="search" title={t("Nothing found")}>
+          <p>{serverHistory.value ? t("No chat or message matches.") : t("No chat or message on this device matches.")}</p>
           {isUserId(user) && (
             <button type="button" class="button" onClick={writeToUser}>
-              Write to {user}
+              {t("Write to {name}", { name: user })}
             </button>
           )}
         </Empty>
@@ -75,19 +119,19 @@ export function SearchResults({ query, onOpenChat }: { query: string; onOpenChat
 export function ChatSearch({ chat }: { chat: string }) {
   const [query, setQuery] = useState("");
   return (
-    <Panel title="Search this chat">
-      <SearchBox label="Search messages" query={query} onQuery={setQuery} autofocus />
+    <Panel title={t("Search this chat")}>
+      <SearchBox label={t("Search messages")} query={query} onQuery={setQuery} autofocus />
       <div onKeyDown={(event) => moveFocus(event, ".row")}>{query.trim() && <ChatHits chat={chat} query={query} />}</div>
     </Panel>
   );
 }
 
 function ChatHits({ chat, query }: { chat: string; query: string }) {
-  const messages = useSearch(query, chat);
-  return messages?.length === 0 ? <Empty icon="search" title="Nothing found" /> : <Hits messages={messages ?? []} query={query} inChat />;
+  const { messages, note } = useSearch(query, chat);
+  return messages?.length === 0 && !note ? <Empty icon="search" title={t("Nothing found")} /> : <Hits messages={messages ?? []} query={query} note={note} inChat />;
 }
 
-function Hits({ messages, query, inChat }: { messages: Message[]; query: string; inChat?: boolean }) {
+function Hits({ messages, query, note, inChat }: { messages: Message[]; query: string; note?: string; inChat?: boolean }) {
   const [word = ""] = searchWords(query);
   const open = (message: Message) => {
     // In a narrow window the results cover the conversation.
@@ -95,10 +139,10 @@ function Hits({ messages, query, inChat }: { messages: Message[]; query: string;
     openChat(message.chat, message.id);
   };
   return (
-    <ul class="rows" aria-label="Matching messages">
+    <ul class="rows" aria-label={t("Matching messages")}>
       {messages.map((message) => {
         const [before, match, after] = excerpt(searchText(message.body), word);
-        const sender = message.from === me() ? "You" : nameOf(message.from);
+        const sender = message.from === me() ? t("You") : nameOf(message.from);
         return (
           <li key={`${message.chat} ${message.id}`}>
             <button type="button" class="row" onClick={() => open(message)}>
@@ -108,6 +152,7 @@ function Hits({ messages, query, inChat }: { messages: Message[]; query: string;
                   <span class="row-time">{formatWhen(message.time)}</span>
                 </span>
                 <span class="preview ellipsis muted">
+                  {isSuspect(message.protection) && <Icon name="alert" size={16} label={describeWarning(message.protection)} />}
                   {!inChat && message.from !== message.chat && <bdi>{sender}: </bdi>}
                   <bdi>
                     {before}
@@ -120,7 +165,8 @@ function Hits({ messages, query, inChat }: { messages: Message[]; query: string;
           </li>
         );
       })}
-      {messages.length === maxResults && <li class="hint padded">These are the newest {maxResults} matches. Add a word to narrow the search.</li>}
+      {note && <li class="hint padded">{note}</li>}
+      {messages.length === maxResults && <li class="hint padded">{t("These are the newest {maxResults} matches. Add a word to narrow the search.", { maxResults })}</li>}
     </ul>
   );
 }

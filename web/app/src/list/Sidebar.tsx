@@ -1,9 +1,10 @@
 import { useState } from "preact/hooks";
 import { plugins } from "../plugins";
 import { RecoveryPrompt } from "../recovery/banners";
-import { chatList } from "../state/chats";
-import { connection, me } from "../state/session";
+import { chatList, isStranger } from "../state/chats";
+import { connection, may, mayFindPeople, me } from "../state/session";
 import { theme } from "../state/theme";
+import { t } from "../text/language";
 import { Avatar } from "../ui/Avatar";
 import { Choices } from "../ui/Choices";
 import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
@@ -11,7 +12,10 @@ import { IconButton } from "../ui/Icon";
 import { MenuButton, moveFocus, type MenuItem } from "../ui/Menu";
 import { Empty, lazy } from "../ui/Panel";
 import { SearchBox } from "../ui/SearchBox";
+import { filter, shownChats } from "./arrange";
 import { ChatRow } from "./ChatRow";
+import { Filters } from "./Filters";
+import { Requests } from "./Requests";
 import { SearchResults } from "./Search";
 
 const LogOut = lazy(() => import("../recovery/LogOut").then((m) => m.LogOut), closeDialog);
@@ -19,17 +23,18 @@ const LogOut = lazy(() => import("../recovery/LogOut").then((m) => m.LogOut), cl
 export function Sidebar() {
   const [query, setQuery] = useState("");
   return (
-    <nav class="panel" aria-label="Chats">
+    <nav class="panel" aria-label={t("Chats")}>
       <div class="bar">
-        <button type="button" class="icon-button" aria-label="Your profile" title="Your profile" onClick={plugins.openProfile}>
+        <button type="button" class="icon-button" aria-label={t("Your profile")} title={t("Your profile")} onClick={plugins.openProfile}>
           <Avatar id={me()} size={34} />
         </button>
-        <h2>Chats</h2>
+        <h2>{t("Chats")}</h2>
         <plugins.ListButtons />
-        <IconButton icon="newChat" label="New chat" onClick={plugins.newChat} />
-        <MenuButton label="Main menu" items={mainMenu} />
+        <IconButton icon="newChat" label={t("New chat")} onClick={plugins.newChat} />
+        <MenuButton label={t("Main menu")} items={mainMenu} />
       </div>
-      <SearchBox label="Search chats and messages" query={query} onQuery={setQuery} />
+      <SearchBox label={t("Search chats and messages")} query={query} onQuery={setQuery} />
+      {!query.trim() && <Filters />}
       <div class="panel-body" onKeyDown={(event) => moveFocus(event, ".row")}>
         {query.trim() ? <SearchResults query={query} onOpenChat={() => setQuery("")} /> : <ChatList />}
       </div>
@@ -38,23 +43,25 @@ export function Sidebar() {
   );
 }
 
+const emptyTitles = { all: t("All your chats are archived"), unread: t("No unread chats"), archived: t("No archived chats") };
+
 function ChatList() {
-  const chats = chatList.value;
-  if (chats.length > 0) {
+  const chats = shownChats.value;
+  if (chatList.value.length > 0) {
     return (
-      <ul class="rows">
-        {chats.map((chat) => (
-          <ChatRow key={chat.id} chat={chat} />
-        ))}
-      </ul>
+      <>
+        {filter.value !== "archived" && <Requests />}
+        {chats.length === 0 && <Empty icon="chat" title={emptyTitles[filter.value]} />}
+        <ul class="rows">{chats.map((chat) => !isStranger(chat.id) && <ChatRow key={chat.id} chat={chat} />)}</ul>
+      </>
     );
   }
   if (connection.value.status === "online" && !connection.value.synced) return null;
   return (
-    <Empty icon="chat" title="No chats yet">
-      <p>Write to someone by their username, or create a group.</p>
+    <Empty icon="chat" title={t("No chats yet")}>
+      {mayFindPeople() && may("create-groups") && <p>{t("Write to someone by their username, or create a group.")}</p>}
       <button type="button" class="button primary" onClick={plugins.newChat}>
-        Start a chat
+        {t("Start a chat")}
       </button>
     </Empty>
   );
@@ -63,29 +70,29 @@ function ChatList() {
 function mainMenu(): MenuItem[] {
   return [
     ...plugins.mainMenu(),
-    { label: "Theme", icon: "moon", run: chooseTheme },
-    { label: "Keyboard shortcuts", icon: "info", run: () => showDialog(<Shortcuts />) },
-    { label: "Log out", icon: "logout", danger: true, run: () => showDialog(<LogOut />) },
+    { label: t("Theme"), icon: "moon", run: chooseTheme },
+    { label: t("Keyboard shortcuts"), icon: "info", run: () => showDialog(<Shortcuts />) },
+    { label: t("Log out"), icon: "logout", danger: true, run: () => showDialog(<LogOut />) },
   ];
 }
 
 function chooseTheme(): void {
-  const options: [string, string][] = [["system", "Same as this device"], ["light", "Light"], ["dark", "Dark"]];
-  showDialog(<Choices title="Theme" options={options} value={theme.value} onChoose={(value) => (theme.value = value)} />);
+  const options: [string, string][] = [["system", t("Same as this device")], ["light", t("theme|Light")], ["dark", t("theme|Dark")]];
+  showDialog(<Choices title={t("Theme")} options={options} value={theme.value} onChoose={(value) => (theme.value = value)} />);
 }
 
 function Shortcuts() {
   const shortcuts = [
-    ["Search", "Ctrl or ⌘ + K"],
-    ["Previous or next chat", "Alt + ↑ or ↓"],
-    ["Send", "Enter"],
-    ["New line", "Shift + Enter"],
-    ["Edit your last message", "↑"],
-    ["Move between messages", "Shift + Tab, then ↑ or ↓"],
-    ["Cancel or close", "Esc"],
+    [t("Search"), t("Ctrl or ⌘ + K")],
+    [t("Previous or next chat"), t("Alt + ↑ or ↓")],
+    [t("Send"), t("key|Enter")],
+    [t("New line"), t("Shift + Enter")],
+    [t("Edit your last message"), "↑"],
+    [t("Move between messages"), t("Shift + Tab, then ↑ or ↓")],
+    [t("Cancel or close"), t("Esc")],
   ];
   return (
-    <Dialog title="Keyboard shortcuts">
+    <Dialog title={t("Keyboard shortcuts")}>
       <dl class="facts">
         {shortcuts.map(([action, keys]) => (
           <div key={action}>

@@ -1,7 +1,8 @@
 import { showEncryption } from "../encryption/marks";
 import { isGroup } from "../history/model";
 import { nameOf, presenceText, profileOf } from "../state/people";
-import { me } from "../state/session";
+import { may, me } from "../state/session";
+import { t } from "../text/language";
 import { Avatar } from "../ui/Avatar";
 import { confirm } from "../ui/Dialog";
 import { Panel } from "../ui/Panel";
@@ -11,39 +12,41 @@ import { GroupInfo } from "./groups/GroupInfo";
 import { blocked, contacts, setBlocked, setContact } from "./lists";
 import { MuteRow } from "./Mute";
 import { ActionRow } from "./parts";
+import { showReport } from "./showReport";
 
 export function Info({ chat }: { chat: string }) {
   return isGroup(chat) ? <GroupInfo key={chat} id={chat} /> : <UserInfo key={chat} user={chat} />;
 }
 
 function UserInfo({ user }: { user: string }) {
-  const { about } = profileOf(user);
+  const { about, bot } = profileOf(user);
   const isContact = contacts.value.includes(user);
   const block = async () => {
-    const text = "You will get no messages or calls from this user, who is not told. You still see each other in groups.";
-    if (await confirm(`Block ${nameOf(user)}?`, text, "Block")) await setBlocked(user, true);
+    const text = t("You will get no messages or calls from this user, who is not told. You still see each other in groups.");
+    if (await confirm(t("Block {name}?", { name: nameOf(user) }), text, t("Block"))) await setBlocked(user, true);
   };
   return (
-    <Panel title="Contact info">
+    <Panel title={t("Contact info")}>
       <div class="hero">
         <Avatar id={user} size={112} />
         <h3><bdi>{nameOf(user)}</bdi></h3>
-        <p class="muted">{[user, presenceText(user)].filter(Boolean).join(" · ")}</p>
+        <p class="muted">{[bot && t("Bot"), user, presenceText(user)].filter(Boolean).join(" · ")}</p>
         {about && <p class="about"><RichText text={about} /></p>}
       </div>
       {user !== me() && (
         <div class="rows divided">
           <ActionRow
-            icon={isContact ? "user" : "userPlus"} label={isContact ? "Remove from contacts" : "Add to contacts"} hint="Contacts can see your status posts"
+            icon={isContact ? "user" : "userPlus"} label={isContact ? t("Remove from contacts") : t("Add to contacts")} hint={t("Contacts can see your status posts")}
             run={() => attempt(setContact(user, !isContact))}
           />
-          <ActionRow icon="lock" label="Safety number" hint="Check that no one else can read this chat" run={() => showEncryption(user)} />
+          {may("encrypt") && <ActionRow icon="lock" label={t("Safety number")} hint={t("Check that no one else can read this chat")} run={() => showEncryption(user)} />}
           <MuteRow chat={user} />
           {blocked.value.includes(user) ? (
-            <ActionRow icon="block" label="Unblock" run={() => attempt(setBlocked(user, false))} />
+            <ActionRow icon="block" label={t("Unblock")} run={() => attempt(setBlocked(user, false))} />
           ) : (
-            <ActionRow icon="block" label="Block" danger run={() => attempt(block())} />
+            <ActionRow icon="block" label={t("Block")} danger run={() => attempt(block())} />
           )}
+          <ActionRow icon="alert" label={t("verb|Report")} danger run={() => showReport(user, user)} />
         </div>
       )}
     </Panel>

@@ -1,5 +1,7 @@
 import { useState } from "preact/hooks";
 import { serverTime } from "../history/clock";
+import { formatUnit } from "../text/format";
+import { t } from "../text/language";
 import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { muted, setMuted } from "./lists";
@@ -12,9 +14,9 @@ export function MuteDialog({ chat }: { chat: string }) {
   const [period, setPeriod] = useState<keyof typeof periods>("day");
   const submit = () => setMuted(chat, true, periods[period] ? serverTime() + periods[period] : undefined).then(closeDialog);
   return (
-    <Dialog title="Mute notifications">
-      <Form action="Mute" submit={submit}>
-        <Choices legend="On all your devices, for" value={period} choose={setPeriod} options={{ hour: "1 hour", day: "8 hours", week: "1 week", always: "Always" }} />
+    <Dialog title={t("Mute notifications")}>
+      <Form action={t("Mute")} submit={submit}>
+        <Choices legend={t("On all your devices, for")} value={period} choose={setPeriod} options={{ hour: formatUnit(1, "hour"), day: formatUnit(8, "hour"), week: formatUnit(1, "week"), always: t("Always") }} />
       </Form>
     </Dialog>
   );
@@ -22,8 +24,8 @@ export function MuteDialog({ chat }: { chat: string }) {
 
 export function MuteRow({ chat }: { chat: string }) {
   return muted.value.includes(chat) ? (
-    <ActionRow icon="bellOff" label="Unmute" hint="Notifications are muted" run={() => attempt(setMuted(chat, false))} />
+    <ActionRow icon="bellOff" label={t("Unmute")} hint={t("Notifications are muted")} run={() => attempt(setMuted(chat, false))} />
   ) : (
-    <ActionRow icon="bell" label="Mute notifications" run={() => showDialog(<MuteDialog chat={chat} />)} />
+    <ActionRow icon="bell" label={t("Mute notifications")} run={() => showDialog(<MuteDialog chat={chat} />)} />
   );
 }

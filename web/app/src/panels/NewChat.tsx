@@ -1,7 +1,9 @@
 import { useState } from "preact/hooks";
-import { openChat, openPanel } from "../state/navigation";
+import { openPanel } from "../state/navigation";
 import { nameOf } from "../state/people";
-import { me } from "../state/session";
+import { may, mayFindPeople, me } from "../state/session";
+import { t } from "../text/language";
+import { rich } from "../text/rich";
 import { showDialog } from "../ui/Dialog";
 import { IconButton } from "../ui/Icon";
 import { Empty, Panel } from "../ui/Panel";
@@ -10,7 +12,8 @@ import { JoinDialog } from "./groups/invitations";
 import { NewGroup } from "./groups/NewGroup";
 import { contacts, setContact } from "./lists";
 import { ActionRow, LongList, Person } from "./parts";
-import { Finder, knownUsers, matches } from "./people";
+import { Finder, knownUsers, matches, startChat } from "./people";
+import { MyLinkRow } from "./userLinks";
 
 export function NewChat() {
   const [query, setQuery] = useState("");
@@ -24,28 +27,29 @@ export function NewChat() {
           label={title} items={items}
           row={(user) => (
             <li key={user}>
-              <button type="button" class="row" onClick={() => openChat(user)}><Person user={user} /></button>
-              {!saved.has(user) && <IconButton icon="userPlus" label={`Add ${nameOf(user)} to contacts`} onClick={() => attempt(setContact(user, true))} />}
+              <button type="button" class="row" onClick={() => startChat(user)}><Person user={user} /></button>
+              {!saved.has(user) && <IconButton icon="userPlus" label={t("Add {name} to contacts", { name: nameOf(user) })} onClick={() => attempt(setContact(user, true))} />}
             </li>
           )}
         />
       </>
     );
   return (
-    <Panel title="New chat">
-      <Finder query={query} change={setQuery} found={openChat}>
+    <Panel title={t("New chat")}>
+      <Finder query={query} change={setQuery} found={startChat}>
         {query === "" && (
           <div class="rows">
-            <ActionRow icon="group" label="New group" run={() => openPanel(<NewGroup channel={false} />)} />
-            <ActionRow icon="channel" label="New channel" run={() => openPanel(<NewGroup channel />)} />
-            <ActionRow icon="link" label="Join with a link" run={() => showDialog(<JoinDialog />)} />
+            {may("create-groups") && <ActionRow icon="group" label={t("New group")} run={() => openPanel(<NewGroup channel={false} />)} />}
+            {may("create-groups") && <ActionRow icon="channel" label={t("New channel")} run={() => openPanel(<NewGroup channel />)} />}
+            <ActionRow icon="link" label={t("Join with a link")} run={() => showDialog(<JoinDialog />)} />
+            <MyLinkRow />
           </div>
         )}
-        {section("Contacts", users.filter((user) => saved.has(user)))}
-        {section("Other chats", users.filter((user) => !saved.has(user)))}
+        {section(t("Contacts"), users.filter((user) => saved.has(user)))}
+        {section(t("Other chats"), users.filter((user) => !saved.has(user)))}
         {query === "" && users.length === 0 && (
-          <Empty icon="userPlus" title="No contacts yet">
-            <p>Type a username above to start a chat. Others find you as <b>{me()}</b>.</p>
+          <Empty icon="userPlus" title={t("No contacts yet")}>
+            {mayFindPeople() && <p>{rich("Type a username above to start a chat. Others find you as {user}.", { user: <b>{me()}</b> })}</p>}
           </Empty>
         )}
       </Finder>

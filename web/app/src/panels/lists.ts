@@ -1,11 +1,18 @@
 // The user's contacts, blocks and mutes. The server announces no changes to them, so the
-// app fetches them when it connects and when the user returns to it.
-import { effect, signal, type Signal } from "@preact/signals";
-import { client, online } from "../state/session";
+// app fetches them when it connects, when the user returns to it, and when another tab or device has marked a change.
+import { computed, effect, signal, type Signal } from "@preact/signals";
+import { chatOf } from "../state/chats";
+import { coalesce } from "../state/keyed";
+import { setMarks } from "../state/marks";
+import { patiently } from "../state/past";
+import { client, me, online } from "../state/session";
+import { attempt } from "../ui/toast";
 
 export const contacts = signal<string[]>([]);
 export const blocked = signal<string[]>([]);
 export const muted = signal<string[]>([]);
+/** The users whose messages this user has read or answered, on any device. */
+export const accepted = signal<string[]>([]);
 
 const REFRESH_AFTER_MS = 60_000;
 let refreshedAt = 0;
@@ -21,18 +28,22 @@ function fetchInto(list: Signal<string[]>, request: Promise<string[]>): Promise<
   );
 }
 
-export async function refreshLists(): Promise<void> {
+export const refreshLists = coalesce(async () => {
   refreshedAt = Date.now();
+  const conversations = patiently(() => client().conversations.list({ last: false }));
+  const having = async (mark: "muted" | "accepted") => (await conversations).filter((c) => c[mark]).map((c) => c.conversation);
   await Promise.all([
-    fetchInto(contacts, client().contacts.list()),
-    fetchInto(blocked, client().account.blocked()),
-    fetchInto(muted, client().conversations.list().then((all) => all.filter((c) => c.muted).map((c) => c.conversation))),
+    fetchInto(contacts, patiently(() => client().contacts.list())),
+    fetchInto(blocked, patiently(() => client().account.blocked())),
+    fetchInto(muted, having("muted")),
+    fetchInto(accepted, having("accepted")),
   ]);
-}
+});
 
 export function followLists(): void {
+  const version = computed(() => online.value && JSON.stringify(Object.entries(chatOf(me())?.marks ?? {}).filter(([name]) => name.startsWith("lists:"))));
   effect(() => {
-    if (online.value) void refreshLists();
+    if (version.value) void refreshLists();
   });
   const refreshIfOld = () => {
     if (online.peek() && Date.now() - refreshedAt >= REFRESH_AFTER_MS) void refreshLists();
@@ -44,6 +55,7 @@ export function followLists(): void {
 
 function put(list: Signal<string[]>, id: string, on: boolean): void {
   list.value = [...list.value.filter((other) => other !== id), ...(on ? [id] : [])];
+  attempt(setMarks(me(), { [`lists:${client().device}`]: true }));
 }
 
 export async function setContact(user: string, on: boolean): Promise<void> {

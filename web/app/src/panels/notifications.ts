@@ -5,6 +5,7 @@ import type { Notice, WorkerMessage } from "../../../worker/src/messages";
 import { chatList } from "../state/chats";
 import { openChat, openChatId } from "../state/navigation";
 import { accountPrefix, client, online } from "../state/session";
+import { t } from "../text/language";
 import { muted } from "./lists";
 
 const supported = "serviceWorker" in navigator && "Notification" in globalThis;
@@ -13,20 +14,34 @@ const supported = "serviceWorker" in navigator && "Notification" in globalThis;
 export const notifications = signal<"unsupported" | "off" | "starting" | "page" | "push">(supported ? "off" : "unsupported");
 
 const KEY = `${accountPrefix}notifications`;
-const wanted = () => supported && Notification.permission === "granted" && localStorage.getItem(KEY) !== null;
+export const wanted = () => supported && Notification.permission === "granted" && localStorage.getItem(KEY) !== null;
+
+let registered: Promise<ServiceWorkerRegistration> | undefined;
+
+/** Before the app's worker is registered, `ready` could give that of a site at a shorter path. */
+async function ownWorker(): Promise<ServiceWorkerRegistration> {
+  await registered?.catch(() => undefined);
+  return navigator.serviceWorker.ready;
+}
 
 /** Lets the app open offline. The development server has no worker. */
 export function installWorker(): void {
   if (!import.meta.env.PROD || !("serviceWorker" in navigator)) return;
   setBadge(0); // the user may have been logged out
+  // The page can finish loading while the app waits for its catalogue.
+  const loaded = new Promise((resolve) => (document.readyState === "complete" ? resolve(undefined) : addEventListener("load", resolve)));
+  registered = loaded.then(() => navigator.serviceWorker.register("sw.js"));
   // The app works without it, as in some private windows.
-  addEventListener("load", () => void navigator.serviceWorker.register("/sw.js").catch(() => (notifications.value = "unsupported")));
+  registered.catch(() => (notifications.value = "unsupported"));
 }
 
 /** Puts a number on the installed app's icon. A push sets it while the app is closed. */
 function setBadge(unread: number): void {
   if ("setAppBadge" in navigator) navigator.setAppBadge(unread).catch(() => undefined);
 }
+
+/** The page's work goes on for a moment after `pagehide`, and must not put a text back. */
+let closing = false;
 
 export function followNotifications(): void {
   if (!supported) return;
@@ -42,10 +57,24 @@ export function followNotifications(): void {
   };
   effect(dismiss);
   addEventListener("focus", dismiss);
+  // A closed app cannot follow a deletion, so it leaves no text behind.
+  addEventListener("pageshow", () => (closing = false));
+  addEventListener("pagehide", () => {
+    closing = true;
+    if (Notification.permission === "granted") navigator.serviceWorker.controller?.postMessage({ conceal: true } satisfies WorkerMessage);
+  });
+}
+
+export async function notifiedChats(): Promise<string[]> {
+  return (await (await ownWorker()).getNotifications()).map(({ data }) => data as string);
 }
 
 export function tellWorker(message: WorkerMessage): void {
-  if (wanted()) void navigator.serviceWorker.ready.then(({ active }) => active?.postMessage(message));
+  if (!wanted()) return;
+  void ownWorker().then(({ active }) => {
+    active?.postMessage(message);
+    if (closing) active?.postMessage({ conceal: true } satisfies WorkerMessage);
+  });
 }
 
 /** Shows a notification, unless the user is looking at the app. */
@@ -56,7 +85,7 @@ export function notify(notice: Notice): void {
 async function subscribe(): Promise<void> {
   let state: "page" | "push" = "push";
   try {
-    const { pushManager } = await navigator.serviceWorker.ready;
+    const { pushManager } = await ownWorker();
     const { publicKey } = await client().request<{ publicKey: string }>("GET", "/v1/push/vapid");
     const key = Uint8Array.from(atob(publicKey.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
     const old = await pushManager.getSubscription();
@@ -73,7 +102,7 @@ export async function turnNotificationsOn(): Promise<void> {
   notifications.value = "starting";
   if ((await Notification.requestPermission()) !== "granted") {
     notifications.value = "off";
-    throw new Error("The browser does not allow notifications for this site. Allow them in its site settings.");
+    throw new Error(t("The browser does not allow notifications for this site. Allow them in its site settings."));
   }
   localStorage.setItem(KEY, "on");
   await subscribe();
@@ -83,7 +112,7 @@ export async function turnNotificationsOff(): Promise<void> {
   if (!supported) return;
   localStorage.removeItem(KEY);
   notifications.value = "off";
-  const registration = await navigator.serviceWorker.getRegistration();
+  const registration = await registered?.catch(() => undefined);
   for (const shown of (await registration?.getNotifications()) ?? []) shown.close();
   const subscription = await registration?.pushManager.getSubscription();
   // Either step stops the pushes, so one may fail.

@@ -4,6 +4,7 @@ import { useEffect, useId, useState } from "preact/hooks";
 import { nameOf } from "../state/people";
 import { client, me, online } from "../state/session";
 import { describeError } from "../text/errors";
+import { t } from "../text/language";
 import { Avatar } from "../ui/Avatar";
 import { Icon, type IconName } from "../ui/Icon";
 import { Empty, Spinner } from "../ui/Panel";
@@ -38,9 +39,9 @@ export function Pending({ of }: { of: Loaded<unknown> }) {
   if (of.value !== undefined) return null;
   if (!of.error) return <div class="empty"><Spinner /></div>;
   return (
-    <Empty icon="alert" title="This did not load">
+    <Empty icon="alert" title={t("This did not load")}>
       <p role="alert">{of.error}</p>
-      <button type="button" class="button" onClick={of.reload}>Try again</button>
+      <button type="button" class="button" onClick={of.reload}>{t("Try again")}</button>
     </Empty>
   );
 }
@@ -78,7 +79,7 @@ export function Form({ action, submit, children, disabled, danger, class: extra 
       {error && <p class="error-text" role="alert">{error}</p>}
       <div class="actions">
         <button type="submit" class={danger ? "button danger" : "button primary"} disabled={disabled}>
-          {busy && <Spinner label="Working" />}
+          {busy && <Spinner label={t("Working")} />}
           {action}
         </button>
       </div>
@@ -89,12 +90,12 @@ export function Form({ action, submit, children, disabled, danger, class: extra 
 /** `maxBytes` is the server's limit, which counts UTF-8 and not characters. */
 export function Field({ label, maxBytes, ...input }: { label: string; maxBytes?: number } & InputHTMLAttributes<HTMLInputElement>) {
   const check = (field: HTMLInputElement) => {
-    field.setCustomValidity(maxBytes && new Blob([field.value]).size > maxBytes ? "This is too long. Please shorten it." : "");
+    field.setCustomValidity(maxBytes && new Blob([field.value]).size > maxBytes ? t("This is too long. Please shorten it.") : "");
   };
   return (
     <label class="field">
       {label}
-      <input autocomplete="off" {...input} onInput={(event) => check(event.currentTarget)} />
+      <input dir="auto" autocomplete="off" {...input} onInput={(event) => check(event.currentTarget)} />
     </label>
   );
 }
@@ -141,7 +142,7 @@ export function Person({ user, hint = user }: { user: string; hint?: string }) {
     <>
       <Avatar id={user} size={40} />
       <span class="row-text">
-        <bdi class="ellipsis">{user === me() ? "You" : nameOf(user)}</bdi>
+        <bdi class="ellipsis">{user === me() ? t("You") : nameOf(user)}</bdi>
         <span class="hint ellipsis">{hint}</span>
       </span>
     </>
@@ -157,7 +158,7 @@ export function LongList<T>({ label, items, row }: { label: string; items: T[]; 
   return (
     <ul class="rows people" aria-label={label}>
       {items.slice(0, shown).map(row)}
-      {items.length > shown && <li><ActionRow icon="down" label={`Show more (${items.length - shown})`} run={() => setShown(shown + PAGE)} /></li>}
+      {items.length > shown && <li><ActionRow icon="down" label={t("Show more ({count})", { count: items.length - shown })} run={() => setShown(shown + PAGE)} /></li>}
     </ul>
   );
 }
@@ -191,11 +192,11 @@ export function PictureEditor({ id, present, save }: { id: string; present: bool
       <Avatar id={id} size={112} />
       <div class="actions">
         {busy ? (
-          <span class="button"><Spinner label="Saving the picture" /></span>
+          <span class="button"><Spinner label={t("Saving the picture")} /></span>
         ) : (
-          <FileButton label={present ? "Change picture" : "Add picture"} icon="camera" accept="image/*" choose={(file) => run(client().media.uploadPicture(file).then(save))} />
+          <FileButton label={present ? t("Change picture") : t("Add picture")} icon="camera" accept="image/*" choose={(file) => run(client().media.uploadPicture(file).then(save))} />
         )}
-        {present && !busy && <button type="button" class="button" aria-label="Remove picture" onClick={() => run(save(""))}>Remove</button>}
+        {present && !busy && <button type="button" class="button" aria-label={t("Remove picture")} onClick={() => run(save(""))}>{t("Remove")}</button>}
       </div>
     </>
   );
@@ -205,8 +206,8 @@ export function PictureEditor({ id, present, save }: { id: string; present: bool
 export async function copy(text: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(text);
-    toast("Copied");
+    toast(t("Copied"));
   } catch {
-    toast("This browser does not let the app copy. Select the text and copy it yourself.", true);
+    toast(t("This browser does not let the app copy. Select the text and copy it yourself."), true);
   }
 }

@@ -2,15 +2,22 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { isGroup } from "../history/model";
-import { chatList } from "../state/chats";
+import { site } from "../site";
+import { chatList, markAccepted } from "../state/chats";
+import { openChat } from "../state/navigation";
 import { nameOf } from "../state/people";
-import { client, me } from "../state/session";
+import { isRequest } from "../state/requests";
+import { client, mayFindPeople, me } from "../state/session";
 import { describeError } from "../text/errors";
+import { t } from "../text/language";
+import { matches as hasWords, searchWords } from "../text/search";
 import { Icon } from "../ui/Icon";
 import { SearchBox } from "../ui/SearchBox";
+import { attempt } from "../ui/toast";
+import { Suggestions } from "./Suggestions";
 import { contacts } from "./lists";
 import { ActionRow, LongList, Person } from "./parts";
-import { candidateIds } from "./userIds";
+import { candidateIds, meantUser, splitNames } from "./userIds";
 
 /** The contacts, and then the other users with whom there is a chat. */
 export function knownUsers(): string[] {
@@ -18,42 +25,65 @@ export function knownUsers(): string[] {
 }
 
 export function matches(user: string, query: string): boolean {
-  const wanted = query.trim().toLowerCase();
-  return wanted === "" || user.toLowerCase().includes(wanted) || nameOf(user).toLowerCase().includes(wanted);
+  return query.trim() === "" || hasWords(`${user} ${nameOf(user)}`, searchWords(query));
+}
+
+/** Someone whom the user seeks out is no stranger. A request that is waiting still needs its answer. */
+export function startChat(user: string): void {
+  if (!isRequest(user)) attempt(markAccepted([user]));
+  openChat(user);
+}
+
+/** Finds the user for each typed name, or says why there is none, with one request. */
+async function lookUpNames(names: string[]): Promise<{ typed: string; user?: string; problem?: string }[]> {
+  const wanted = [...new Set(names.flatMap(candidateIds))];
+  const all = wanted.length > 0 ? await client().contacts.lookup(wanted, { anyCase: true }) : [];
+  return names.map((typed) => {
+    const ids = candidateIds(typed);
+    const registered = all.filter((user) => ids.includes(user.toLowerCase()));
+    const user = meantUser(ids, registered);
+    if (user === me()) return { typed, problem: t("That is your own username.") };
+    if (user !== undefined) return { typed, user };
+    if (registered.length > 0) return { typed, problem: t("Several users have this name, with different capitals: {users}", { users: registered.join(", ") }) };
+    return { typed, problem: t("No one here has the username “{typed}”. Check the spelling.", { typed }) };
+  });
 }
 
 interface FinderProps {
   query: string;
   change: (text: string) => void;
-  found: (user: string) => void;
+  found: (user: string, ...more: string[]) => void;
+  /** Takes a list of names. Those that are not found stay in the field. */
+  several?: boolean;
   /** The known users that match. */
   children: ComponentChildren;
 }
 
-/** A search field. It asks the server only on request, because lookups have a daily limit. */
-export function Finder({ query, change, found, children }: FinderProps) {
+/** A search field. It looks up an id only on request, because lookups have a daily limit. */
+export function Finder({ query, change, found, several, children }: FinderProps) {
   const [problem, setProblem] = useState("");
   const typed = query.trim();
   const lookUp = async () => {
     try {
-      const ids = candidateIds(typed);
-      const registered = ids.length > 0 ? await client().contacts.lookup(ids) : [];
-      const user = ids.find((id) => registered.includes(id));
-      if (user === undefined) setProblem(`No one here has the username “${typed}”. Check the spelling and the capitals.`);
-      else if (user === me()) setProblem("That is your own username.");
-      else found(user);
+      const results = await lookUpNames(several ? splitNames(typed) : [typed]);
+      const [first, ...more] = results.flatMap(({ user }) => user ?? []);
+      const failed = results.filter(({ user }) => !user);
+      if (first) found(first, ...more);
+      if (first && failed.length > 0) change(failed.map((result) => result.typed).join(", "));
+      setProblem(failed.map((result) => result.problem).join(" "));
     } catch (error) {
       setProblem(describeError(error));
     }
   };
   return (
     <>
-      <SearchBox label="Name or username" query={query} autofocus onQuery={(text) => (setProblem(""), change(text))} />
+      <SearchBox label={t("Name or username")} query={query} autofocus maxLength={several ? 4000 : undefined} onQuery={(text) => (setProblem(""), change(text))} />
       <div>
         {children}
-        {typed && !knownUsers().includes(typed) && (
-          <div class="rows"><ActionRow icon="search" label={`Look up “${typed}”`} hint="Finds a user by the exact username" run={() => void lookUp()} /></div>
+        {typed && mayFindPeople() && !knownUsers().includes(typed) && (
+          <div class="rows"><ActionRow icon="search" label={t("Look up “{typed}”", { typed })} hint={several ? t("Finds users by their whole usernames, with commas between them") : t("Finds a user by the whole username")} run={() => void lookUp()} /></div>
         )}
+        {splitNames(typed).length === 1 && site.directory && mayFindPeople() && <Suggestions query={typed} except={[me(), ...knownUsers().filter((user) => matches(user, query))]} found={found} />}
         {problem && <p class="error-text note" role="alert">{problem}</p>}
       </div>
     </>
@@ -69,20 +99,20 @@ export function PeoplePicker({ chosen, change, except = [] }: { chosen: string[]
       {chosen.length > 0 && (
         <div class="chips">
           {chosen.map((user) => (
-            <button key={user} type="button" class="chip" aria-label={`Remove ${nameOf(user)}`} onClick={() => set(user, false)}>
+            <button key={user} type="button" class="chip" aria-label={t("Remove {name}", { name: nameOf(user) })} onClick={() => set(user, false)}>
               <bdi class="ellipsis">{nameOf(user)}</bdi>
               <Icon name="close" size={14} />
             </button>
           ))}
         </div>
       )}
-      <Finder query={query} change={setQuery} found={(user) => (set(user, true), setQuery(""))}>
+      <Finder query={query} change={setQuery} several found={(...found) => (change([...new Set([...chosen, ...found])]), setQuery(""))}>
         <LongList
-          label="People" items={users}
+          label={t("People")} items={users}
           row={(user) => (
             <li key={user}>
               <label class="row choice">
-                <Person user={user} hint={except.includes(user) ? "Already a member" : user} />
+                <Person user={user} hint={except.includes(user) ? t("Already a member") : user} />
                 <input
                   type="checkbox" disabled={except.includes(user)} checked={chosen.includes(user) || except.includes(user)}
                   onChange={(event) => (set(user, event.currentTarget.checked), setQuery(""))}

@@ -1,28 +1,30 @@
 // Logging out erases this device, so it first hands over what only this device has.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { deviceStatus } from "../encryption/state";
+import { marksId } from "../history/marks";
 import { useLoad } from "../panels/parts";
 import { plugins } from "../plugins";
 import { chatList } from "../state/chats";
-import { client, logout, me, online } from "../state/session";
-import { plural } from "../text/format";
+import { client, logout, me, online, serverHistory } from "../state/session";
+import { plural, t } from "../text/language";
 import { closeDialog, Dialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { MakeKey } from "./create";
+import { keepMarks } from "./marks";
 import { keyUnsaved, refreshVault, vault } from "./state";
 
 /** Bounds the flush, and then the questions to the server. */
 const waitMs = 8000;
 
 const outcomes = {
-  vault: "Your recovery key brings them back.",
-  device: "Only your other devices keep your chats. One of them can approve a new login, and send it the chats that it has. If you have lost them, your chats are lost for good.",
+  vault: t("Your recovery key brings them back."),
+  device: t("Only your other devices keep your chats. One of them can approve a new login, and send it the chats that it has. If you have lost them, your chats are lost for good."),
   empty: "",
-  none: "This browser has the only copy of your chats. Without a recovery key, they are lost for good, and your safety number changes.",
-  locked: "This browser has the only copy of its chats, because it cannot open your vault.",
-  behind: "This browser has the only copy of some messages, because the vault is not up to date. Try again later to keep them.",
-  unsaved: "This browser may have the only copy of your chats, because you have not confirmed that you saved your recovery key.",
-  unknown: "The server did not answer, so this browser may have the only copy of your chats.",
+  none: t("This browser has the only copy of your chats. Without a recovery key, they are lost for good, and your safety number changes."),
+  locked: t("This browser has the only copy of its chats, because it cannot open your vault."),
+  behind: t("This browser has the only copy of some messages, because the vault is not up to date. Try again later to keep them."),
+  unsaved: t("This browser may have the only copy of your chats, because you have not confirmed that you saved your recovery key."),
+  unknown: t("The server did not answer, so this browser may have the only copy of your chats."),
 };
 type Outcome = keyof typeof outcomes;
 
@@ -41,7 +43,7 @@ function bounded<T>(work: (options: { signal: AbortSignal }) => Promise<T>): Pro
 async function handOver(): Promise<Outcome> {
   if (!online.peek()) return "unknown";
   const { account, encryption, recovery } = client();
-  await bounded((options) => Promise.allSettled([encryption.flush(options), recovery.flush(options)]));
+  await bounded((options) => Promise.allSettled([encryption.flush(options), keepMarks().finally(() => recovery.flush(options))]));
   const [status, devices, own] = await Promise.all([bounded((options) => recovery.status(options)), bounded(() => account.devices()), bounded((options) => encryption.safety(me(), options))]);
   if (status?.active && status.pending === 0 && !status.offline && !status.problem && !keyUnsaved.peek()) return "vault";
   if (chatList.peek().length === 0) return "empty";
@@ -72,24 +74,25 @@ export function LogOut() {
     setLeaving(true);
     attempt(leave().finally(() => setLeaving(false)));
   };
-  const unsent = client().outbox.length;
+  const unsent = client().outbox.filter(({ replyTo }) => replyTo !== marksId).length;
   const keyHelps = outcome === "none" || outcome === "locked" || outcome === "unsaved" || (outcome === "device" && !exists);
   const offered = keyHelps && deviceStatus.value?.approved && !unsupported;
   return (
-    <Dialog title="Log out?" onClose={() => leaving || closeDialog()}>
+    <Dialog title={t("Log out?")} onClose={() => leaving || closeDialog()}>
       <p>
-        This deletes your messages from this browser. {!outcome && "Checking where else they are kept…"}
+        {t("This deletes your messages from this browser.")} {!outcome && t("Checking where else they are kept…")}
         {outcome && isSafe(outcome) && outcomes[outcome]}
-        {outcome === "vault" && dropped > 0 && ` The vault lacks ${plural(dropped, "older message")}.`}
-        {unsent > 0 && ` ${plural(unsent, "message")} will not be sent.`}
+        {outcome === "vault" && dropped > 0 && ` ${plural(dropped, "The vault lacks {count} older message.", "The vault lacks {count} older messages.")}`}
+        {unsent > 0 && ` ${plural(unsent, "{count} message will not be sent.", "{count} messages will not be sent.")}`}
       </p>
       {outcome && !isSafe(outcome) && <p class="caution" role="alert">{outcomes[outcome]}</p>}
+      {outcome && !isSafe(outcome) && serverHistory.value && <p class="hint">{t("This concerns your encrypted chats. The server keeps the history of the others.")}</p>}
       {offered && <MakeKey exists={exists} />}
       <div class="actions">
-        <button ref={cancel} type="button" class="button" autofocus disabled={leaving} onClick={closeDialog}>Cancel</button>
+        <button ref={cancel} type="button" class="button" autofocus disabled={leaving} onClick={closeDialog}>{t("Cancel")}</button>
         <button type="button" class="button danger" disabled={!outcome || leaving} onClick={start}>
           {(!outcome || leaving) && <span class="spinner" />}
-          Log out
+          {t("Log out")}
         </button>
       </div>
     </Dialog>

@@ -2,6 +2,7 @@
 import { deviceStatus } from "../encryption/state";
 import { chatList, chatOf } from "../state/chats";
 import { me } from "../state/session";
+import { t } from "../text/language";
 import { Action, Dismissible } from "../ui/banner";
 import { closeDialog, showDialog } from "../ui/Dialog";
 import { lazy } from "../ui/Panel";
@@ -14,28 +15,32 @@ export function showRecovery(): void {
   showDialog(<RecoverySettings />);
 }
 
-const changes = { created: "A recovery key was made", replaced: "Your recovery key was replaced", deleted: "Your recovery key was deleted" };
+const changes = {
+  created: t("A recovery key was made, but not on this device."),
+  replaced: t("Your recovery key was replaced, but not on this device."),
+  deleted: t("Your recovery key was deleted, but not on this device."),
+};
 
 /** Reports a recovery that is not finished, and what others have done to the key. */
 export function RecoveryBanner() {
   const { change, time } = chatOf(me())?.vaultChange ?? {};
   return (
-    <div role="status" aria-label="Recovery">
-      {restoring.value && <div class="banner"><span class="spinner" /> Restoring your chats…</div>}
+    <div role="status" aria-label={t("Recovery")}>
+      {restoring.value && <div class="banner"><span class="spinner" /> {t("Restoring your chats…")}</div>}
       {restoreUnfinished.value && !restoring.value && (
         <div class="banner">
-          <span>Your chats are not fully restored yet.</span>
-          <Action label="Continue" run={askForKey} />
+          <span>{t("Your chats are not fully restored yet.")}</span>
+          <Action label={t("Continue")} run={askForKey} />
         </div>
       )}
       {keyUnsaved.value && vault.value?.exists && (
-        <Dismissible name="unsaved" cases={[keyBegun.value || "unknown"]} text="You may not have saved your newest recovery key, and no earlier key works.">
-          <Action label="Show vault" run={showRecovery} />
+        <Dismissible name="unsaved" cases={[keyBegun.value || "unknown"]} text={t("You may not have saved your newest recovery key, and no earlier key works.")}>
+          <Action label={t("Show vault")} run={showRecovery} />
         </Dismissible>
       )}
       {change && time && (
-        <Dismissible name="vault" cases={[time]} text={`${changes[change]}, but not on this device. If that was not you, check your linked devices and make a new key.`}>
-          <Action label="Show vault" run={showRecovery} />
+        <Dismissible name="vault" cases={[time]} text={`${changes[change]} ${t("If that was not you, check your linked devices and make a new key.")}`}>
+          <Action label={t("Show vault")} run={showRecovery} />
         </Dismissible>
       )}
     </div>
@@ -46,10 +51,10 @@ export function RecoveryBanner() {
 export function RecoveryPrompt() {
   const status = vault.value;
   if (!status || status.unsupported || status.offline || restoreUnfinished.value || !deviceStatus.value?.approved) return null;
-  const prompt = (name: string, text: string, label = "Show vault", about = name) => (
+  const prompt = (name: string, text: string, label = t("Show vault"), about = name) => (
     <Dismissible key={name} name={name} cases={[about]} text={text} class="prompt"><Action label={label} run={showRecovery} /></Dismissible>
   );
-  if (!status.exists) return chatList.value.length > 0 ? prompt("offer", "Get your chats back if you lose this device.", "Set up recovery") : null;
-  if (!status.active) return prompt("locked", "This device does not save its chats in your vault.");
-  return status.problem ? prompt("problem", "Your vault has a problem.", undefined, status.problem) : null;
+  if (!status.exists) return chatList.value.length > 0 ? prompt("offer", t("Get your chats back if you lose this device."), t("Set up recovery")) : null;
+  if (!status.active) return prompt("locked", t("This device does not save its chats in your vault."));
+  return status.problem ? prompt("problem", t("Your vault has a problem."), undefined, status.problem) : null;
 }

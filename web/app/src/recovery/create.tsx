@@ -5,10 +5,11 @@ import { storedHistory } from "../encryption/transfer";
 import { database, write } from "../history/database";
 import { isFile, type Message } from "../history/model";
 import { copy, Form } from "../panels/parts";
+import { site } from "../site";
 import { isChannel } from "../state/chats";
 import { renew } from "../state/sending";
 import { client, me, requireConnection } from "../state/session";
-import { plural } from "../text/format";
+import { plural, t } from "../text/language";
 import { closeDialog, confirm, Dialog, showDialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { keyBegun, keyUnsaved, newestKey, refreshVault } from "./state";
@@ -19,9 +20,9 @@ export function MakeKey({ exists: shown }: { exists: boolean }) {
     requireConnection();
     const { active, exists } = await client().recovery.status();
     const warning = active
-      ? "The old key stops working. The vault keeps your chats."
-      : "This device cannot open your vault, so a new key destroys the chats in it. The new vault starts with the chats on this device.";
-    if (exists && !(await confirm("Replace your recovery key?", warning, "Replace"))) return;
+      ? t("The old key stops working. The vault keeps your chats.")
+      : t("This device cannot open your vault, so a new key destroys the chats in it. The new vault starts with the chats on this device.");
+    if (exists && !(await confirm(t("Replace your recovery key?"), warning, t("Replace")))) return;
     const missing = active ? 0 : await uploadExpiredFiles();
     const history = await storedHistory();
     // The mark comes first, because a reload during the call would lose a key that works.
@@ -38,7 +39,7 @@ export function MakeKey({ exists: shown }: { exists: boolean }) {
       await refreshVault();
     }
   };
-  return <Form action={shown ? "Replace the key" : "Make a recovery key"} submit={submit} />;
+  return <Form action={shown ? t("Replace the key") : t("Make a recovery key")} submit={submit} />;
 }
 
 function nameNewKey(): string {
@@ -84,8 +85,8 @@ async function patiently(work: () => Promise<void>, tries = 5): Promise<void> {
 function NewKey({ recoveryKey, name, missing }: { recoveryKey: string; name: string; missing: number }) {
   if (newestKey.value !== name) {
     return (
-      <Dialog title="Your recovery key">
-        <p class="error-text" role="alert">Another tab has replaced this key. Keep the key that the other tab shows.</p>
+      <Dialog title={t("Your recovery key")}>
+        <p class="error-text" role="alert">{t("Another tab has replaced this key. Keep the key that the other tab shows.")}</p>
       </Dialog>
     );
   }
@@ -94,18 +95,18 @@ function NewKey({ recoveryKey, name, missing }: { recoveryKey: string; name: str
     closeDialog();
   };
   const leave = async () => {
-    if (await confirm("Close without saving the key?", "The app cannot show it again.", "Close anyway")) closeDialog();
+    if (await confirm(t("Close without saving the key?"), t("The app cannot show it again."), t("Close anyway"))) closeDialog();
   };
-  const download = () => saveBlob(new Blob([`Rookery recovery key of ${me()} at ${location.host}\n\n${recoveryKey}\n`]), "rookery-recovery-key.txt");
+  const download = () => saveBlob(new Blob([`${t("{app} recovery key of {user} at {server}", { app: site.name, user: me(), server: location.host })}\n\n${recoveryKey}\n`]), "rookery-recovery-key.txt");
   return (
-    <Dialog title="Your recovery key" onClose={() => attempt(leave())}>
-      <p>Keep this key in a password manager, or on paper. It is shown only once. Anyone who has it and your password can read your chats.</p>
+    <Dialog title={t("Your recovery key")} onClose={() => attempt(leave())}>
+      <p>{t("Keep this key in a password manager, or on paper. It is shown only once. Anyone who has it and your password can read your chats.")}</p>
       <p class="recovery-key">{recoveryKey}</p>
-      {missing > 0 && <p class="error-text">{plural(missing, "earlier file")} could not be saved in the vault.</p>}
+      {missing > 0 && <p class="error-text">{plural(missing, "{count} earlier file could not be saved in the vault.", "{count} earlier files could not be saved in the vault.")}</p>}
       <div class="actions">
-        <button type="button" class="button" onClick={() => void copy(recoveryKey)}>Copy</button>
-        <button type="button" class="button" onClick={download}>Download</button>
-        <button type="button" class="button primary" onClick={saved}>I have saved it</button>
+        <button type="button" class="button" onClick={() => void copy(recoveryKey)}>{t("Copy")}</button>
+        <button type="button" class="button" onClick={download}>{t("Download")}</button>
+        <button type="button" class="button primary" onClick={saved}>{t("I have saved it")}</button>
       </div>
     </Dialog>
   );

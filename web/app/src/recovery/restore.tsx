@@ -5,7 +5,8 @@ import { trustChanged } from "../encryption/state";
 import { importText } from "../encryption/transfer";
 import { Field, Form } from "../panels/parts";
 import { client, requireConnection } from "../state/session";
-import { plural } from "../text/format";
+import { plural, t } from "../text/language";
+import { plainCode } from "../text/typed";
 import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 import { toast } from "../ui/toast";
 import { recoveredBesideOthers, refreshVault, restoreUnfinished, restoring, typedKey } from "./state";
@@ -18,13 +19,13 @@ export function EnterKey() {
   useEffect(() => () => void (open.current = false), []);
   const submit = async (field: (name: string) => string) => {
     requireConnection();
-    await restore(field("key"), () => open.current && closeDialog());
+    await restore(plainCode(field("key")), () => open.current && closeDialog());
   };
   return (
-    <Dialog title="Enter your recovery key">
-      <Form action="Restore" submit={submit}>
-        <p>The key brings back your chats and their files, and approves this device. Your safety number stays the same.</p>
-        <Field label="Recovery key" name="key" required autofocus autocapitalize="characters" spellcheck={false} maxLength={500} />
+    <Dialog title={t("Enter your recovery key")}>
+      <Form action={t("Restore")} submit={submit}>
+        <p>{t("The key brings back your chats and their files, and approves this device. Your safety number stays the same.")}</p>
+        <Field label={t("Recovery key")} name="key" required autofocus autocapitalize="characters" spellcheck={false} maxLength={500} />
       </Form>
     </Dialog>
   );
@@ -44,7 +45,7 @@ export async function restore(key: string, done?: () => void): Promise<void> {
     done?.();
     void refreshVault();
     void client().account.devices().then((all) => (recoveredBesideOthers.value = all.length > 1 ? String(Date.now()) : ""), () => undefined);
-    if (approved && damaged === 0) toast("Your chats are back.");
+    if (approved && damaged === 0) toast(t("Your chats are back."));
     else showDialog(<PartlyRestored damaged={damaged} approved={approved} />);
   } catch (error) {
     if (error instanceof RookeryError && finalReasons.includes(error.reason)) {
@@ -59,10 +60,10 @@ export async function restore(key: string, done?: () => void): Promise<void> {
 
 function PartlyRestored({ damaged, approved }: { damaged: number; approved: boolean }) {
   return (
-    <Dialog title="Your chats are back">
-      {damaged > 0 && <p>{plural(damaged, "message")} could not be restored, because a part of the vault is damaged.</p>}
-      {!approved && <p>Your account key was reset after the vault was saved, so this device still needs approval, or a reset.</p>}
-      <div class="actions"><button type="button" class="button primary" onClick={closeDialog}>Done</button></div>
+    <Dialog title={t("Your chats are back")}>
+      {damaged > 0 && <p>{plural(damaged, "{count} message could not be restored, because a part of the vault is damaged.", "{count} messages could not be restored, because a part of the vault is damaged.")}</p>}
+      {!approved && <p>{t("Your account key was reset after the vault was saved, so this device still needs approval, or a reset.")}</p>}
+      <div class="actions"><button type="button" class="button primary" onClick={closeDialog}>{t("Done")}</button></div>
     </Dialog>
   );
 }

@@ -3,18 +3,23 @@ import { batch, computed, signal } from "@preact/signals";
 import { RookeryError, type Group, type StoredEvent } from "@rookery/client";
 import { serverTime } from "../history/clock";
 import { database, onChange, write } from "../history/database";
+import { changeMark } from "../history/marks";
 import { isGroup, type Chat, type Message } from "../history/model";
 import { removeExpired } from "../history/queries";
 import { record } from "../history/record";
-import { markSeen } from "../history/rules";
-import { adoptTimers, missingTimers } from "../history/timers";
+import { localPosition, markGone, markSeen, timerAt } from "../history/rules";
+import { adoptTimers, missingTimers, untoldTimer } from "../history/timers";
 import { describeMessage } from "../text/describe";
+import { t } from "../text/language";
 import { attempt, toast } from "../ui/toast";
+import { reportArrivals } from "./arrivals";
 import { coalesce, keyedSignals } from "./keyed";
+import { adoptConversations, noteHistoryOff } from "./past";
 import { nameOf } from "./people";
-import { accountPrefix, client, me } from "./session";
+import { noteRemovals, removeFromServer } from "./removal";
+import { accountPrefix, client, deletionsKey, me, requireConnection, serverHistory } from "./session";
 
-/** How many entries of each group's history a new device fetches. */
+/** How many entries of each group's history a new device fetches, if the server keeps only its log. */
 const backfillEntries = 500;
 const backfilledKey = `${accountPrefix}backfilled`;
 
@@ -37,13 +42,29 @@ export function chatOf(id: string): Chat | undefined {
   return chats(id).value;
 }
 
+/** Reports whether the user has yet to accept another, who until then learns nothing of the user's reading or typing, and cannot call. */
+export function isStranger(id: string): boolean {
+  const chat = chatOf(id);
+  return id !== me() && (chat ? Boolean(chat.stranger) : !isGroup(id));
+}
+
+/** Notes on this device that these users are accepted. */
+export async function markAccepted(users: string[]): Promise<void> {
+  const strangers = users.filter(isStranger);
+  if (strangers.length === 0) return;
+  await write(async (writer) => {
+    for (const user of strangers) (await writer.chat(user)).stranger = false;
+  });
+  await loadChanged();
+}
+
 export function isChannel(id: string): boolean {
   return chatOf(id)?.group?.type === "CHANNEL";
 }
 
 export function chatTitle(id: string): string {
-  if (!isGroup(id)) return id === me() ? `${nameOf(id)} (you)` : nameOf(id);
-  return chatOf(id)?.group?.name.trim() || (isChannel(id) ? "Channel" : "Group");
+  if (!isGroup(id)) return id === me() ? t("{name} (you)", { name: nameOf(id) }) : nameOf(id);
+  return chatOf(id)?.group?.name.trim() || (isChannel(id) ? t("Channel") : t("Group"));
 }
 
 export function chatSearchText(id: string): string {
@@ -59,9 +80,9 @@ export function summaryOf(message: Message): string {
 export function whyReadOnly(id: string): string | undefined {
   if (!isGroup(id)) return undefined;
   const chat = chatOf(id);
-  if (!chat || chat.left) return `You are not a member of this ${isChannel(id) ? "channel" : "group"}.`;
+  if (!chat || chat.left) return isChannel(id) ? t("You are not a member of this channel.") : t("You are not a member of this group.");
   if (chat.group?.whoMaySend !== "ADMINS" || chat.group.role !== "MEMBER") return undefined;
-  return isChannel(id) ? "Only admins post in this channel." : "Only admins can send messages to this group.";
+  return isChannel(id) ? t("Only admins post in this channel.") : t("Only admins can send messages to this group.");
 }
 
 function show(loaded: Chat[]): void {
@@ -123,25 +144,39 @@ const reportGone = coalesce(async () => {
 /** Marks everything that has arrived in a conversation as read. */
 export async function markRead(id: string): Promise<void> {
   const chat = chats(id).peek();
-  if (!chat || chat.received <= chat.seen) return;
+  if (!chat || chat.received <= chat.seen || isStranger(id)) return;
   await write(async (writer) => markSeen(await writer.chat(id), chat.received));
   // This comes second, so that it covers a placeholder that was replaced before the write.
   if (chat.group?.type !== "CHANNEL" && !chat.left) client().read(id, chat.received);
 }
 
-/** Deletes a conversation's messages from this device and from the vault, and takes it off the list unless it is one of the user's groups. */
+/** Deletes a conversation's messages from this device, the vault and the server's history, and takes it off the list unless it is one of the user's groups. */
 export async function clearChat(id: string): Promise<void> {
+  if (serverHistory.peek() && !isChannel(id)) {
+    requireConnection();
+    await client().history.clear(id).catch((error: unknown) => {
+      if (!isGone(error) && !noteHistoryOff(error)) throw error;
+    });
+  }
   await client().recovery.forgetConversation(id);
   await write(async (writer) => {
-    await writer.removeAll(id);
     const chat = await writer.chat(id);
+    if (chat.stranger) for (const order of chat.unread) markGone(chat, order);
+    await writer.removeAll(id);
     chat.hidden = !isGroup(id) || chat.left === true;
+    Object.assign(chat, { clearedAt: localPosition(Math.max(serverTime(), chat.time)), forgotten: undefined, sealed: undefined, spans: [{ from: "", to: "~" }] });
   });
 }
 
 async function storeGroups(groups: Group[]): Promise<void> {
   await write(async (writer) => {
-    for (const group of groups) Object.assign(await writer.chat(group.group), { group, left: false, hidden: false });
+    for (const group of groups) {
+      const chat = await writer.chat(group.group);
+      // Posts bypass the encryption, so the server must not turn an encrypted group into a channel.
+      if (chat.encrypted) group.type = "GROUP";
+      if (group.pastVisible && !chat.group?.pastVisible) chat.spans = undefined;
+      Object.assign(chat, { group, left: false, hidden: false });
+    }
   });
   await loadChanged();
   for (const { group, type } of groups) {
@@ -153,20 +188,46 @@ function isGone(error: unknown): boolean {
   return error instanceof RookeryError && ["not_found", "permission_denied"].includes(error.code);
 }
 
-/** Asks which timers a group has had from the clock `from` on. */
-async function fetchTimers(id: string, from: string): Promise<void> {
-  const group = await client().groups.get(id).catch((error: unknown) => {
-    if (!isGone(error)) throw error;
+/** Returns nothing if the user has left, or the server keeps no timers. */
+function askTimers(id: string) {
+  return client().conversations.timers(id).catch((error: unknown) => {
+    if (!isGone(error) && !(error instanceof RookeryError && ["failed_precondition", "invalid_argument"].includes(error.code))) throw error;
+    return undefined;
   });
+}
+
+/** The conversations that had a timer when this page was loaded, with its position. */
+const uncheckedTimers = new Map<string, string | undefined>();
+
+/** The groups whose timer the server lacks. */
+export const untoldGroups = signal<Group[]>([]);
+
+/** Finds the timers that were set before the server kept any. */
+async function checkTimers(): Promise<void> {
+  for (const [id, position] of uncheckedTimers) {
+    if ((await askTimers(id))?.timers.length === 0) {
+      await write(async (writer) => {
+        const chat = await writer.chat(id);
+        if (chat.timers.at(-1)?.position === position) chat.timerState ??= "untold";
+      });
+    }
+    uncheckedTimers.delete(id);
+  }
+}
+
+/** Asks which timers a conversation has had from the clock `from` on. */
+async function fetchTimers(id: string, from: string): Promise<void> {
+  const answer = await askTimers(id);
+  const named = answer && from <= (answer.encryptedAt ?? from) ? answer.timers : [];
   await loadChanged();
   const known = chats(id).peek();
-  const timers = known ? missingTimers(known, from, group?.timers ?? []) : [];
+  const timers = known ? missingTimers(known, from, named) : [];
   for (const timer of timers) await client().recovery.adoptTimer(id, timer);
   await write(async (writer) => {
     const chat = await writer.chat(id);
     if (chat.timerOwed !== from) return;
     chat.timerOwed = "";
-    if (timers.length > 0) await adoptTimers(writer, chat, missingTimers(chat, from, group?.timers ?? []), await writer.since(id, from));
+    if (timers.length > 0) await adoptTimers(writer, chat, missingTimers(chat, from, named), await writer.since(id, from));
   });
 }
 
@@ -182,10 +243,10 @@ export async function refreshGroup(id: string): Promise<void> {
 
 const staleGroups = new Set<string>();
 let allGroupsStale = true;
-let groupsTimer: ReturnType<typeof setTimeout> | undefined;
+let syncTimer: ReturnType<typeof setTimeout> | undefined;
 
-const syncGroups = coalesce(async () => {
-  clearTimeout(groupsTimer);
+export const syncChats = coalesce(async () => {
+  clearTimeout(syncTimer);
   if (!client().state.synced) return;
   try {
     if (allGroupsStale) await loadAllGroups();
@@ -197,14 +258,23 @@ const syncGroups = coalesce(async () => {
         throw error;
       });
     }
-    await loadChanged();
-    for (const { id, timerOwed } of everyChat()) {
-      if (timerOwed) await fetchTimers(id, timerOwed);
-    }
+    await adoptConversations().finally(finishRequests);
   } catch {
-    groupsTimer = setTimeout(() => void syncGroups(), 3000);
+    syncTimer = setTimeout(() => void syncChats(), 3000);
   }
 });
+
+/** Makes the requests that the stored conversations still need. */
+async function finishRequests(): Promise<void> {
+  await loadChanged();
+  for (const chat of everyChat()) {
+    if (chat.timerOwed) await fetchTimers(chat.id, chat.timerOwed);
+    await removeFromServer(chat);
+  }
+  await checkTimers();
+  await loadChanged();
+  untoldGroups.value = everyChat().flatMap((chat) => (chat.group && untoldTimer(chat) ? chat.group : []));
+}
 
 async function loadAllGroups(): Promise<void> {
   const groups = await client().groups.list();
@@ -215,7 +285,7 @@ async function loadAllGroups(): Promise<void> {
   await storeGroups(groups);
   if (localStorage.getItem(backfilledKey)) return;
   for (const group of groups) {
-    if (group.type === "GROUP") await backfill(group);
+    if (group.type === "GROUP" && !serverHistory.peek()) await backfill(group);
   }
   localStorage.setItem(backfilledKey, "yes");
 }
@@ -233,8 +303,10 @@ async function backfill({ group, order, timers }: Group): Promise<void> {
     const [first] = page.events.map((event) => (event.type === "message" ? event.message : event).clock);
     await write(async (writer) => {
       const chat = await writer.chat(group);
-      if (timers && first && (!chat.timerOwed || first < chat.timerOwed)) chat.timerOwed = first;
-      await record(writer, page.events, me(), true);
+      // The server may have held this page back until the device has messages for an old timer to delete.
+      const events = page.events.filter((event) => !(chat.encrypted && event.type === "message" && event.message.content.type === "timer"));
+      if (timers && first && !chat.encrypted && (!chat.timerOwed || first < chat.timerOwed)) chat.timerOwed = first;
+      await record(writer, events, me(), true);
     });
     if (page.end) return;
     after = page.next;
@@ -251,30 +323,44 @@ export async function startChats(onStored: (events: StoredEvent[]) => void, onUn
   client().on("state", () => attempt(expire()));
   await expire();
   show(await (await database()).getAll("chats"));
+  if (!localStorage.getItem(deletionsKey)) {
+    // This history does not say what the user has deleted from it, so the server must add nothing to its past.
+    await write(async (writer) => {
+      for (const id of ids.peek()) (await writer.chat(id)).clearedAt ??= localPosition(serverTime());
+    });
+    localStorage.setItem(deletionsKey, "yes");
+  }
+  for (const chat of everyChat()) {
+    const serverMayLack = isGroup(chat.id) ? !chat.group?.timers?.length : !chat.encrypted;
+    if (serverMayLack && timerAt(chat) > 0) uncheckedTimers.set(chat.id, chat.timers.at(-1)?.position);
+  }
 
   client().receiveBatch(async (events: StoredEvent[]) => {
     const unread = await write(async (writer) => {
       const unread = await record(writer, events, me());
+      await noteRemovals(writer, events);
       if (events.some(({ type }) => type === "skipped")) {
-        for (const id of ids.peek()) (await writer.chat(id)).timerState = "unsure";
+        for (const id of ids.peek()) Object.assign(await writer.chat(id), { timerState: "unsure", spans: undefined });
+        changeMark(await writer.chat(me()), `ask:${client().device}`, true);
       }
       return unread;
     });
     onStored(events);
+    reportArrivals(unread);
     for (const event of events) {
       if (event.type === "group" || event.type === "unsubscribed") staleGroups.add(event.group);
       const message = event.type === "message" || event.type === "sent" ? event.message : undefined;
       if (message?.content.type === "timer" && isGroup(message.conversation)) staleGroups.add(message.conversation);
       if (event.type === "skipped") allGroupsStale = true;
     }
-    void syncGroups();
+    void syncChats();
     // A later event of the batch may have deleted a message, or marked it as read.
     const stillUnread = ({ chat, order }: Message) => chats(chat).peek()?.unread.includes(order);
     attempt(loadChanged().then(() => unread.filter(stillUnread).forEach(onUnread)));
   });
-  client().on("skipped", () => toast("This device was away for so long that some messages reached only your other devices."));
-  client().on("state", () => void syncGroups());
+  client().on("skipped", () => toast(t("This device was away for so long that some messages reached only your other devices.")));
+  client().on("state", () => void syncChats());
   client().on("state", () => void reportGone());
-  void syncGroups();
+  void syncChats();
   void reportGone();
 }

@@ -1,5 +1,6 @@
 import { signal } from "@preact/signals";
 import type { VNode } from "preact";
+import { followBack } from "./back";
 
 /** The address after `#`, such as `/chat/bob`. */
 export const route = signal(location.hash.slice(1));
@@ -25,12 +26,11 @@ function followAddress(): void {
 }
 
 addEventListener("hashchange", followAddress);
+followBack(() => navigate(route.value));
 
-/** Goes to an address. The app adds one entry to the browser's history, so Back returns to the list, and then leaves. */
+/** Goes to an address, without a new entry in the browser's history. */
 export function navigate(path: string): void {
-  const address = path ? `#${path}` : location.pathname;
-  if (route.value === "" && path !== "" && history.state !== "pushed") history.pushState("pushed", "", address);
-  else history.replaceState(history.state, "", address);
+  history.replaceState(history.state, "", path ? `#${path}` : location.pathname);
   followAddress();
 }
 

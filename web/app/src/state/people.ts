@@ -4,6 +4,7 @@ import { RookeryError, type Presence } from "@rookery/client";
 import { database } from "../history/database";
 import { isUserId, type Person } from "../history/model";
 import { daysAgo, formatDay, formatTime } from "../text/format";
+import { plural, t } from "../text/language";
 import { coalesce, keyedSignals } from "./keyed";
 import { openChatId } from "./navigation";
 import { client, me, online } from "./session";
@@ -19,6 +20,8 @@ const typingTimers = new Map<string, ReturnType<typeof setTimeout>>();
 /** The users whose profiles were asked for since the page loaded, and those of them that are still to be fetched. */
 const asked = new Set<string>();
 const wanted = new Set<string>();
+/** Those whom the server shows only once there is a chat with them. */
+const refused = new Set<string>();
 
 // One request at a time leaves most of the device's rate limit to the user.
 const fetchWanted = coalesce(async () => {
@@ -47,12 +50,21 @@ export function nameOf(user: string): string {
   return profileOf(user).name?.trim() || user;
 }
 
+/** The display name, if it is known without a request. */
+export function knownName(user: string): string {
+  return profiles(user).value.name ?? "";
+}
+
 export async function refreshProfile(user: string): Promise<Person> {
   let person: Person;
   try {
-    const { name, picture, about } = await client().account.profile(user);
-    person = { user, name, picture, about };
+    const { name, picture, about, bot } = await client().account.profile(user);
+    person = { user, name, picture, about, bot };
   } catch (error) {
+    if (error instanceof RookeryError && error.code === "permission_denied") {
+      refused.add(user);
+      return profiles(user).peek();
+    }
     if (!(error instanceof RookeryError && ["not_found", "invalid_argument"].includes(error.code))) throw error;
     person = { user, name: profiles(user).peek().name, missing: true };
   }
@@ -65,18 +77,19 @@ export async function refreshProfile(user: string): Promise<Person> {
 export function presenceText(user: string): string {
   const presence = presences(user).value;
   if (!online.value || !presence) return "";
-  if (presence.online) return "online";
+  if (presence.online) return t("online");
   if (!presence.lastSeen) return "";
-  const day = formatDay(presence.lastSeen);
-  return `last seen ${daysAgo(presence.lastSeen) < 2 ? day.toLowerCase() : day} at ${formatTime(presence.lastSeen)}`;
+  const [days, time] = [daysAgo(presence.lastSeen), formatTime(presence.lastSeen)];
+  if (days === 0) return t("last seen today at {time}", { time });
+  return days === 1 ? t("last seen yesterday at {time}", { time }) : t("last seen {day} at {time}", { day: formatDay(presence.lastSeen), time });
 }
 
 /** Who is typing in a conversation, or nothing. */
 export function typingText(chat: string): string {
   const [first, ...others] = typists(chat).value;
   if (!first) return "";
-  if (first === chat) return "typing…";
-  return others.length > 0 ? `${others.length + 1} people are typing…` : `${nameOf(first)} is typing…`;
+  if (first === chat) return t("typing…");
+  return others.length > 0 ? plural(others.length + 1, "{count} person is typing…", "{count} people are typing…") : t("{name} is typing…", { name: nameOf(first) });
 }
 
 function setTyping(chat: string, user: string, on: boolean): void {
@@ -95,7 +108,7 @@ export async function startPeople(): Promise<void> {
   client().on("typing", ({ conversation, from, on }) => setTyping(conversation, from.user, on));
   client().on("message", ({ message: { conversation, from } }) => {
     setTyping(conversation, from.user, false);
-    if (!profiles(from.user).peek().missing) return;
+    if (!refused.delete(from.user) && !profiles(from.user).peek().missing) return;
     // The name may have been registered since.
     wanted.add(from.user);
     void fetchWanted();

@@ -1,16 +1,22 @@
 // Everything that the user sends. A file is stored before its upload starts, so a reload continues it.
+// Later messages of its conversation are stored behind it, and enter the client's outbox in order.
 import { effect } from "@preact/signals";
-import { newId, RookeryError, type Content, type Media, type MediaContent, type MediaType } from "@rookery/client";
-import { database, write } from "../history/database";
-import { isAmendment, isContent, isFile, type Amendment, type Message } from "../history/model";
+import { newId, RookeryError, type Content, type Group, type Media, type MediaContent, type MediaType, type Outgoing } from "@rookery/client";
+import { database, onChange, write } from "../history/database";
+import { marksId } from "../history/marks";
+import { isAmendment, isContent, isFile, isGroup, textOf, type Amendment, type Message } from "../history/model";
 import { getMessage } from "../history/queries";
 import { failed, waitingMessage } from "../history/record";
 import { timerAt } from "../history/rules";
 import { untoldTimer } from "../history/timers";
+import { scoped } from "../site";
 import { describeError } from "../text/errors";
-import { attempt, toast, toastError } from "../ui/toast";
-import { chatOf, chatTitle } from "./chats";
-import { keyedSignals } from "./keyed";
+import { t } from "../text/language";
+import { findMentions } from "../text/mentions";
+import { attempt, toast } from "../ui/toast";
+import { chatOf, chatTitle, markAccepted, syncChats, untoldGroups, whyReadOnly } from "./chats";
+import { coalesce, keyedSignals } from "./keyed";
+import { isFinal } from "./removal";
 import { client, me, online } from "./session";
 
 /** The fraction of an upload that is done, by message id. */
@@ -18,8 +24,6 @@ export const uploadProgress = keyedSignals<number | undefined>(() => undefined);
 
 /** Counts the messages that the user has sent to a conversation from this tab. */
 export const sendCount = keyedSignals(() => 0);
-
-const uploads = new Map<string, AbortController>();
 
 /** For each conversation, the position of the last timer when this tab sent another. */
 const replacedTimers = new Map<string, string | undefined>();
@@ -29,15 +33,71 @@ function repeatTimer(chat: string): void {
   const seconds = untoldTimer(chatOf(chat));
   if (!seconds || !client().state.synced || replacedTimers.get(chat) === chatOf(chat)?.timers.at(-1)?.position) return;
   if (client().outbox.some(({ conversation, content }) => conversation === chat && content.type === "timer")) return;
-  attempt(send(chat, { type: "timer", seconds }));
+  attempt(queue(chat, { type: "timer", seconds }));
 }
 
-export async function send(chat: string, content: Content, replyTo?: string, id = newId()): Promise<void> {
+/** For each group, its order when this tab last offered its timer. */
+const offeredTimers = new Map<string, number>();
+
+/** Gives the server a group's timer. It waits at random, because all members see a joining at once, and one timer is enough. */
+async function offerTimer({ group, order, memberCount }: Group): Promise<void> {
+  if (offeredTimers.get(group) === order) return;
+  offeredTimers.set(group, order);
+  await new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(100 * memberCount, 5000)));
+  try {
+    if (!whyReadOnly(group) && (await client().conversations.timers(group)).timers.length === 0) repeatTimer(group);
+  } catch (error) {
+    if (!isFinal(error)) offeredTimers.delete(group);
+  }
+}
+
+function mentionsIn(chat: string, content: Content): string[] {
+  return isGroup(chat) && !isAmendment(content) && !("forwarded" in content) ? findMentions(textOf(content)) : [];
+}
+
+let lastSend = Promise.resolve();
+
+/** Keeps the order of sends that do not await each other. */
+function inOrder(work: () => Promise<void>): Promise<void> {
+  return (lastSend = lastSend.then(work, work));
+}
+
+/** The messages that have yet to enter the outbox, oldest first. */
+async function heldMessages(chat?: string): Promise<Message[]> {
+  const held = await (await database()).getAllFromIndex("messages", "state", "uploading");
+  return held.filter((message) => !chat || message.chat === chat).sort((a, b) => (a.position < b.position ? -1 : 1));
+}
+
+async function hold(outgoing: Omit<Outgoing, "queuedAt">, file?: Blob): Promise<void> {
+  const message = waitingMessage({ ...outgoing, queuedAt: Date.now() }, me());
+  if (!message) return;
+  const { chat, position } = message;
+  await write(async (writer) => {
+    (await writer.chat(chat)).hidden = false;
+    // The device's clock may have been set back.
+    const later = (await writer.since(chat, position)).at(-1);
+    await writer.put({ ...message, state: "uploading", position: later ? `${later.position}+` : position });
+    if (file) await writer.putFile(message, file);
+  });
+  sendCount(chat).value++;
+  sendHeld(chat);
+}
+
+export function send(chat: string, content: Content, replyTo?: string, id = newId(), mentions = mentionsIn(chat, content)): Promise<void> {
+  if (isAmendment(content)) return queue(chat, content, replyTo, id, mentions);
+  return inOrder(async () => {
+    if ((await heldMessages(chat)).length > 0) await hold({ conversation: chat, id, content, replyTo, mentions });
+    else await queue(chat, content, replyTo, id, mentions);
+  });
+}
+
+async function queue(chat: string, content: Content, replyTo?: string, id = newId(), mentions = mentionsIn(chat, content)): Promise<void> {
   const control = isAmendment(content) || content.type === "timer";
   if (content.type === "timer") replacedTimers.set(chat, chatOf(chat)?.timers.at(-1)?.position);
   if (!control) repeatTimer(chat);
   const ttlSeconds = content.type === "timer" || content.type === "delete" ? undefined : timerAt(chatOf(chat)) || undefined;
-  const outgoing = await client().queue(chat, content, { id, replyTo, ttlSeconds, push: control ? "NONE" : undefined });
+  const outgoing = await client().queue(chat, content, { id, replyTo, mentions, ttlSeconds, push: control ? "NONE" : undefined });
+  attempt(markAccepted([chat]));
   const message = waitingMessage(outgoing, me());
   if (!message) return;
   // The message will be sent whether or not its bubble can be stored.
@@ -47,7 +107,7 @@ export async function send(chat: string, content: Content, replyTo?: string, id 
       if (stored?.state !== "uploading") sendCount(chat).value++;
       if (stored && stored.state !== "uploading") return;
       (await writer.chat(chat)).hidden = false;
-      await writer.put({ ...message, unreadableFor: stored?.unreadableFor, revision: stored?.revision ?? 0 });
+      await writer.put({ ...message, position: stored?.position ?? message.position, unreadableFor: stored?.unreadableFor, revision: stored?.revision ?? 0 });
     }),
   );
 }
@@ -59,86 +119,96 @@ export function amendMessage(message: Message, change: Amendment): Promise<void>
 export interface Attachment extends Pick<Media, "name" | "caption" | "width" | "height" | "durationMs" | "thumbnail"> {
   type: MediaType;
   file: Blob;
+  forwarded?: true;
 }
 
-export async function sendFile(chat: string, { type, file, ...details }: Attachment, replyTo?: string): Promise<void> {
-  const content: MediaContent = { type, media: { id: "", sha256: "", contentType: file.type, size: file.size, ...details } };
-  const message = waitingMessage({ conversation: chat, id: newId(), content, replyTo, queuedAt: Date.now() }, me());
-  if (!message) return;
-  await write(async (writer) => {
-    (await writer.chat(chat)).hidden = false;
-    await writer.put({ ...message, state: "uploading" });
-    await writer.putFile(message, file);
+export async function sendFile(chat: string, { type, file, forwarded, ...details }: Attachment, replyTo?: string): Promise<void> {
+  const content: MediaContent = { type, media: { id: "", sha256: "", contentType: file.type, size: file.size, ...details }, ...(forwarded && { forwarded }) };
+  await inOrder(() => hold({ conversation: chat, id: newId(), content, replyTo }, file));
+}
+
+const senders = new Map<string, () => Promise<void>>();
+
+/** Moves a conversation's held messages to the outbox, one after another. The lock keeps other tabs from repeating an upload. */
+function sendHeld(chat: string): void {
+  const run = async () => {
+    for (const { id } of await heldMessages(chat)) {
+      if (!(await release(chat, id))) return;
+    }
+  };
+  const sender = senders.get(chat) ?? coalesce(async () => {
+    await ("locks" in navigator ? navigator.locks.request(scoped(`rookery-upload-${chat}`), run) : run());
   });
-  sendCount(chat).value++;
-  startUpload(message);
+  senders.set(chat, sender);
+  attempt(sender());
 }
 
-let lastUpload = Promise.resolve();
-
-/** Uploads run one after another, which keeps the order of the files. The lock keeps other tabs from repeating one. */
-function startUpload({ chat, id }: Message): void {
-  if (uploads.has(id)) return;
-  const abort = new AbortController();
-  uploads.set(id, abort);
-  const run = () => upload(chat, id, abort.signal);
-  lastUpload = lastUpload
-    .then(async () => {
-      await ("locks" in navigator ? navigator.locks.request("rookery-upload", run) : run());
-    })
-    .catch(toastError)
-    .finally(() => {
-      uploads.delete(id);
-      uploadProgress(id).value = undefined;
-    });
-}
-
-async function upload(chat: string, id: string, signal: AbortSignal): Promise<void> {
+/** Queues a held message, or marks it as failed. It returns false if the message must wait for the connection. */
+async function release(chat: string, id: string): Promise<boolean> {
   const message = await getMessage(chat, id);
-  if (message?.state !== "uploading" || !isFile(message.body) || !online.peek()) return;
-  if (client().outbox.some((outgoing) => outgoing.id === id)) return;
+  if (message?.state !== "uploading" || !isContent(message.body) || client().outbox.some((outgoing) => outgoing.id === id)) return true;
+  const { body, replyTo, mentions } = message;
+  const needsUpload = isFile(body) && !body.media.id;
+  if (needsUpload && !online.peek()) return false;
+  try {
+    const content = needsUpload ? { ...body, ...(await upload(message, body)) } : body;
+    if ((await getMessage(chat, id))?.state === "uploading") await queue(chat, content, replyTo, id, mentions);
+  } catch (error) {
+    if (needsUpload && !online.peek()) return false;
+    await write(async (writer) => {
+      if ((await writer.get(chat, id))?.state === "uploading") await writer.put(failed(message, error));
+    });
+  }
+  return true;
+}
+
+/** It stops when any tab deletes the message. */
+async function upload({ chat, id }: Message, { type, media }: MediaContent): Promise<MediaContent> {
+  const abort = new AbortController();
+  const stopWatching = onChange((chats) => chats.includes(chat) && attempt(getMessage(chat, id).then((found) => found ?? abort.abort())));
   try {
     const file = await (await database()).get("files", [chat, id]);
-    if (!file) throw new Error("the file is no longer on this device");
-    const { name, caption, width, height, durationMs, thumbnail } = message.body.media;
+    if (!file) throw new Error(t("the file is no longer on this device"));
+    const { name, caption, width, height, durationMs, thumbnail } = media;
     const onProgress = (done: number, total: number) => (uploadProgress(id).value = done / total);
-    const details = message.body.type === "image" ? {} : { width, height, durationMs, thumbnail };
-    const uploadAs = (type: MediaType) => client().media.upload(file, { type, name, caption, ...details, onProgress, signal });
-    const { type } = message.body;
-    const content = await uploadAs(type).catch((error: unknown) => {
+    const details = type === "image" ? {} : { width, height, durationMs, thumbnail };
+    const uploadAs = (type: MediaType) => client().media.upload(file, { type, name, caption, ...details, onProgress, signal: abort.signal });
+    return await uploadAs(type).catch((error: unknown) => {
       // The server's limit for documents is higher. A photo would keep its place as a document, and the user has had no warning.
       const unchanged = type === "video" || type === "audio" || (type === "image" && file.type === "image/gif");
       if (unchanged && error instanceof RookeryError && error.code === "payload_too_large") return uploadAs("document");
       throw error;
     });
-    // The user may have cancelled in another tab.
-    if (await getMessage(chat, id)) await send(chat, content, message.replyTo, id);
-  } catch (error) {
-    // Without a connection the file keeps waiting.
-    if (signal.aborted || !online.peek()) return;
-    await write(async (writer) => {
-      if (await writer.get(chat, id)) await writer.put(failed(message, error));
-    });
+  } finally {
+    stopWatching();
+    uploadProgress(id).value = undefined;
   }
 }
 
 /** Deletes a message from this device and from the vault, and stops its upload. */
 export async function removeMessage(message: Message): Promise<void> {
-  uploads.get(message.id)?.abort();
   // The vault comes first, so that the user can repeat a deletion that has failed there.
   if (!message.state) await client().recovery.forgetMessages(message.chat, [message.id]);
-  await write((writer) => writer.remove(message, me()));
+  await write(async (writer) => {
+    await writer.remove(message, me());
+    if (message.state) return;
+    const chat = await writer.chat(message.chat);
+    (chat.forgotten ??= []).push(message.id);
+    if (message.protection !== "encrypted") (chat.uncleared ??= []).push(message.id);
+  });
+  if (message.state === "uploading") sendHeld(message.chat);
+  void syncChats();
 }
 
 /** Sends a message's content again, with a new id. */
 export async function sendCopy(message: Message, chat: string, replyTo?: string): Promise<void> {
   const { body } = message;
   if (!isContent(body)) return;
-  if (!isFile(body) || (body.media.id && (await renew(body.media.id)))) return send(chat, body, replyTo);
+  if (!isFile(body) || (body.media.id && (await renew(body.media.id)))) return send(chat, body, replyTo, newId(), chat === message.chat ? message.mentions : []);
   const file = await (await database()).get("files", [message.chat, message.id]);
-  if (!file) throw new Error("the file is no longer available");
+  if (!file) throw new Error(t("the file is no longer available"));
   const { name, caption, width, height, durationMs, thumbnail } = body.media;
-  await sendFile(chat, { type: body.type, file, name, caption, width, height, durationMs, thumbnail }, replyTo);
+  await sendFile(chat, { type: body.type, file, forwarded: body.forwarded, name, caption, width, height, durationMs, thumbnail }, replyTo);
 }
 
 /** Restarts a file's time to live, and reports whether the server still has it. */
@@ -159,22 +229,22 @@ export async function retry(message: Message): Promise<void> {
 
 export function startSending(): void {
   const resume = async () => {
-    await lastUpload;
-    const waiting = await (await database()).getAllFromIndex("messages", "state", "uploading");
-    waiting.sort((a, b) => (a.position < b.position ? -1 : 1)).forEach(startUpload);
+    for (const { chat } of await heldMessages()) sendHeld(chat);
   };
   effect(() => {
     if (online.value) attempt(resume());
   });
+  effect(() => untoldGroups.value.forEach((group) => void offerTimer(group)));
   // The tab that was uploading may have been closed.
   addEventListener("focus", () => attempt(resume()));
   client().on("failed", ({ message, error }) => {
-    if (isAmendment(message.content)) toast(`Your change to a message was not sent. ${describeError(error)}`, true);
+    if (isAmendment(message.content) && message.replyTo !== marksId) toast(t("Your change to a message was not sent. {reason}", { reason: describeError(error) }), true);
   });
   client().on("delayed", ({ conversation, error }) => {
-    if (error.code === "mailbox_full") toast(`Messages to ${chatTitle(conversation)} are waiting. ${describeError(error)}`);
+    if (error.reason === "unchecked" || error.code === "mailbox_full") toast(t("Messages to {name} are waiting. {reason}", { name: chatTitle(conversation), reason: describeError(error) }));
   });
   client().on("error", ({ error }) => {
-    if (error.code === "handler" || error.code === "store") toast(`New messages cannot be saved. ${describeError(error)}`, true);
+    if (error.reason === "storage_full") return; // it has a banner
+    if (error.code === "handler" || error.code === "store") toast(t("New messages cannot be saved. {reason}", { reason: describeError(error) }), true);
   });
 }

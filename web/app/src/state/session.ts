@@ -1,23 +1,50 @@
-import { computed, signal } from "@preact/signals";
-import { Client, indexedDBStore, RookeryError, type ConnectionState } from "@rookery/client";
+import { computed, effect, signal, untracked } from "@preact/signals";
+import { Client, indexedDBStore, RookeryError, type ConnectionState, type Rule } from "@rookery/client";
 import { followClock } from "../history/clock";
-import { eraseHistory } from "../history/database";
+import { createdHistory, database, dataCleared, eraseHistory, reloadOtherTabs } from "../history/database";
+import { appUrl, scoped } from "../site";
+import { t } from "../text/language";
+import { toast } from "../ui/toast";
 
 /** Names the device that the local history belongs to. */
-const ownerKey = "rookery.owner";
+const ownerKey = scoped("rookery.owner");
 /** Starts the keys in localStorage and sessionStorage that are erased with the account. */
-export const accountPrefix = "rookery.account.";
+export const accountPrefix = scoped("rookery.account.");
 /** Holds, in sessionStorage, what the login page should say after a reload. */
-export const noticeKey = "rookery.notice";
+export const noticeKey = scoped("rookery.notice");
 /** Holds how far the server's clock was ahead, for a start without a connection. */
 const clockKey = `${accountPrefix}serverAhead`;
+const historyKey = `${accountPrefix}serverHistory`;
+const rulesKey = `${accountPrefix}cannot`;
+/** Set once the history notes what the user deletes. */
+export const deletionsKey = `${accountPrefix}notesDeletions`;
+/** One tab connects and stores messages for all. Raise this in a release whose tabs need more of it than the last release can do. */
+const tabsVersion = 1;
+const tabsVersionKey = `${accountPrefix}tabsVersion`;
 
-const store = indexedDBStore("rookery");
+const store = indexedDBStore(scoped("rookery"));
 let current: Client | undefined;
 let leaving = false;
 
 export const connection = signal<ConnectionState>({ status: "connecting", synced: false });
 export const online = computed(() => connection.value.status === "online");
+/** Whether the server keeps delivered messages, as it last said. */
+export const serverHistory = signal(localStorage.getItem(historyKey) === "true");
+
+/** What has arrived cannot be stored for lack of space. */
+export const storageFull = signal(false);
+export const clearedNotice = t("This browser has cleared the app's data. To get your chats back, log in again, and then approve this device on another one or enter your recovery key.");
+
+const cannot = signal(localStorage.getItem(rulesKey) ?? "");
+
+/** Whether the server allows its users something, as it last said. */
+export function may(rule: Rule): boolean {
+  return !cannot.value.split(",").includes(rule);
+}
+
+export function mayFindPeople(): boolean {
+  return may("look-up") && may("start-chats");
+}
 
 export function client(): Client {
   if (!current) throw new Error("no user is logged in");
@@ -30,22 +57,38 @@ export function me(): string {
 
 /** Call it before a step that would wait for the connection, and act long after the user has given up. */
 export function requireConnection(): void {
-  if (!online.peek()) throw new RookeryError("offline", "the client is not connected");
+  if (!online.peek()) throw new RookeryError("offline", t("the client is not connected"));
 }
 
 export interface Credentials {
-  user: string;
-  password: string;
+  user?: string;
+  password?: string;
+  issuerToken?: string;
   deviceName: string;
   replaceOldest: boolean;
 }
 
 /** Opens the stored device, or links a new one. */
 export async function openSession(credentials?: Credentials): Promise<void> {
-  const opened = await Client.open({ url: location.origin, store, failover: false, backlog: true, encrypt: true, ...credentials });
+  if (!credentials && localStorage.getItem(ownerKey) && Number(localStorage.getItem(tabsVersionKey)) < tabsVersion) {
+    localStorage.setItem(tabsVersionKey, String(tabsVersion)); // first, or the reloaded tabs would reload this one
+    await reloadOtherTabs();
+  }
+  const opened = await Client.open({ url: appUrl, store, failover: false, backlog: true, encrypt: true, ...credentials }).catch((error: unknown) => {
+    if (error instanceof RookeryError && error.reason === "no_device" && localStorage.getItem(ownerKey)) sessionStorage.setItem(noticeKey, clearedNotice);
+    throw error;
+  });
   const owner = `${opened.user}/${opened.device}`;
+  if (!credentials) {
+    await database();
+    if (createdHistory) toast(t("This browser has cleared your chat history. New messages still arrive."), true);
+    // A browser that has cleared only localStorage still has this device's history.
+    if (!localStorage.getItem(ownerKey)) localStorage.setItem(ownerKey, owner);
+  }
   if (localStorage.getItem(ownerKey) !== owner) {
     await eraseLocalData();
+    localStorage.setItem(deletionsKey, "yes");
+    localStorage.setItem(tabsVersionKey, String(tabsVersion));
     localStorage.setItem(ownerKey, owner);
     // The history has no other copy, so the browser should not evict it when space is short.
     if (isSecureContext) void navigator.storage.persist();
@@ -54,14 +97,33 @@ export async function openSession(credentials?: Credentials): Promise<void> {
   followClock(() => opened.serverAhead ?? Number(localStorage.getItem(clockKey)));
   opened.on("state", ({ state }) => followState(state));
   followState(opened.state);
+  followStorage(opened);
+}
+
+function followStorage(opened: Client): void {
+  const note = (reason?: string) => {
+    if (reason === "storage_full") storageFull.value = true;
+    if (reason === "storage_cleared") dataCleared.value = true;
+  };
+  note(opened.state.error?.reason);
+  opened.onAny((event) => {
+    if (event.type === "state") note(event.state.error?.reason);
+    else if (event.type === "error") note(event.error.reason);
+    else if (["message", "sent", "receipt", "group"].includes(event.type) && opened.state.status !== "closed") storageFull.value = false;
+  });
+  effect(() => {
+    if (dataCleared.value) untracked(() => void opened.close());
+  });
 }
 
 function followState(state: ConnectionState): void {
+  if (state.status === "online" && !leaving) localStorage.setItem(historyKey, String((serverHistory.value = state.history ?? false)));
+  if (state.status === "online" && !leaving) localStorage.setItem(rulesKey, (cannot.value = state.cannot?.join() ?? ""));
   connection.value = state;
   if (state.status === "online" && !leaving) localStorage.setItem(clockKey, String(client().serverAhead ?? 0));
   // A suspension may be lifted, so it keeps the history. An unlinked device may be a lost one.
   if (state.status !== "closed" || state.error?.code !== "unauthenticated" || state.error.reason === "banned" || leaving) return;
-  sessionStorage.setItem(noticeKey, "This device was logged out.");
+  sessionStorage.setItem(noticeKey, t("This device was logged out."));
   void forgetAccount();
 }
 
@@ -71,12 +133,12 @@ addEventListener("storage", (event) => {
 });
 
 async function eraseLocalData(): Promise<void> {
+  await eraseHistory(); // first, so that no history is left without its owner's name
   for (const storage of [localStorage, sessionStorage]) {
     for (const key of Object.keys(storage)) {
       if (key === ownerKey || key.startsWith(accountPrefix)) storage.removeItem(key);
     }
   }
-  await eraseHistory();
 }
 
 /** Unlinks this device, and returns to the login. It rejects, and keeps everything, if the server cannot be told. */
@@ -99,6 +161,6 @@ export async function forgetAccount(): Promise<void> {
   const records = await store.list("");
   await store.write(Object.fromEntries(records.map(([key]) => [key, undefined])), true);
   await eraseLocalData();
-  history.replaceState(null, "", location.pathname);
+  history.replaceState(history.state, "", location.pathname);
   location.reload();
 }

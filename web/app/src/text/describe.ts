@@ -1,7 +1,10 @@
 // Messages as one line of text, for previews, quotes, notices and notifications.
 import type { GroupChange } from "@rookery/client";
-import { isGroup, statusAudience, type Message, type Readers } from "../history/model";
-import { formatDuration, formatPeriod, isolate } from "./format";
+import { adoptedPrefix, isGroup, statusAudience, textOf, type Message, type Readers } from "../history/model";
+import { pollOf, pollSign } from "../history/polls";
+import { formatDuration, formatList, formatPeriod } from "./format";
+import { isolate, plural, t } from "./language";
+import { withoutMarks } from "./marks";
 
 export interface Names {
   me: string;
@@ -12,54 +15,64 @@ export interface Names {
 /** Each name costs a request for its profile. */
 export const maxReaders = 10;
 
-const roles = { OWNER: "the owner", ADMIN: "an admin", MEMBER: "a member" };
+// The caller's app sends these as text, always in English.
+const missedCalls = new Map([["📞 Missed voice call", t("📞 Missed voice call")], ["📞 Missed video call", t("📞 Missed video call")]]);
 
-export function describeMessage({ chat, body, from, protection }: Message, names: Names): string {
+/** The text of a message, translated if an app wrote it. */
+export function shownText(text: string): string {
+  return missedCalls.get(text) ?? text;
+}
+
+export function describeMessage({ chat, id, body, from, protection, removed, editOrder }: Message, names: Names): string {
+  const poll = pollOf({ body, editOrder });
+  if (poll) return pollSign + poll.question;
+  const text = withoutMarks(shownText(textOf(body)).slice(0, 300));
   switch (body.type) {
     case "text":
-      return body.text.slice(0, 300);
+      return text || (body.custom ? t("This app cannot show this message") : "");
     case "image":
-      return body.media.caption || "Photo";
+      return text || t("Photo");
     case "video":
-      return body.media.caption || "Video";
+      return text || t("Video");
     case "audio":
-      return body.media.caption || (body.media.durationMs ? `Audio (${formatDuration(body.media.durationMs)})` : "Audio");
+      return text || (body.media.durationMs ? t("Audio ({duration})", { duration: formatDuration(body.media.durationMs) }) : t("Audio"));
     case "document":
-      return body.media.caption || body.media.name || "Document";
+      return text || body.media.name || t("Document");
     case "location":
-      return body.name || "Location";
+      return body.name || t("Location");
     case "contact":
-      return body.name || body.user || "Contact";
+      return body.name || body.user || t("Contact");
     case "deleted":
-      return from === names.me ? "You deleted this message" : "This message was deleted";
+      if (removed) return t("This message was removed by an admin");
+      return from === names.me ? t("You deleted this message") : t("This message was deleted");
     case "raw":
-      return protection === "unreadable" ? "This device cannot decrypt this message" : "This app cannot show this message";
+      return protection === "unreadable" ? t("This device cannot decrypt this message") : t("This app cannot show this message");
     case "timer":
-      if (isGroup(from)) return body.seconds ? `Messages disappear after ${formatPeriod(body.seconds)}` : "Disappearing messages are off";
-      return `${subject(from, names)} ${body.seconds ? `set messages to disappear after ${formatPeriod(body.seconds)}` : "turned off disappearing messages"}`;
+      if (isGroup(from) || id.startsWith(adoptedPrefix)) return body.seconds ? t("Messages disappear after {period}", { period: formatPeriod(body.seconds) }) : t("Disappearing messages are off");
+      if (!body.seconds) return from === names.me ? t("You turned off disappearing messages") : t("{name} turned off disappearing messages", { name: names.nameOf(from) });
+      if (from === names.me) return t("You set messages to disappear after {period}", { period: formatPeriod(body.seconds) });
+      return t("{name} set messages to disappear after {period}", { name: names.nameOf(from), period: formatPeriod(body.seconds) });
     case "event":
       return describeChange(body.change, from, names);
     case "readers":
       return chat === statusAudience ? describeAudience(body, names) : describeReaders(body, from, names);
     case "trust":
-      if (body.change === "certificateReplaced") return `Someone with access to ${from === names.me ? "your account" : `the account of ${subject(from, names)}`} replaced a device's certificate`;
-      if (body.change === "unapprovedDevice") return `${subject(from, names)} has a new device, which cannot read your messages until it is approved`;
-      return from === names.me ? "Your account key has been reset" : `Your safety number with ${subject(from, names)} has changed`;
+      if (body.change === "certificateReplaced") {
+        return from === names.me ? t("Someone with access to your account replaced a device's certificate") : t("Someone with access to the account of {name} replaced a device's certificate", { name: names.nameOf(from) });
+      }
+      if (body.change === "unapprovedDevice") return t("{name} has a new device, which cannot read your messages until it is approved", { name: names.nameOf(from) });
+      return from === names.me ? t("Your account key has been reset") : t("Your safety number with {name} has changed", { name: names.nameOf(from) });
   }
 }
 
 export function describeWarning(protection: "downgraded" | "unverified"): string {
-  return protection === "downgraded" ? "Not encrypted" : "From a device that is not approved";
-}
-
-function subject(user: string, names: Names): string {
-  return user === names.me ? "You" : isolate(names.nameOf(user));
+  return protection === "downgraded" ? t("Not encrypted") : t("From a device that is not approved");
 }
 
 export function listUsers(users: string[], names: Omit<Names, "channel">, most = 4): string {
-  const shown = users.slice(0, most).map((user) => (user === names.me ? "you" : isolate(names.nameOf(user))));
-  if (users.length > shown.length) shown.push(`${users.length - shown.length} more`);
-  return new Intl.ListFormat("en").format(shown);
+  const shown = users.slice(0, most).map((user) => (user === names.me ? t("in a list of names|you") : names.nameOf(user)));
+  if (users.length > shown.length) shown.push(plural(users.length - shown.length, "{count} more", "{count} more"));
+  return formatList(shown);
 }
 
 /** A warning shows the user id too, because anyone can choose any name. */
@@ -68,34 +81,52 @@ function identify(users: string[], names: Names): string {
 }
 
 function describeReaders({ source, users }: Readers, by: string, names: Names): string {
-  if (source === "unannounced") return `${identify(users, names)} was added by the server or by a link, and can read new messages`;
+  if (source === "unannounced") return t("{names} was added by the server or by a link, and can read new messages", { names: identify(users, names) });
   const readers = listUsers(users, names, maxReaders);
-  return source === "listed" ? `Messages here are encrypted for ${readers}` : `${subject(by, names)} confirmed that ${readers} may read new messages`;
+  if (source === "listed") return t("Messages here are encrypted for {readers}", { readers });
+  return by === names.me ? t("You confirmed that {readers} may read new messages", { readers }) : t("{name} confirmed that {readers} may read new messages", { name: names.nameOf(by), readers });
 }
 
 function describeAudience({ source, users }: Readers, names: Names): string {
-  if (source === "unannounced") return `${identify(users, names)} can read your status posts, but was not added by one of your approved devices`;
-  return `Your status posts are ${source === "listed" ? "" : "also "}encrypted for ${listUsers(users, names, maxReaders)}`;
+  if (source === "unannounced") return t("{names} can read your status posts, but was not added by one of your approved devices", { names: identify(users, names) });
+  const readers = listUsers(users, names, maxReaders);
+  return source === "listed" ? t("Your status posts are encrypted for {readers}", { readers }) : t("Your status posts are also encrypted for {readers}", { readers });
 }
 
+function describeRole(user: string, role: string, names: Names): string {
+  const [own, name] = [user === names.me, names.nameOf(user)];
+  if (role === "OWNER") return own ? t("You are now the owner") : t("{name} is now the owner", { name });
+  if (role === "ADMIN") return own ? t("You are now an admin") : t("{name} is now an admin", { name });
+  return own ? t("You are now a member") : t("{name} is now a member", { name });
+}
+
+// "You" has sentences of its own, because other languages change the verb for it.
 function describeChange(change: GroupChange, by: string, names: Names): string {
-  const noun = names.channel ? "channel" : "group";
-  const actor = by ? subject(by, names) : "The server";
+  const [own, name] = [by === names.me, by ? names.nameOf(by) : t("The server")];
   switch (change.type) {
-    case "created":
-      return `${actor} created the ${noun}${change.settings.name ? ` “${isolate(change.settings.name)}”` : ""}`;
+    case "created": {
+      const title = change.settings.name;
+      if (title && names.channel) return own ? t("You created the channel “{title}”", { title }) : t("{name} created the channel “{title}”", { name, title });
+      if (title) return own ? t("You created the group “{title}”", { title }) : t("{name} created the group “{title}”", { name, title });
+      if (names.channel) return own ? t("You created the channel") : t("{name} created the channel", { name });
+      return own ? t("You created the group") : t("{name} created the group", { name });
+    }
     case "added": {
       const users = change.members.map((member) => member.user);
-      return users.length === 1 && users[0] === by ? `${actor} joined` : `${actor} added ${listUsers(users, names)}`;
+      if (users.length === 1 && users[0] === by) return own ? t("You joined") : t("{name} joined", { name });
+      return own ? t("You added {names}", { names: listUsers(users, names) }) : t("{name} added {names}", { name, names: listUsers(users, names) });
     }
     case "removed":
-      return change.users.length === 1 && change.users[0] === by ? `${actor} left` : `${actor} removed ${listUsers(change.users, names)}`;
+      if (change.users.length === 1 && change.users[0] === by) return own ? t("You left") : t("{name} left", { name });
+      return own ? t("You removed {names}", { names: listUsers(change.users, names) }) : t("{name} removed {names}", { name, names: listUsers(change.users, names) });
     case "roleChanged":
-      return change.members.map(({ user, role }) => `${subject(user, names)} ${user === names.me ? "are" : "is"} now ${roles[role]}`).join(". ");
+      return change.members.map(({ user, role }) => describeRole(user, role, names)).join(". ");
     case "deleted":
-      return `${actor} deleted the ${noun}`;
+      if (names.channel) return own ? t("You deleted the channel") : t("{name} deleted the channel", { name });
+      return own ? t("You deleted the group") : t("{name} deleted the group", { name });
     case "updated":
     case "unknown":
-      return `${actor} changed the ${noun}'s settings`;
+      if (names.channel) return own ? t("You changed the channel's settings") : t("{name} changed the channel's settings", { name });
+      return own ? t("You changed the group's settings") : t("{name} changed the group's settings", { name });
   }
 }

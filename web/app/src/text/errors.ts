@@ -1,42 +1,78 @@
 import { formatSize } from "./format";
+import { isolate, language, t } from "./language";
+
+const noSpace = t("This browser has no storage space left. Free some disk space, and try again.");
 
 // The server's messages name fields and are meant for developers. These replace them where a user can act.
 const explanations = new Map([
-  ["network", "The server cannot be reached. Check your connection and try again."],
-  ["offline", "You are offline. Try again when the connection is back."],
-  ["unavailable", "The server is unavailable right now. Try again in a moment."],
-  ["rate_limited", "That was too much at once. Wait a moment and try again."],
-  ["media_quota", "You have reached today's limit for uploads."],
-  ["disk_full", "The server has no space left for files."],
-  ["bad_image", "This image cannot be read. You can send it as a document."],
-  ["media_damaged", "The file is damaged."],
-  ["mailbox_full", "The recipient's mailbox is full."],
-  ["device_not_approved", "This chat is encrypted, and this device is not approved yet."],
-  ["safety_number_changed", "The safety number that you verified has changed."],
-  ["no_readable_device", "The recipient is not logged in on any device that could read it. Try again when they are back."],
-  ["wrong_code", "The keys have changed meanwhile. Compare them again."],
-  ["mistyped_recovery_key", "This key has a typo. A recovery key has 8 groups of 4 letters and digits. Check each group."],
-  ["wrong_recovery_key", "This is a recovery key, but not the one for your vault. It may be an older one, or that of another account."],
-  ["no_vault", "Your account has no vault. Its recovery key may have been deleted."],
-  ["vault_damaged", "Your vault on the server is damaged, so no key can open it. Nothing was changed. Use another of your devices, or ask the server's operator about a backup."],
-  ["vault_locked", "You have a vault that this device cannot open. Enter its recovery key first."],
-  ["vault_unsupported", "This server is too old for recovery keys. Ask its operator to upgrade it."],
-  ["wrong_password", "The password is wrong."],
-  ["banned", "This account is suspended. Ask the server's operator."],
-  ["registration_closed", "This server does not accept new accounts."],
-  ["outside_issuer", "This server uses an external login service, which this app does not support."],
-  ["QuotaExceededError", "This browser has no storage space left. Delete some chats, or free some disk space."],
+  ["network", t("The server cannot be reached. Check your connection and try again.")],
+  ["offline", t("You are offline. Try again when the connection is back.")],
+  ["unavailable", t("The server is unavailable right now. Try again in a moment.")],
+  ["rate_limited", t("That was too much at once. Wait a moment and try again.")],
+  ["media_quota", t("You have reached today's limit for uploads.")],
+  ["disk_full", t("The server has no space left for files.")],
+  ["bad_image", t("This image cannot be read. You can send it as a document.")],
+  ["media_damaged", t("The file is damaged.")],
+  ["mailbox_full", t("The recipient's mailbox is full.")],
+  ["device_not_approved", t("This chat is encrypted, and this device is not approved yet.")],
+  ["safety_number_changed", t("The safety number that you verified has changed.")],
+  ["no_readable_device", t("The recipient is not logged in on any device that could read it. Try again when they are back.")],
+  ["wrong_code", t("The keys have changed meanwhile. Compare them again.")],
+  ["mistyped_recovery_key", t("This key has a typo. A recovery key has 8 groups of 4 letters and digits. Check each group.")],
+  ["wrong_recovery_key", t("This is a recovery key, but not the one for your vault. It may be an older one, or that of another account.")],
+  ["no_vault", t("Your account has no vault. Its recovery key may have been deleted.")],
+  ["vault_damaged", t("Your vault on the server is damaged, so no key can open it. Nothing was changed. Use another of your devices, or ask the server's operator about a backup.")],
+  ["vault_locked", t("You have a vault that this device cannot open. Enter its recovery key first.")],
+  ["vault_unsupported", t("This server is too old for recovery keys. Ask its operator to upgrade it.")],
+  ["wrong_password", t("The password is wrong.")],
+  ["banned", t("This account is suspended. Ask the server's operator.")],
+  ["start_chats", t("On this server you can reach only the contacts that it gave you, and people who wrote to you first.")],
+  ["create_groups", t("This server does not let users create groups or channels.")],
+  ["edit_profile", t("This server does not let users change their profiles.")],
+  ["look_up", t("This server does not let users look people up.")],
+  ["encrypt", t("This server does not allow encryption.")],
+  ["privacy", t("This user does not let you add them to groups. You can send them an invite link.")],
+  ["strangers", t("You have written to too many new people today. Try again tomorrow.")],
+  ["reports", t("You have made too many reports today. Try again tomorrow.")],
+  ["registration_closed", t("This server does not accept new accounts.")],
+  ["outside_issuer", t("This server now uses a company login. Reload the page.")],
+  ["QuotaExceededError", noSpace],
+  ["storage_full", noSpace],
+]);
+
+const summaries = new Map([
+  ["permission_denied", t("You are not allowed to do that.")],
+  ["not_found", t("That does not exist, or no longer does.")],
+  ["already_exists", t("That exists already.")],
+  ["invalid_argument", t("That is not valid.")],
+  ["payload_too_large", t("That is too large.")],
+  ["failed_precondition", t("That is not possible right now.")],
+  ["unauthenticated", t("You are not logged in.")],
 ]);
 
 /** A sentence for the user about anything that was thrown, or a problem that an event carries. */
 export function describeError(error: unknown): string {
   const { reason, code, name, message } = Object(error) as Record<string, unknown>;
+  if (reason === "refused" && typeof message === "string") return message; // the operator's own words
+  if (reason === "banned" && code === "permission_denied") return t("This account is banned from the group. Only an admin can lift the ban.");
   for (const key of [reason, code, name]) {
     const known = typeof key === "string" && explanations.get(key);
     if (known) return known;
   }
-  if (typeof message !== "string" || message === "") return "Something went wrong. Try again.";
+  if (typeof message !== "string" || message === "") return t("Something went wrong. Try again.");
   const limit = code === "payload_too_large" && /^the file .*(?:at most|limit is) (\d+)/.exec(message)?.[1];
-  if (limit) return `The file is too large. The limit is ${formatSize(Number(limit))}.`;
-  return message.charAt(0).toUpperCase() + message.slice(1) + (/[.!?]$/.test(message) ? "" : ".");
+  if (limit) return t("The file is too large. The limit is {size}.", { size: formatSize(Number(limit)) });
+  const sentence = message.charAt(0).toUpperCase() + message.slice(1) + (/[.!?؟।]$/.test(message) ? "" : ".");
+  // What has a code comes from the server or the SDK, in English.
+  return language === "en" || typeof code !== "string" ? sentence : `${summaries.get(code) ?? t("Something went wrong. Try again.")} ${isolate(sentence)}`;
+}
+
+/** What `describeError` needs of an error, in a form that can be stored. */
+export function problemOf(error: unknown): Record<string, string> {
+  const { reason, code, name, message } = Object(error) as Record<string, unknown>;
+  return Object.fromEntries(Object.entries({ reason, code, name, message }).filter((entry): entry is [string, string] => typeof entry[1] === "string"));
+}
+
+export function describeFailure({ error = "", problem }: { error?: string; problem?: object }): string {
+  return problem ? describeError(problem) : error;
 }

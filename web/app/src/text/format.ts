@@ -1,10 +1,12 @@
 import { serverTime } from "../history/clock";
+import { isolate, locale, plural, t } from "./language";
 
 const dayMs = 86_400_000;
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "short" });
-const weekday = new Intl.DateTimeFormat(undefined, { weekday: "long" });
-const shortDate = new Intl.DateTimeFormat(undefined, { dateStyle: "short" });
-const longDate = new Intl.DateTimeFormat(undefined, { dateStyle: "long" });
+const clock = new Intl.DateTimeFormat(locale, { timeStyle: "short" });
+const relative = new Intl.RelativeTimeFormat(locale, { numeric: "auto" });
+const weekday = new Intl.DateTimeFormat(locale, { weekday: "long" });
+const shortDate = new Intl.DateTimeFormat(locale, { dateStyle: "short" });
+const longDate = new Intl.DateTimeFormat(locale, { dateStyle: "long" });
 
 export function startOfDay(time: number): number {
   return new Date(time).setHours(0, 0, 0, 0);
@@ -21,8 +23,7 @@ export function formatTime(time: number): string {
 /** "Today", "Yesterday", a day of the last week, or the date. */
 export function formatDay(time: number, date = longDate): string {
   const days = daysAgo(time);
-  if (days === 0) return "Today";
-  if (days === 1) return "Yesterday";
+  if (days === 0 || days === 1) return relative.format(-days, "day").replace(/^./, (first) => first.toUpperCase());
   return (days > 1 && days < 7 ? weekday : date).format(time);
 }
 
@@ -39,37 +40,48 @@ export function formatDuration(ms: number): string {
   return h > 0 ? `${h}:${two(m)}:${two(s)}` : `${m}:${two(s)}`;
 }
 
-export function plural(count: number, noun: string): string {
-  return `${count.toLocaleString()} ${noun}${count === 1 ? "" : "s"}`;
+export function formatMoment(time: number): string {
+  return t("{day}, {time}", { day: formatDay(time), time: formatTime(time) });
+}
+
+/** An amount in one of the units of Intl.NumberFormat, such as "8 hours". */
+export function formatUnit(amount: number, unit: string, unitDisplay: "long" | "short" = "long", decimals = 0): string {
+  return amount.toLocaleString(locale, { style: "unit", unit, unitDisplay, minimumFractionDigits: decimals, maximumFractionDigits: decimals });
+}
+
+/** "Ann, Bo, and Cy". A short list has no "and", if the language allows that. */
+export function formatList(items: string[], length: "long" | "short" = "long"): string {
+  return new Intl.ListFormat(locale, { style: length === "long" ? "long" : "narrow" }).format(items.map(isolate));
+}
+
+export function countMembers(count: number, channel: boolean): string {
+  return channel ? plural(count, "{count} subscriber", "{count} subscribers") : plural(count, "{count} member", "{count} members");
 }
 
 /** Seconds in the largest unit that divides them, such as "7 days". */
 export function formatPeriod(seconds: number): string {
   const units = [[86_400, "day"], [3600, "hour"], [60, "minute"]] as const;
   const [size, unit] = units.find(([size]) => seconds % size === 0) ?? [1, "second"];
-  return plural(seconds / size, unit);
+  return formatUnit(seconds / size, unit);
 }
 
 export function formatSize(bytes: number): string {
-  if (bytes < 1000) return `${bytes} B`;
-  return bytes < 999_500 ? `${Math.round(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
+  if (bytes < 1000) return t("{bytes} B", { bytes });
+  return bytes < 999_500 ? formatUnit(bytes / 1e3, "kilobyte", "short") : formatUnit(bytes / 1e6, "megabyte", "short", 1);
 }
 
 /** The first letters of the first and the last word. */
 export function initials(name: string): string {
   const words = name.match(/[\p{L}\p{N}][\p{L}\p{N}\p{M}']*/gu) ?? [name];
   const first = (word = "") => Array.from(word)[0] ?? "";
-  return (first(words[0]) + (words.length > 1 ? first(words.at(-1)) : "")).toUpperCase();
+  const last = words.length > 1 ? first(words.at(-1)) : "";
+  const gap = /\p{sc=Arabic}/u.test(last) ? "\u200c" : ""; // or the letters would join into a word
+  return (first(words[0]) + gap + last).toUpperCase();
 }
 
 /** One of the eight colors in the style sheet, always the same for an id. */
 export function colorOf(id: string): number {
   return Array.from(id).reduce((hash, character) => (hash * 31 + character.charCodeAt(0)) % 65_521, 7) % 8;
-}
-
-/** Keeps the writing direction of a name from affecting the sentence around it. */
-export function isolate(name: string): string {
-  return /[\u0590-\u08ff\p{Cf}]/u.test(name) ? `\u2068${name}\u2069` : name;
 }
 
 /** Whether a text's first letter is of a script that runs from right to left. */

@@ -5,7 +5,7 @@ export interface Span {
 }
 
 // Control and formatting characters end a link, so that they cannot disguise its target.
-const candidate = /\b(?:https?:\/\/|www\.)[^\s<>"\p{Cc}\p{Cf}，。、）」]{1,2000}/giu;
+const candidate = /\b(?:https?:\/\/|www\.)[^\s<>"\p{Cc}\p{Cf}，。、！？（）「」『』【】]{1,2000}/giu;
 const brackets = [["(", ")"], ["[", "]"], ["{", "}"]] as const;
 
 /** Splits a text into plain spans and links. The spans' texts add up to the input. */
@@ -33,7 +33,7 @@ function trimPunctuation(link: string): string {
     const last = link.charAt(end - 1);
     const surplus = unopened.get(last) ?? 0;
     if (surplus > 0) unopened.set(last, surplus - 1);
-    else if (!".,;:!?'*”’»…".includes(last)) break;
+    else if (!".,;:!?'*”’»…،؛؟۔।".includes(last)) break;
   }
   return link.slice(0, end);
 }

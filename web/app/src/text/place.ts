@@ -1,4 +1,6 @@
 // The app removes metadata only from the photos that it encodes again.
+import { formatList } from "./format";
+import { plural } from "./language";
 
 /** Browsers give no type to many formats of cameras. */
 const cameraFile = /\.(hei[cf]s?|hif|avif|jpe?g|jxl|jp2|tiff?|psd|dng|cr[23w]|nef|nrw|arw|raf|orf|rw2|pef|srw|mp4|m4v|mov|3g[p2]|mkv|webm|avi|m2?ts|ins[pv]|360)$/i;
@@ -9,5 +11,5 @@ export function mayHoldPlace({ type, file, name }: { type: string; file: Blob; n
 }
 
 export function placeWarning(names: string[]): string {
-  return `${names.join(", ")} will be sent unchanged, and may reveal where ${names.length > 1 ? "they were" : "it was"} taken.`;
+  return plural(names.length, "{names} will be sent unchanged, and may reveal where it was taken.", "{names} will be sent unchanged, and may reveal where they were taken.", { names: formatList(names, "short") });
 }

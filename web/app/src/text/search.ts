@@ -1,6 +1,18 @@
-/** Removes case and accents, so that "cafe" finds "Café". */
+import { plainDigits } from "./typed";
+
+/** Invisible characters, accents, the vowel marks of Hebrew, Arabic and Syriac, and variation selectors. */
+// eslint-disable-next-line no-misleading-character-class -- the marks are matched one by one
+const optional = /\p{Cf}|\p{Variation_Selector}|(?=\p{Mn})[\u0300-\u074f\u0870-\u08ff\u1ab0-\u1aff\u1dc0-\u1dff\ufe20-\ufe2f]/gu;
+const plain: Record<string, string> = {
+  ß: "ss", æ: "ae", œ: "oe", ø: "o", ł: "l", đ: "d", ð: "d", ħ: "h", þ: "th", ı: "i", ς: "σ",
+  "‘": "'", "’": "'", "ʼ": "'", "“": '"', "”": '"', "‐": "-",
+  "\u05f3": "'", "\u05f4": '"', "\u0640": "", "\u0671": "\u0627", "\u06cc": "\u064a", "\u06a9": "\u0643",
+};
+const variants = new RegExp(Object.keys(plain).join("|"), "g");
+
+/** Removes case and accents, so that "cafe" finds "Café". It must find all that the server's package `words` does. */
 function fold(text: string): string {
-  return text.normalize("NFKD").replace(/[\u0300-\u036f]/g, "").toLowerCase();
+  return plainDigits(text.normalize("NFKD")).replace(optional, "").toLowerCase().replace(variants, (variant) => plain[variant] ?? variant);
 }
 
 export function searchWords(query: string): string[] {

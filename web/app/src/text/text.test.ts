@@ -5,6 +5,7 @@ import { describeError } from "./errors";
 import { previewSize, safeBlob } from "./files";
 import { formatDuration, formatPeriod, formatSize, initials, isOnlyEmoji, opening } from "./format";
 import { findLinks } from "./links";
+import { findMentions } from "./mentions";
 import { excerpt, matches, searchWords } from "./search";
 
 await test("links end where the sentence goes on, and only web addresses become links", () => {
@@ -33,6 +34,11 @@ await test("search ignores case, accents and the order of words", () => {
   assert.ok(!matches("Meet at the Café", searchWords("cafe muller")));
   assert.deepEqual(excerpt("👍 ﬁne Cafe\u0301s", "cafe"), ["👍 ﬁne ", "Cafe\u0301", "s"]);
   assert.deepEqual(excerpt(`${"x".repeat(100)}end`, "end"), [`…${"x".repeat(24)}`, "end", ""]);
+});
+
+await test("search finds what the server finds, so a message is still found once it is fetched", () => {
+  const pairs = { strasse: "Straße", isik: "ışık", lodz: "Łódź", "it's": "it’s", οδος: "οδοστρωτήρας", שלום: "שָׁלוֹם", كتب: "كَتَـبَ", bicycle: "bi\u00adcycle" };
+  for (const [query, text] of Object.entries(pairs)) assert.ok(matches(text, searchWords(query)), query);
 });
 
 await test("no file gets a type that a browser runs as a page", () => {
@@ -79,4 +85,8 @@ await test("an error is explained by its reason, its code, or else its message",
   const message = "the file has 3146496 bytes once it is encrypted: Upload-Length: a file of type document may have at most 2097152 bytes";
   assert.equal(describeError({ code: "payload_too_large", message }), "The file is too large. The limit is 2.1 MB.");
   assert.match(describeError(undefined), /went wrong/);
+});
+
+await test("addresses and the end of a sentence are no part of a mention", () => {
+  assert.deepEqual(findMentions("@ann, (@b.c@d.org) ask @ann or @+49. Not me@mail.org, https://x.org/@eve, @g_1 or @"), ["ann", "b.c@d.org", "+49"]);
 });

@@ -1,3 +1,4 @@
+import type { Group } from "@rookery/client";
 import { isGroup } from "../history/model";
 import { chatOf } from "../state/chats";
 import { nameOf, profileOf } from "../state/people";
@@ -5,9 +6,9 @@ import { usePicture } from "../state/pictures";
 import { colorOf, initials } from "../text/format";
 import { Icon } from "./Icon";
 
-/** The picture of a user, a group or a channel. */
-export function Avatar({ id, size = 44 }: { id: string; size?: number }) {
-  const group = chatOf(id)?.group;
+/** The picture of a user, a group or a channel. `preview` describes a group that the user has not joined. */
+export function Avatar({ id, size = 44, preview }: { id: string; size?: number; preview?: Pick<Group, "icon" | "type"> }) {
+  const group = preview ?? chatOf(id)?.group;
   const url = usePicture(isGroup(id) ? group?.icon : profileOf(id).picture);
   const fallback = isGroup(id) ? <Icon name={group?.type === "CHANNEL" ? "channel" : "group"} size={size * 0.55} /> : <span data-initials={initials(nameOf(id))} />;
   return (

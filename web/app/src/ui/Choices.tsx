@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { t } from "../text/language";
 import { closeDialog, Dialog } from "./Dialog";
 
 interface ChoicesProps<T> {
@@ -30,7 +31,7 @@ export function Choices<T>({ title, text, options, value, onChoose }: ChoicesPro
           ))}
         </div>
         <div class="actions">
-          <button class="button primary">Save</button>
+          <button class="button primary">{t("Save")}</button>
         </div>
       </form>
     </Dialog>

@@ -1,6 +1,9 @@
 import { signal } from "@preact/signals";
 import { Fragment, type ComponentChildren, type VNode } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { useBack } from "../state/back";
+import { t } from "../text/language";
+import { Announcer } from "./announce";
 import { IconButton } from "./Icon";
 
 const stack = signal<VNode[]>([]);
@@ -29,7 +32,7 @@ interface DialogProps {
   title: string;
   children: ComponentChildren;
   class?: string;
-  /** Called for Escape, the close button and a click outside. */
+  /** Called for Escape, Back, the close button and a click outside. */
   onClose?: () => void;
 }
 
@@ -37,6 +40,7 @@ interface DialogProps {
 export function Dialog({ title, children, class: extra = "", onClose = closeDialog }: DialogProps) {
   const element = useRef<HTMLDialogElement>(null);
   const heading = useId();
+  useBack(onClose, true);
   useLayoutEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
@@ -58,10 +62,11 @@ export function Dialog({ title, children, class: extra = "", onClose = closeDial
       }}
     >
       <div class="dialog-head">
-        <h2 id={heading}>{title}</h2>
-        <IconButton icon="close" label="Close" onClick={onClose} />
+        <h2 id={heading}><bdi>{title}</bdi></h2>
+        <IconButton icon="close" label={t("Close")} onClick={onClose} />
       </div>
       <div class="dialog-body">{children}</div>
+      <Announcer />
     </dialog>
   );
 }
@@ -78,7 +83,7 @@ export function confirm(title: string, text: string, action: string, look: "dang
         <p>{text}</p>
         <div class="actions">
           <button type="button" class="button" autofocus onClick={answer(false)}>
-            Cancel
+            {t("Cancel")}
           </button>
           <button type="button" class={`button ${look}`} onClick={answer(true)}>
             {action}

@@ -1,6 +1,9 @@
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { useBack } from "../state/back";
+import { rightToLeft } from "../text/language";
+import { Announcer } from "./announce";
 import { Icon, type IconName } from "./Icon";
 
 export interface MenuItem {
@@ -45,7 +48,8 @@ export function MenuButton({ label, icon = "more", items }: { label: string; ico
 export function moveFocus(event: KeyboardEvent, selector: string): void {
   const all = [...(event.currentTarget as Element).querySelectorAll<HTMLElement>(selector)];
   const at = all.findIndex((element) => element.contains(document.activeElement));
-  const targets: Record<string, number> = { ArrowDown: at + 1, ArrowRight: at + 1, ArrowUp: at - 1, ArrowLeft: at - 1, Home: 0, End: all.length - 1 };
+  const right = rightToLeft ? -1 : 1;
+  const targets: Record<string, number> = { ArrowDown: at + 1, ArrowRight: at + right, ArrowUp: at - 1, ArrowLeft: at - right, Home: 0, End: all.length - 1 };
   const target = targets[event.key];
   if (target === undefined || event.altKey) return;
   event.preventDefault();
@@ -58,13 +62,15 @@ export function Menus() {
 
 function Menu({ menu }: { menu: OpenMenu }) {
   const element = useRef<HTMLDialogElement>(null);
+  useBack(closeMenu, true);
   useLayoutEffect(() => {
     const box = element.current;
     if (!box) return;
     box.showModal();
     const { anchor } = menu;
     const { offsetWidth: width, offsetHeight: height } = box;
-    const left = anchor.left + width + margin < innerWidth ? anchor.left : anchor.right - width;
+    const opensRight = rightToLeft ? anchor.right - width < margin : anchor.left + width + margin < innerWidth;
+    const left = Math.min(opensRight ? anchor.left : anchor.right - width, innerWidth - width - margin);
     const top = anchor.bottom + height + margin < innerHeight ? anchor.bottom + 4 : anchor.top - height - 4;
     box.style.left = `${Math.max(margin, left)}px`;
     box.style.top = `${Math.max(margin, top)}px`;
@@ -96,6 +102,7 @@ function Menu({ menu }: { menu: OpenMenu }) {
           </button>
         ))}
       </div>
+      <Announcer />
     </dialog>
   );
 }

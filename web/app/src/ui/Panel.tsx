@@ -1,6 +1,7 @@
 import type { ComponentChildren, FunctionComponent } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { closePanel } from "../state/navigation";
+import { t } from "../text/language";
 import { Icon, IconButton, type IconName } from "./Icon";
 import { toast } from "./toast";
 
@@ -23,7 +24,7 @@ export function Panel({ title, actions, children }: { title: string; actions?: C
       }}
     >
       <div class="bar">
-        <IconButton icon="back" label="Back" onClick={close} />
+        <IconButton icon="back" label={t("Back")} onClick={close} />
         <h2 id={heading}>{title}</h2>
         {actions}
       </div>
@@ -43,7 +44,7 @@ export function Empty({ icon, title, children }: { icon: IconName; title: string
   );
 }
 
-export function Spinner({ label = "Loading" }: { label?: string }) {
+export function Spinner({ label = t("Loading") }: { label?: string }) {
   return <span class="spinner" role="progressbar" aria-label={label} />;
 }
 
@@ -60,7 +61,7 @@ export function lazy<P extends object>(load: () => Promise<FunctionComponent<P>>
           setReady(true);
         },
         () => {
-          toast("This part of the app did not load. Check your connection, and reload the page.", true);
+          toast(t("This part of the app did not load. Check your connection, and reload the page."), true);
           failed?.();
         },
       );

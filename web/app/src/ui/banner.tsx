@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { accountPrefix } from "../state/session";
+import { t } from "../text/language";
 
 export function Action({ label, run }: { label: string; run: () => void }) {
   return <button type="button" class="link-button" onClick={run}>{label}</button>;
@@ -28,7 +29,7 @@ export function Dismissible({ name, cases, text, class: look = "banner", childre
     <div class={`${look} wrapping`}>
       <span>{text}</span>
       {children}
-      <Action label="Dismiss" run={dismiss} />
+      <Action label={t("Dismiss")} run={dismiss} />
     </div>
   );
 }

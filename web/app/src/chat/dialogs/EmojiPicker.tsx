@@ -1,3 +1,4 @@
+import { t } from "../../text/language";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { moveFocus } from "../../ui/Menu";
 
@@ -16,7 +17,7 @@ export function EmojiPicker({ onPick }: { onPick: (emoji: string) => void }) {
     onPick(emoji);
   };
   return (
-    <Dialog title="Emoji" class="emoji-picker">
+    <Dialog title={t("Emoji")} class="emoji-picker">
       {Object.entries(sets).map(([name, emojis], set) => (
         <div key={name} class="emoji-set" role="toolbar" aria-label={name} onKeyDown={(event) => moveFocus(event, "button")}>
           <h3 class="hint">{name}</h3>

@@ -3,7 +3,8 @@ import { chatTitle } from "../../state/chats";
 import { draftOf, sendDraft, updateDraft } from "../../state/drafts";
 import { sendFile, type Attachment } from "../../state/sending";
 import { safeBlob } from "../../text/files";
-import { formatSize, isolate } from "../../text/format";
+import { formatSize } from "../../text/format";
+import { isolate, plural, t } from "../../text/language";
 import { mayHoldPlace, placeWarning } from "../../text/place";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { Icon, IconButton } from "../../ui/Icon";
@@ -17,12 +18,12 @@ const maxFileBytes = 1 << 30;
 const maxCaptionBytes = 8 << 10;
 
 async function inspectAll(files: File[], asDocuments: boolean): Promise<Attachment[]> {
-  if (files.length > maxFiles) toast(`You can send ${maxFiles} files at once. The others were left out.`, true);
+  if (files.length > maxFiles) toast(plural(maxFiles, "You can send {count} file at once. The others were left out.", "You can send {count} files at once. The others were left out."), true);
   const ready: Attachment[] = [];
   for (const file of files.slice(0, maxFiles)) {
     const attachment = await inspect(file, asDocuments).catch(() => undefined);
-    if (!attachment) toast(`${isolate(file.name)} cannot be read. If it is a folder, send its files or a ZIP file.`, true);
-    else if (file.size > maxFileBytes) toast(`${isolate(file.name)} is larger than 1 GiB.`, true);
+    if (!attachment) toast(t("{name} cannot be read. If it is a folder, send its files or a ZIP file.", { name: file.name }), true);
+    else if (file.size > maxFileBytes) toast(t("{name} is larger than 1 GiB.", { name: file.name }), true);
     else ready.push(attachment);
   }
   return ready;
@@ -39,16 +40,17 @@ export function SendFiles({ chat, files, asDocuments }: { chat: string; files: F
     return () => (open = false);
   }, []);
 
+  const [original, setOriginal] = useState(false);
+  const asSent = (item: Attachment): Attachment => (original && item.type === "image" ? { type: "document", file: item.file, name: item.name } : item);
+
   const { text } = draftOf(chat);
   const tooLong = new TextEncoder().encode(text).length > maxCaptionBytes;
-  const revealing = items?.filter(mayHoldPlace).map(({ name }) => isolate(name)) ?? [];
+  const revealing = items?.map(asSent).filter(mayHoldPlace).map(({ name }) => isolate(name)) ?? [];
   const send = (items: Attachment[]) => {
     closeDialog();
     attempt(
       sendDraft(chat, async (draft) => {
-        for (const [i, item] of items.entries()) {
-          await (i === 0 ? sendFile(chat, { ...item, caption: draft.text.trim() || undefined }, draft.replyTo) : sendFile(chat, item));
-        }
+        await Promise.all(items.map(asSent).map((item, i) => (i === 0 ? sendFile(chat, { ...item, caption: draft.text.trim() || undefined }, draft.replyTo) : sendFile(chat, item))));
       }),
     );
   };
@@ -66,32 +68,38 @@ export function SendFiles({ chat, files, asDocuments }: { chat: string; files: F
     if (items) send(items);
   };
   return (
-    <Dialog title={`Send to ${isolate(chatTitle(chat))}`}>
-      <ul class="attachments" aria-label="Files">
+    <Dialog title={t("Send to {name}", { name: chatTitle(chat) })}>
+      <ul class="attachments" aria-label={t("Files")}>
         {items?.map((item) => (
           <li key={files.indexOf(item.file as File)} class={item.type === "image" || item.type === "video" ? "visual" : ""}>
             <Preview item={item} />
-            <IconButton icon="close" label={`Remove ${item.name}`} onClick={() => show(items.filter((other) => other !== item))} />
+            <IconButton icon="close" label={t("Remove {name}", { name: item.name })} onClick={() => show(items.filter((other) => other !== item))} />
           </li>
         ))}
       </ul>
       {!items && <Spinner />}
+      {items?.some(({ type }) => type === "image") && (
+        <label class="choice">
+          <input type="checkbox" checked={original} onChange={() => setOriginal(!original)} />
+          {t("Send the original, as a file")}
+        </label>
+      )}
       {revealing.length > 0 && <p class="banner" role="alert">{placeWarning(revealing)}</p>}
-      {tooLong && <p class="error-text">The caption is too long. The limit is 8 kB.</p>}
+      {tooLong && <p class="error-text">{t("The caption is too long. The limit is 8 kB.")}</p>}
       <form class="composer-row" onSubmit={submit}>
         <div class="composer-field">
           <textarea
             rows={1}
             dir="auto"
-            aria-label="Caption"
-            placeholder="Add a caption"
+            aria-label={t("Caption")}
+            placeholder={t("Add a caption")}
             autofocus
             value={text}
             onInput={(event) => updateDraft(chat, { text: event.currentTarget.value })}
-            onKeyDown={(event) => event.key === "Enter" && !event.shiftKey && !event.isComposing && submit(event)}
+            onKeyDown={(event) => event.key === "Enter" && !event.shiftKey && submit(event)}
           />
         </div>
-        <button class="icon-button primary" aria-label="Send" disabled={tooLong}>
+        <button class="icon-button primary" aria-label={t("Send")} disabled={tooLong}>
           <Icon name="send" />
         </button>
       </form>

@@ -6,16 +6,20 @@ import { plugins } from "../../plugins";
 import { chatList, chatSearchText, chatTitle, whyReadOnly } from "../../state/chats";
 import { takeReply } from "../../state/drafts";
 import { openChat } from "../../state/navigation";
+import { patiently } from "../../state/past";
 import { nameOf } from "../../state/people";
 import { send, sendCopy } from "../../state/sending";
 import { parseCoordinates } from "../../text/coordinates";
+import { t } from "../../text/language";
 import { matches, searchWords } from "../../text/search";
 import { Avatar } from "../../ui/Avatar";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { Icon } from "../../ui/Icon";
 import { moveFocus } from "../../ui/Menu";
 import { SearchBox } from "../../ui/SearchBox";
-import { attempt } from "../../ui/toast";
+import { attempt, toastError } from "../../ui/toast";
+import { isPresent, messagesById } from "../collections/stored";
+import { endSelection } from "../selection";
 
 const maxListed = 50;
 
@@ -28,7 +32,7 @@ function TextField({ label, value, onText, ...rest }: { label: string; value: st
   return (
     <label class="field">
       {label}
-      <input value={value} maxLength={200} autocomplete="off" onInput={(event) => onText(event.currentTarget.value)} {...rest} />
+      <input dir="auto" value={value} maxLength={200} autocomplete="off" onInput={(event) => onText(event.currentTarget.value)} {...rest} />
     </label>
   );
 }
@@ -48,7 +52,7 @@ export function ShareLocation({ chat }: { chat: string }) {
       },
       () => {
         setLocating(false);
-        setError("Your location is not available. Allow this site to use it, or enter coordinates.");
+        setError(t("Your location is not available. Allow this site to use it, or enter coordinates."));
       },
       { enableHighAccuracy: true, timeout: 15_000 },
     );
@@ -57,24 +61,24 @@ export function ShareLocation({ chat }: { chat: string }) {
     event.preventDefault();
     const coordinates = parseCoordinates(place.text);
     if (coordinates) share(chat, { type: "location", ...coordinates, accuracyMeters: place.accuracyMeters, name: name.trim() });
-    else setError("Enter the latitude and the longitude in degrees, such as 52.5163, 13.3777.");
+    else setError(t("Enter the latitude and the longitude in degrees, such as 52.5163, 13.3777."));
   };
   return (
-    <Dialog title="Send a location">
+    <Dialog title={t("Send a location")}>
       <form class="stack" onSubmit={submit}>
         <button type="button" class="button" autofocus onClick={locate}>
           {locating ? <span class="spinner" /> : <Icon name="location" size={18} />}
-          Use my current location
+          {t("Use my current location")}
         </button>
-        <TextField label="Coordinates" placeholder="52.5163, 13.3777" required value={place.text} onText={(text) => setPlace({ text })} />
-        <TextField label="Name of the place (optional)" value={name} onText={setName} />
+        <TextField label={t("Coordinates")} placeholder="52.5163, 13.3777" required value={place.text} onText={(text) => setPlace({ text })} />
+        <TextField label={t("Name of the place (optional)")} value={name} onText={setName} />
         {error && (
           <p class="error-text" role="alert">
             {error}
           </p>
         )}
         <div class="actions">
-          <button class="button primary">Send</button>
+          <button class="button primary">{t("Send")}</button>
         </div>
       </form>
     </Dialog>
@@ -89,7 +93,7 @@ function Picker({ filter, onPick }: { filter: (id: string) => boolean; onPick: (
   const found = [...all].filter((id) => filter(id) && (words.length === 0 || matches(chatSearchText(id), words)));
   return (
     <div class="picker">
-      <SearchBox label="Search" query={query} onQuery={setQuery} autofocus />
+      <SearchBox label={t("Search")} query={query} onQuery={setQuery} autofocus />
       <ul onKeyDown={(event) => moveFocus(event, ".row")}>
         {found.slice(0, maxListed).map((id) => (
           <li key={id}>
@@ -100,7 +104,7 @@ function Picker({ filter, onPick }: { filter: (id: string) => boolean; onPick: (
             </button>
           </li>
         ))}
-        {found.length === 0 && <li class="hint padded">Nothing found.</li>}
+        {found.length === 0 && <li class="hint padded">{t("Nothing found.")}</li>}
       </ul>
     </div>
   );
@@ -110,10 +114,10 @@ export function ShareContact({ chat }: { chat: string }) {
   const [card, setCard] = useState<{ name: string; user?: string; phone: string; email: string }>();
   if (!card) {
     return (
-      <Dialog title="Send a contact">
+      <Dialog title={t("Send a contact")}>
         <Picker filter={(id) => !isGroup(id)} onPick={(user) => setCard({ user, name: nameOf(user), phone: "", email: "" })} />
         <button type="button" class="button" onClick={() => setCard({ name: "", phone: "", email: "" })}>
-          Someone else
+          {t("Someone else")}
         </button>
       </Dialog>
     );
@@ -123,26 +127,38 @@ export function ShareContact({ chat }: { chat: string }) {
     share(chat, { type: "contact", name: card.name.trim(), user: card.user, phones: [card.phone.trim()].filter(Boolean), emails: [card.email.trim()].filter(Boolean) });
   };
   return (
-    <Dialog key="card" title="Send a contact">
+    <Dialog key="card" title={t("Send a contact")}>
       <form class="stack" onSubmit={submit}>
-        <TextField label="Name" required value={card.name} onText={(name) => setCard({ ...card, name })} />
-        <TextField label="Phone (optional)" inputMode="tel" value={card.phone} onText={(phone) => setCard({ ...card, phone })} />
-        <TextField label="Email (optional)" inputMode="email" value={card.email} onText={(email) => setCard({ ...card, email })} />
+        <TextField label={t("Name")} required value={card.name} onText={(name) => setCard({ ...card, name })} />
+        <TextField label={t("Phone (optional)")} inputMode="tel" value={card.phone} onText={(phone) => setCard({ ...card, phone })} />
+        <TextField label={t("Email (optional)")} inputMode="email" value={card.email} onText={(email) => setCard({ ...card, email })} />
         <div class="actions">
-          <button class="button primary">Send</button>
+          <button class="button primary">{t("Send")}</button>
         </div>
       </form>
     </Dialog>
   );
 }
 
-export function Forward({ message }: { message: Message }) {
+/** Each message is read again, because it may have changed or gone while the dialog was open. */
+async function forwardAll(messages: Message[], to: string): Promise<void> {
+  for (const { chat, id } of messages) {
+    const [message] = await messagesById(chat, [id]);
+    if (!message || !isPresent(message)) continue;
+    const body = { ...message.body, forwarded: true as const };
+    await patiently(() => sendCopy({ ...message, body, mentions: [] }, to)).catch(toastError);
+  }
+}
+
+export function Forward({ messages }: { messages: Message[] }) {
   const forward = (chat: string) => {
     closeDialog();
-    attempt(sendCopy(message, chat).then(() => openChat(chat)));
+    endSelection();
+    openChat(chat);
+    attempt(forwardAll(messages, chat));
   };
   return (
-    <Dialog title="Forward to">
+    <Dialog title={t("Forward to")}>
       <Picker filter={(id) => !whyReadOnly(id)} onPick={forward} />
     </Dialog>
   );

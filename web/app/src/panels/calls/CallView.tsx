@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { nameOf } from "../../state/people";
 import { formatDuration } from "../../text/format";
+import { t } from "../../text/language";
 import { Avatar } from "../../ui/Avatar";
 import { Icon, type IconName } from "../../ui/Icon";
 import type { Call, Outcome } from "./call";
@@ -8,21 +9,21 @@ import { phone } from "./phone";
 import "./calls.css";
 
 const outcomes: Record<Outcome, string> = {
-  hangup: "Call ended",
-  declined: "Call declined",
-  busy: "In another call",
-  unanswered: "No answer",
-  elsewhere: "Answered on another device",
-  failed: "The call could not connect, or its connection was lost",
-  media: "No microphone. Connect one, and allow this site to use it",
+  hangup: t("Call ended"),
+  declined: t("Call declined"),
+  busy: t("In another call"),
+  unanswered: t("No answer"),
+  elsewhere: t("Answered on another device"),
+  failed: t("The call could not connect, or its connection was lost"),
+  media: t("No microphone. Connect one, and allow this site to use it"),
 };
 
 function statusOf(call: Call): string {
   switch (call.phase.value) {
-    case "calling": return "Calling…";
-    case "ringing": return call.video ? "Incoming video call" : "Incoming voice call";
-    case "connecting": return call.startedAt ? "Reconnecting…" : "Connecting…";
-    case "active": return "Connected";
+    case "calling": return t("Calling…");
+    case "ringing": return call.video ? t("Incoming video call") : t("Incoming voice call");
+    case "connecting": return call.startedAt ? t("Reconnecting…") : t("Connecting…");
+    case "active": return t("Connected");
     case "ended": return outcomes[call.outcome ?? "hangup"];
   }
 }
@@ -56,7 +57,7 @@ function Stream({ stream, own }: { stream: MediaStream; own?: boolean }) {
   useEffect(() => {
     if (element.current) element.current.srcObject = stream;
   }, [stream]);
-  return <video ref={element} class={own ? "call-own" : "call-peer"} aria-label={own ? "Your camera" : "The other side"} autoplay playsinline muted={own} />;
+  return <video ref={element} class={own ? "call-own" : "call-peer"} aria-label={own ? t("Your camera") : t("The other side")} autoplay playsinline muted={own} />;
 }
 
 function Clock({ since }: { since: number }) {
@@ -117,7 +118,7 @@ function CallWindow({ call }: { call: Call }) {
   const look = ["call", call.video && live && "with-video", small && "small", phase === "active" && remote?.getVideoTracks().length && "seen"];
   return (
     <dialog
-      ref={element} class={look.filter(Boolean).join(" ")} popover="manual" aria-label={`Call with ${nameOf(call.peer)}`} tabIndex={-1}
+      ref={element} class={look.filter(Boolean).join(" ")} popover="manual" aria-label={t("Call with {name}", { name: nameOf(call.peer) })} tabIndex={-1}
       onCancel={() => call.hangUp()}
     >
       {live && remote && <Stream stream={remote} />}
@@ -133,15 +134,15 @@ function CallWindow({ call }: { call: Call }) {
         </div>
       </div>
       <div class="call-buttons">
-        {live && call.video && <Button icon={small ? "image" : "chat"} label={small ? "Enlarge" : "Shrink, and show the chats"} run={() => setSmall(!small)} />}
-        {live && camera && <TrackSwitch track={camera} icons={["video", "videoOff"]} labels={["Turn camera off", "Turn camera on"]} />}
-        {live && microphone && <TrackSwitch track={microphone} icons={["mic", "micOff"]} labels={["Mute", "Unmute"]} />}
+        {live && call.video && <Button icon={small ? "image" : "chat"} label={small ? t("Enlarge") : t("Shrink, and show the chats")} run={() => setSmall(!small)} />}
+        {live && camera && <TrackSwitch track={camera} icons={["video", "videoOff"]} labels={[t("Turn camera off"), t("Turn camera on")]} />}
+        {live && microphone && <TrackSwitch track={microphone} icons={["mic", "micOff"]} labels={[t("microphone|Mute"), t("microphone|Unmute")]} />}
         {phase === "ended" ? (
-          <Button icon="close" label="Close" run={() => (phone.call.value = undefined)} />
+          <Button icon="close" label={t("Close")} run={() => (phone.call.value = undefined)} />
         ) : (
-          <Button icon="hangUp" label={live ? "Hang up" : "Decline"} look="stop" run={() => call.hangUp()} />
+          <Button icon="hangUp" label={live ? t("Hang up") : t("Decline")} look="stop" run={() => call.hangUp()} />
         )}
-        {phase === "ringing" && <Button icon={call.video ? "video" : "phone"} label="Accept" look="go" run={() => call.accept()} />}
+        {phase === "ringing" && <Button icon={call.video ? "video" : "phone"} label={t("Accept")} look="go" run={() => call.accept()} />}
       </div>
     </dialog>
   );

@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import type { CallRecord } from "../../history/model";
 import { Phone } from "./call";
+import { withCall } from "./records";
 import { DescriptionJoiner, parseSignal } from "./signals";
 
 /** Longer than one signal, and full of characters that JSON escapes. */
 const SDP = "a=rtpmap\r\n".repeat(1200);
 
-/** Connects once it has both descriptions. */
+/** Connects once both sides have both descriptions and a candidate. */
 class FakeConnection {
   localDescription?: { sdp: string };
   remoteDescription?: { sdp: string };
@@ -16,14 +18,26 @@ class FakeConnection {
   onconnectionstatechange?: () => void;
   addTrack = () => undefined;
   close = () => (this.connectionState = "closed");
-  setLocalDescription = () => this.set({ localDescription: { sdp: SDP } });
-  setRemoteDescription = (remoteDescription: { sdp: string }) => this.set({ remoteDescription });
+  onicecandidate?: (event: object) => void;
+  candidate?: object;
+  addIceCandidate = (candidate: object) => this.set({ candidate });
+  setRemoteDescription = (remoteDescription: { sdp: string }) => this.set({ remoteDescription, signalingState: "stable" });
+
+  constructor(private readonly all: FakeConnection[]) {
+    all.push(this);
+  }
+
+  setLocalDescription(): Promise<void> {
+    void turn().then(() => this.onicecandidate?.({ candidate: { candidate: "host" } }));
+    return this.set({ localDescription: { sdp: SDP } });
+  }
 
   private set(description: object): Promise<void> {
     Object.assign(this, description);
-    if (this.localDescription && this.remoteDescription?.sdp === SDP) {
-      this.connectionState = "connected";
-      this.onconnectionstatechange?.();
+    const ready = this.all.filter((pc) => pc.connectionState === "new" && pc.localDescription && pc.remoteDescription?.sdp === SDP && pc.candidate);
+    for (const pc of ready.length === 2 ? ready : []) {
+      pc.connectionState = "connected";
+      pc.onconnectionstatechange?.();
     }
     return Promise.resolve();
   }
@@ -34,6 +48,7 @@ function network(t: TestContext) {
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval"] });
   const devices: { user: string; phone: Phone; online: boolean }[] = [];
   const missed: string[] = [];
+  const connections: FakeConnection[] = [];
   let [ids, inFlight] = [0, 0];
   const add = (user: string, { hasMicrophone = true } = {}) => {
     const track = { live: false, stop: () => (track.live = false) };
@@ -42,7 +57,7 @@ function network(t: TestContext) {
         const bytes = new TextEncoder().encode(JSON.stringify(signal));
         const parsed = parseSignal(bytes);
         assert.ok(parsed && bytes.length <= 8192);
-        if (!device.online) return;
+        if (!device.online || device.signalsLeft-- <= 0) return;
         inFlight++;
         void turn().then(() => {
           for (const other of devices) if (other.user === to && other.online) other.phone.receive(user, parsed);
@@ -53,11 +68,11 @@ function network(t: TestContext) {
         track.live = hasMicrophone;
         return hasMicrophone ? Promise.resolve({ getTracks: () => [track] } as unknown as MediaStream) : Promise.reject(new Error("denied"));
       },
-      connection: () => Promise.resolve(new FakeConnection() as unknown as RTCPeerConnection),
+      connection: (): Promise<RTCPeerConnection> => (device.online ? Promise.resolve(new FakeConnection(connections) as unknown as RTCPeerConnection) : Promise.reject(new Error("offline"))),
       missed: (callee) => missed.push(callee),
       newId: () => `id${++ids}`,
     });
-    const device = { user, phone, online: true, track, state: () => phone.call.value?.outcome ?? phone.call.value?.phase.value };
+    const device = { user, phone, online: true, signalsLeft: Infinity, track, state: () => phone.call.value?.outcome ?? phone.call.value?.phase.value };
     devices.push(device);
     return device;
   };
@@ -153,6 +168,82 @@ void test("a device without a microphone leaves the call to the others", async (
   desktop.phone.call.value?.accept();
   await settle();
   assert.deepEqual([alice.state(), desktop.state(), phone.state()], ["calling", "media", "ringing"]);
+});
+
+void test("a call connects wherever an outage cuts either side's signals", async (t) => {
+  const { add, settle } = network(t);
+  const [alice, bob] = [add("alice"), add("bob")];
+  for (const side of [alice, bob]) {
+    for (let passed = 0; passed <= 6; passed++) {
+      alice.phone.dial("bob", false);
+      await settle();
+      side.signalsLeft = passed;
+      bob.phone.call.value?.accept();
+      await settle(20);
+      side.signalsLeft = Infinity;
+      await settle(60);
+      assert.deepEqual([alice.state(), bob.state()], ["active", "active"], `${side.user} after ${passed}`);
+      alice.phone.call.value?.hangUp();
+      await settle();
+    }
+  }
+});
+
+void test("a call rings again after a long outage, and can be accepted during another", async (t) => {
+  const { add, settle } = network(t);
+  const [alice, bob] = [add("alice"), add("bob")];
+  alice.phone.dial("bob", false);
+  await settle();
+  alice.online = false;
+  await settle(12);
+  alice.online = true;
+  await settle(2);
+  bob.online = false;
+  bob.phone.call.value?.accept();
+  await settle(10);
+  bob.online = true;
+  await settle(2);
+  assert.deepEqual([alice.state(), bob.state()], ["active", "active"]);
+});
+
+void test("the other side learns of an end during an outage", async (t) => {
+  const { add, settle } = network(t);
+  const [alice, bob] = [add("alice"), add("bob")];
+  for (const [side, outcome] of [[bob, "declined"], [alice, "hangup"]] as const) {
+    alice.phone.dial("bob", false);
+    await settle();
+    side.online = false;
+    side.phone.call.value?.hangUp();
+    side.online = true;
+    bob.phone.call.value?.accept();
+    await settle(2);
+    assert.deepEqual([alice.state(), bob.state()], [outcome, outcome]);
+  }
+});
+
+void test("devices that missed the offer do not end the call of another", async (t) => {
+  const { add, settle } = network(t);
+  const all = [add("alice"), add("bob"), add("bob"), add("bob")] as const;
+  const [alice, phone, laptop, tablet] = all;
+  alice.phone.dial("bob", false);
+  await settle();
+  laptop.signalsLeft = tablet.signalsLeft = 0;
+  for (const late of [laptop, tablet]) late.phone.call.value?.accept();
+  await settle();
+  laptop.online = tablet.online = false;
+  phone.phone.call.value?.accept();
+  await settle();
+  for (const late of [laptop, tablet]) Object.assign(late, { online: true, signalsLeft: Infinity });
+  tablet.phone.call.value?.hangUp();
+  await settle(60);
+  assert.deepEqual(all.map((d) => d.state()), ["active", "active", "elsewhere", "hangup"]);
+});
+
+void test("a call is listed once, whatever other tabs and the caller's text say", () => {
+  const list = (...calls: [string, CallRecord["result"]][]) =>
+    calls.map(([id, result]) => ({ id, result, time: 0, video: false, outgoing: false })).reduce(withCall, []).map(({ result }) => result);
+  assert.deepEqual(list(["a", "missed"], ["a", "answered"], ["a", "elsewhere"], ["b", "reported"]), ["answered", "reported"]);
+  assert.deepEqual(list(["a", "missed"], ["b", "reported"]), ["missed"]);
 });
 
 void test("foreign and damaged signals are ignored", () => {

@@ -4,17 +4,22 @@
 //   callee   ringing --user----> connecting --> active --> ended
 //
 // No address leaves either side before the callee has accepted.
+//
+// Signals are not stored, and a sender cannot tell that the other side is reconnecting. So each side
+// repeats its last step until the call connects, and answers a repetition after the end with `end`.
 
 import { signal } from "@preact/signals";
 import { type CallSignal, DescriptionJoiner, type EndReason, splitDescription } from "./signals";
 
-/** Signals are not stored, so the caller repeats its ring for devices that connect late. */
-const RING_EVERY_MS = 2000;
+const REPEAT_MS = 2000;
 const RING_FOR_MS = 45_000;
 /** The callee stops ringing if the caller has gone without a word. */
 const RING_SILENCE_MS = 8000;
 const CONNECT_WITHIN_MS = 30_000;
 const MAX_EARLY_CANDIDATES = 256;
+/** Keeps the repetitions within the server's rate of signals. Further candidates are sent once. */
+const MAX_REPEATED = 64;
+const MAX_RECENT_CALLS = 64;
 
 export type Phase = "calling" | "ringing" | "connecting" | "active" | "ended";
 export type Outcome = EndReason | "unanswered" | "elsewhere" | "media";
@@ -36,9 +41,15 @@ export class Call {
   readonly remote = signal<MediaStream | undefined>(undefined);
   outcome?: Outcome;
   startedAt?: number;
+  caller = false;
 
-  private caller = false;
   private endpoint = "";
+  private round?: number;
+  private lastOffer?: string;
+  /** The `accept`, or else the latest description and its candidates. */
+  private lastStep: CallSignal[] = [];
+  private connectedSinceStep = false;
+  private sentEnd?: CallSignal;
   private pc?: RTCPeerConnection;
   private readonly joiner = new DescriptionJoiner();
   private readonly early: RTCIceCandidateInit[] = [];
@@ -56,7 +67,7 @@ export class Call {
       if (!(await this.prepare()) || !this.caller) return;
       const ring = () => this.line.send(this.peer, { call: this.id, type: "ring", video: this.video });
       ring();
-      this.repeat = setInterval(ring, RING_EVERY_MS);
+      this.repeat = setInterval(ring, REPEAT_MS);
       this.within(RING_FOR_MS, () => this.end("unanswered", "hangup"));
     });
   }
@@ -67,7 +78,7 @@ export class Call {
     this.step(async () => {
       if (!this.pc && !(await this.prepare())) return;
       this.endpoint = this.line.newId();
-      this.line.send(this.peer, { call: this.id, type: "accept", endpoint: this.endpoint });
+      this.sendStep([{ call: this.id, type: "accept", endpoint: this.endpoint }]);
     });
   }
 
@@ -87,15 +98,20 @@ export class Call {
 
   receive(s: CallSignal): void {
     const phase = this.phase.value;
-    if (phase === "ended") return;
-    if (s.type === "ring") {
+    if (phase === "ended") {
+      const waits = s.type === "ring" || s.type === "accept" || (s.type === "sdp" && s.endpoint === this.endpoint);
+      if (waits && this.sentEnd) this.line.send(this.peer, this.sentEnd);
+    } else if (s.type === "ring") {
       // The wait has two parts, so that after the page has stalled, the rings that are still being decrypted count.
-      if (phase === "ringing") this.within(RING_SILENCE_MS - RING_EVERY_MS, () => this.within(RING_EVERY_MS, () => this.end("unanswered")));
+      if (phase === "ringing") this.within(RING_SILENCE_MS - REPEAT_MS, () => this.within(REPEAT_MS, () => this.end("unanswered")));
     } else if (s.type === "end") {
       if (phase === "calling") this.end(s.reason, "hangup"); // the callee's other devices still ring
+      else if (this.caller && s.endpoint && s.endpoint !== this.endpoint) return;
       else if (!this.caller || s.reason === "hangup" || s.reason === "failed") this.end(s.reason);
+    } else if (s.type === "accept" && phase !== "calling") {
+      // An empty offer tells a late device that another has the call.
+      if (this.caller && s.endpoint !== this.endpoint) this.line.send(this.peer, { call: this.id, type: "sdp", endpoint: this.endpoint, text: "", part: 0, parts: 0 });
     } else if (s.type === "accept") {
-      if (phase !== "calling") return;
       this.endpoint = s.endpoint;
       this.connecting();
       this.step(() => this.describe());
@@ -103,7 +119,7 @@ export class Call {
       if (!this.caller) this.end("elsewhere");
     } else if (s.type === "sdp") {
       const sdp = this.joiner.add(s);
-      if (sdp !== undefined) this.step(() => this.takeDescription(sdp));
+      if (sdp !== undefined) this.step(() => this.takeDescription(sdp, s.round));
     } else {
       this.step(() => this.takeCandidate({ candidate: s.candidate, sdpMid: s.mid }));
     }
@@ -122,7 +138,33 @@ export class Call {
   private connecting(): void {
     clearInterval(this.repeat);
     this.phase.value = "connecting";
-    this.within(CONNECT_WITHIN_MS, () => this.end("failed", "failed"));
+    this.repeat = setInterval(() => this.connectedSinceStep || this.repeatStep(), REPEAT_MS);
+    // A callee without an offer says nothing, because another device may have the call.
+    this.within(CONNECT_WITHIN_MS, () => this.end("failed", this.caller || this.lastOffer ? "failed" : undefined));
+  }
+
+  private sendStep(signals: CallSignal[]): void {
+    if (this.outcome) return;
+    this.lastStep = signals;
+    this.connectedSinceStep = false;
+    this.repeatStep();
+  }
+
+  private repeatStep(): void {
+    for (const s of this.lastStep) this.line.send(this.peer, s);
+  }
+
+  /** The list of ICE servers comes from the server, which may be away for a moment. */
+  private async openConnection(): Promise<RTCPeerConnection | undefined> {
+    for (let waited = 0; !this.outcome; waited += REPEAT_MS) {
+      try {
+        return await this.line.connection();
+      } catch (error) {
+        if (waited >= CONNECT_WITHIN_MS) throw error;
+        await new Promise((resolve) => setTimeout(resolve, REPEAT_MS));
+      }
+    }
+    return undefined;
   }
 
   /** Returns false if the call has ended meanwhile. */
@@ -133,7 +175,7 @@ export class Call {
       return false;
     }
     this.local.value = stream;
-    const pc = this.outcome ? undefined : await this.line.connection();
+    const pc = await this.openConnection();
     this.pc = pc;
     if (!pc || this.outcome) {
       this.release();
@@ -143,7 +185,10 @@ export class Call {
     if (this.caller && this.video && stream.getVideoTracks().length === 0) pc.addTransceiver("video", { direction: "recvonly" });
     pc.ontrack = ({ streams }) => (this.remote.value = streams[0]);
     pc.onicecandidate = ({ candidate: c }) => {
-      if (c?.candidate) this.line.send(this.peer, { call: this.id, type: "candidate", endpoint: this.endpoint, candidate: c.candidate, mid: c.sdpMid ?? "0" });
+      if (!c?.candidate) return;
+      const s: CallSignal = { call: this.id, type: "candidate", endpoint: this.endpoint, candidate: c.candidate, mid: c.sdpMid ?? "0" };
+      if (this.lastStep.length < MAX_REPEATED) this.lastStep.push(s);
+      this.line.send(this.peer, s);
     };
     pc.onconnectionstatechange = () => this.connectionChanged(pc);
     return true;
@@ -153,10 +198,11 @@ export class Call {
     if (this.outcome) return;
     if (pc.connectionState === "connected") {
       clearTimeout(this.deadline);
+      clearInterval(this.repeat);
+      this.connectedSinceStep = true;
       this.startedAt ??= Date.now();
       this.phase.value = "active";
     } else if (pc.connectionState === "disconnected" || pc.connectionState === "failed") {
-      if (this.startedAt === undefined && pc.connectionState === "failed") return this.end("failed", "failed");
       if (this.phase.value === "active") this.connecting();
       if (!this.caller) return;
       pc.restartIce(); // one side may have moved to another network
@@ -167,13 +213,24 @@ export class Call {
   /** Sends the caller's offer or the callee's answer. */
   private async describe(): Promise<void> {
     await this.pc?.setLocalDescription();
-    for (const part of splitDescription(this.id, this.endpoint, this.pc?.localDescription?.sdp ?? "")) this.line.send(this.peer, part);
+    if (this.caller) this.round = (this.round ?? 0) + 1;
+    this.sendStep(splitDescription(this.id, this.endpoint, this.pc?.localDescription?.sdp ?? "", this.round));
   }
 
-  private async takeDescription(sdp: string): Promise<void> {
-    if (this.caller && this.pc?.signalingState !== "have-local-offer") return;
-    await this.pc?.setRemoteDescription({ type: this.caller ? "answer" : "offer", sdp });
-    if (!this.caller) await this.describe();
+  private async takeDescription(sdp: string, round?: number): Promise<void> {
+    if (this.caller) {
+      if (this.pc?.signalingState !== "have-local-offer" || (round !== undefined && round !== this.round)) return;
+      this.lastStep = this.lastStep.filter(({ type }) => type !== "sdp");
+      await this.pc.setRemoteDescription({ type: "answer", sdp });
+    } else if (sdp !== this.lastOffer) {
+      this.lastOffer = sdp;
+      this.round = round;
+      this.lastStep = [];
+      await this.pc?.setRemoteDescription({ type: "offer", sdp });
+      await this.describe();
+    } else if (this.connectedSinceStep || this.phase.value === "active") {
+      this.repeatStep(); // the timer does not
+    }
     for (const candidate of this.early.splice(0)) await this.takeCandidate(candidate);
   }
 
@@ -187,7 +244,8 @@ export class Call {
     if (this.outcome) return;
     this.outcome = outcome;
     // A callee that is still opening its microphone must not end a call that another device takes.
-    if (tell) this.line.send(this.peer, { call: this.id, type: "end", reason: !this.caller && this.endpoint === "" ? "declined" : tell });
+    this.sentEnd = tell && { call: this.id, type: "end", endpoint: this.endpoint || undefined, reason: !this.caller && this.endpoint === "" ? "declined" : tell };
+    if (this.sentEnd) this.line.send(this.peer, this.sentEnd);
     if (this.phase.value === "calling" && this.repeat !== undefined && outcome !== "declined") this.line.missed(this.peer, this.video);
     clearTimeout(this.deadline);
     clearInterval(this.repeat);
@@ -205,14 +263,15 @@ export class Call {
 export class Phone {
   /** The call in progress, or the last one until it is dismissed. */
   readonly call = signal<Call | undefined>(undefined);
-  /** The ids of recent calls, whose late rings must not start them again. */
-  private readonly seen: string[] = [];
+  /** By id. Late rings must not start these again. One that never rang here has no value. */
+  private readonly recent = new Map<string, Call | undefined>();
 
   constructor(private readonly line: Line) {}
 
   dial(user: string, video: boolean): void {
     if (this.current()) return;
     const call = new Call(this.line, user, video, this.line.newId());
+    this.remember(call.id, call);
     call.dial();
     this.call.value = call;
   }
@@ -220,18 +279,28 @@ export class Phone {
   receive(from: string, s: CallSignal): void {
     const call = this.current();
     if (call?.peer === from && call.id === s.call) return call.receive(s);
-    if (this.seen.includes(s.call)) return;
-    if (this.seen.push(s.call) > 64) this.seen.shift();
+    const known = this.recent.get(s.call);
+    // Rings that had only stopped arriving may go on after a reconnect.
+    const interrupted = known?.peer === from && !known.caller && known.outcome === "unanswered";
+    if (this.recent.has(s.call) && !interrupted) return known?.peer === from && known.id === s.call ? known.receive(s) : undefined;
+    this.remember(s.call);
     if (s.type !== "ring") return; // the call is over, or another device has it
     if (!call) {
       const incoming = new Call(this.line, from, s.video, s.call);
+      this.remember(s.call, incoming);
       incoming.receive(s);
       this.call.value = incoming;
     } else if (call.peer === from && call.phase.value === "calling") {
       call.crossedBy(s.call);
+      this.remember(call.id, call);
     } else {
       this.line.send(from, { call: s.call, type: "end", reason: "busy" });
     }
+  }
+
+  private remember(id: string, call?: Call): void {
+    const [oldest = ""] = this.recent.set(id, call).keys();
+    if (this.recent.size > MAX_RECENT_CALLS) this.recent.delete(oldest);
   }
 
   private current(): Call | undefined {

@@ -1,10 +1,14 @@
 // Connects calls to the browser and the server.
 import { effect, untracked } from "@preact/signals";
 import { newId } from "@rookery/client";
+import { serverTime } from "../../history/clock";
+import type { CallRecord } from "../../history/model";
 import { nameOf } from "../../state/people";
 import { client } from "../../state/session";
+import { t } from "../../text/language";
 import { notify, tellWorker } from "../notifications";
-import { Phone } from "./call";
+import { type Call, Phone } from "./call";
+import { logCall } from "./log";
 import type { CallSignal } from "./signals";
 
 async function media(video: boolean): Promise<MediaStream> {
@@ -18,7 +22,7 @@ function send(user: string, signal: CallSignal): void {
   try {
     client().signal(user, JSON.stringify(signal), { wake: signal.type === "ring" });
   } catch {
-    // Offline. The call's deadlines end it if the connection does not return.
+    // Offline. The call repeats its signals until its deadline.
   }
 }
 
@@ -33,8 +37,22 @@ export const phone = new Phone({
 effect(() => {
   const call = phone.call.value;
   if (call?.phase.value !== "ringing") return;
-  notify({ type: "call", chat: call.peer, title: untracked(() => nameOf(call.peer)), body: call.video ? "Incoming video call" : "Incoming voice call" });
+  notify({ type: "call", chat: call.peer, title: untracked(() => nameOf(call.peer)), body: call.video ? t("Incoming video call") : t("Incoming voice call") });
   return () => tellWorker({ dismiss: call.peer, type: "call" });
+});
+
+function resultOf({ startedAt, outcome, phase }: Call): CallRecord["result"] {
+  if (startedAt !== undefined) return "answered";
+  if (outcome === "declined" || outcome === "elsewhere") return outcome;
+  return outcome === "failed" || outcome === "media" || phase.peek() === "connecting" ? "failed" : "missed";
+}
+
+// A closing page cannot write, so each phase stores the result that would then hold. While calling, the id may still change.
+effect(() => {
+  const call = phone.call.value;
+  if (!call || call.phase.value === "calling") return;
+  const { id, video, caller, outcome, startedAt } = call;
+  logCall(call.peer, { id, video, time: serverTime(), outgoing: caller, result: resultOf(call), durationMs: outcome && startedAt && Date.now() - startedAt });
 });
 
 // A tab that only rings leaves the call to the user's other tabs and devices.

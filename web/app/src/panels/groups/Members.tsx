@@ -1,14 +1,17 @@
-import type { Group, Member, Role } from "@rookery/client";
+import { type Group, type Member, type Role, RookeryError } from "@rookery/client";
 import { useState } from "preact/hooks";
 import { openChat } from "../../state/navigation";
 import { nameOf } from "../../state/people";
-import { client, me } from "../../state/session";
-import { describeError } from "../../text/errors";
+import { client, may, me } from "../../state/session";
+import { problemOf } from "../../text/errors";
+import { t } from "../../text/language";
 import { closeDialog, confirm, Dialog } from "../../ui/Dialog";
 import { MenuButton, type MenuItem } from "../../ui/Menu";
 import { attempt } from "../../ui/toast";
 import { Form, LongList, Person } from "../parts";
-import { PeoplePicker } from "../people";
+import { knownUsers, PeoplePicker } from "../people";
+import { showReport } from "../showReport";
+import { NotAdded, type Refusal } from "./NotAdded";
 
 const rank: Record<Role, number> = { MEMBER: 0, ADMIN: 1, OWNER: 2 };
 
@@ -20,29 +23,31 @@ function actions(group: Group, { user, role }: Member, changed: () => void): Men
     attempt((question ? confirm(...question) : Promise.resolve(true)).then((agreed) => (agreed ? work().then(changed) : undefined)));
   };
   const setRole = (to: Role) => () => groups.setRole(group.group, user, to);
-  if (user === me()) return role === "ADMIN" ? [{ label: "Step down as admin", icon: "user", run: change(setRole("MEMBER")) }] : [];
-  const items: MenuItem[] = [{ label: "Send a message", icon: "chat", run: () => openChat(user) }];
+  if (user === me()) return role === "ADMIN" ? [{ label: t("Step down as admin"), icon: "user", run: change(setRole("MEMBER")) }] : [];
+  const items: MenuItem[] = may("start-chats") || knownUsers().includes(user) ? [{ label: t("Send a message"), icon: "chat", run: () => openChat(user) }] : [];
+  items.push({ label: t("verb|Report"), icon: "alert", run: () => showReport(user, group.group) });
   if (rank[group.role] <= rank[role]) return items;
-  items.push(role === "MEMBER" ? { label: "Make admin", icon: "settings", run: change(setRole("ADMIN")) } : { label: "Dismiss as admin", icon: "user", run: change(setRole("MEMBER")) });
+  items.push(role === "MEMBER" ? { label: t("Make admin"), icon: "settings", run: change(setRole("ADMIN")) } : { label: t("Dismiss as admin"), icon: "user", run: change(setRole("MEMBER")) });
   if (group.role === "OWNER") {
-    items.push({ label: "Make owner", icon: "lock", run: change(setRole("OWNER"), [`Make ${name} the owner?`, "You become an admin, and cannot undo this.", "Make owner"]) });
+    items.push({ label: t("Make owner"), icon: "lock", run: change(setRole("OWNER"), [t("Make {name} the owner?", { name }), t("You become an admin, and cannot undo this."), t("Make owner")]) });
   }
-  const remove = change(() => groups.remove(group.group, user), [`Remove ${name}?`, "A removed user can return with a valid invite link.", "Remove"]);
-  return [...items, { label: "Remove", icon: "trash", danger: true, run: remove }];
+  const remove = change(() => groups.remove(group.group, user), [t("Remove {name}?", { name }), t("A removed user can return with a valid invite link."), t("Remove")]);
+  const ban = change(() => groups.ban(group.group, user), [t("Ban {name}?", { name }), t("A banned user is removed, and cannot return until an admin allows it."), t("verb|Ban")]);
+  return [...items, { label: t("Remove"), icon: "trash", danger: true, run: remove }, { label: t("verb|Ban"), icon: "block", danger: true, run: ban }];
 }
 
 export function Members({ group, members, changed }: { group: Group; members: Member[]; changed: () => void }) {
   const weight = (member: Member) => (member.user === me() ? 3 : rank[member.role]);
   return (
     <LongList
-      label={group.type === "CHANNEL" ? "Subscribers" : "Members"} items={[...members].sort((a, b) => weight(b) - weight(a))}
+      label={group.type === "CHANNEL" ? t("Subscribers") : t("Members")} items={[...members].sort((a, b) => weight(b) - weight(a))}
       row={(member) => (
         <li key={member.user}>
           <div class="row">
             <Person user={member.user} />
-            {member.role !== "MEMBER" && <span class="tag">{member.role === "OWNER" ? "Owner" : "Admin"}</span>}
+            {member.role !== "MEMBER" && <span class="tag">{member.role === "OWNER" ? t("Owner") : t("Admin")}</span>}
           </div>
-          {(member.user !== me() || member.role === "ADMIN") && <MenuButton label={`Options for ${nameOf(member.user)}`} items={() => actions(group, member, changed)} />}
+          {(member.user !== me() || member.role === "ADMIN") && <MenuButton label={t("Options for {name}", { name: nameOf(member.user) })} items={() => actions(group, member, changed)} />}
         </li>
       )}
     />
@@ -51,17 +56,26 @@ export function Members({ group, members, changed }: { group: Group; members: Me
 
 export function AddMembers({ group, members, changed }: { group: string; members: string[]; changed: () => void }) {
   const [chosen, setChosen] = useState<string[]>([]);
+  const [refusals, setRefusals] = useState<Refusal[]>([]);
   const submit = async () => {
-    const failures = new Map<string, string>();
-    for (const user of chosen) await client().groups.add(group, user).catch((error: unknown) => failures.set(user, `${nameOf(user)}: ${describeError(error)}`));
-    changed();
-    setChosen([...failures.keys()]);
-    if (failures.size > 0) throw new Error([...failures.values()].join(" "));
-    closeDialog();
+    const refused: Refusal[] = [];
+    try {
+      for (const user of chosen.filter((user) => !members.includes(user))) {
+        await client().groups.add(group, user).then(() => setChosen((rest) => rest.filter((other) => other !== user)), (error: unknown) => {
+          if (error instanceof RookeryError && error.retryable) throw error; // the rest stay chosen, for another try
+          refused.push({ user, ...problemOf(error) });
+        });
+      }
+    } finally {
+      changed();
+    }
+    if (refused.length > 0) setRefusals(refused);
+    else closeDialog();
   };
+  if (refusals.length > 0) return <NotAdded group={group} refusals={refusals} />;
   return (
-    <Dialog title="Add members">
-      <Form class="tall" action="Add" disabled={chosen.length === 0} submit={submit}>
+    <Dialog title={t("Add members")}>
+      <Form class="tall" action={t("Add")} disabled={chosen.length === 0} submit={submit}>
         <PeoplePicker chosen={chosen} change={setChosen} except={members} />
       </Form>
     </Dialog>

@@ -1,13 +1,14 @@
+import { t } from "../../text/language";
 import { Icon } from "../../ui/Icon";
 import { attempt } from "../../ui/toast";
 import { notifications, turnNotificationsOff, turnNotificationsOn } from "../notifications";
 
 const hints = {
-  unsupported: "They need HTTPS. On an iPhone, add the app to the Home Screen first",
-  off: "Off on this device",
-  starting: "Turning on…",
-  page: "On while the app is open. Push is not available in this browser or on this server",
-  push: "On, also while the app is closed",
+  unsupported: t("They need HTTPS. On an iPhone, add the app to the Home Screen first"),
+  off: t("Off on this device"),
+  starting: t("Turning on…"),
+  page: t("On while the app is open. Push is not available in this browser or on this server"),
+  push: t("On, also while the app is closed"),
 };
 
 export function Notifications() {
@@ -16,7 +17,7 @@ export function Notifications() {
     <label class="row choice">
       <span class="row-icon"><Icon name="bell" /></span>
       <span class="row-text">
-        Notifications
+        {t("Notifications")}
         <span class="hint">{hints[state]}</span>
       </span>
       <input

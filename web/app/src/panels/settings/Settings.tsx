@@ -1,14 +1,27 @@
+import { saveBlob } from "../../chat/files";
 import { showRecovery } from "../../recovery/banners";
+import { vault } from "../../recovery/state";
+import { site } from "../../site";
 import { openPanel } from "../../state/navigation";
-import { refreshProfile } from "../../state/people";
-import { client, me } from "../../state/session";
+import { nameOf, refreshProfile } from "../../state/people";
+import { client, may, me, serverHistory } from "../../state/session";
+import { language, languages, t } from "../../text/language";
+import { rich } from "../../text/rich";
+import { Avatar } from "../../ui/Avatar";
+import { chooseLanguage } from "../../ui/chooseLanguage";
 import { showDialog } from "../../ui/Dialog";
 import { Panel } from "../../ui/Panel";
-import { toast } from "../../ui/toast";
+import { attempt, toast } from "../../ui/toast";
 import { ActionRow, Field, Form, Pending, PictureEditor, useLoad } from "../parts";
+import { MyLinkRow } from "../userLinks";
 import { DeleteAccount, Devices, Password } from "./account";
 import { Notifications } from "./Notifications";
 import { Privacy } from "./Privacy";
+
+async function exportData(): Promise<void> {
+  toast(t("Preparing your data…"));
+  saveBlob(await client().history.export(), `rookery-${me()}.zip`);
+}
 
 export function Settings() {
   const profile = useLoad(() => client().account.profile());
@@ -18,28 +31,33 @@ export function Settings() {
     await refreshProfile(me());
   };
   return (
-    <Panel title="Profile and settings">
+    <Panel title={t("Profile and settings")}>
       <Pending of={profile} />
-      {profile.value && (
+      {!may("edit-profile") && <div class="hero"><Avatar id={me()} size={112} /><h3><bdi>{nameOf(me())}</bdi></h3><p class="muted">{me()}</p></div>}
+      {profile.value && may("edit-profile") && (
         <>
           <div class="hero">
             <PictureEditor id={me()} present={profile.value.picture !== ""} save={(picture) => save({ picture })} />
-            <p class="muted">Others find you as <b>{me()}</b></p>
+            <p class="muted">{rich("Others find you as {user}", { user: <b>{me()}</b> })}</p>
           </div>
-          <Form class="padded" action="Save profile" submit={(field) => save({ name: field("name").trim(), about: field("about").trim() }).then(() => toast("Profile saved"))}>
-            <Field label="Display name" name="name" defaultValue={profile.value.name} maxBytes={128} />
-            <Field label="About" name="about" defaultValue={profile.value.about} maxBytes={512} />
+          <Form class="padded" action={t("Save profile")} submit={(field) => save({ name: field("name").trim(), about: field("about").trim() }).then(() => toast(t("Profile saved")))}>
+            <Field label={t("Display name")} name="name" defaultValue={profile.value.name} maxBytes={128} />
+            <Field label={t("in a profile|About")} name="about" defaultValue={profile.value.about} maxBytes={512} />
           </Form>
         </>
       )}
       <div class="rows divided">
+        <MyLinkRow />
         <Notifications />
-        <ActionRow icon="eye" label="Privacy" hint="Last seen, blocked users" run={() => openPanel(<Privacy />)} />
-        <ActionRow icon="devices" label="Linked devices" run={() => openPanel(<Devices />)} />
-        <ActionRow icon="key" label="Recovery key" hint="Get your chats back on a new device" run={showRecovery} />
-        <ActionRow icon="lock" label="Change password" run={() => showDialog(<Password />)} />
-        <ActionRow icon="trash" label="Delete account" danger run={() => showDialog(<DeleteAccount />)} />
+        <ActionRow icon="globe" label={t("Language")} hint={languages[language]} run={chooseLanguage} />
+        <ActionRow icon="eye" label={t("Privacy")} hint={t("Last seen, blocked users")} run={() => openPanel(<Privacy />)} />
+        <ActionRow icon="devices" label={t("Linked devices")} run={() => openPanel(<Devices />)} />
+        {(may("encrypt") || vault.value?.exists) && <ActionRow icon="key" label={t("Recovery key")} hint={t("Get your chats back on a new device")} run={showRecovery} />}
+        {!site.login && <ActionRow icon="lock" label={t("Change password")} run={() => showDialog(<Password />)} />}
+        <ActionRow icon="download" label={t("Export my data")} hint={t("A zip file of what the server holds about you")} run={() => attempt(exportData())} />
+        <ActionRow icon="trash" label={t("Delete account")} danger run={() => showDialog(<DeleteAccount />)} />
       </div>
+      {serverHistory.value && <p class="hint padded">{t("This server keeps your history. A new login gets the chats that are not encrypted. Encrypted ones need another device of yours, or a recovery key.")}</p>}
     </Panel>
   );
 }

@@ -1,7 +1,10 @@
-import type { Group, LinkedDevice } from "@rookery/client";
-import { useEffect } from "preact/hooks";
+import { RookeryError, type Group, type LinkedDevice } from "@rookery/client";
+import { useEffect, useState } from "preact/hooks";
+import { visit } from "../../login/provider";
+import { site } from "../../site";
 import { client, forgetAccount, me } from "../../state/session";
 import { formatDay, formatTime } from "../../text/format";
+import { t } from "../../text/language";
 import { closeDialog, confirm, Dialog } from "../../ui/Dialog";
 import { Icon } from "../../ui/Icon";
 import { Panel } from "../../ui/Panel";
@@ -11,17 +14,17 @@ import { Check, Field, Form, LongList, Pending, useLoad } from "../parts";
 export function Devices() {
   const devices = useLoad(() => client().account.devices());
   useEffect(() => client().on("devices", devices.reload), []);
-  const title = (device: LinkedDevice) => device.name || `Device ${device.device}`;
+  const title = (device: LinkedDevice) => device.name || t("Device {device}", { device: device.device });
   const unlink = async (device: LinkedDevice) => {
-    if (!(await confirm(`Unlink ${title(device)}?`, "That device is logged out, and gets no more messages.", "Unlink"))) return;
+    if (!(await confirm(t("Unlink {name}?", { name: title(device) }), t("That device is logged out, and gets no more messages."), t("Unlink")))) return;
     await client().account.unlink(device.device);
     devices.reload();
   };
   return (
-    <Panel title="Linked devices">
+    <Panel title={t("Linked devices")}>
       <Pending of={devices} />
       <LongList
-        label="Devices" items={devices.value ?? []}
+        label={t("Devices")} items={devices.value ?? []}
         row={(device) => (
           <li key={device.device} class="row">
             <span class="row-icon"><Icon name="devices" /></span>
@@ -30,14 +33,14 @@ export function Devices() {
               <span class="hint">{formatDay(device.linkedAt)}, {formatTime(device.linkedAt)}</span>
             </span>
             {device.current ? (
-              <span class="tag">This device</span>
+              <span class="tag">{t("This device")}</span>
             ) : (
-              <button type="button" class="button" aria-label={`Unlink ${title(device)}`} onClick={() => attempt(unlink(device))}>Unlink</button>
+              <button type="button" class="button" aria-label={t("Unlink {name}", { name: title(device) })} onClick={() => attempt(unlink(device))}>{t("Unlink")}</button>
             )}
           </li>
         )}
       />
-      <p class="hint note">To link another device, log in on it. You can have up to 10.</p>
+      <p class="hint note">{t("To link another device, log in on it. You can have up to 10.")}</p>
     </Panel>
   );
 }
@@ -49,19 +52,19 @@ function Account() {
 
 export function Password() {
   const submit = async (field: (name: string) => string) => {
-    if (field("new") !== field("again")) throw new Error("The two new passwords differ.");
+    if (field("new") !== field("again")) throw new Error(t("The two new passwords differ."));
     await client().account.changePassword(field("old"), field("new"), { logoutOthers: field("others") !== "" });
     closeDialog();
-    toast("Password changed");
+    toast(t("Password changed"));
   };
   return (
-    <Dialog title="Change password">
-      <Form action="Change password" submit={submit}>
+    <Dialog title={t("Change password")}>
+      <Form action={t("Change password")} submit={submit}>
         <Account />
-        <Field label="Current password" name="old" type="password" autocomplete="current-password" required autofocus />
-        <Field label="New password" name="new" type="password" autocomplete="new-password" required minLength={8} maxBytes={256} />
-        <Field label="New password again" name="again" type="password" autocomplete="new-password" required />
-        <Check label="Log out my other devices" name="others" />
+        <Field label={t("Current password")} name="old" type="password" autocomplete="current-password" required autofocus />
+        <Field label={t("New password")} name="new" type="password" autocomplete="new-password" required minLength={8} maxBytes={256} />
+        <Field label={t("New password again")} name="again" type="password" autocomplete="new-password" required />
+        <Check label={t("Log out my other devices")} name="others" />
       </Form>
     </Dialog>
   );
@@ -72,23 +75,35 @@ async function endingChannels(): Promise<Group[]> {
   return (await client().groups.list()).filter(({ type, role, adminCount }) => type === "CHANNEL" && role === "OWNER" && !adminCount);
 }
 
-export function DeleteAccount() {
+/** With an identity provider, the user logs in there, and comes back to this dialog with a token. */
+export function DeleteAccount({ issuerToken }: { issuerToken?: string }) {
   const ending = useLoad(endingChannels);
+  const [token, setToken] = useState(issuerToken);
+  const provider = token ? undefined : site.login;
+  const submit = async (field: (name: string) => string) => {
+    if (provider) return visit(provider, "delete");
+    await client().account.delete(token ? { issuerToken: token } : field("password")).catch((error: unknown) => {
+      if (!token || !(error instanceof RookeryError && error.reason === "wrong_password")) throw error;
+      setToken(undefined);
+      throw new Error(t("That login was for another account, or has expired. Nothing was deleted."));
+    });
+    await forgetAccount();
+  };
   return (
-    <Dialog title="Delete your account?">
-      <Form action="Delete account" danger submit={(field) => client().account.delete(field("password")).then(() => forgetAccount())}>
-        <p>This logs out all your devices, removes you from your groups and frees your username. Others keep the messages that you sent. It cannot be undone.</p>
-        {!ending.value && <p>Your channels are deleted too, unless they have another admin.</p>}
+    <Dialog title={t("Delete your account?")}>
+      <Form action={provider ? t("Log in again to continue") : t("Delete account")} danger={!provider} submit={submit}>
+        <p>{t("This logs out all your devices, removes you from your groups and frees your username. Others keep the messages that you sent. It cannot be undone.")}</p>
+        {!ending.value && <p>{t("Your channels are deleted too, unless they have another admin.")}</p>}
         {!!ending.value?.length && (
           <>
-            <p>These channels are deleted too, with their posts. To keep one, appoint an admin first.</p>
-            <ul aria-label="Channels that are deleted">
-              {ending.value.map(({ group, name }) => <li key={group}><bdi>{name.trim() || "Channel"}</bdi></li>)}
+            <p>{t("These channels are deleted too, with their posts. To keep one, appoint an admin first.")}</p>
+            <ul aria-label={t("Channels that are deleted")}>
+              {ending.value.map(({ group, name }) => <li key={group}><bdi>{name.trim() || t("Channel")}</bdi></li>)}
             </ul>
           </>
         )}
         <Account />
-        <Field label="Password" name="password" type="password" autocomplete="current-password" required autofocus />
+        {!site.login && <Field label={t("Password")} name="password" type="password" autocomplete="current-password" required autofocus />}
       </Form>
     </Dialog>
   );

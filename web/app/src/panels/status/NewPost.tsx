@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { useObjectUrl } from "../../chat/files";
-import { client, requireConnection } from "../../state/session";
+import { client, may, requireConnection } from "../../state/session";
+import { t } from "../../text/language";
 import { placeWarning } from "../../text/place";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { contacts, refreshLists } from "../lists";
@@ -20,8 +21,9 @@ export function NewPost({ posted }: { posted: () => void }) {
   const inAudience = (user: string) => audience === "all" || chosen.includes(user) === (audience === "only");
   const warned = unannounced.value?.filter(inAudience) ?? [];
 
+  const plain = !may("encrypt");
   const submit = async () => {
-    if (audience === "only" && chosen.length === 0) throw new Error("Choose at least one contact.");
+    if (audience === "only" && chosen.length === 0) throw new Error(t("Choose at least one contact."));
     requireConnection();
     const content = file
       ? await client().media
@@ -30,33 +32,34 @@ export function NewPost({ posted }: { posted: () => void }) {
       : text.trim();
     if ((await client().encryption.unannouncedContacts()).some((user) => inAudience(user) && !warned.includes(user))) {
       unannounced.reload();
-      throw new Error("Nothing was posted. Check the contacts above, and post again.");
+      throw new Error(t("Nothing was posted. Check the contacts above, and post again."));
     }
+    if (plain) await client().encryption.allowPlaintext();
     await client().statuses.post(content, audience === "all" || chosen.length === 0 ? {} : { [audience]: chosen });
     closeDialog();
     posted();
   };
   return (
-    <Dialog title="New post">
-      <Form action="Post" disabled={!file && text.trim() === ""} submit={submit}>
-        {url && (video ? <video class="post-preview" src={url} controls /> : <img class="post-preview" src={url} alt="The chosen photo" />)}
-        {video && <p class="banner" role="alert">{placeWarning(["The video"])}</p>}
+    <Dialog title={t("New post")}>
+      <Form action={t("verb|Post")} disabled={!file && text.trim() === ""} submit={submit}>
+        {url && (video ? <video class="post-preview" src={url} controls /> : <img class="post-preview" src={url} alt={t("The chosen photo")} />)}
+        {video && <p class="banner" role="alert">{placeWarning([t("The video")])}</p>}
         <label class="field">
-          {file ? "Caption" : "Text"}
-          <textarea rows={file ? 1 : 3} maxLength={700} autofocus value={text} onInput={(event) => setText(event.currentTarget.value)} />
+          {file ? t("Caption") : t("Text")}
+          <textarea dir="auto" rows={file ? 1 : 3} maxLength={700} autofocus value={text} onInput={(event) => setText(event.currentTarget.value)} />
         </label>
         {file ? (
-          <button type="button" class="button" onClick={() => setFile(undefined)}>Remove {video ? "video" : "photo"}</button>
+          <button type="button" class="button" onClick={() => setFile(undefined)}>{video ? t("Remove video") : t("Remove photo")}</button>
         ) : (
-          <FileButton label="Add a photo or video" icon="image" accept="image/*,video/*" choose={setFile} />
+          <FileButton label={t("Add a photo or video")} icon="image" accept="image/*,video/*" choose={setFile} />
         )}
         {contacts.value.length === 0 ? (
-          <p class="hint">No one sees your posts until you add contacts.</p>
+          <p class="hint">{t("No one sees your posts until you add contacts.")}</p>
         ) : (
-          <Choices legend="Who can see it" value={audience} choose={setAudience} options={{ all: "My contacts", except: "My contacts except…", only: "Only…" }} />
+          <Choices legend={t("Who can see it")} value={audience} choose={setAudience} options={{ all: t("My contacts"), except: t("My contacts except…"), only: t("Only…") }} />
         )}
         <LongList
-          label="Contacts" items={audience === "all" ? [] : contacts.value}
+          label={t("Contacts")} items={audience === "all" ? [] : contacts.value}
           row={(user) => (
             <li key={user}>
               <label class="row choice">
@@ -67,7 +70,8 @@ export function NewPost({ posted }: { posted: () => void }) {
           )}
         />
         <UnannouncedContacts users={warned} changed={unannounced.reload} />
-        {progress !== undefined && <progress aria-label="Upload" value={progress} />}
+        {progress !== undefined && <progress aria-label={t("Upload")} value={progress} />}
+        {plain && <p class="error-text">{t("This server does not allow encryption, so it can read this post.")}</p>}
       </Form>
     </Dialog>
   );

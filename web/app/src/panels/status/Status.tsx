@@ -1,7 +1,8 @@
 import type { StatusPost } from "@rookery/client";
 import { useState } from "preact/hooks";
 import { accountPrefix, client, me } from "../../state/session";
-import { formatWhen, plural } from "../../text/format";
+import { formatWhen } from "../../text/format";
+import { plural, t } from "../../text/language";
 import { showDialog } from "../../ui/Dialog";
 import { IconButton } from "../../ui/Icon";
 import { Empty, Panel } from "../../ui/Panel";
@@ -40,7 +41,7 @@ export function Status() {
                 type="button" class={fresh ? "row unviewed" : "row"}
                 onClick={() => showDialog(<Viewer posts={list} first={fresh ? firstNew(list) : 0} viewed={mark} deleted={posts.reload} />)}
               >
-                <Person user={user} hint={`${plural(list.length, "post")} · ${formatWhen(latest(list))}`} />
+                <Person user={user} hint={`${plural(list.length, "{count} post", "{count} posts")} · ${formatWhen(latest(list))}`} />
               </button>
             </li>
           )}
@@ -48,15 +49,15 @@ export function Status() {
       </>
     );
   return (
-    <Panel title="Status" actions={<IconButton icon="retry" label="Refresh" onClick={posts.reload} />}>
+    <Panel title={t("Status")} actions={<IconButton icon="retry" label={t("Refresh")} onClick={posts.reload} />}>
       <div class="rows">
-        <ActionRow icon="plus" label="New post" hint="Your contacts can see it for 24 hours" run={() => showDialog(<NewPost posted={posts.reload} />)} />
+        <ActionRow icon="plus" label={t("New post")} hint={t("Your contacts can see it for 24 hours")} run={() => showDialog(<NewPost posted={posts.reload} />)} />
       </div>
       <Pending of={posts} />
-      {section("My status", [...byUser].filter(([user]) => user === me()))}
-      {section("New", others.filter(([, list]) => firstNew(list) >= 0), true)}
-      {section("Viewed", others.filter(([, list]) => firstNew(list) < 0))}
-      {posts.value && others.length === 0 && <Empty icon="status" title="No posts from your contacts">You see a user’s posts when you have added each other as contacts.</Empty>}
+      {section(t("My status"), [...byUser].filter(([user]) => user === me()))}
+      {section(t("New"), others.filter(([, list]) => firstNew(list) >= 0), true)}
+      {section(t("Viewed"), others.filter(([, list]) => firstNew(list) < 0))}
+      {posts.value && others.length === 0 && <Empty icon="status" title={t("No posts from your contacts")}>{t("You see a user’s posts when you have added each other as contacts.")}</Empty>}
       <AudienceNotices />
     </Panel>
   );

@@ -5,6 +5,7 @@ import { Warning } from "../../encryption/marks";
 import { nameOf } from "../../state/people";
 import { client, me } from "../../state/session";
 import { colorOf, formatWhen } from "../../text/format";
+import { t } from "../../text/language";
 import { closeDialog, confirm, Dialog } from "../../ui/Dialog";
 import { IconButton } from "../../ui/Icon";
 import { RichText } from "../../ui/RichText";
@@ -20,7 +21,7 @@ function PostFile({ content: { type, media } }: { content: MediaContent }) {
     <>
       <div class="post">
         <Pending of={file} />
-        {url && (type === "image" ? <img src={url} alt={media.caption || "Photo"} /> : <video src={url} controls autoplay playsinline />)}
+        {url && (type === "image" ? <img src={url} alt={media.caption || t("Photo")} /> : <video src={url} controls autoplay playsinline />)}
       </div>
       {media.caption && <p class="about"><RichText text={media.caption} /></p>}
     </>
@@ -28,7 +29,7 @@ function PostFile({ content: { type, media } }: { content: MediaContent }) {
 }
 
 function Post({ post: { id, content, protection } }: { post: StatusPost }) {
-  const missing = protection === "unreadable" ? "The key of this post has not reached this device." : "This app cannot show this post.";
+  const missing = protection === "unreadable" ? t("The key of this post has not reached this device.") : t("This app cannot show this post.");
   if (content.type === "image" || content.type === "video" || content.type === "audio") return <PostFile content={content} />;
   return (
     <div class={`post post-text color-${colorOf(id)}`} tabIndex={0}>
@@ -42,8 +43,8 @@ function Viewers({ id }: { id: string }) {
   if (!users.value) return <Pending of={users} />;
   return (
     <div>
-      <h3 class="list-title">{users.value.length > 0 ? `Viewed by ${users.value.length}` : "No views yet"}</h3>
-      <LongList label="Viewers" items={users.value} row={(user) => <li key={user} class="row"><Person user={user} /></li>} />
+      <h3 class="list-title">{users.value.length > 0 ? t("Viewed by {count}", { count: users.value.length }) : t("No views yet")}</h3>
+      <LongList label={t("Viewers")} items={users.value} row={(user) => <li key={user} class="row"><Person user={user} /></li>} />
     </div>
   );
 }
@@ -61,21 +62,21 @@ export function Viewer({ posts, first, viewed, deleted }: { posts: StatusPost[];
   if (!post) return null;
 
   const remove = async () => {
-    if (!(await confirm("Delete this post?", "Your contacts will no longer see it.", "Delete"))) return;
+    if (!(await confirm(t("Delete this post?"), t("Your contacts will no longer see it."), t("Delete")))) return;
     await client().statuses.delete(post.id);
     closeDialog();
     deleted();
   };
   const move = (by: number) => () => setIndex((index + by + posts.length) % posts.length);
   return (
-    <Dialog title={own ? "My status" : nameOf(post.user)}>
+    <Dialog title={own ? t("My status") : nameOf(post.user)}>
       <Post key={post.id} post={post} />
       <Warning protection={post.protection} />
       <div class="post-bar">
-        <span class="muted" role="status">{posts.length > 1 && `${index + 1} of ${posts.length} · `}{formatWhen(post.time)}</span>
-        {own && <IconButton icon="trash" label="Delete post" onClick={() => attempt(remove())} />}
-        {posts.length > 1 && <IconButton icon="next" class="mirrored" label="Previous post" onClick={move(-1)} />}
-        {posts.length > 1 && <IconButton icon="next" label="Next post" onClick={move(1)} />}
+        <span class="muted" role="status">{posts.length > 1 && `${t("{number} of {total}", { number: index + 1, total: posts.length })} · `}{formatWhen(post.time)}</span>
+        {own && <IconButton icon="trash" label={t("Delete post")} onClick={() => attempt(remove())} />}
+        {posts.length > 1 && <IconButton icon="next" class="mirrored" label={t("Previous post")} onClick={move(-1)} />}
+        {posts.length > 1 && <IconButton icon="next" label={t("Next post")} onClick={move(1)} />}
       </div>
       {own && <Viewers key={`viewers ${post.id}`} id={post.id} />}
     </Dialog>

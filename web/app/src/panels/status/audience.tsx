@@ -6,6 +6,7 @@ import { messagesFrom, positionBefore } from "../../history/queries";
 import { summaryOf } from "../../state/chats";
 import { nameOf } from "../../state/people";
 import { formatWhen } from "../../text/format";
+import { t } from "../../text/language";
 import { attempt } from "../../ui/toast";
 import { setContact } from "../lists";
 import { LongList, Person, useLoad } from "../parts";
@@ -20,9 +21,9 @@ export function AudienceNotices() {
   if (sorted.length === 0) return null;
   return (
     <>
-      <h3 class="section-title">Who can read your posts</h3>
+      <h3 class="section-title">{t("Who can read your posts")}</h3>
       <LongList
-        label="Who can read your posts" items={sorted}
+        label={t("Who can read your posts")} items={sorted}
         row={(notice) => <li key={notice.id} class={isQuiet(notice.body) ? "hint note" : "hint note error-text"}>{summaryOf(notice)} · {formatWhen(notice.time)}</li>}
       />
     </>
@@ -35,14 +36,14 @@ export function UnannouncedContacts({ users, changed }: { users: string[]; chang
   const decide = (user: string, keep: boolean) => () => attempt(setContact(user, keep).then(changed));
   return (
     <div class="caution" role="alert">
-      <p>These contacts would read this post, but none of your approved devices is known to have added them. Remove any that you did not add, and change your password.</p>
+      <p>{t("These contacts would read this post, but none of your approved devices is known to have added them. Remove any that you did not add, and change your password.")}</p>
       <LongList
-        label="Unconfirmed contacts" items={users}
+        label={t("Unconfirmed contacts")} items={users}
         row={(user) => (
           <li key={user} class="row">
             <Person user={user} />
-            <button type="button" class="link-button" aria-label={`Keep ${nameOf(user)}`} onClick={decide(user, true)}>Keep</button>
-            <button type="button" class="link-button error-text" aria-label={`Remove ${nameOf(user)}`} onClick={decide(user, false)}>Remove</button>
+            <button type="button" class="link-button" aria-label={t("Keep {name}", { name: nameOf(user) })} onClick={decide(user, true)}>{t("Keep")}</button>
+            <button type="button" class="link-button error-text" aria-label={t("Remove {name}", { name: nameOf(user) })} onClick={decide(user, false)}>{t("Remove")}</button>
           </li>
         )}
       />

@@ -1,4 +1,4 @@
-// What clients put in a message's payload. The server never reads it.
+// What clients put in a message's payload.
 //
 // A TEXT payload is plain UTF-8. The other kinds, except ENCRYPTED, carry one
 // Content in protobuf's JSON mapping. Readers ignore unknown fields.
@@ -10,13 +10,14 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Message } from "@bufbuild/protobuf";
+import { file_google_protobuf_struct } from "@bufbuild/protobuf/wkt";
+import type { JsonObject, Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file rookery/content/v1/content.proto.
  */
 export const file_rookery_content_v1_content: GenFile = /*@__PURE__*/
-  fileDesc("CiByb29rZXJ5L2NvbnRlbnQvdjEvY29udGVudC5wcm90bxIScm9va2VyeS5jb250ZW50LnYxIuUCCgdDb250ZW50Eg4KBHRleHQYASABKAlIABIqCgVtZWRpYRgCIAEoCzIZLnJvb2tlcnkuY29udGVudC52MS5NZWRpYUgAEjAKCGxvY2F0aW9uGAMgASgLMhwucm9va2VyeS5jb250ZW50LnYxLkxvY2F0aW9uSAASLgoHY29udGFjdBgEIAEoCzIbLnJvb2tlcnkuY29udGVudC52MS5Db250YWN0SAASMAoIcmVhY3Rpb24YBSABKAsyHC5yb29rZXJ5LmNvbnRlbnQudjEuUmVhY3Rpb25IABIoCgRlZGl0GAYgASgLMhgucm9va2VyeS5jb250ZW50LnYxLkVkaXRIABIsCgZkZWxldGUYByABKAsyGi5yb29rZXJ5LmNvbnRlbnQudjEuRGVsZXRlSAASKgoFdGltZXIYCCABKAsyGS5yb29rZXJ5LmNvbnRlbnQudjEuVGltZXJIAEIGCgRib2R5IroBCgVNZWRpYRIKCgJpZBgBIAEoCRILCgNrZXkYAiABKAwSDgoGc2hhMjU2GAMgASgJEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRIMCgRzaXplGAUgASgEEgwKBG5hbWUYBiABKAkSDQoFd2lkdGgYByABKA0SDgoGaGVpZ2h0GAggASgNEhMKC2R1cmF0aW9uX21zGAkgASgNEhEKCXRodW1ibmFpbBgKIAEoDBIPCgdjYXB0aW9uGAsgASgJImcKCExvY2F0aW9uEhAKCGxhdGl0dWRlGAEgASgBEhEKCWxvbmdpdHVkZRgCIAEoARIXCg9hY2N1cmFjeV9tZXRlcnMYAyABKA0SDAoEbmFtZRgEIAEoCRIPCgdhZGRyZXNzGAUgASgJIkUKB0NvbnRhY3QSDAoEbmFtZRgBIAEoCRIMCgR1c2VyGAIgASgJEg4KBnBob25lcxgDIAMoCRIOCgZlbWFpbHMYBCADKAkiGQoIUmVhY3Rpb24SDQoFZW1vamkYASABKAkiFAoERWRpdBIMCgR0ZXh0GAEgASgJIggKBkRlbGV0ZSIYCgVUaW1lchIPCgdzZWNvbmRzGAEgASgNQkJaQGdpdGh1Yi5jb20vcm9va2VyeS1pbS9yb29rZXJ5L3Byb3RvL3Jvb2tlcnkvY29udGVudC92MTtjb250ZW50cGJiBnByb3RvMw");
+  fileDesc("CiByb29rZXJ5L2NvbnRlbnQvdjEvY29udGVudC5wcm90bxIScm9va2VyeS5jb250ZW50LnYxIqYDCgdDb250ZW50Eg4KBHRleHQYASABKAlIABIqCgVtZWRpYRgCIAEoCzIZLnJvb2tlcnkuY29udGVudC52MS5NZWRpYUgAEjAKCGxvY2F0aW9uGAMgASgLMhwucm9va2VyeS5jb250ZW50LnYxLkxvY2F0aW9uSAASLgoHY29udGFjdBgEIAEoCzIbLnJvb2tlcnkuY29udGVudC52MS5Db250YWN0SAASMAoIcmVhY3Rpb24YBSABKAsyHC5yb29rZXJ5LmNvbnRlbnQudjEuUmVhY3Rpb25IABIoCgRlZGl0GAYgASgLMhgucm9va2VyeS5jb250ZW50LnYxLkVkaXRIABIsCgZkZWxldGUYByABKAsyGi5yb29rZXJ5LmNvbnRlbnQudjEuRGVsZXRlSAASKgoFdGltZXIYCCABKAsyGS5yb29rZXJ5LmNvbnRlbnQudjEuVGltZXJIABIsCgZjdXN0b20YCSABKAsyGi5yb29rZXJ5LmNvbnRlbnQudjEuQ3VzdG9tSAASEQoJZm9yd2FyZGVkGAogASgIQgYKBGJvZHkiugEKBU1lZGlhEgoKAmlkGAEgASgJEgsKA2tleRgCIAEoDBIOCgZzaGEyNTYYAyABKAkSFAoMY29udGVudF90eXBlGAQgASgJEgwKBHNpemUYBSABKAQSDAoEbmFtZRgGIAEoCRINCgV3aWR0aBgHIAEoDRIOCgZoZWlnaHQYCCABKA0SEwoLZHVyYXRpb25fbXMYCSABKA0SEQoJdGh1bWJuYWlsGAogASgMEg8KB2NhcHRpb24YCyABKAkiZwoITG9jYXRpb24SEAoIbGF0aXR1ZGUYASABKAESEQoJbG9uZ2l0dWRlGAIgASgBEhcKD2FjY3VyYWN5X21ldGVycxgDIAEoDRIMCgRuYW1lGAQgASgJEg8KB2FkZHJlc3MYBSABKAkiRQoHQ29udGFjdBIMCgRuYW1lGAEgASgJEgwKBHVzZXIYAiABKAkSDgoGcGhvbmVzGAMgAygJEg4KBmVtYWlscxgEIAMoCSIZCghSZWFjdGlvbhINCgVlbW9qaRgBIAEoCSIUCgRFZGl0EgwKBHRleHQYASABKAkiCAoGRGVsZXRlIhgKBVRpbWVyEg8KB3NlY29uZHMYASABKA0iSwoGQ3VzdG9tEgwKBHR5cGUYASABKAkSJQoEZGF0YRgCIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSDAoEdGV4dBgDIAEoCUJCWkBnaXRodWIuY29tL3Jvb2tlcnktaW0vcm9va2VyeS9wcm90by9yb29rZXJ5L2NvbnRlbnQvdjE7Y29udGVudHBiYgZwcm90bzM", [file_google_protobuf_struct]);
 
 /**
  * Content is the payload of one message.
@@ -61,7 +62,7 @@ export type Content = Message<"rookery.content.v1.Content"> & {
     case: "contact";
   } | {
     /**
-     * The rest are for CONTROL. A reaction, an edit and a deletion name their
+     * The next four are for CONTROL. A reaction, an edit and a deletion name their
      * target in the message's reply_to.
      *
      * @generated from field: rookery.content.v1.Reaction reaction = 5;
@@ -86,7 +87,22 @@ export type Content = Message<"rookery.content.v1.Content"> & {
      */
     value: Timer;
     case: "timer";
+  } | {
+    /**
+     * custom is for CUSTOM.
+     *
+     * @generated from field: rookery.content.v1.Custom custom = 9;
+     */
+    value: Custom;
+    case: "custom";
   } | { case: undefined; value?: undefined };
+
+  /**
+   * forwarded marks a copy of another message. A TEXT payload says so in its first line.
+   *
+   * @generated from field: bool forwarded = 10;
+   */
+  forwarded: boolean;
 };
 
 /**
@@ -335,4 +351,37 @@ export type Timer = Message<"rookery.content.v1.Timer"> & {
  */
 export const TimerSchema: GenMessage<Timer> = /*@__PURE__*/
   messageDesc(file_rookery_content_v1_content, 7);
+
+/**
+ * Custom is an application's own message.
+ *
+ * @generated from message rookery.content.v1.Custom
+ */
+export type Custom = Message<"rookery.content.v1.Custom"> & {
+  /**
+   * type is the application's name for this kind of message.
+   *
+   * @generated from field: string type = 1;
+   */
+  type: string;
+
+  /**
+   * @generated from field: google.protobuf.Struct data = 2;
+   */
+  data?: JsonObject | undefined;
+
+  /**
+   * text is shown by clients that do not know the type.
+   *
+   * @generated from field: string text = 3;
+   */
+  text: string;
+};
+
+/**
+ * Describes the message rookery.content.v1.Custom.
+ * Use `create(CustomSchema)` to create a new message.
+ */
+export const CustomSchema: GenMessage<Custom> = /*@__PURE__*/
+  messageDesc(file_rookery_content_v1_content, 8);
 

@@ -1,0 +1,45 @@
+package dedup
+
+import (
+	"bytes"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// Subject returns the id whose removal erases a message: its own, or the target of an edit.
+// It is nil for other CONTROL messages.
+func Subject(m *storepb.Message) []byte {
+	switch {
+	case m.GetKind() != uint32(clientpb.Kind_CONTROL):
+		return m.GetId()
+	case len(m.GetReplyTo()) > 0 && isEdit(m.GetPayload()):
+		return m.GetReplyTo()
+	}
+	return nil
+}
+
+// Edits reports whether a send is an edit of the message in its ReplyTo.
+func Edits(m *nodepb.Send) bool {
+	return m.GetKind() == uint32(clientpb.Kind_CONTROL) && len(m.GetReplyTo()) > 0 && isEdit(m.GetPayload())
+}
+
+// isEdit takes the payload of a CONTROL message with a target. Of the encrypted ones, only edits name theirs.
+func isEdit(payload []byte) bool { return isEnvelope(payload) || hasObject(payload, "edit") }
+
+// isEnvelope recognizes the envelope of docs/encryption.md.
+func isEnvelope(payload []byte) bool { return bytes.HasPrefix(payload, []byte("\xE2\xEE")) }
+
+// Notice returns the message that tells devices of a removal.
+func Notice(m *nodepb.RemoveMessage, peer string, order, time uint64) *storepb.Message {
+	return &storepb.Message{
+		Id: m.GetNotice(), From: m.GetFound().GetAuthor(), Peer: peer, Order: order, Time: time,
+		Kind: uint32(clientpb.Kind_CONTROL), ReplyTo: m.GetId(), Payload: []byte(`{"delete":{}}`), RemovedBy: m.GetBy(),
+	}
+}
+
+// IsEncrypted reports whether devices would refuse the notice for a message, and warn of a forgery.
+func IsEncrypted(m *storepb.Message) bool {
+	return m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) || m.GetKind() == uint32(clientpb.Kind_CONTROL) && isEnvelope(m.GetPayload())
+}

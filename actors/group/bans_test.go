@@ -1,0 +1,63 @@
+package group
+
+import (
+	"testing"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+func (h *channelHost) ban(by, user string) {
+	h.ask(by, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMember{RemoveMember: &nodepb.RemoveMember{User: user, Ban: true}}})
+}
+
+// A ban follows the roles of removal, outlasts hibernation, and only an admin ends it.
+func TestBans(t *testing.T) {
+	const denied, banned = "permission_denied", "permission_denied banned"
+	h := newChannelHost(t, "bob", "carol", "dave")
+	h.ban("alice", "bob")
+	h.expect("failed_precondition")
+	h.ctx.Level = feature.Recovery
+	h.set("alice", "dave", roleAdmin.Enum())
+	h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: &nodepb.UpdateGroup{WhoMayAdd: storepb.GroupSettings_EVERYONE.Enum()}}})
+	h.ask("carol", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_CreateInvite{CreateInvite: &nodepb.CreateInvite{Hash: []byte{1}, Expires: h.ctx.Now + 1}}})
+	h.out = nil
+	h.ban("carol", "bob")
+	h.ban("carol", "carol")
+	h.ban("dave", "alice")
+	h.ban("dave", "bob")
+	h.expect(denied, "invalid_argument", denied, "tell bob REMOVED", "ok")
+
+	h.load(nil)
+	preview := &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Preview{Preview: &nodepb.PreviewInvite{Hash: []byte{1}}}}
+	h.ask("carol", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_LiftBan{LiftBan: &nodepb.LiftBan{User: "bob"}}})
+	h.ask("bob", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Join{Join: &nodepb.JoinGroup{Hash: []byte{1}, Reserved: true}}})
+	h.ask("bob", preview)
+	h.set("carol", "bob", nil)
+	h.expect(denied, banned, banned, banned)
+
+	h.set("dave", "bob", nil)
+	h.remove("bob", "bob")
+	h.load(nil)
+	h.ask("bob", preview)
+	h.expect("tell bob ADDED", "ok", "tell bob REMOVED", "ok", "ok")
+}
+
+// Bans are bounded, and go with their group.
+func TestBanLimit(t *testing.T) {
+	h := newChannelHost(t, "bob")
+	h.ctx.Level = feature.Recovery
+	for _, user := range numbered(limits.GroupBans) {
+		h.ban("alice", user)
+	}
+	h.out = nil
+	h.ban("alice", "u0000")
+	h.ban("alice", "bob")
+	h.expect("ok", "failed_precondition")
+	h.askAsServer(&nodepb.GroupRequest{Body: &nodepb.GroupRequest_Delete{Delete: &nodepb.DeleteGroup{}}})
+	if _, left, _ := h.Get(byte(banRow), []byte("u0000")); left {
+		t.Error("a ban outlasts the channel")
+	}
+}

@@ -1,0 +1,140 @@
+package group
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// removals removes messages for everyone. The API first has findQuery search the log. One new entry
+// then lists the orders to erase, and the log, each branch and each mailbox delete those when they take
+// it. So a removal is as durable as a message, and all of this state is volatile.
+type removals struct {
+	stale   uint64 // a search that began before this order may have missed a leaver or an edit
+	edits   []recentEdit
+	recent  []uint64 // removed orders, which a concurrent search may still have found
+	waiting []waitingRemoval
+}
+
+// waitingRemoval is a request that is answered when all branches have an order, or at a time.
+type waitingRemoval struct{ request, order, until uint64 }
+
+// mayRemove reports whether a member is an admin or the author. A former owner of its name is another author.
+func mayRemove(me *storepb.GroupMemberRow, author string, order, time uint64) bool {
+	who := me.GetMember()
+	return who.GetRole() >= roleAdmin || author == who.GetUser() && (order >= me.GetJoined() || time>>16 > who.GetAccount())
+}
+
+func (r *removals) remove(t *step, me *storepb.GroupMemberRow, request uint64, m *nodepb.RemoveMessage) *nodepb.Fault {
+	found := m.GetFound()
+	var erases []uint64
+	for _, edit := range found.GetEdits() {
+		if edit.GetOrder() != found.GetOrder() {
+			erases = append(erases, edit.GetOrder())
+		}
+	}
+	former, shards := formerReaders(t.group, found)
+	switch {
+	case !mayRemove(me, found.GetAuthor(), found.GetOrder(), found.GetTime()):
+		return fault.NotRemovable()
+	case len(erases) == 0 && (len(former) == 0 || !m.GetContinues()) && (found.GetRemoved() || slices.Contains(r.recent, found.GetOrder())):
+	case found.GetLast() < r.stale:
+		return fault.New(fault.Unavailable, "", "conversation: the group has just changed; try again")
+	default:
+		r.recent = append(r.recent[max(0, len(r.recent)-limits.RemovalsRecent+1):], found.GetOrder())
+		e, time := t.next(0, 0)
+		notice := dedup.Notice(m, t.id, e.GetSeq(), time)
+		notice.Deletes, notice.Erases = found.GetOrder(), slices.Concat(erases, r.endEdits(t, m), []uint64{found.GetOrder()})
+		if found.GetEncrypted() {
+			notice.Push = uint32(clientpb.Send_NONE) // see OnlyErases
+		}
+		if t.channel != nil {
+			e.Body = &storepb.Entry_Post{Post: notice}
+		} else {
+			e.Body = &storepb.Entry_Message{Message: notice}
+			t.fanout.includeFormer(&t.output, append(shards, found.GetShards()...), e.GetSeq())
+		}
+		t.past().keep(e, 0)
+		t.rewrites.remove(t, found.GetAuthor(), m.GetId())
+		t.raiseAccepted(proto.CloneOf(notice))
+		notice.Former = former // only for the log
+		t.log.append(&t.output, e)
+		t.publish(e)
+	}
+	r.waiting = append(r.waiting, waitingRemoval{request, t.log.last, t.output.ctx.Now + millis(limits.RemovalWait)})
+	return nil
+}
+
+// OnlyErases reports whether a message is the removal of an encrypted one, which mailboxes do not pass on.
+func OnlyErases(m *storepb.Message) bool {
+	return m.GetRemovedBy() != "" && m.GetPush() == uint32(clientpb.Send_NONE)
+}
+
+// answer ends a step. Waiting for the branches keeps the message from a device that connects after the answer.
+func (r *removals) answer(t *step) {
+	for ; len(r.waiting) > 0; r.waiting = r.waiting[1:] {
+		w := r.waiting[0]
+		if w.order > t.fanout.lowest(t.log.last) && w.until > t.output.ctx.Now && len(r.waiting) <= limits.RemovalsRecent {
+			return
+		}
+		a := done()
+		a.Request = w.request
+		t.output.effect(actor.ToConn{Msg: a})
+	}
+}
+
+func (r *removals) deadline() uint64 {
+	if len(r.waiting) == 0 {
+		return 0
+	}
+	return r.waiting[0].until
+}
+
+// includeFormer sends one entry to shards that may have no member left. Their branches keep what
+// former members have not acked.
+func (f *fanout) includeFormer(o *output, shards []uint32, order uint64) {
+	for _, shard := range shards {
+		if c := f.find(shard); c == nil {
+			f.cursors = append(f.cursors, &cursor{shard: shard, acked: order - 1, until: order})
+		} else if c.until != 0 {
+			c.until = order
+		}
+	}
+	if len(shards) > 0 {
+		f.save(o)
+	}
+}
+
+// erase deletes the entries that a removal lists. To readers they are like expired ones.
+func (l *log) erase(o *output, e *storepb.Entry) {
+	if orders := messageOf(e).GetErases(); len(orders) > 0 {
+		o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Progress{Progress: &storepb.Progress{Head: l.head, Deleted: orders}}})
+	}
+}
+
+// Erased reports whether a branch has stored an entry and deleted it. One that is offered is not stored yet.
+func Erased(branch actor.Rows, order uint64) (bool, error) {
+	counters, err := get[storepb.MailboxRow](branch, mailbox.Mailbox, nil)
+	if err != nil || counters.GetLastSeq() < order {
+		return false, err
+	}
+	_, stored, err := branch.Get(byte(mailbox.Entry), mailbox.U64(order))
+	return !stored && err == nil, err
+}
+
+// messageOf returns an entry's message or post, or nil.
+func messageOf(e *storepb.Entry) *storepb.Message {
+	if m := e.GetPost(); m != nil {
+		return m
+	}
+	return e.GetMessage()
+}

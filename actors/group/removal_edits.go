@@ -1,0 +1,46 @@
+package group
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/history"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// A removal's search finds the edits before it. The group adds those that came during the search, and refuses later ones.
+
+type recentEdit struct{ target, order uint64 }
+
+func targetOf(author string, id []byte) uint64 {
+	sum := sha256.Sum256(append([]byte(author), id...))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+func (r *removals) noteEdit(edit *nodepb.Send, order uint64) {
+	if len(r.edits) == limits.RemovalEdits {
+		r.stale, r.edits = max(r.stale, r.edits[0].order), r.edits[1:]
+	}
+	r.edits = append(r.edits, recentEdit{targetOf(edit.GetOrigin().GetUser(), edit.GetReplyTo()), order})
+}
+
+// endEdits has a message's later edits refused, and returns the orders of those that the search has missed.
+func (r *removals) endEdits(t *step, m *nodepb.RemoveMessage) (missed []uint64) {
+	target := targetOf(m.GetFound().GetAuthor(), m.GetId())
+	for _, edit := range r.edits {
+		if edit.target == target && edit.order > m.GetFound().GetLast() {
+			missed = append(missed, edit.order)
+		}
+	}
+	t.row.Removed = append(t.row.Removed[max(0, len(t.row.Removed)-limits.RemovalsStored+1):], target)
+	t.output.put(groupRow, "", t.row)
+	return missed
+}
+
+func targetRemoved(t *step, edit *nodepb.Send) bool {
+	author, id := edit.GetOrigin().GetUser(), edit.GetReplyTo()
+	return slices.Contains(t.row.GetRemoved(), targetOf(author, id)) || len(t.row.GetRemoved()) == limits.RemovalsStored &&
+		slices.ContainsFunc(t.past().find(id), func(r *history.Record) bool { return r.Removed() && r.Message().GetFrom() == author })
+}

@@ -1,0 +1,44 @@
+package group
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// Former members do not read the log. So a removal names those who may have its target, and their
+// branches relay it to them. That way it cannot overtake the target.
+
+// noteChange collects the events from which the API tells who has left since a message.
+func noteChange(found *nodepb.FoundMessage, e *storepb.Entry) {
+	if event := e.GetGroupEvent(); event.GetChange() == storepb.GroupEvent_ADDED || event.GetChange() == storepb.GroupEvent_REMOVED {
+		found.Changes = append(found.Changes, event)
+	}
+}
+
+// formerReaders returns those who need a notice of their own, and their shards.
+func formerReaders(g *group, found *nodepb.FoundMessage) (list []*storepb.FormerMember, shards []uint32) {
+	if found.GetEncrypted() || g.channel != nil {
+		return nil, nil
+	}
+	for _, f := range found.GetFormer() {
+		who := g.newMember(f.GetMember().GetUser(), f.GetMember().GetAccount(), roleMember) // a restore may have changed its shard
+		if g.memberOf(who.GetUser(), who.GetAccount()) == nil && (!f.GetJoinedLater() || g.row.GetSettings().GetPastVisible()) {
+			list, shards = append(list, &storepb.FormerMember{Member: who, JoinedLater: f.GetJoinedLater()}), append(shards, who.GetShard())
+		}
+	}
+	return list, shards
+}
+
+// tellFormer relays a removal to the former members in a branch's shard.
+func tellFormer(o *output, removal *storepb.Entry, shard uint32) {
+	e := proto.CloneOf(removal)
+	e.GetMessage().Former, e.GetMessage().Erases = nil, nil
+	for _, f := range removal.GetMessage().GetFormer() {
+		if who := f.GetMember(); who.GetShard() == shard {
+			o.effect(actor.Relay{Step: &storepb.Step{To: who.GetUser(), Body: &storepb.Step_FormerNotice{FormerNotice: &storepb.FormerNotice{To: f, Entry: e}}}})
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package user
+
+import (
+	"bytes"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/history"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// exporter reads the user's rows for an export, a search or the sweep of files. It changes nothing.
+type exporter struct{ u *State }
+
+func exportFeature() userFeature {
+	return spec[exporter]{of: func(u *State) exporter { return exporter{u} }, handlers: []handler[exporter]{
+		{body: (*nodepb.Ask_ExportRows)(nil), from: ownDeviceOrServer, level: feature.Recovery, run: exporter.rows},
+		{body: (*nodepb.Ask_ListChats)(nil), from: ownDeviceOrServer, level: feature.Recovery, run: exporter.chats},
+		{body: (*nodepb.Ask_HoldsMedia)(nil), from: anyone, run: exporter.holdsMedia},
+	}}
+}
+
+func (f exporter) query(q actor.Query) { f.u.effect(actor.ReadRows{OffLoop: true, Query: q}) }
+
+func (f exporter) rows(ask *nodepb.Ask) {
+	f.query(exportQuery{ask, f.u.ctx.Now, f.u.account.GetStartSeq()})
+}
+
+func (f exporter) chats(ask *nodepb.Ask) {
+	f.query(chatsQuery{ask, f.u.account.GetCreated(), historyOf(f.u).view()})
+}
+
+func (f exporter) holdsMedia(ask *nodepb.Ask) {
+	f.query(history.HoldQuery{Ask: ask, View: historyOf(f.u).view()})
+}
+
+// chatsQuery answers ListChats.
+type chatsQuery struct {
+	ask     *nodepb.Ask
+	account uint64
+	view    history.View
+}
+
+// Run implements actor.Query.
+func (q chatsQuery) Run(rows actor.Rows) (proto.Message, error) {
+	after := q.ask.GetListChats().GetAfter()
+	direct, err := q.view.Conversations(rows, after, limits.SearchChats)
+	list := &nodepb.ChatList{Account: q.account, More: len(direct) == limits.SearchChats}
+	for _, c := range direct {
+		list.Direct = append(list.Direct, &nodepb.ChatList_Direct{Peer: c.Name, Newest: history.DirectTime(c.Newest)})
+	}
+	if after == "" && err == nil {
+		err = rows.Scan(byte(membershipRow), nil, nil, func(id, _ []byte) error {
+			list.Groups = append(list.Groups, string(id))
+			return nil
+		})
+	}
+	return &nodepb.Answer{Request: q.ask.GetRequest(), Body: &nodepb.Answer_Chats{Chats: list}}, err
+}
+
+// exportQuery answers ExportRows.
+type exportQuery struct {
+	ask           *nodepb.Ask
+	now, startSeq uint64
+}
+
+// Run implements actor.Query.
+func (q exportQuery) Run(rows actor.Rows) (proto.Message, error) {
+	m, tables := q.ask.GetExportRows(), exportedTables(q.startSeq)
+	table := tables[min(int(m.GetTable()), len(tables)-1)]
+	page := &nodepb.ExportedRows{Name: table.name}
+	if int(m.GetTable()) < len(tables)-1 {
+		page.Next = &nodepb.ExportRows{Table: m.GetTable() + 1}
+	}
+	count, size := 0, 0
+	err := rows.Scan(byte(table.kind), nil, m.GetFrom(), func(key, value []byte) error {
+		if count == limits.PageEntries || size >= limits.PageBytes {
+			page.Next = &nodepb.ExportRows{Table: m.GetTable(), From: bytes.Clone(key)}
+			return actor.SkipRest
+		}
+		if count, size = count+1, size+len(value); table.kind == mailbox.Entry {
+			e := &storepb.Entry{}
+			err := e.UnmarshalVT(value)
+			page.Entries, size = append(page.Entries, e), size+int(e.GetGroupRef().GetSize())
+			return err
+		}
+		object, err := table.encode(key, value)
+		if object != nil {
+			page.Objects = append(page.Objects, object)
+		}
+		return err
+	})
+	if err == nil {
+		page.Entries, err = q.waiting(rows, page.GetEntries())
+	}
+	return &nodepb.Answer{Request: q.ask.GetRequest(), Body: &nodepb.Answer_Exported{Exported: page}}, err
+}
+
+// waiting leaves out the entries that have expired, and reads those of groups.
+func (q exportQuery) waiting(rows actor.Rows, stored []*storepb.Entry) (entries []*storepb.Entry, err error) {
+	for _, e := range stored {
+		if e.GetExpires() != 0 && e.GetExpires() <= q.now {
+			continue
+		}
+		if ref := e.GetGroupRef(); ref != nil {
+			content, err := group.ReadEntry(rows.Local(group.BranchID(ref.GetGroup())), ref.GetOrder())
+			if err != nil {
+				return nil, err
+			}
+			if content == nil {
+				continue
+			}
+			e = resolve(e, content)
+		}
+		entries = append(entries, e)
+	}
+	return entries, nil
+}

@@ -1,0 +1,165 @@
+package user
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/history"
+	"github.com/rookery-im/rookery/internal/feature"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// noEnd is the Step.KeepUntil of a message without a ttl.
+const noEnd = 1
+
+// chatHistory is the user's history of its direct chats. The recipient keeps a message in the batch
+// that accepts it, and the sender when its copy arrives.
+type chatHistory struct{ u *State }
+
+func historyOf(u *State) chatHistory { return chatHistory{u} }
+
+func historyFeature() userFeature {
+	return spec[chatHistory]{
+		of: historyOf,
+		handlers: []handler[chatHistory]{
+			{body: (*nodepb.Ask_ReadHistory)(nil), from: ownDeviceOrServer, level: feature.Recovery, run: chatHistory.page},
+			{body: (*nodepb.Ask_ReadLatest)(nil), from: ownDeviceOrServer, level: feature.Recovery, run: chatHistory.latest},
+			{body: (*nodepb.Ask_ClearHistory)(nil), from: ownDeviceOrServer, level: feature.Recovery, run: chatHistory.clear},
+			{body: (*nodepb.Ask_AwaitCopies)(nil), from: anyone, level: feature.Recovery, run: chatHistory.awaitCopies},
+		},
+		expire:         func(f chatHistory, _ uint64) { f.change((*history.Writer).Expire) },
+		accountDeleted: func(f chatHistory) { f.change((*history.Writer).ClearAll) },
+	}
+}
+
+// OldestHistory tells the host when the retention makes a tick due.
+func (u *State) OldestHistory() uint64 { return u.history.Oldest() }
+
+func (f chatHistory) load(l *loader) {
+	if l.err == nil && (!f.u.header.extended || slices.Contains(f.u.header.tables, history.HeadRow)) {
+		l.err = f.u.history.Load(l.rows)
+		f.list()
+	}
+}
+
+// list names the history in the header, so that a user without one reads no row for it.
+func (f chatHistory) list() {
+	if h := &f.u.header; f.u.history.Used() && !slices.Contains(h.tables, history.HeadRow) {
+		h.tables, h.changed = append(h.tables, history.HeadRow), true
+	}
+}
+
+func (f chatHistory) view() history.View { return f.u.history.View(f.u.id, &f.u.ctx) }
+
+func (f chatHistory) change(apply func(*history.Writer)) {
+	err := f.u.history.Change(f.u.id, &f.u.ctx, f.u.settings.HistoryBytes, &f.u.out, apply)
+	f.u.rows.err = cmp.Or(f.u.rows.err, err)
+	f.list()
+}
+
+// accept keeps an accepted message, and returns the Step.KeepUntil of its copy. That does not
+// depend on whether the sender is ignored.
+func (f chatHistory) accept(m *nodepb.Send, ask *nodepb.Ask, msg *storepb.Message, ignored bool) (keepUntil uint64) {
+	if !f.u.ctx.History.On() || !history.Keeps(m.GetKind(), m.GetPush(), m.GetPayload(), len(m.GetPayloads()) > 0) {
+		return 0
+	}
+	var expires uint64
+	if m.GetTtl() != 0 {
+		expires = f.u.ctx.Now + m.GetTtl()
+	}
+	if !ignored {
+		msg.Generation = cmp.Or(m.GetOrigin().GetGeneration(), ask.GetGeneration()) // the next owner of the name is not the author
+		f.keep(msg, expires, false)
+		msg.Generation = 0
+	}
+	return cmp.Or(expires, noEnd)
+}
+
+// takeCopy keeps the user's own message if the recipient's node said so, whatever this one knows
+// of the setting.
+func (f chatHistory) takeCopy(step *storepb.Step) {
+	msg, expires := step.GetCopy(), step.GetKeepUntil()
+	if expires == 0 || f.u.sentByFormerOwner(msg) {
+		return
+	}
+	if expires == noEnd {
+		expires = 0
+	}
+	if msg.GetGeneration() != 0 { // only copies from the server API have one
+		msg = proto.CloneOf(msg)
+		msg.Generation = 0
+	}
+	f.keep(msg, expires, true)
+	if group.PlainTimer(msg.GetKind(), msg.GetPayload()) != nil { // the peer's messages may have overtaken it
+		f.change(func(w *history.Writer) { w.Retime(msg.GetPeer(), f.position(msg, true), timersOf(f.u).disappears) })
+	}
+	// The peer's next message must sort after this one, even if this node's clock is behind.
+	f.u.index.nextTimeSeen(msg.GetTime())
+	f.u.header.changed = true
+	f.u.out.Lazy = len(f.u.devices.others(msg.GetDevice())) == 0
+}
+
+// keep adds a message to the history. expires is the end of its ttl, or 0.
+func (f chatHistory) keep(msg *storepb.Message, expires uint64, isCopy bool) {
+	e := &storepb.Entry{Expires: expires, Body: &storepb.Entry_Message{Message: msg}}
+	f.change(func(w *history.Writer) {
+		w.Append(msg.GetPeer(), history.Item{Position: f.position(msg, isCopy), Entry: e, Copy: isCopy, Timer: timersOf(f.u).disappears(msg)})
+	})
+}
+
+func (f chatHistory) position(msg *storepb.Message, isCopy bool) uint64 {
+	if isCopy {
+		return history.DirectPosition(msg.GetTime(), f.u.id, msg.GetPeer())
+	}
+	return history.DirectPosition(msg.GetTime(), msg.GetPeer(), f.u.id)
+}
+
+// reads returns what keeping an input's message will read, or nil. It runs outside a step.
+func (f chatHistory) reads(in actor.Input) func(actor.Rows) error {
+	if f.u.history.Oldest() == 0 {
+		return nil
+	}
+	peer, id, isCopy := sendOf(in).GetOrigin().GetUser(), sendOf(in).GetId(), false
+	if m, ok := in.(actor.Relayed); ok {
+		peer, id, isCopy = m.Step.GetCopy().GetPeer(), m.Step.GetCopy().GetId(), true
+	}
+	if peer == "" {
+		return nil
+	}
+	v := f.u.history.View(f.u.id, &actor.Context{})
+	return func(rows actor.Rows) error { return v.Prefetch(rows, peer, isCopy, id) }
+}
+
+func (f chatHistory) page(ask *nodepb.Ask) {
+	f.u.effect(actor.ReadRows{OffLoop: true, Query: history.PageQuery{Request: ask.GetRequest(), View: f.view(), Read: ask.GetReadHistory()}})
+}
+
+func (f chatHistory) clear(ask *nodepb.Ask) {
+	f.change(func(w *history.Writer) {
+		if m := ask.GetClearHistory(); len(m.GetId()) > 0 {
+			w.Forget(m.GetConversation(), m.GetId())
+		} else {
+			w.Clear(m.GetConversation())
+		}
+	})
+	f.u.done(ask)
+}
+
+// awaitCopies sends an empty copy behind the asker's real ones. Its actor answers the request.
+func (f chatHistory) awaitCopies(ask *nodepb.Ask) {
+	if f.u.ctx.OutboxFull {
+		f.u.fail(ask, outboxFull())
+		return
+	}
+	f.u.relay(&storepb.Step{To: ask.GetAsker(), Request: ask.GetRequest(), Body: &storepb.Step_Copy{Copy: &storepb.Message{Peer: f.u.id}}})
+}
+
+func (f chatHistory) latest(ask *nodepb.Ask) {
+	q := history.LatestQuery{Request: ask.GetRequest(), View: f.view(), Conversations: ask.GetReadLatest().GetConversations()}
+	f.u.effect(actor.ReadRows{OffLoop: true, Query: q})
+}

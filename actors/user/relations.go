@@ -1,0 +1,90 @@
+package user
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// strangersRow has no key or keysCount, and a StrangersRow as its value.
+const strangersRow mailbox.Kind = '5'
+
+const keysCount = "k"
+
+// relations gives a gateway the facts for the operator's rules, and counts the strangers that
+// the user approaches. The gateway decides, because that takes both users and their groups.
+type relations struct {
+	u      *State
+	counts table[storepb.StrangersRow]
+}
+
+func relationsOf(u *State) relations {
+	return relations{u, table[storepb.StrangersRow]{u, strangersRow}}
+}
+
+func relationFeature() userFeature {
+	return spec[relations]{
+		of:     relationsOf,
+		tables: []tableSpec{{kind: strangersRow}},
+		handlers: []handler[relations]{
+			{body: (*nodepb.Ask_GetRelation)(nil), from: anyUser, level: feature.Recovery, run: relations.get},
+			{body: (*nodepb.Ask_CountStranger)(nil), from: anyone, level: feature.Recovery, run: relations.count},
+		},
+	}
+}
+
+func (f relations) get(ask *nodepb.Ask) {
+	r := &nodepb.Relation{}
+	if u, peer := f.u, ask.GetAsker(); u.exists() {
+		c, contact, counted := u.convs.get(peer), contactsOf(u).rows.get(peer), f.counts.get("")
+		r.Account, r.Generation = u.account.GetCreated(), u.account.GetGeneration()
+		r.GotAny, r.GotMessage = u.convs.hasSent(c), u.convs.hasWritten(c)
+		r.Listed, r.ListedByBackend = contact != nil, contact.GetByBackend()
+		r.Counted = counted.GetDay()+1 >= u.ctx.Now/dayMillis && slices.Contains(counted.GetDigests(), f.digest(peer, ask.GetGeneration()))
+		if ask.GetGetRelation().GetGroups() {
+			r.Groups = membershipsOf(u).ids()
+		}
+	}
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Relation{Relation: r}})
+}
+
+func (f relations) digest(peer string, generation uint32) uint64 {
+	return lookupsOf(f.u).digest(fmt.Sprintf("%s/%d", peer, generation))
+}
+
+func (f relations) count(ask *nodepb.Ask) {
+	m, now, key := ask.GetCountStranger(), f.u.ctx.Now, ""
+	if m.GetKeys() {
+		key = keysCount
+	}
+	row := f.counts.getOrEmpty(key)
+	if today := now / dayMillis; today != row.GetDay() && today+1 != row.GetDay() { // a new leader's clock may be just behind midnight
+		row.Day, row.Digests = today, nil
+	}
+	limit, who, until := m.GetLimit(), "you", (row.GetDay()+1)*dayMillis
+	if grown := f.u.account.GetCreated() + millis(limits.NewAccount); now < grown && m.GetNewLimit() < limit {
+		limit, who, until = m.GetNewLimit(), "a new account", min(until, grown)
+	}
+	switch digest := f.digest(m.GetPeer(), m.GetGeneration()); {
+	case !f.u.exists():
+		f.u.fail(ask, unlinkedFault())
+		return
+	case slices.Contains(row.GetDigests(), digest):
+	case len(row.GetDigests()) >= int(limit):
+		refusal := fault.New(fault.RateLimited, fault.ReasonStrangers, "%s may write to at most %d strangers a day", who, limit)
+		// After a retryable refusal, clients would hold the conversation's later sends, and with them group keys.
+		refusal.Retryable, refusal.RetryAfterMs = false, uint32(until-now)
+		f.u.fail(ask, refusal)
+		return
+	case !m.GetCheckOnly():
+		row.Digests = append(row.Digests, digest)
+		f.counts.set(key, row)
+	}
+	f.u.done(ask)
+}

@@ -1,0 +1,90 @@
+package user
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// timersRow has the peer's id as its key, and a TimersRow as its value.
+const timersRow mailbox.Kind = '3'
+
+// timers remembers the disappearing timers of plaintext direct chats, for devices that come later.
+// Both users keep them: the recipient from the message, and the sender from its copy.
+type timers struct {
+	u    *State
+	rows table[storepb.TimersRow]
+}
+
+func timersOf(u *State) timers { return timers{u, table[storepb.TimersRow]{u, timersRow}} }
+
+func timerFeature() userFeature {
+	return spec[timers]{
+		of:       timersOf,
+		tables:   []tableSpec{{kind: timersRow, inUse: (*storepb.AccountRow).GetHasTimers}},
+		handlers: []handler[timers]{{body: (*nodepb.Ask_GetTimers)(nil), level: feature.Recovery, run: timers.get}},
+	}
+}
+
+func (f timers) get(ask *nodepb.Ask) {
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Timers{Timers: f.rows.getOrEmpty(ask.GetGetTimers().GetPeer())}})
+}
+
+// note takes a message in either direction, and reports whether its sender's actor needs it too.
+// An ignored message counts only for its sender.
+func (f timers) note(m *storepb.Message, ignored bool) bool {
+	row := f.changedBy(m)
+	if row != nil && !ignored {
+		f.rows.set(m.GetPeer(), row)
+		if !f.u.account.GetHasTimers() {
+			f.u.account.HasTimers = true
+			f.u.putAccount()
+		}
+	}
+	return row != nil
+}
+
+// changedBy returns the new row, or nil. A copy may arrive after later messages of the peer.
+func (f timers) changedBy(m *storepb.Message) *storepb.TimersRow {
+	if f.u.ctx.Level < feature.Recovery {
+		return nil
+	}
+	if m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) {
+		row := f.rows.get(m.GetPeer())
+		if row == nil || row.GetEncryptedAt() != 0 {
+			return nil
+		}
+		row.EncryptedAt = m.GetTime()
+		return row
+	}
+	timer := group.PlainTimer(m.GetKind(), m.GetPayload())
+	if timer == nil {
+		return nil
+	}
+	row := f.rows.getOrEmpty(m.GetPeer())
+	all := slices.Insert(row.GetTimers(), timersBefore(row, m.GetTime()), &storepb.GroupTimer{Seconds: timer.GetSeconds(), Time: m.GetTime()})
+	row.Timers = all[max(0, len(all)-group.KeptTimers):]
+	if row.GetEncryptedAt() < m.GetTime() {
+		row.EncryptedAt = 0
+	}
+	return row
+}
+
+func timersBefore(row *storepb.TimersRow, time uint64) int {
+	return sort.Search(len(row.GetTimers()), func(i int) bool { return row.GetTimers()[i].GetTime() >= time })
+}
+
+// disappears returns when the chat's timer ends a message, or 0 if no timer is known.
+func (f timers) disappears(m *storepb.Message) uint64 {
+	row := f.rows.get(m.GetPeer())
+	if row.GetEncryptedAt() != 0 && row.GetEncryptedAt() < m.GetTime() {
+		return 0
+	}
+	return group.Disappears(row.GetTimers(), m)
+}

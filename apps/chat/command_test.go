@@ -1,0 +1,27 @@
+package chat
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+// A script sees the outcome of its last command, and a refusal fails the run.
+func TestLastCommandOfAScript(t *testing.T) {
+	url, _ := startNode(t)
+	t.Setenv("ROOKERY_PASSWORD", "correct horse")
+	args := []string{"--server", url, "--user", "alice", "--register", "--state", t.TempDir(), "--no-encryption"}
+	for _, c := range []struct{ line, want string }{
+		{"/name Alice", "* others see you as Alice"},
+		{"/name " + strings.Repeat("x", 500), "! name: "},
+		{"/block bob", "* blocked bob"},
+		{"/unblock bob", "* unblocked bob"},
+		{"/who nobody", "! nobody has that name"},
+	} {
+		var out bytes.Buffer
+		err := Run(t.Context(), args, strings.NewReader(c.line), &out, &out)
+		if !strings.Contains(out.String(), c.want) || (err != nil) != (c.want[0] == '!') {
+			t.Errorf("%.20s: got the error %v, and want %q in\n%s", c.line, err, c.want, &out)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package e2ee
+
+import (
+	"slices"
+	"time"
+)
+
+// Drafts and the server's history bypass Encrypt and Receive. These methods say how far to trust them.
+
+// draftsKept is how many messages with drafts a group remembers.
+const draftsKept = 64
+
+// draftRecheck is how long drafts rely on the answer that their group is plain.
+const draftRecheck = 2 * time.Second
+
+// IsEncrypted reports whether this device knows a conversation to be encrypted. An SDK shows no draft in one.
+func (m *Machine) IsEncrypted(c Conversation) bool { return m.inbox.isEncrypted(c) }
+
+// LookupDraft is Lookup for a draft of the message id. A draft names no epoch, so the first one of each
+// message asks whether the group is still plain, and later ones do after draftRecheck.
+func (m *Machine) LookupDraft(c Conversation, id string) Sealed {
+	if m.IsEncrypted(c) {
+		return Sealed{Encrypted: true}
+	}
+	if c.Group != "" {
+		if state := m.groups.state(c.Group); !slices.Contains(state.drafts, id) {
+			state.drafts = append(state.drafts[max(0, len(state.drafts)-draftsKept+1):], id)
+			m.groups.invalidate(c.Group)
+		} else if !state.busy && !m.env.within(state.answeredAt, draftRecheck) {
+			m.groups.invalidate(c.Group)
+		}
+	}
+	return m.Lookup(c)
+}
+
+// Knows reports whether the device has asked the server what IsEncrypted depends on. If not, it asks,
+// and the SDK tries again after the next Answer.
+func (m *Machine) Knows(c Conversation) bool {
+	switch {
+	case m.IsEncrypted(c):
+		return true
+	case !m.account.setUp():
+		return false
+	case c.Group != "":
+		return m.groups.listed(c.Group)
+	}
+	return m.directory.fresh(c.User, forever)
+}
+
+// Judge returns the protection of a message from the server's history, or "" if it must be dropped.
+// It decrypts nothing, because a message's key is gone once it is used.
+func (m *Machine) Judge(in Incoming) Protection {
+	switch sealed := m.inbox.isSealed(in); {
+	case sealed && in.Kind != KindControl:
+		return Unreadable
+	case sealed:
+		return ""
+	case !m.IsEncrypted(in.Conversation):
+		return Plain
+	case in.Kind == KindControl && (hasBody(in.Payload, "delete") || hasBody(in.Payload, "timer")):
+		return ""
+	}
+	return Downgraded
+}

@@ -1,0 +1,50 @@
+//go:build e2e && linux && amd64
+
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Reports, the audit log, rewrites and the count of strangers expire, so the node runs at the time
+// at which the fixture was written. It has no hook, so a rewritten payload can come only from a row.
+func TestReleasedReportsAndRewritesOpen(t *testing.T) {
+	t.Parallel()
+	s, _ := startWhenWritten(t, "formats/testdata/format4-level8-moderation-574836d.tar.gz", "--strangers-per-day=1", "--strangers-per-day-new=1")
+	expect := func(got any, want ...string) {
+		t.Helper()
+		for _, w := range want {
+			if !strings.Contains(fmt.Sprint(got), w) {
+				t.Errorf("%s is missing from %v", w, got)
+			}
+		}
+	}
+	expect(s.ctlOutput("report", "list", "--json"), "badger-open", "log-open", "Kioq")
+	expect(s.ctlOutput("report", "list", "resolved"), "badger-resolved", "log-resolved")
+	expect(s.ctlOutput("audit", "api-key"), "badger-outsider", "log-outsider")
+	expect(s.ctlOutput("audit", "operator"), "judy")
+
+	login := func(user string) string {
+		body := fmt.Sprintf(`{"user":%q,"password":"correct horse","device":1}`, user)
+		return fmt.Sprint(s.expectStatus(201, "POST /v1/tokens", "", body)["token"])
+	}
+	send := func(token, id, kind, to string) map[string]any {
+		_, out := s.rest("POST /v1/messages", token, fmt.Sprintf(`{"id":%q,"to":{%q:%q},"payload":"YmFk"}`, id, kind, to))
+		return out
+	}
+	const rewritten = "01935b3e-6f2c-7a4e-9d1b-000000000001"
+	for _, in := range []string{"badger", "log"} {
+		owner, member := login(in+"-owner"), login(in+"-member")
+		group := regexp.MustCompile(`g_[^ \]]+`).FindString(fmt.Sprint(s.expectStatus(200, "GET /v1/groups", owner, "")))
+		expect(send(owner, rewritten, "user", in+"-member"), "duplicate:true", "payload:Kioq")
+		expect(send(owner, rewritten, "group", group), "duplicate:true", "payload:Kioq")
+
+		// Only the owner has used up its one stranger. A contact from the backend is no stranger.
+		expect(send(owner, newID(), "user", "carol"), "reason:strangers")
+		expect(send(member, newID(), "user", "carol"), "order:1")
+		expect(send(member, newID(), "user", in+"-outsider"), "order:1")
+	}
+}

@@ -1,0 +1,102 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// removal: messages of a chat, a group and a channel leave the histories, the mailboxes, the queue
+// of a webhook that is down, and then the disk.
+func (w *walk) removal(t *testing.T) {
+	down := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
+	defer down.Close()
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("whsec_"+strings.Repeat("abcd", 11)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	defer func(was *server) { w.server = was }(w.server)
+	w.server = startServer(t, "--shards", "2", "--history", "forever", "--checkpoint-every", "50ms", "--rate-requests", "100000/100000",
+		"--webhook-url", down.URL, "--webhook-secret-file", secret)
+	key := w.server.apiKey()
+	link := func(user string) string {
+		w.try(t, w.client(), "PUT /v1/server/users/"+user, key, "")
+		return fmt.Sprint(w.ask(t, 201, "POST /v1/server/users/"+user+"/devices", key, "")["token"])
+	}
+	alice, tablet, bob, eve := link("alice"), link("alice"), link("bob"), link("eve")
+	group := w.createGroup(t, alice, `{"members":["bob"],"pastVisible":true}`)
+	channel := w.createGroup(t, alice, `{"members":["bob"],"type":"CHANNEL"}`)
+	path := func(conversation string) string { return "/conversations/" + conversation + "/messages" }
+	count := func(call, token, text string, want int) {
+		t.Helper()
+		if out := fmt.Sprint(w.ask(t, 200, call, token, "")); strings.Count(out, text) != want {
+			t.Errorf("%s: want %d of %s in %s", call, want, text, out)
+		}
+	}
+	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
+	text, edit := encode(markerAcked+markerAcked), encode(`{"edit":{"text":"`+markerAcked+markerAcked+`"}}`)
+	for _, c := range []struct{ kind, to, back string }{{"user", "bob", "alice"}, {"group", group, group}, {"group", channel, channel}} {
+		first, second := newID(), newID()
+		send := func(id, payload, more string) {
+			w.ask(t, 200, "POST /v1/messages", alice, fmt.Sprintf(`{"id":%q,"to":{%q:%q},"payload":%q%s}`, id, c.kind, c.to, payload, more))
+		}
+		send(newID(), encode("stays"), "")
+		send(first, text, "")
+		send(second, text, "")
+		send(newID(), edit, `,"kind":"CONTROL","replyTo":"`+first+`"`)
+		count("GET /v1"+path(c.back), bob, text, 2)
+		w.ask(t, 400, "DELETE /v1"+path(c.to)+"?id=", alice, "")
+		w.ask(t, 204, "DELETE /v1"+path(c.to)+"?id="+first, alice, "")
+		count("GET /v1"+path(c.to), alice, text, 1)
+		count("GET /v1"+path(c.to), alice, edit, 0)
+		count("GET /v1"+path(c.back), bob, text, 2)
+		w.ask(t, 204, "DELETE /v1"+path(c.to), alice, "")
+		w.ask(t, 400, "DELETE /v1"+path(c.to)+"/1", alice, "")
+		w.ask(t, 404, "DELETE /v1"+path(c.to)+"/"+newID(), alice, "")
+		w.ask(t, 403, "DELETE /v1"+path(c.back)+"/"+first, bob, "")
+		for range 2 {
+			w.ask(t, 204, "DELETE /v1"+path(c.to)+"/"+first, alice, "")
+			w.ask(t, 204, "DELETE /v1/server/users/bob"+path(c.back)+"/"+second, key, "")
+		}
+		count("GET /v1"+path(c.back), bob, "removedBy:alice", 1)
+		count("GET /v1/server/users/bob"+path(c.back), key, "removedBy:*", 1)
+	}
+	count("GET /v1/messages", bob, "removedBy", 4)
+	count("GET /v1/messages", tablet, "removedBy", 4)
+	count("GET /v1/conversations", bob, encode("stays"), 2)
+	w.ask(t, 403, "GET /v1"+path(group), eve, "")
+	w.ask(t, 403, "DELETE /v1"+path(group), eve, "")
+	w.ask(t, 404, "DELETE /v1"+path("g_x"), eve, "")
+	w.ask(t, 403, "GET /v1/server/users/eve"+path(group), key, "")
+
+	// Of two former members, only the one that has had the message hears of its removal.
+	left, id, late := w.createGroup(t, alice, `{"members":["eve"]}`), newID(), link("late")
+	w.ask(t, 200, "POST /v1/messages", alice, fmt.Sprintf(`{"id":%q,"to":{"group":%q},"payload":%q}`, id, left, text))
+	w.ask(t, 204, "PUT /v1/groups/"+left+"/members/late", alice, "{}")
+	for _, user := range []string{"late", "eve"} {
+		w.ask(t, 204, "DELETE /v1/groups/"+left+"/members/"+user, alice, "")
+	}
+	w.ask(t, 204, "DELETE /v1"+path(left)+"/"+id, alice, "")
+	eventually(t, "the former member has the notice", func() error {
+		if out := fmt.Sprint(w.ask(t, 200, "GET /v1/messages", eve, "")); !strings.Contains(out, "removedBy") {
+			return fmt.Errorf("it has %s", out)
+		}
+		return nil
+	})
+	count("GET /v1/messages", late, "removedBy", 0)
+
+	if found, _ := markersIn(w.server.dataDir()); len(found) == 0 {
+		t.Fatal("the search does not find the text before it is erased")
+	}
+	w.server.kill()
+	w.server.extra = []string{"--erase-within", "2s"}
+	w.server.restart()
+	(&planting{t: t}).awaitErased(w.server)
+}

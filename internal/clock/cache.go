@@ -1,0 +1,32 @@
+package clock
+
+import "time"
+
+// Cache gives one goroutine the times of a Clock, which it reads once in a millisecond. Between
+// those readings, a call costs only a look at the monotonic clock.
+type Cache struct {
+	clock   *Clock
+	elapsed func() time.Duration
+
+	validUntil     time.Duration // by elapsed
+	latest, expiry uint64
+}
+
+// NewCache returns a Cache of c.
+func NewCache(c *Clock) *Cache {
+	start := time.Now()
+	return &Cache{clock: c, elapsed: func() time.Duration { return time.Since(start) }}
+}
+
+// LatestMillis returns what Clock.LatestMillis does.
+func (c *Cache) LatestMillis() uint64 {
+	if at := c.elapsed(); at >= c.validUntil {
+		latest := c.clock.Latest()
+		c.latest, c.expiry = uint64(latest.UnixMilli()), c.clock.ExpiryMillis() //nolint:gosec // after 1970
+		c.validUntil = at + time.Millisecond - time.Duration(latest.Nanosecond())%time.Millisecond
+	}
+	return c.latest
+}
+
+// ExpiryMillis returns what Clock.ExpiryMillis did at the last call of LatestMillis.
+func (c *Cache) ExpiryMillis() uint64 { return c.expiry }

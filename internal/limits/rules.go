@@ -1,0 +1,13 @@
+package limits
+
+import "time"
+
+// Limits of the operator's rules for users.
+const (
+	StrangersMax = 10_000         // the highest daily limit on strangers
+	NewAccount   = 24 * time.Hour // how long an account has the lower limit
+
+	RuleChecks     = 4096            // frames that wait for the rules on one loop
+	RuleChecksEach = 512             // of one session
+	RuleTimeout    = 2 * time.Second // for one check
+)

@@ -1,0 +1,119 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/agent"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// HistoryForever is the Config.History that keeps messages until they are removed.
+const HistoryForever time.Duration = math.MaxInt64
+
+const historySetting, quotaSetting = "history", "history-quota"
+
+// historySkew is how far the clock of a node that deletes history may be ahead of the others.
+const historySkew = time.Minute
+
+var (
+	errNothingNew  = errors.New("the cluster has this already")
+	errUnconfirmed = errors.New("confirm with --yes, or with ?yes=true in the admin API")
+)
+
+// historyOf returns the value in force on a node that has its own.
+func historyOf(s *controlpb.Settings, own time.Duration) time.Duration {
+	if s.GetValues()[historySetting] != "" {
+		own = 0
+	}
+	return max(time.Duration(s.GetHistory()), own)
+}
+
+// quotaOf is historyOf for history-quota, of which 0 is no limit.
+func quotaOf(s *controlpb.Settings, own int64) int64 {
+	if s.GetValues()[quotaSetting] != "" {
+		return s.GetHistoryQuota()
+	}
+	return max(s.GetHistoryQuota(), cmp.Or(own, math.MaxInt64))
+}
+
+// offerQuota raises the quota to a node's own while history is on, and reports whether it has.
+func offerQuota(s *controlpb.Settings, own int64) bool {
+	was := s.GetHistoryQuota()
+	if s.GetHistory() > 0 {
+		s.HistoryQuota = quotaOf(s, own)
+	}
+	return s.GetHistoryQuota() != was
+}
+
+func putHistory(s *controlpb.Settings, keep time.Duration, now uint64) {
+	if keep == 0 {
+		s.HistoryStarting = 0
+	} else if s.GetHistory() == 0 {
+		s.HistoryStarting, s.HistoryTime = s.GetVersion(), now
+	}
+	if s.History = int64(keep); keep > 0 {
+		s.HistoryFloor = min(s.GetHistoryFloor(), now) // a floor from a clock that was ahead would delete new messages
+	}
+}
+
+// offerHistory lengthens history to a node's own value. If an operator has turned history off, it
+// extends the deletion to the messages that the node kept until it learnt of that.
+func offerHistory(s *controlpb.Settings, own time.Duration, stopped bool, now uint64) error {
+	switch keep := historyOf(s, own); {
+	case int64(keep) > s.GetHistory():
+		putHistory(s, keep, now)
+	case stopped && keep == 0 && s.GetHistoryFloor() > 0 && s.GetHistoryFloor() < now:
+		s.HistoryFloor = now
+	default:
+		return errNothingNew
+	}
+	return nil
+}
+
+// judge reports whether a majority of the witnesses agrees with a node's settings and clock, and
+// if not, whether the clock is a reason.
+func judge(witnesses []agent.Witness, version, now uint64) (agreed, ahead bool) {
+	votes := 0
+	for _, w := range witnesses {
+		switch {
+		case w.Clock == 0:
+		case now > w.Clock+millis(historySkew):
+			ahead = true
+		case w.SettingsVersion <= version:
+			votes++
+		}
+	}
+	agreed = 2*votes > len(witnesses)
+	return agreed, ahead && !agreed
+}
+
+// unconfirmed says what a shorter history would delete.
+func unconfirmed(was, keep time.Duration, now time.Time) error {
+	what := "all history of every user and group"
+	if keep > 0 {
+		what += " from before " + now.Add(-keep).UTC().Format(time.RFC3339)
+	}
+	if keep == was {
+		return fmt.Errorf("catching up with the clock permanently deletes %s; %w", what, errUnconfirmed)
+	}
+	return fmt.Errorf("changing history from %s to %s permanently deletes %s; %w", historyText(was), historyText(keep), what, errUnconfirmed)
+}
+
+func historyText(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d == 0:
+		return "off"
+	case d == HistoryForever:
+		return "forever"
+	case d%day == 0:
+		return fmt.Sprintf("%dd", d/day)
+	}
+	return d.String()
+}
+
+func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) } //nolint:gosec // not negative

@@ -1,0 +1,21 @@
+package settings
+
+import (
+	"strings"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/rules"
+)
+
+func userRules() []Setting {
+	return []Setting{{
+		Name: "users-cannot", Doc: "What only the server API may do (see docs/moderation.md)",
+		kind: list(func(c *Config) *[]string { return &c.Node.Rules.Cannot }, word("a list of "+strings.Join(rules.Names(), ", "), rules.Names()...)),
+	}, {
+		Name: "strangers-per-day", Doc: "Strangers that an account may write to, call or add to groups on one day. 0 is no limit",
+		kind: scalar(func(c *Config) *int { return &c.Node.Rules.Strangers }, within(number[int](), 0, limits.StrangersMax)),
+	}, {
+		Name: "strangers-per-day-new", Doc: "The same limit in an account's first 24 hours. 0 is a quarter of strangers-per-day",
+		kind: scalar(func(c *Config) *int { return &c.Node.Rules.NewStrangers }, within(number[int](), 0, limits.StrangersMax)),
+	}}
+}

@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// Media removes files. Package cluster/media implements and documents it.
+type Media interface {
+	TakeDown(ctx context.Context, id string) *nodepb.Fault
+	BanAndDeleteUploads(ctx context.Context, user string) *nodepb.Fault
+}
+
+// takeDown: DELETE /v1/media/{id}.
+func (a Accounts) takeDown(r *http.Request) (any, error) {
+	return nil, a.removeFiles(r, r.PathValue("id"), ident.CheckMediaID, a.Media.TakeDown)
+}
+
+// deleteUploads applies the parameter media of a user's deletion.
+func (a Accounts) deleteUploads(r *http.Request) error {
+	switch strings.Join(r.URL.Query()["media"], ",") {
+	case "", "false":
+		return nil
+	case "true":
+		return a.removeFiles(r, strings.TrimPrefix(r.PathValue("id"), "user:"), ident.CheckUser, a.Media.BanAndDeleteUploads)
+	}
+	return badRequest("media: must be true or false, and given once")
+}
+
+func (a Accounts) removeFiles(r *http.Request, id string, check func(string) error, remove func(context.Context, string) *nodepb.Fault) error {
+	if err := check(id); err != nil {
+		return badRequest("id: %w", err)
+	}
+	if f := a.Level().Require(feature.Recovery, "deleting files"); f != nil {
+		return faultError(f)
+	}
+	if f := remove(r.Context(), id); f != nil {
+		return faultError(f)
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package export
+
+import (
+	"archive/zip"
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+)
+
+const (
+	// directorySearch is more than readers search at the end of a file for a zip directory.
+	directorySearch = 128 << 10
+	// nameBytes keeps a whole path well below the 260 characters of Windows.
+	nameBytes = 64
+)
+
+// archive writes a zip file until the first fault, which it keeps.
+type archive struct {
+	response *response
+	buffer   *bufio.Writer // until its first flush, a fault can still be sent as a problem document
+	zip      *zip.Writer
+	entry    io.Writer
+	fault    *nodepb.Fault
+}
+
+func newArchive(c *rest.Call) *archive {
+	a := &archive{response: &response{call: c, control: http.NewResponseController(c.W)}}
+	a.buffer = bufio.NewWriterSize(a.response, 32<<10)
+	a.zip = zip.NewWriter(a.buffer)
+	return a
+}
+
+// ok keeps a fault, and reports whether there has been none.
+func (a *archive) ok(f *nodepb.Fault) bool {
+	a.fault = cmp.Or(a.fault, f)
+	return a.fault == nil
+}
+
+func (a *archive) check(err error) {
+	if err != nil && a.fault == nil {
+		a.response.call.Log.Warn("cannot write an export", "err", err)
+		a.fault = fault.New(fault.Unavailable, "", "a part of the export cannot be read; try again")
+	}
+}
+
+// create begins an entry. All are deflated, because streaming readers cannot find the end of a stored one.
+func (a *archive) create(name string) {
+	if a.fault == nil {
+		var err error
+		a.entry, err = a.zip.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: a.response.call.Now().UTC()})
+		a.check(err)
+	}
+}
+
+// add writes a line of JSON.
+func (a *archive) add(value any) {
+	if a.fault == nil {
+		e := json.NewEncoder(a.entry)
+		e.SetEscapeHTML(false)
+		a.check(e.Encode(value))
+	}
+}
+
+// finish writes the directory, or else breaks the response. It returns a fault that can still be sent.
+func (a *archive) finish() *nodepb.Fault {
+	if a.fault == nil {
+		a.check(errors.Join(a.zip.Close(), a.buffer.Flush()))
+	}
+	r := a.response
+	if a.fault == nil || !r.begun {
+		return a.fault
+	}
+	r.call.Log.Warn("an export was cut short", "reason", a.fault.GetMessage())
+	// Without the zeros, a reader could take the directory of an uploaded zip file for ours.
+	// The deadline keeps net/http from ending the body properly.
+	_, _ = r.Write(make([]byte, directorySearch))
+	_ = r.control.SetWriteDeadline(time.Unix(1, 0))
+	return nil
+}
+
+// response sends the headers with the first bytes, and gives up on a client that stalls.
+type response struct {
+	call    *rest.Call
+	control *http.ResponseController
+	begun   bool
+}
+
+func (r *response) begin() {
+	r.begun = true
+	r.call.W.Header().Set("Content-Type", "application/zip")
+	r.call.W.Header().Set("Content-Disposition", `attachment; filename="export-`+safeName(r.call.Caller.User)+`.zip"`)
+}
+
+func (r *response) Write(p []byte) (int, error) {
+	if !r.begun {
+		r.begin()
+	}
+	_ = r.control.SetWriteDeadline(time.Now().Add(limits.MediaStall)) // if the connection is closed, the write fails
+	return r.call.W.Write(p)
+}
+
+// safeName returns the end of a name in characters that every file system takes. The caller puts
+// something unique before it, because names may differ only in case, or be devices such as CON.
+func safeName(name string) string {
+	name = strings.Map(func(r rune) rune {
+		if r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '.' && r != '-' {
+			return '_'
+		}
+		return r
+	}, strings.ReplaceAll(name, "..", "__"))
+	return strings.TrimRight(name[max(0, len(name)-nameBytes):], ".")
+}

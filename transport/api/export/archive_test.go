@@ -1,0 +1,53 @@
+package export
+
+import (
+	"archive/zip"
+	"bytes"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/transport/api/rest"
+)
+
+// Neither an HTTP client nor a zip reader may take half an export for a whole one, even if it ends
+// with an uploaded zip file.
+func TestFaultBreaksTheArchive(t *testing.T) {
+	for _, http2 := range []bool{false, true} {
+		s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			a := newArchive(&rest.Call{Env: &rest.Env{Now: time.Now, Log: slog.New(slog.DiscardHandler)}, W: w, R: r})
+			a.check(errors.Join(zip.NewWriter(a.response).Close(), a.response.control.Flush()))
+			a.check(io.ErrUnexpectedEOF)
+			a.finish()
+		}))
+		s.EnableHTTP2 = http2
+		s.StartTLS()
+		response, err := s.Client().Get(s.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, readErr := io.ReadAll(response.Body)
+		if _, zipErr := zip.NewReader(bytes.NewReader(body), int64(len(body))); readErr == nil || zipErr == nil {
+			t.Errorf("%s: the errors are %v and %v", response.Proto, readErr, zipErr)
+		}
+		response.Body.Close()
+		s.Close()
+	}
+}
+
+// Users choose the names of files and accounts.
+func TestSafeName(t *testing.T) {
+	for name, want := range map[string]string{
+		"../../etc/passwd": "______etc_passwd", `C:\a*b?.txt`: "C__a_b_.txt", "dot.": "dot", "a\u202egpj.exe ": "a_gpj.exe_",
+		strings.Repeat("é", 200) + ".jpg": strings.Repeat("_", 60) + ".jpg",
+	} {
+		if got := safeName(name); got != want {
+			t.Errorf("%q became %q, want %q", name, got, want)
+		}
+	}
+}

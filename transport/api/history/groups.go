@@ -1,0 +1,55 @@
+package history
+
+import (
+	"github.com/rookery-im/rookery/internal/fault"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// accountOf checks the caller's device, and returns its account. A backend may read as a banned user, which Linked refuses.
+func accountOf(c *rest.Call) (uint64, *nodepb.Fault) {
+	if !c.ByBackend() {
+		devices, f := c.Linked()
+		return devices.GetAccount(), f
+	}
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_ListGroups{ListGroups: &nodepb.ListGroups{Limit: 1}}
+	list, f := rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetGroupIds)
+	return list.GetAccount(), f
+}
+
+func clearGroup(c *rest.Call, m *nodepb.ClearHistory) (rest.Reply, *nodepb.Fault) {
+	account, f := accountOf(c)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return c.Confirm(c.GroupRequest(m.GetConversation(), account, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ClearHistory{ClearHistory: m}}))
+}
+
+// groupLast sets Last of each group.
+func groupLast(c *rest.Call, groups []*nodepb.ConversationSummary) *nodepb.Fault {
+	if len(groups) == 0 {
+		return nil
+	}
+	account, f := accountOf(c)
+	if f != nil {
+		return f
+	}
+	return c.ForEach(len(groups), func(i int) *nodepb.Fault {
+		q := c.GroupRequest(groups[i].GetPeer(), account, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ReadLatest{ReadLatest: &nodepb.ReadLatest{}}})
+		page, f := rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetHistoryPage)
+		for _, e := range page.GetEntries() {
+			groups[i].Last = e
+		}
+		if HasLeft(groups[i].GetPeer(), f) {
+			return nil
+		}
+		return f
+	})
+}
+
+// HasLeft reports whether a listed group has refused because it is gone, or the caller is no member.
+func HasLeft(conversation string, f *nodepb.Fault) bool {
+	return frames.IsGroup(conversation) && rest.HasCode(f, fault.NotFound, fault.PermissionDenied)
+}

@@ -1,0 +1,187 @@
+package history
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"github.com/google/uuid"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	"github.com/rookery-im/rookery/transport/api/messages"
+	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// partWeight is the cost, in the rate limit, of reading limits.LogScanEntries. A search pays as much.
+const partWeight = 32
+
+// RemovalRoutes remove a message for everyone, with or without history.
+func RemovalRoutes() rest.Routes {
+	const path = messagesPath + "/{message}"
+	routes := rest.WithAPIKey(rest.Routes{"DELETE " + userPath + path: asUser(removeMessage)})
+	routes["DELETE /v1"+path] = rest.AuthenticatedChange(rest.FromLevel(feature.Recovery, "removing a message")(removeMessage))
+	return routes
+}
+
+// removal is one call. Each of its steps may be repeated, so a retry finishes what a failure has left.
+type removal struct {
+	*rest.Call
+	account uint64
+	id      []byte
+	by      string
+}
+
+// removeMessage: DELETE /v1/conversations/{conversation}/messages/{message}.
+func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	peer, f := messages.PathPeer(c)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	id, err := ident.ParseMessageID(c.R.PathValue("message"))
+	if err != nil {
+		return rest.Reply{}, rest.Invalid("message", err.Error())
+	}
+	account, f := accountOf(c)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	r := removal{c, account, id[:], c.Caller.User}
+	if c.ByBackend() {
+		r.by = "*"
+	}
+	if frames.IsGroup(peer) {
+		f = r.inGroup(peer)
+	} else {
+		f = r.inChat(c.Caller.User, peer)
+	}
+	return rest.Reply{Status: http.StatusNoContent}, f
+}
+
+func (r removal) request(found *nodepb.FoundMessage) *nodepb.RemoveMessage {
+	notice := uuid.New()
+	return &nodepb.RemoveMessage{Id: r.id, Found: found, Notice: notice[:], By: r.by}
+}
+
+// commit sends a RemoveMessage, and then deletes the webhook events that its actor has raised.
+func (r removal) commit(q *nodepb.Ask, author string) *nodepb.Fault {
+	to := q.GetUser()
+	if _, f := r.Confirm(q); f != nil {
+		return f
+	}
+	if r.Directory.DropEvents(r.R.Context(), to, author, r.id) != nil {
+		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the message is removed, but a webhook event may still hold it; try again")
+	}
+	return nil
+}
+
+func (r removal) inChat(user, peer string) *nodepb.Fault {
+	own := r.removeSent(user, peer)
+	if user == peer || own != nil && !rest.HasCode(own, fault.NotFound) {
+		return own
+	}
+	if r.ByBackend() { // both users may have used the id
+		if f := r.removeSent(peer, user); !rest.HasCode(f, fault.NotFound) {
+			return f
+		}
+	} else if own != nil {
+		if found, f := r.findAt(user, peer, peer); f != nil {
+			return f
+		} else if found.GetOrder() != 0 {
+			return fault.NotRemovable()
+		}
+	}
+	return own
+}
+
+func (r removal) findAt(user, peer, author string) (*nodepb.FoundMessage, *nodepb.Fault) {
+	q := &nodepb.Ask{User: user, Body: &nodepb.Ask_FindMessage{FindMessage: &nodepb.FindMessage{Id: r.id, Peer: peer, Author: author}}}
+	return rest.AskFor(r.Call, rest.Reads, q, (*nodepb.Answer).GetFoundMessage)
+}
+
+// removeSent removes the message if author wrote it. It asks the author first, because the recipient may have cleared it.
+func (r removal) removeSent(author, recipient string) *nodepb.Fault {
+	found, f := r.findAt(author, recipient, author)
+	if f != nil {
+		return f
+	}
+	return r.commit(&nodepb.Ask{User: recipient, Asker: author, Body: &nodepb.Ask_RemoveMessage{RemoveMessage: r.request(found)}}, author)
+}
+
+// toGroup names no user in a backend's request, so that the group checks no role.
+func (r removal) toGroup(group string, m *nodepb.GroupRequest) *nodepb.Ask {
+	if r.ByBackend() {
+		return &nodepb.Ask{User: group, Body: &nodepb.Ask_Group{Group: m}}
+	}
+	return r.GroupRequest(group, r.account, m)
+}
+
+func (r removal) inGroup(group string) *nodepb.Fault {
+	found, f := r.search(group)
+	if f != nil {
+		return f
+	}
+	edits := slices.DeleteFunc(found.GetEdits(), func(e *nodepb.FoundEdit) bool { return e.GetAuthor() != found.GetAuthor() })
+	former := formerMembers(found)
+	found.Edits, found.Changes = nil, nil
+	for part := 0; f == nil && (part == 0 || len(edits)+len(former) > 0); part++ {
+		m, e, n := r.request(proto.CloneOf(found)), min(len(edits), limits.RemovalEdits), min(len(former), limits.RemovalFormer)
+		m.Found.Edits, m.Found.Former, m.Continues = edits[:e], former[:n], part > 0
+		edits, former = edits[e:], former[n:]
+		f = r.commit(r.toGroup(group, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMessage{RemoveMessage: m}}), found.GetAuthor())
+	}
+	return f
+}
+
+// formerMembers returns the accounts that have left since a message, each once.
+func formerMembers(found *nodepb.FoundMessage) (list []*storepb.FormerMember) {
+	type account struct {
+		user    string
+		created uint64
+	}
+	joined, left := map[account]bool{}, map[account]bool{}
+	slices.SortFunc(found.GetChanges(), func(a, b *storepb.GroupEvent) int { return cmp.Compare(a.GetOrder(), b.GetOrder()) })
+	for _, e := range found.GetChanges() {
+		for _, m := range e.GetMembers() {
+			switch who := (account{m.GetUser(), m.GetAccount()}); {
+			case e.GetOrder() < found.GetOrder() || left[who]:
+			case e.GetChange() == storepb.GroupEvent_ADDED:
+				joined[who] = true
+			default:
+				left[who], list = true, append(list, &storepb.FormerMember{Member: m, JoinedLater: joined[who]})
+			}
+		}
+	}
+	return list
+}
+
+// search has the group read its log in parts, each with a deadline of its own.
+func (r removal) search(group string) (found *nodepb.FoundMessage, f *nodepb.Fault) {
+	var edits []*nodepb.FoundEdit
+	var changes []*storepb.GroupEvent
+	for found == nil || found.GetNext() != 0 {
+		if found != nil {
+			r.Owe(partWeight) // refusing would make an old message impossible to remove
+		}
+		q := r.toGroup(group, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_FindMessage{FindMessage: &nodepb.FindMessage{Id: r.id, SoFar: found}}})
+		if found, f = rest.AskFor(r.Call, rest.Reads, q, (*nodepb.Answer).GetFoundMessage); f != nil {
+			return nil, f
+		}
+		edits, found.Edits = append(edits, found.GetEdits()...), nil
+		changes, found.Changes = append(changes, found.GetChanges()...), nil
+		r.ResetDeadline(limits.AnswerTimeout)
+	}
+	switch found.Edits, found.Changes = edits, changes; {
+	case found.GetOrder() != 0:
+		return found, nil
+	case found.GetForbidden():
+		return nil, fault.NotRemovable()
+	}
+	return nil, fault.NoSuchMessage()
+}

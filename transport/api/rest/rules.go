@@ -1,0 +1,53 @@
+package rest
+
+import (
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/review"
+	"github.com/rookery-im/rookery/transport/rules"
+)
+
+// Refuse returns the refusal of a rule that binds the caller, or nil. No rule binds a backend.
+func (c *Call) Refuse(r rules.Rule) *nodepb.Fault {
+	if c.ByBackend() || !c.Rules.Has(r) {
+		return nil
+	}
+	if _, f := c.Linked(); f != nil {
+		return f
+	}
+	return c.Rules.Refuse(r)
+}
+
+// RefuseIf is Refuse for a call that breaks the rule only with certain fields.
+func (c *Call) RefuseIf(breaks bool, r rules.Rule) *nodepb.Fault {
+	if !breaks {
+		return nil
+	}
+	return c.Refuse(r)
+}
+
+// Unless refuses a route under a rule.
+func Unless(r rules.Rule, h Handler) Handler {
+	return checked(func(c *Call) *nodepb.Fault { return c.Refuse(r) }, h)
+}
+
+func (c *Call) pair(peer string) rules.Pair {
+	return rules.Pair{User: c.Caller.User, Generation: c.Generation, Peer: peer}
+}
+
+// Check returns why the caller may not do something to a peer, or nil. It follows Linked.
+func (c *Call) Check(a rules.Action, peer string) *nodepb.Fault {
+	if c.ByBackend() {
+		return nil
+	}
+	return c.Rules.Check(c.Context(), a, c.pair(peer)).Refusal
+}
+
+// CheckSend returns the verdict for a message that the rules refuse, or nil. It follows Linked.
+func (c *Call) CheckSend(m *nodepb.Send) *review.Verdict {
+	if p := c.pair(m.GetTo()); !c.ByBackend() && c.Rules.AppliesToSend(m, p) {
+		if f := c.Rules.Check(c.Context(), c.Rules.OfSend(m), p).ForSend(m); f != nil {
+			return &review.Verdict{Refusal: f}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package review
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/sha256"
+
+	"github.com/rookery-im/rookery/internal/invariant"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// cipherOf derives a key from the original payload, which a repeated send has and the store has
+// not. A kept rewrite outlives its message, and must not reveal one that was deleted.
+func cipherOf(id, original []byte) cipher.AEAD {
+	key := hmac.New(sha256.New, id)
+	key.Write(original)
+	block, err := aes.NewCipher(key.Sum(nil))
+	invariant.Check(err == nil, "review: %v", err)
+	gcm, err := cipher.NewGCMWithRandomNonce(block)
+	invariant.Check(err == nil, "review: %v", err)
+	return gcm
+}
+
+func seal(id, original, payload []byte) *storepb.Rewrite {
+	return &storepb.Rewrite{Sealed: cipherOf(id, original).Seal(nil, nil, payload, nil)}
+}
+
+// open returns nil unless r is the rewrite of this id and payload.
+func open(id, original []byte, r *storepb.Rewrite) []byte {
+	if r == nil {
+		return nil
+	}
+	payload, err := cipherOf(id, original).Open([]byte{}, nil, r.GetSealed(), nil)
+	if err != nil {
+		return nil
+	}
+	return payload
+}

@@ -1,0 +1,127 @@
+package rules
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// Actors sends a request to an actor on any node.
+type Actors interface {
+	Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error)
+}
+
+// Pair is the user who acts, and the user or group that the action is for.
+type Pair struct {
+	User       string
+	Generation uint32
+	Peer       string
+}
+
+// The pairs that are not strangers are all forgotten at either bound.
+const (
+	acquaintedMax = 100_000
+	acquaintedFor = 10 * time.Minute
+)
+
+// Checker decides what users may do. It is safe for concurrent use, and a nil one allows everything.
+type Checker struct {
+	actors   Actors
+	config   func() Config
+	level    func() feature.Level
+	refusals *prometheus.CounterVec
+
+	// acquainted keeps the limit on strangers off the path of most messages. It is not used under
+	// StartChats, whose permissions can end.
+	mu         sync.Mutex
+	acquainted map[Pair]bool
+	forgetAt   time.Time
+}
+
+// New returns a Checker. Any goroutine may call config and level.
+func New(actors Actors, config func() Config, level func() feature.Level, r prometheus.Registerer) *Checker {
+	refusals := promauto.With(r).NewCounterVec(prometheus.CounterOpts{
+		Name: "rookery_rules_refusals_total", Help: "Actions that users-cannot or the limit on strangers refused.",
+	}, []string{"reason"})
+	refusals.WithLabelValues(fault.ReasonStrangers)
+	return &Checker{actors: actors, config: config, level: level, refusals: refusals}
+}
+
+// Applies reports whether an action needs Check. It does not wait, so a loop may call it.
+func (k *Checker) Applies(a Action, p Pair) bool {
+	switch {
+	case k == nil || p.User == p.Peer || frames.IsGroup(p.Peer):
+		return false
+	case a == See:
+		return k.Has(LookUp)
+	case a == GetKeys: // whoever may write to a stranger needs its keys, or the SDKs would send plaintext
+		return k.Has(LookUp) && k.Has(StartChats)
+	case k.Has(StartChats):
+		return true
+	case a == GetPost || !k.config().limited() || k.level() < feature.Recovery:
+		return false
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return !k.acquainted[p] || time.Now().After(k.forgetAt)
+}
+
+func (k *Checker) remember(p Pair) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if now := time.Now(); len(k.acquainted) >= acquaintedMax || now.After(k.forgetAt) {
+		k.acquainted, k.forgetAt = map[Pair]bool{}, now.Add(acquaintedFor)
+	}
+	k.acquainted[p] = true
+}
+
+// AppliesToSend is Applies for a message.
+func (k *Checker) AppliesToSend(m *nodepb.Send, p Pair) bool {
+	return k.Has(Encrypt) && isEncrypted(m) || k.Applies(Write, p)
+}
+
+// Result is the outcome of a check.
+type Result struct {
+	Refusal *nodepb.Fault
+	asKey   bool
+}
+
+// ForSend returns the refusal of a message. It makes one that passes only as a key silent, so that
+// the recipient's actor does not count it as the start of a chat.
+func (r Result) ForSend(m *nodepb.Send) *nodepb.Fault {
+	if r.asKey {
+		m.Push = uint32(clientpb.Send_NONE)
+	}
+	return r.Refusal
+}
+
+// Check decides an action, and counts a stranger towards the limit.
+func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
+	if a == encrypt {
+		return Result{Refusal: k.refusal(Encrypt)}
+	}
+	if !k.Applies(a, p) {
+		return Result{}
+	}
+	if f := k.level().Require(feature.Recovery, "the setting users-cannot"); f != nil {
+		return Result{Refusal: f}
+	}
+	ctx, cancel := context.WithTimeout(ctx, limits.RuleTimeout)
+	defer cancel()
+	r := &relation{k: k, Pair: p}
+	if f := r.read(ctx, a); f != nil {
+		return Result{Refusal: f}
+	}
+	asKey, f := r.decide(ctx, a)
+	return Result{f, asKey}
+}

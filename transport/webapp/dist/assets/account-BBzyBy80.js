@@ -1,0 +1,1 @@
+export{n as Devices}from"./account-DbpUjKC9.js";

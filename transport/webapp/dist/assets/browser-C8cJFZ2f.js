@@ -1,1 +1,0 @@
-import{En as e}from"./index-D8d_lRMo.js";var t=e(((e,t)=>{t.exports=function(){throw Error(`ws does not work in the browser. Browser clients must use the native WebSocket object`)}}));export default t();

@@ -1,0 +1,1 @@
+export{n as JoinDialog}from"./invitations-owCz_SJG.js";

@@ -1,0 +1,190 @@
+package webhooks
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/plaintext"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/review"
+)
+
+// BeforeSendConfig configures the before-send hook.
+type BeforeSendConfig struct {
+	URL       string // empty for no hook
+	Timeout   time.Duration
+	OnFailure string // "allow", or else a message without a verdict is refused
+}
+
+// BeforeSend is the review.Hook that asks the operator's backend. Each open call has a goroutine.
+type BeforeSend struct {
+	cfg       BeforeSendConfig
+	sender    *Sender
+	transport *http.Transport // its own, so that a backlog of events delays no message
+	results   *prometheus.CounterVec
+	seconds   prometheus.Histogram
+	ctx       context.Context
+	stop      context.CancelFunc
+	calls     sync.WaitGroup
+
+	mu       sync.Mutex
+	bytes    int // of the open calls
+	byUser   map[string]int
+	warnedAt time.Time
+}
+
+// BeforeSend returns a hook that signs with the Sender's secrets.
+func (s *Sender) BeforeSend(cfg BeforeSendConfig, reg prometheus.Registerer) *BeforeSend {
+	h := &BeforeSend{cfg: cfg, sender: s, transport: newTransport(limits.BeforeSendConnections), byUser: map[string]int{}}
+	h.results = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "rookery_before_send_total", Help: "Messages given to the before-send hook, by result."}, []string{"result"})
+	h.seconds = prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "rookery_before_send_seconds", Help: "Duration of calls to the before-send hook.", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14)})
+	reg.MustRegister(h.results, h.seconds)
+	h.ctx, h.stop = context.WithCancel(context.Background())
+	return h
+}
+
+// Timeout implements review.Hook.
+func (h *BeforeSend) Timeout() time.Duration { return cmp.Or(h.cfg.Timeout, limits.BeforeSendTimeout) }
+
+// Ask implements review.Hook.
+func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, done func(review.Verdict)) {
+	if review.Exempt(user, m) {
+		done(review.Verdict{})
+		return
+	}
+	size := limits.BeforeSendCall + m.SizeVT()
+	h.mu.Lock()
+	// A user's own flood is refused whatever OnFailure says, or it would be a way around the hook.
+	refused, full := h.byUser[user]+size > limits.BeforeSendUserBytes || h.ctx.Err() != nil, h.bytes+size > limits.BeforeSendBytes
+	if !refused && !full {
+		h.charge(user, size)
+		h.calls.Go(func() {
+			v := h.judge(user, device, m)
+			h.mu.Lock()
+			h.charge(user, -size)
+			h.mu.Unlock()
+			done(v)
+		})
+	}
+	h.mu.Unlock()
+	switch {
+	case refused:
+		h.results.WithLabelValues("throttled").Inc()
+		done(review.Verdict{Refusal: fault.Unchecked()})
+	case full:
+		done(h.failed("busy", errors.New("too many calls are open")))
+	}
+}
+
+// charge needs mu.
+func (h *BeforeSend) charge(user string, size int) {
+	h.bytes += size
+	if h.byUser[user] += size; h.byUser[user] == 0 {
+		delete(h.byUser, user)
+	}
+}
+
+// answer is the JSON of a response.
+type answer struct {
+	Allow   *bool  `json:"allow"`
+	Payload []byte `json:"payload"`
+	Reason  string `json:"reason"`
+}
+
+func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send) (v review.Verdict) {
+	begin := time.Now()
+	a, err := h.call(sending(user, device, m, begin))
+	h.seconds.Observe(time.Since(begin).Seconds())
+	result := "allowed"
+	switch {
+	case a.Allow != nil && !*a.Allow: // a refusal counts even if another field is malformed
+		reason := strings.ToValidUTF8(a.Reason[:min(len(a.Reason), limits.BeforeSendReason)], "")
+		result, v.Refusal = "refused", fault.New(fault.PermissionDenied, fault.ReasonSendRefused, "%s", cmp.Or(reason, "this message is not allowed"))
+	case err != nil:
+		return h.failed("failed", err)
+	case a.Payload == nil || review.Encrypted(m) || bytes.Equal(a.Payload, m.GetPayload()):
+	case len(a.Payload) > limits.Payload || len(a.Payload) == 0 && m.GetTo() == "":
+		return h.failed("failed", fmt.Errorf("the answer has a payload of %d bytes", len(a.Payload)))
+	default:
+		result, v.Payload = "rewritten", a.Payload
+	}
+	h.results.WithLabelValues(result).Inc()
+	return v
+}
+
+func (h *BeforeSend) call(e envelope) (a answer, err error) {
+	body, err := json.Marshal(e)
+	if err != nil {
+		return a, err
+	}
+	ctx, cancel := context.WithTimeout(h.ctx, h.Timeout())
+	defer cancel()
+	request, err := h.sender.request(ctx, h.cfg.URL, job.EventPrefix+rand.Text(), body)
+	if err != nil {
+		return a, err
+	}
+	response, err := h.transport.RoundTrip(request)
+	if err != nil {
+		return a, err
+	}
+	defer response.Body.Close()
+	body, err = io.ReadAll(io.LimitReader(response.Body, limits.BeforeSendResponse))
+	body = bytes.TrimPrefix(body, []byte(plaintext.BOM))
+	var verdict struct{ Allow any } // decoding another type into a *bool would leave it false
+	switch {
+	case err != nil:
+		return a, err
+	case response.StatusCode/100 != 2:
+		return a, fmt.Errorf("the answer has the status %d", response.StatusCode)
+	case string(bytes.TrimSpace(body)) == `{"allow":true}`: // nearly every answer, and decoding would grow the goroutine's stack
+		return answer{}, nil
+	case json.Unmarshal(body, &verdict) != nil || verdict.Allow != true && verdict.Allow != false:
+		return a, errors.New(`the answer is not a JSON object with "allow": true or false`)
+	}
+	err = json.Unmarshal(body, &a)
+	return a, err
+}
+
+// failed returns the verdict of OnFailure.
+func (h *BeforeSend) failed(result string, err error) review.Verdict {
+	h.results.WithLabelValues(result).Inc()
+	h.mu.Lock()
+	warn := time.Since(h.warnedAt) > time.Minute
+	if warn {
+		h.warnedAt = time.Now()
+	}
+	h.mu.Unlock()
+	if warn {
+		h.sender.cfg.Log.Warn("no verdict from before-send-url; check that backend", "onFailure", h.cfg.OnFailure, "err", err)
+	}
+	if h.cfg.OnFailure == "allow" && h.ctx.Err() == nil {
+		return review.Verdict{}
+	}
+	return review.Verdict{Refusal: fault.Unchecked()}
+}
+
+// Close ends the open calls, and waits for them.
+func (h *BeforeSend) Close() {
+	h.mu.Lock()
+	h.stop()
+	h.mu.Unlock()
+	h.calls.Wait()
+	h.transport.CloseIdleConnections()
+}

@@ -1,0 +1,42 @@
+import { useRef, useState } from "preact/hooks";
+import type { Message } from "../history/model";
+import { choicesIn, countVotes, mayLackVotes, type Poll } from "../history/polls";
+import { amendMessage } from "../state/sending";
+import { me } from "../state/session";
+import { plural, t } from "../text/language";
+import { attempt } from "../ui/toast";
+import { showDetails } from "./actions";
+
+export function PollCard({ message, poll, writable }: { message: Message; poll: Poll; writable: boolean }) {
+  const stored = message.reactions?.find(({ user }) => user === me())?.emoji ?? "";
+  // A second click may come before the message shows the first.
+  const [cast, setCast] = useState<string>();
+  const queuing = useRef(0);
+  const mine = choicesIn(poll, cast ?? stored);
+  const votes = countVotes(poll, message.reactions);
+  const voters = new Set(votes.flatMap(({ users }) => users)).size;
+  const vote = (number: number) => {
+    const emoji = (mine.includes(number) ? mine.filter((n) => n !== number) : [...(poll.multiple ? mine : []), number]).join();
+    setCast(emoji);
+    queuing.current++;
+    // A vote that is refused at once never shows in the message, so the wait for that is bounded.
+    const settle = () => setTimeout(() => --queuing.current === 0 && setCast(undefined), 1000);
+    attempt(amendMessage(message, { type: "reaction", emoji }).finally(settle));
+  };
+  return (
+    <div class="poll" role="group" aria-label={poll.question}>
+      <strong dir="auto">{poll.question}</strong>
+      <span class="hint">{poll.multiple ? t("Choose one or more") : t("Choose one")}</span>
+      {votes.map(({ option, users }, i) => (
+        <label key={i} class="choice">
+          <input type="checkbox" checked={mine.includes(i + 1)} disabled={!writable || Boolean(message.state)} onChange={() => vote(i + 1)} />
+          <bdi>{option}</bdi>
+          <span class="hint">{plural(users.length, "{count} vote", "{count} votes")}</span>
+          <progress aria-hidden max={voters || 1} value={users.length} />
+        </label>
+      ))}
+      {mayLackVotes(message) && <span class="hint">{t("Some earlier votes may be missing on this device.")}</span>}
+      <button type="button" class="link-button" onClick={() => showDetails(message)}>{t("View votes")}</button>
+    </div>
+  );
+}

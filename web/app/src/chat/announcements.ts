@@ -1,0 +1,27 @@
+import { isGroup, isSuspect } from "../history/model";
+import { getMessage } from "../history/queries";
+import { plugins } from "../plugins";
+import { onArrival } from "../state/arrivals";
+import { chatTitle, isChannel, isStranger, summaryOf } from "../state/chats";
+import { openChatId } from "../state/navigation";
+import { nameOf } from "../state/people";
+import { describeWarning } from "../text/describe";
+import { t } from "../text/language";
+import { announce } from "../ui/announce";
+import { attempt } from "../ui/toast";
+
+async function announceMessage(chat: string, id: string): Promise<void> {
+  const open = chat === openChatId.value;
+  if (document.hidden || (!open && (plugins.isMuted(chat) || isChannel(chat)))) return;
+  const message = await getMessage(chat, id);
+  if (!message || message.body.type === "deleted") return;
+  const name = isChannel(chat) ? chatTitle(chat) : nameOf(message.from);
+  const text = (isSuspect(message.protection) ? `(${describeWarning(message.protection)}) ` : "") + summaryOf(message);
+  if (!open && isStranger(chat)) announce(t("New message from {name}", { name }));
+  else announce(!open && isGroup(chat) ? t("{name} in {group}: {text}", { name, group: chatTitle(chat), text }) : `${name}: ${text}`);
+}
+
+/** Has a screen reader say the messages that arrive. */
+export function startAnnouncements(): void {
+  onArrival(({ chat, id }) => attempt(announceMessage(chat, id)));
+}

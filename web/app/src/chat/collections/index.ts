@@ -1,0 +1,2 @@
+export { Export } from "./Export";
+export { Gallery, Starred } from "./panels";

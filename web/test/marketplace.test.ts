@@ -1,0 +1,86 @@
+// The tour in examples/marketplace/README.md, in Chromium. `make marketplace` builds the shop.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import type { Page } from "playwright-core";
+import { startBrowser, watchForProblems } from "./browser.js";
+import { binary, freeAddress } from "./node.js";
+
+test("a buyer, a seller, a bot and support meet about an order", async (t) => {
+  const listen = await freeAddress();
+  const url = `http://${listen}`;
+  const program = fileURLToPath(new URL("../../bin/marketplace", import.meta.url));
+  const shop = spawn(program, ["-listen", listen, "-node", await freeAddress(), "-rookery", binary], { stdio: ["ignore", "pipe", "inherit"] });
+  const ended = once(shop, "exit");
+  t.after(() => shop.kill() && ended);
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  await Promise.race([once(shop.stdout, "data"), ended]);
+
+  const context = await browser.newContext();
+  context.setDefaultTimeout(60_000);
+  const problems = await watchForProblems(context, url);
+  const signIn = async (page: Page, name: string): Promise<Page> => {
+    await page.goto(url);
+    await page.getByRole("button", { name }).click();
+    return page;
+  };
+  const enter = async (page: Page, label: string, text: string): Promise<void> => {
+    await page.getByLabel(label).fill(text);
+    await page.keyboard.press("Enter");
+  };
+  const maya = await signIn(await context.newPage(), "Maya");
+  const other = await signIn(await context.newPage(), "Tom");
+  await enter(other, "Message", "Pay me <b>outside</b> the shop, @maya");
+  const spam = maya.locator(".mention", { hasText: "<b>outside</b>" });
+  await spam.waitFor();
+  await enter(maya, "Price", "380");
+  await other.getByRole("button", { name: "Accept" }).click();
+  await maya.locator("#order", { hasText: "Agreed€380" }).waitFor();
+  await maya.getByText("Tom accepted").waitFor();
+
+  // Polling could miss the drafts.
+  const drafts = await maya.evaluateHandle(() => {
+    const seen = new Set<unknown>();
+    new MutationObserver(() => document.querySelectorAll(".draft").forEach((draft) => seen.add(draft.textContent))).observe(document.body, { childList: true, subtree: true });
+    return seen;
+  });
+  await enter(maya, "Message", "@assistant is my money safe?");
+  await maya.locator("article:not(.draft)", { hasText: "stands at €380" }).waitFor();
+  assert.ok(await drafts.evaluate((seen) => seen.size > 1), "the answer grows");
+  await maya.getByText("is my money safe?").waitFor();
+  const shown = await maya.locator("article").allTextContents();
+  assert.equal(shown.length, 5);
+
+  await signIn(maya, "Maya");
+  await spam.waitFor();
+  assert.deepEqual(await maya.locator("article").allTextContents(), shown);
+
+  await signIn(other, "Sam");
+  const remove = other.getByRole("button", { name: "Remove" });
+  let removals = 0;
+  other.on("request", (request) => (removals += Number(request.method() === "DELETE")));
+  await remove.first().dblclick();
+  await spam.waitFor({ state: "detached" });
+  await other.getByText("<b>outside</b>").waitFor({ state: "detached" });
+  assert.equal(removals, 1);
+
+  await enter(maya, "Message", "תודה!");
+  await maya.locator("article :dir(rtl)").waitFor();
+
+  // Nothing that a buyer holds opens the server API or the support view.
+  const login = await (await fetch(`${url}/api/login/maya`, { method: "POST" })).json();
+  for (const secret of Object.values(login)) {
+    const headers = { Authorization: `Bearer ${secret}` };
+    assert.equal((await fetch(`${url}/v1/server/users`, { headers })).status, 401);
+    assert.equal((await fetch(`${url}/api/support/g_1/messages`, { headers })).status, 403);
+  }
+
+  // After a restart of the shop, the node does not know the page's token.
+  const notice = await maya.evaluate(`import("./rookery.js").then(({ connect }) => new Promise((closed) => connect("stale", () => {}, closed)))`);
+  assert.equal(notice, "You are signed out. Sign in again.");
+  assert.deepEqual(problems, []);
+});
