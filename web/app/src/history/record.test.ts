@@ -432,7 +432,7 @@ await test("a backdated joining brings no timer for the encrypted messages that 
 });
 
 // Each fixture has the rows that `record` of that commit made. Never write one again.
-for (const [commit, marked] of [["725681e", false], ["574836d", true]] as const) {
+for (const [commit, marked] of [["725681e", false], ["0ab14f5", true]] as const) {
   await test(`the history of ${commit} opens, and takes new messages`, async () => {
     const rows = JSON.parse(readFileSync(new URL(`testdata/${commit}.json`, import.meta.url), "utf8")) as { chats: Chat[]; messages: Message[] };
     const history = new History();
