@@ -326,3 +326,5 @@ $(DEPLOY_DEBIAN):
 	apt-get update -qq
 	cd $@.part && apt-get download -qq haproxy prometheus && for deb in *.deb; do dpkg-deb -x $$deb . && rm $$deb || exit 1; done
 	mv $@.part $@
+
+include sdk/sdk.mk

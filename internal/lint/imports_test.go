@@ -19,6 +19,8 @@ type direction struct {
 var directions = []direction{
 	{"internal", []string{"proto", "internal"}, "leaves know nothing that has behaviour: anything may import them"},
 	{"proto", []string{"proto"}, "schemas are read by clients too"},
+	{"cmd/librookery", []string{"sdk/bridge"}, "the C library must not pull in a server"},
+	{"sdk", []string{"client", "proto"}, "the other languages get what the Go SDK does"},
 	{"cmd", []string{"apps", "bench", "node", "transport", "cluster", "persistence", "proto", "internal"}, "a command parses its flags and calls a library"},
 	{"apps", []string{"client", "node", "transport/admin", "cluster", "proto", "internal"}, "a terminal program is a client of a node"},
 	{"node", []string{"transport", "actors", "cluster", "persistence", "proto", "internal"}, "node wires the server's parts, and knows none of its clients"},
@@ -69,7 +71,7 @@ var confined = []struct {
 	{"charm.land", []string{"apps/chat"}, "the screen is the chat's"},
 	{"github.com/charmbracelet/x", []string{"apps/chat"}, "the screen is the chat's"},
 	{"golang.org/x/term", []string{"cmd", "apps"}, "passwords are asked for by commands"},
-	{"go.yaml.in/yaml/v3", []string{"node/settings", "e2e"}, "settings are read in one place, from wherever they come; tests read the Helm chart"},
+	{"go.yaml.in/yaml/v3", []string{"node/settings", "e2e", "sdk"}, "settings are read in one place, from wherever they come; the SDKs' schemas are YAML; tests read the Helm chart"},
 	{"github.com/agnivade/levenshtein", []string{"node/settings"}, "it names the setting that was meant"},
 	{"github.com/go-jose/go-jose/v4", []string{"transport/auth"}, "key sets are read where tokens are checked"},
 	{"github.com/getkin/kin-openapi", []string{"e2e", "transport/api"}, "tests hold the server to docs/openapi.yaml"},
