@@ -40,8 +40,9 @@ type Client struct {
 	closeErr  error
 	storeErr  error // set by the loop; read only after it has ended
 
-	status atomic.Pointer[Status]
-	clock  serverClock
+	status     atomic.Pointer[Status]
+	clock      serverClock
+	identified chan struct{} // closed once the status has a user, or the client has stopped
 
 	channelsDrained chan struct{} // the loop's; nil unless DrainChannels waits
 
@@ -94,13 +95,14 @@ func newClient(cfg Config) (*Client, error) {
 	}
 	return &Client{
 		cfg: cfg, own: own, url: u, store: cfg.Store, log: cfg.Logger,
-		rest:      &rest{http: cfg.HTTPClient, nodes: newNodes(u)},
-		dial:      dialWebSocket(cfg.Encoding, cfg.HTTPClient),
-		requests:  make(chan request),
-		net:       make(chan core.Input),
-		results:   make(chan core.Input),
-		done:      make(chan struct{}),
-		receiving: make(chan struct{}, 1),
+		rest:       &rest{http: cfg.HTTPClient, nodes: newNodes(u)},
+		dial:       dialWebSocket(cfg.Encoding, cfg.HTTPClient),
+		requests:   make(chan request),
+		net:        make(chan core.Input),
+		results:    make(chan core.Input),
+		done:       make(chan struct{}),
+		identified: make(chan struct{}),
+		receiving:  make(chan struct{}, 1),
 	}, nil
 }
 
@@ -247,70 +249,6 @@ func (c *Client) translate(err error) error {
 		return errorOf(refusal.Answer)
 	}
 	return err
-}
-
-// Send stores a message, sends it as often as needed, and waits for the server's
-// response. An *Error means that the message was not accepted and will not be sent
-// again. If ctx ends first, or the client stops, the message stays queued: it is
-// still sent, now or after the next Open of the store, and its result arrives as a
-// Settled event.
-func (c *Client) Send(ctx context.Context, d Draft) (Sent, error) {
-	result := make(chan core.Result, 1)
-	id, err := c.queue(ctx, d, result)
-	if err != nil {
-		return Sent{}, fmt.Errorf("client: send: %w", err)
-	}
-	select {
-	case f := <-result:
-		return c.decided(f)
-	case <-ctx.Done():
-	}
-	if _, err := c.request(context.WithoutCancel(ctx), request{in: core.Abandon{}, result: result}); err != nil {
-		return Sent{}, fmt.Errorf("client: send: %s stays queued: %w", id, err)
-	}
-	select {
-	case f := <-result: // it came meanwhile
-		return c.decided(f)
-	default:
-		return Sent{}, fmt.Errorf("client: send: %s stays queued: %w", id, ctx.Err())
-	}
-}
-
-func (c *Client) decided(f core.Result) (Sent, error) {
-	switch {
-	case f.Sent != nil:
-		return sentOf(f), nil
-	case f.Refusal != nil:
-		return Sent{}, fmt.Errorf("client: send: %w", errorOf(f.Refusal))
-	default:
-		return Sent{}, fmt.Errorf("client: send: %s stays queued: %w", f.ID, c.translate(f.Err))
-	}
-}
-
-// Queue stores a message and returns its id. The client sends it when it can, even
-// after a later Open of the same store, in order with the other messages of its
-// conversation. Its result arrives as a Settled event, so a program that queues must
-// also receive.
-func (c *Client) Queue(ctx context.Context, d Draft) (id string, err error) {
-	if id, err = c.queue(ctx, d, nil); err != nil {
-		return "", fmt.Errorf("client: queue: %w", err)
-	}
-	return id, nil
-}
-
-func (c *Client) queue(ctx context.Context, d Draft, result chan core.Result) (string, error) {
-	s, err := d.proto()
-	if err != nil {
-		return "", err
-	}
-	e, err := c.request(ctx, request{in: core.Queue{Send: s}, result: result})
-	if err != nil {
-		return "", err
-	}
-	if q, ok := e.(core.Queued); ok && q.Err != nil {
-		return "", c.translate(q.Err)
-	}
-	return s.GetId(), nil
 }
 
 // Read marks everything up to order in the conversation as read. The mark is stored,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/rookery-im/rookery/client/internal/e2ee"
@@ -40,10 +41,34 @@ func (c *Client) contactCall(ctx context.Context, what, method, user string) err
 // LookupUsers returns those of the ids that are registered. A user may look up 1,000 different
 // ids a day. A call that would exceed that returns ErrRateLimited and counts none of its ids.
 func (c *Client) LookupUsers(ctx context.Context, users ...string) ([]string, error) {
+	return c.lookup(ctx, map[string]any{"users": users})
+}
+
+// LookupUsersAnyCase is LookupUsers for ids as people type them. It returns each account's own spelling.
+func (c *Client) LookupUsersAnyCase(ctx context.Context, users ...string) ([]string, error) {
+	return c.lookup(ctx, map[string]any{"users": users, "anyCase": true})
+}
+
+func (c *Client) lookup(ctx context.Context, in map[string]any) ([]string, error) {
 	var out struct {
 		Users []string `json:"users"`
 	}
-	err := c.call(ctx, "look up users", http.MethodPost, "/v1/contacts/lookup", map[string]any{"users": users}, &out)
+	err := c.call(ctx, "look up users", http.MethodPost, "/v1/contacts/lookup", in, &out)
+	return out.Users, err
+}
+
+// FoundUser is an entry of the server's directory.
+type FoundUser struct {
+	User string `json:"user"`
+	Name string `json:"name"`
+}
+
+// SearchUsers returns up to 20 users whose id or name has words that begin so. The server needs the setting directory.
+func (c *Client) SearchUsers(ctx context.Context, text string) ([]FoundUser, error) {
+	var out struct {
+		Users []FoundUser `json:"users"`
+	}
+	err := c.call(ctx, "search users", http.MethodGet, "/v1/users?q="+url.QueryEscape(text), nil, &out)
 	return out.Users, err
 }
 

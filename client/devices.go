@@ -49,7 +49,7 @@ func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
 // and then unlinks them one by one; the error says if only the password has changed.
 func (c *Client) ChangePasswordAndLogoutOthers(ctx context.Context, old, replacement string) error {
 	in := map[string]any{"old": old, "new": replacement, "logoutOthers": true}
-	err := c.call(ctx, "change password", http.MethodPut, c.self()+pathPassword, in, nil)
+	err := c.callOwn(ctx, "change password", http.MethodPut, pathPassword, in, nil)
 	if !optionRefused(err) {
 		return err
 	}

@@ -91,6 +91,8 @@ var (
 	// ErrQueueFull: Config.QueueLimit messages have no result yet, or too many
 	// results have not been fetched with Next.
 	ErrQueueFull = errors.New("the queue of unsent messages is full")
+	// ErrStillQueued: Send has stopped waiting, and the message will still be sent.
+	ErrStillQueued = errors.New("stays queued")
 	// ErrOffline: typing and signals are not stored, so they need a connection.
 	ErrOffline = errors.New("not connected")
 	// ErrReceiving: one Next or Receive at a time.

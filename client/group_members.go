@@ -80,7 +80,11 @@ func (c *Client) RemoveMember(ctx context.Context, group, user string) error {
 // LeaveGroup removes this user from a group. If the owner leaves, the longest-standing
 // admin, or else member, becomes the owner. The last member's leaving deletes the group.
 func (c *Client) LeaveGroup(ctx context.Context, group string) error {
-	return c.memberCall(ctx, "leave group", http.MethodDelete, group, c.Status().Self.User, nil)
+	user, err := c.user(ctx)
+	if err != nil {
+		return wrap("leave group", err)
+	}
+	return c.memberCall(ctx, "leave group", http.MethodDelete, group, user, nil)
 }
 
 // CreateInvite makes an invitation to a group. Its holder also needs the group's id. A

@@ -27,5 +27,5 @@ func (r *rest) postAsUser(ctx context.Context, cfg Config, path string, in map[s
 
 // DeleteAccountWithIssuerToken is DeleteAccount for a server with an external identity provider.
 func (c *Client) DeleteAccountWithIssuerToken(ctx context.Context, token string) error {
-	return c.call(ctx, "delete account", http.MethodDelete, c.self(), map[string]any{"token": token}, nil)
+	return c.callOwn(ctx, "delete account", http.MethodDelete, "", map[string]any{"token": token}, nil)
 }

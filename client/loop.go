@@ -48,9 +48,10 @@ type loop struct {
 	answers   []answer
 	abandoned []uint64 // calls whose callers stopped waiting
 
-	broken bool // the store failed
-	closed bool
-	online bool // as the callers of the cipher were last told
+	broken     bool // the store failed
+	closed     bool
+	identified bool
+	online     bool // as the callers of the cipher were last told
 }
 
 func (l *loop) run(start []core.Effect) {
@@ -336,6 +337,10 @@ func (l *loop) hangup(e core.Hangup) {
 func (l *loop) publish() {
 	s := statusOf(l.machine.Status())
 	l.c.status.Store(&s)
+	if !l.identified && (s.Self.User != "" || s.State == StateStopped) {
+		l.identified = true
+		close(l.c.identified)
+	}
 	if l.c.channelsDrained != nil && (s.State == StateStopped || l.machine.ChannelsDrained()) {
 		close(l.c.channelsDrained)
 		l.c.channelsDrained = nil

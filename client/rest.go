@@ -163,7 +163,7 @@ func (t tokenAnswer) core() core.Token {
 
 // getToken gets a token for the core, by the method that the core chose.
 func (c *Client) getToken(e core.GetToken) {
-	in := c.requestToken(e)
+	in := c.requestToken(c.ctx, e)
 	select {
 	case c.results <- in:
 	case <-c.done:
@@ -204,26 +204,26 @@ func (c *Client) listNodes(e core.ListNodes) {
 	}
 }
 
-func (c *Client) requestToken(e core.GetToken) core.Input {
+func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 	var t tokenAnswer
 	var err error
 	switch e.Method {
 	case core.BySource:
-		t.Token, err = c.cfg.TokenSource(c.ctx)
+		t.Token, err = c.cfg.TokenSource(ctx)
 		if err == nil && t.Token == "" {
 			err = errors.New("TokenSource returned an empty token")
 		}
 	case core.ByLogin:
 		var token core.Token
-		if token, err = c.rest.login(c.ctx, c.cfg); err == nil {
+		if token, err = c.rest.login(ctx, c.cfg); err == nil {
 			return token
 		}
 	case core.ByPassword:
-		err = c.rest.postAsUser(c.ctx, c.cfg, pathTokens, map[string]any{"device": e.Device}, &t)
+		err = c.rest.postAsUser(ctx, c.cfg, pathTokens, map[string]any{"device": e.Device}, &t)
 	case core.ByRefresh:
-		err = c.rest.do(c.ctx, http.MethodPost, pathTokens, "", map[string]any{"refreshToken": e.Refresh}, &t)
+		err = c.rest.do(ctx, http.MethodPost, pathTokens, "", map[string]any{"refreshToken": e.Refresh}, &t)
 	case core.ByToken:
-		err = c.rest.do(c.ctx, http.MethodPost, pathTokens, e.Token, nil, &t)
+		err = c.rest.do(ctx, http.MethodPost, pathTokens, e.Token, nil, &t)
 	}
 	if err == nil {
 		return t.core()
@@ -261,24 +261,44 @@ func Register(ctx context.Context, cfg Config, name string) error {
 	return nil
 }
 
-// bearer returns this device's current token.
-func (c *Client) bearer(ctx context.Context) (string, error) {
-	token := ""
-	_, err := c.request(ctx, request{inspect: func(m *core.Machine) { token = m.Bearer() }})
-	if err == nil && token == "" && c.cfg.TokenSource != nil {
-		token, err = c.cfg.TokenSource(ctx)
+// bearer returns this device's current token. It gets another if there is none, or only the expired one.
+func (c *Client) bearer(ctx context.Context, expired string) (string, error) {
+	var token string
+	var get core.GetToken
+	var canGet bool
+	_, err := c.request(ctx, request{inspect: func(m *core.Machine) {
+		token = m.Bearer()
+		get, canGet = m.SpareToken()
+	}})
+	if err != nil || token != "" && (token != expired || !canGet) {
+		return token, err
 	}
-	if err == nil && token == "" {
-		err = ErrUnauthenticated
+	if canGet {
+		switch in := c.requestToken(ctx, get).(type) {
+		case core.Token:
+			return in.Token, nil
+		case core.NoToken:
+			return "", in.Err
+		}
 	}
-	return token, err
+	return "", ErrUnauthenticated
+}
+
+func tokenExpired(err error) bool {
+	said, ok := errors.AsType[*Error](err)
+	return ok && said.Reason == ReasonTokenExpired
 }
 
 // call makes a call as this device.
 func (c *Client) call(ctx context.Context, what, method, path string, in, out any) error {
-	token, err := c.bearer(ctx)
+	token, err := c.bearer(ctx, "")
 	if err == nil {
 		err = c.rest.do(ctx, method, path, token, in, out)
+	}
+	if tokenExpired(err) {
+		if token, err = c.bearer(ctx, token); err == nil {
+			err = c.rest.do(ctx, method, path, token, in, out)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("client: %s: %w", what, err)
@@ -295,9 +315,29 @@ func segment(user string) string {
 	return url.PathEscape(user)
 }
 
-// self is the path of the user's own resources. With a TokenSource and no User, the
-// user is known only after the first welcome.
-func (c *Client) self() string { return "/v1/users/" + segment(c.Status().Self.User) }
+// user returns the user's id. With a TokenSource and no User, it waits for the first welcome.
+func (c *Client) user(ctx context.Context) (string, error) {
+	select {
+	case <-c.identified:
+	case <-ctx.Done():
+		return "", ctx.Err()
+	case <-time.After(restTimeout):
+		return "", ErrOffline
+	}
+	if user := c.Status().Self.User; user != "" {
+		return user, nil
+	}
+	return "", c.stopErr()
+}
+
+// callOwn makes a call on a path below the user's own.
+func (c *Client) callOwn(ctx context.Context, what, method, path string, in, out any) error {
+	user, err := c.user(ctx)
+	if err != nil {
+		return wrap(what, err)
+	}
+	return c.call(ctx, what, method, "/v1/users/"+segment(user)+path, in, out)
+}
 
 // Devices lists the user's devices.
 func (c *Client) Devices(ctx context.Context) ([]DeviceInfo, error) {
@@ -399,28 +439,28 @@ func (c *Client) UpdateProfile(ctx context.Context, change ProfileChange) (Profi
 		}
 	}
 	var p profileAnswer
-	err := c.call(ctx, "update profile", http.MethodPatch, c.self(), in, &p)
+	err := c.callOwn(ctx, "update profile", http.MethodPatch, "", in, &p)
 	return p.profile(), err
 }
 
 // Block hides this user from another user, and drops that user's messages.
 func (c *Client) Block(ctx context.Context, user string) error {
-	return c.call(ctx, "block", http.MethodPut, c.self()+"/blocks/"+segment(user), nil, nil)
+	return c.callOwn(ctx, "block", http.MethodPut, "/blocks/"+segment(user), nil, nil)
 }
 
 // Unblock ends a block.
 func (c *Client) Unblock(ctx context.Context, user string) error {
-	return c.call(ctx, "unblock", http.MethodDelete, c.self()+"/blocks/"+segment(user), nil, nil)
+	return c.callOwn(ctx, "unblock", http.MethodDelete, "/blocks/"+segment(user), nil, nil)
 }
 
 // ChangePassword replaces the password; devices stay linked. A wrong old one
 // is ErrPermissionDenied with ReasonWrongPassword.
 func (c *Client) ChangePassword(ctx context.Context, old, replacement string) error {
-	return c.call(ctx, "change password", http.MethodPut, c.self()+pathPassword, map[string]any{"old": old, "new": replacement}, nil)
+	return c.callOwn(ctx, "change password", http.MethodPut, pathPassword, map[string]any{"old": old, "new": replacement}, nil)
 }
 
 // DeleteAccount removes the user with all devices and what waits for them.
 // The client stops.
 func (c *Client) DeleteAccount(ctx context.Context, password string) error {
-	return c.call(ctx, "delete account", http.MethodDelete, c.self(), map[string]any{"password": password}, nil)
+	return c.callOwn(ctx, "delete account", http.MethodDelete, "", map[string]any{"password": password}, nil)
 }

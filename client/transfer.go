@@ -36,10 +36,11 @@ func (c *Client) transfer(ctx context.Context, try func(context.Context, *attemp
 	defer cancel(nil)
 	defer context.AfterFunc(c.ctx, func() { cancel(ErrClosed) })()
 	nodes, backoff := c.rest.nodes.candidates(), c.cfg.Backoff
+	expired := ""
 	for turn, failures := 0, 0; ; turn++ {
 		a := &attempt{http: c.rest.http, node: nodes[turn%len(nodes)]}
 		var err error
-		if a.token, err = c.bearer(ctx); err == nil {
+		if a.token, err = c.bearer(ctx, expired); err == nil {
 			err = a.run(ctx, try)
 		}
 		if err == nil {
@@ -48,6 +49,9 @@ func (c *Client) transfer(ctx context.Context, try func(context.Context, *attemp
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
+		}
+		if tokenExpired(err) {
+			expired = a.token
 		}
 		if failures++; a.advanced {
 			failures, backoff = 0, c.cfg.Backoff

@@ -83,7 +83,7 @@ func (c *Client) uploadFile(ctx context.Context, a *Attachment, key []byte) (id,
 func (c *Client) abandon(ctx context.Context, location string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
 	defer cancel()
-	token, err := c.bearer(ctx)
+	token, err := c.bearer(ctx, "")
 	if err == nil {
 		header := http.Header{"Authorization": {"Bearer " + token}, "Tus-Resumable": {tusVersion}}
 		err = c.rest.nodes.each(ctx, true, func(ctx context.Context, b base) error {

@@ -25,9 +25,20 @@ func (m *Machine) Bearer() string { return m.auth.device.Token }
 
 // method returns how to get a token, or 0 if none is needed or possible.
 func (a *auth) method() AuthMethod {
-	switch {
-	case a.device.Token != "":
+	if a.device.Token != "" {
 		return 0 // also when it seems to have run out: the server's clock decides, by 4101
+	}
+	return a.methodWithoutToken()
+}
+
+// SpareToken returns how a REST call can get a token of its own, while the connection has no valid one.
+func (m *Machine) SpareToken() (get GetToken, ok bool) {
+	get = GetToken{Method: m.auth.methodWithoutToken(), Device: m.auth.device.Device, Refresh: m.auth.device.Refresh}
+	return get, get.Method != 0 && get.Method != ByLogin
+}
+
+func (a *auth) methodWithoutToken() AuthMethod {
+	switch {
 	case a.env.cfg.HasSource:
 		return BySource
 	case a.device.Refresh != "":
