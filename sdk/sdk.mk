@@ -6,7 +6,7 @@ LIBRARY   := bin/librookery.$(if $(filter Darwin,$(shell uname -s)),dylib,so)
 .PHONY: lib
 lib: ## the C library and its header in bin/ (needs a C compiler)
 	CGO_ENABLED=1 go build -buildmode=c-shared -buildvcs=false -ldflags '-s -w' -o $(LIBRARY) ./cmd/librookery
-	@cp sdk/c/rookery.h bin/
+	@rm -f bin/librookery.h && cp sdk/c/rookery.h bin/
 
 .PHONY: sdk-generate
 sdk-generate: ## write the SDKs' types from sdk/schema/schema.yaml and docs/openapi.yaml

@@ -20,7 +20,7 @@ var directions = []direction{
 	{"internal", []string{"proto", "internal"}, "leaves know nothing that has behaviour: anything may import them"},
 	{"proto", []string{"proto"}, "schemas are read by clients too"},
 	{"cmd/librookery", []string{"sdk/bridge"}, "the C library must not pull in a server"},
-	{"sdk", []string{"client", "proto"}, "the other languages get what the Go SDK does"},
+	{"sdk", []string{"client", "proto", "internal"}, "the other languages get what the Go SDK does"},
 	{"cmd", []string{"apps", "bench", "node", "transport", "cluster", "persistence", "proto", "internal"}, "a command parses its flags and calls a library"},
 	{"apps", []string{"client", "node", "transport/admin", "cluster", "proto", "internal"}, "a terminal program is a client of a node"},
 	{"node", []string{"transport", "actors", "cluster", "persistence", "proto", "internal"}, "node wires the server's parts, and knows none of its clients"},

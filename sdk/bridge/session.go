@@ -1,0 +1,140 @@
+package bridge
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rookery-im/rookery/client"
+)
+
+// config is the schema's Config. Its own fields hide the SDK's of the same names.
+type config struct {
+	client.Config
+	Store, CAFile            string
+	TokenSource, IssuerToken bool
+}
+
+// session is one handle. Its exported methods are the schema's internal calls.
+type session struct {
+	bindings *bindings
+	config   config
+	items    items
+	ctx      context.Context // ends at Disconnect
+	end      context.CancelFunc
+	running  sync.WaitGroup // calls and event deliveries; added to under mu, or by one of them
+
+	connecting sync.Mutex
+	client     atomic.Pointer[client.Client]
+	closeOnce  sync.Once
+	closeErr   error
+
+	delivering sync.Mutex    // held from an event to its ack
+	acked      chan struct{} // has room for that ack
+
+	mu       sync.Mutex
+	calls    map[int64]*call // the running calls; those without an id have negative keys
+	results  []result        // of the latest maxCalls sends
+	previous <-chan struct{} // closed once the latest ordered call has taken effect
+	counter  int64           // numbers events, token requests, and calls without an id
+	unacked  int64
+	tokens   map[int64]chan tokenAnswer
+}
+
+func newSession(b *bindings, cfg config) *session {
+	s := &session{bindings: b, config: cfg, acked: make(chan struct{}, 1), calls: map[int64]*call{}, tokens: map[int64]chan tokenAnswer{}}
+	s.items.ready = make(chan struct{}, 1)
+	s.ctx, s.end = context.WithCancel(context.Background())
+	return s
+}
+
+// clientConfig returns the SDK's configuration, without a store.
+func (s *session) clientConfig() (client.Config, error) {
+	cfg := s.config.Config
+	if s.config.TokenSource && s.config.IssuerToken {
+		return cfg, invalid("set only one of tokenSource and issuerToken")
+	} else if s.config.TokenSource {
+		cfg.TokenSource = s.askForToken
+	} else if s.config.IssuerToken {
+		cfg.IssuerToken = s.askForToken
+	}
+	if s.config.CAFile == "" {
+		return cfg, nil
+	}
+	text, err := os.ReadFile(s.config.CAFile)
+	if err != nil {
+		return cfg, fmt.Errorf("caFile: %w", err)
+	}
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+	if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(text) {
+		return cfg, invalid("caFile: %s holds no certificate in PEM format", s.config.CAFile)
+	}
+	context.AfterFunc(s.ctx, transport.CloseIdleConnections)
+	cfg.HTTPClient = &http.Client{Transport: transport}
+	return cfg, nil
+}
+
+func (s *session) Register(ctx context.Context, name string) error {
+	cfg, err := s.clientConfig()
+	if err != nil {
+		return err
+	}
+	return client.Register(ctx, cfg, name)
+}
+
+func (s *session) Connect(ctx context.Context) error {
+	s.connecting.Lock()
+	defer s.connecting.Unlock()
+	if s.client.Load() != nil {
+		return nil
+	}
+	cfg, err := s.clientConfig()
+	if err != nil {
+		return err
+	}
+	if s.config.Store != "" {
+		if cfg.Store, err = client.OpenFileStore(s.config.Store); err != nil {
+			return err
+		}
+	}
+	c, err := client.Open(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	s.client.Store(c)
+	s.running.Go(func() { s.receive(c) })
+	return nil
+}
+
+// Disconnect waits for the calls before it closes the client, so that each accepted message reaches the store.
+func (s *session) Disconnect() error {
+	s.closeOnce.Do(func() {
+		s.mu.Lock()
+		s.end()
+		s.mu.Unlock()
+		s.running.Wait()
+		if c := s.client.Load(); c != nil {
+			s.closeErr = c.Close()
+		}
+	})
+	return s.closeErr
+}
+
+func (s *session) Descriptor() (uintptr, error) { return s.items.descriptor() }
+
+// explain marks an error that Disconnect has caused.
+func (s *session) explain(err error) error {
+	if s.ctx.Err() == nil || err == nil || failureOf(err).Code != "cancelled" {
+		return err
+	}
+	if id := failureOf(err).QueuedID; id != "" {
+		return queuedError{fmt.Errorf("%w; message %s stays queued", client.ErrClosed, id), id}
+	}
+	return client.ErrClosed
+}
