@@ -2428,7 +2428,7 @@ paths:
 
   /v1/server/users/{id}:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
     put:
       tags: [server]
       operationId: serverPutUser
@@ -2501,7 +2501,7 @@ paths:
 
   /v1/server/users/{id}/ban:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
     put:
       tags: [server]
       operationId: serverBan
@@ -2533,7 +2533,7 @@ paths:
 
   /v1/server/users/{id}/contacts/{user}:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
       - { name: user, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
     put:
       tags: [server]
@@ -2649,7 +2649,7 @@ paths:
 
   /v1/server/users/{id}/devices:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
     post:
       tags: [server]
       operationId: serverLinkDevice
@@ -2686,7 +2686,7 @@ paths:
 
   /v1/server/users/{id}/devices/{device}:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
       - { name: device, in: path, required: true, schema: { $ref: "#/components/schemas/DeviceId" } }
     delete:
       tags: [server]
@@ -2705,7 +2705,7 @@ paths:
 
   /v1/server/users/{id}/devices/{device}/tokens:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
       - { name: device, in: path, required: true, schema: { $ref: "#/components/schemas/DeviceId" } }
     post:
       tags: [server]
@@ -2727,7 +2727,7 @@ paths:
 
   /v1/server/users/{id}/export:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id, optionally with the prefix `user:`.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
     get:
       tags: [server]
       operationId: serverExportUser
@@ -3070,7 +3070,7 @@ paths:
       operationId: serverSend
       summary: Send a message as any user
       description: |
-        As `send`, but from device 0 of `from`. All of the sender's devices get a copy.
+        As `POST /v1/messages`, but from device 0 of `from`. All of the sender's devices get a copy.
         It needs `id` or Idempotency-Key.
       security: [{ apiKey: [] }]
       parameters:
@@ -3093,6 +3093,7 @@ paths:
                   type: array
                   description: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and all of the sender's. Not for groups.
                   items:
+                    title: DevicePayload
                     type: object
                     additionalProperties: false
                     required: [user, device]
@@ -3312,7 +3313,7 @@ paths:
       operationId: serverCreateGroup
       summary: Create a group for an owner
       description: |
-        As `createGroup`, but blocks keep no member out.
+        As `POST /v1/groups`, but blocks keep no member out.
       security: [{ apiKey: [] }]
       parameters:
         - { name: Idempotency-Key, in: header, description: "Any text. A later call with the same owner and key returns the same group.", schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes } }
@@ -3936,6 +3937,7 @@ components:
               conversations:
                 type: array
                 items:
+                  title: ConversationSummary
                   type: object
                   required: [conversation, time, order, unread, muted]
                   properties:
@@ -4131,6 +4133,7 @@ components:
       maxItems: 20
       description: The reporter's copies, decrypted if the chat is encrypted. The payloads have at most 64 KiB in all.
       items:
+        title: ReportedMessage
         type: object
         additionalProperties: false
         required: [id]
@@ -4234,6 +4237,7 @@ components:
         devices:
           type: array
           items:
+            title: AccountDevice
             type: object
             required: [device, name, linkedAt, lastSeen, online, waiting]
             properties:
@@ -4453,6 +4457,7 @@ components:
         invites:
           type: array
           items:
+            title: GroupInvite
             type: object
             required: [id, by, expiresAt]
             properties:
@@ -4494,6 +4499,7 @@ components:
       description: The last 16 changes of the disappearing timer, oldest first.
       type: array
       items:
+        title: TimerChange
         type: object
         required: [seconds, time]
         additionalProperties: false
@@ -4517,6 +4523,7 @@ components:
       type: boolean
       description: Whether members may read the history from before they joined. It is false by default, and then left out.
     GroupWithoutRole:
+      title: Group
       type: object
       required: [group, name, description, icon, type, whoMaySend, whoMayAdd, memberCount, order]
       properties:
@@ -4567,7 +4574,7 @@ components:
       type: object
       description: A change of a group. It has one of `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`.
       required: [group, time]
-      properties:
+      properties: &groupEvent
         channel: { type: boolean, description: "Set for a channel. Its events in a mailbox concern that user only, and are the only ones without `order`." }
         seq: { $ref: "#/components/schemas/Number64" }
         group: { $ref: "#/components/schemas/GroupId" }
@@ -4576,20 +4583,110 @@ components:
         by: { $ref: "#/components/schemas/UserId", description: Who made the change. Omitted when a backend made it or the server chose a new owner. }
         created: { $ref: "#/components/schemas/GroupSettings" }
         added:
+          title: MembersAdded
           type: object
           properties:
             users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
             roles: { type: object, additionalProperties: { $ref: "#/components/schemas/Role" }, description: "By user, for roles other than `MEMBER`." }
         removed:
+          title: MembersRemoved
           type: object
           properties:
             users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
         roleChanged:
+          title: RolesChanged
           type: object
           properties:
             members: { type: array, items: { $ref: "#/components/schemas/Member" } }
         updated: { $ref: "#/components/schemas/GroupSettings" }
         deleted: { type: object }
+    WebhookEvent:
+      description: The body of a webhook's request (docs/webhooks.md), or of the before-send hook's.
+      type: object
+      required: [type, timestamp, data]
+      properties:
+        timestamp: { type: string, format: date-time }
+      oneOf:
+        - properties: { type: { type: string, enum: [message.accepted, message.sending] }, data: { $ref: "#/components/schemas/WebhookMessage" } }
+        - properties: { type: { type: string, enum: [message.delivered, message.read] }, data: { $ref: "#/components/schemas/WebhookReceipt" } }
+        - properties: { type: { type: string, enum: [user.created, user.deleted, user.online, user.offline] }, data: { $ref: "#/components/schemas/WebhookUser" } }
+        - properties: { type: { type: string, enum: [device.linked, device.unlinked] }, data: { $ref: "#/components/schemas/WebhookDevice" } }
+        - properties: { type: { type: string, enum: [group.changed] }, data: { $ref: "#/components/schemas/WebhookGroupChange" } }
+        - properties: { type: { type: string, enum: [report.created] }, data: { $ref: "#/components/schemas/Report" } }
+    WebhookSender:
+      type: object
+      required: [user]
+      properties:
+        user: { $ref: "#/components/schemas/UserId" }
+        device: { type: integer, description: 0 is the server API. Absent in a receipt. }
+    WebhookRecipient:
+      type: object
+      description: It has one of its fields.
+      properties:
+        user: { $ref: "#/components/schemas/UserId" }
+        group: { $ref: "#/components/schemas/GroupId" }
+        status: { type: boolean, description: "A status post, which only the before-send hook gets." }
+    WebhookMessage:
+      type: object
+      required: [id, from, to, order, time, kind, payload]
+      properties:
+        id: { type: string, description: Empty for a status post. }
+        from: { $ref: "#/components/schemas/WebhookSender" }
+        to: { $ref: "#/components/schemas/WebhookRecipient" }
+        order: { $ref: "#/components/schemas/Number64" }
+        time: { $ref: "#/components/schemas/Number64" }
+        kind: { $ref: "#/components/schemas/Kind" }
+        payload: { $ref: "#/components/schemas/Bytes" }
+        payloads:
+          type: array
+          description: Each replaces `payload` for one device.
+          items:
+            title: WebhookPayload
+            type: object
+            required: [user, device, payload]
+            properties:
+              user: { $ref: "#/components/schemas/UserId" }
+              device: { $ref: "#/components/schemas/DeviceId" }
+              payload: { $ref: "#/components/schemas/Bytes" }
+        replyTo: { $ref: "#/components/schemas/MessageId" }
+        media: { $ref: "#/components/schemas/SendMedia" }
+        mentions: { $ref: "#/components/schemas/Mentions" }
+        removedBy: { type: string }
+    WebhookReceipt:
+      type: object
+      description: Covers the messages of `from` up to `order`, except the `undelivered` ones.
+      required: [from, to, order]
+      properties:
+        from: { $ref: "#/components/schemas/WebhookSender" }
+        to: { $ref: "#/components/schemas/WebhookRecipient" }
+        order: { $ref: "#/components/schemas/Number64" }
+        undelivered:
+          type: array
+          items:
+            title: OrderRange
+            type: object
+            required: [first, last]
+            properties:
+              first: { $ref: "#/components/schemas/Number64" }
+              last: { $ref: "#/components/schemas/Number64" }
+    WebhookUser:
+      type: object
+      required: [user]
+      properties:
+        user: { $ref: "#/components/schemas/UserId" }
+        name: { type: string }
+    WebhookDevice:
+      type: object
+      required: [user, device]
+      properties:
+        user: { $ref: "#/components/schemas/UserId" }
+        device: { $ref: "#/components/schemas/DeviceId" }
+        deviceName: { type: string }
+    WebhookGroupChange:
+      type: object
+      description: As `GroupEvent`, but a channel's deletion and its changes of members have no `time`.
+      required: [group]
+      properties: *groupEvent
     MediaId: { type: string, pattern: "^m_[a-z2-7]{48}$" }
     VaultVersion: { type: string, pattern: "^[1-9][0-9]{0,19}$", format: uint64, description: "Never repeats for an account, even after a deletion or a restore." }
     MediaType: { type: string, enum: [image, video, audio, document], default: document }
@@ -4631,6 +4728,7 @@ components:
           type: array
           description: The linked devices, with `too_many_devices`.
           items:
+            title: LinkedDevice
             type: object
             required: [device, linkedAt, lastSeen]
             properties:

@@ -114,6 +114,13 @@ export async function startNode({ args = [] }: { args?: string[] } = {}): Promis
   return node;
 }
 
+/** Returns a new key for the server API. */
+export async function createApiKey(node: TestNode): Promise<string> {
+  const response = await fetch(`${node.adminUrl}/v1/api-keys`, { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" });
+  if (!response.ok) throw new Error(`create an API key: ${await response.text()}`);
+  return ((await response.json()) as { key: string }).key;
+}
+
 /** Starts three nodes of one cluster, and waits until it can lose any of them. */
 export async function startCluster({ args = [] }: { args?: string[] } = {}): Promise<[TestNode, TestNode, TestNode]> {
   const seed = await freeAddress();

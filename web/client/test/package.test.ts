@@ -1,14 +1,14 @@
 // Installs the output of npm pack in an empty folder, and uses it as a program would.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { startCluster, startNode, until } from "../../test/node.js";
+import { createApiKey, freeAddress, startCluster, startNode, until } from "../../test/node.js";
 import type { Client } from "../src/index.js";
 
 const run = promisify(execFile);
@@ -51,6 +51,33 @@ test("the README's example has 15 lines, runs twice, and ends by itself", async 
     const { stdout, stderr } = await run(process.execPath, ["hello.mjs"], { cwd: folder, env: { ROOKERY_URL: node.url }, timeout: 60_000 });
     assert.deepEqual([stdout, stderr], ["alice: hello\n", ""]);
   }
+});
+
+test("the backend examples of the README and the manual run", async (t) => {
+  const exampleIn = async (page: string): Promise<string> =>
+    (await readFile(join(source, page), "utf8")).split(/```(?:js)?\n/).find((part) => part.includes('from "@rookery/client/server"')) ?? "";
+  const [address, secret] = [await freeAddress(), join(folder, "webhook-secret")];
+  const hook = `http://${address}`;
+  await writeFile(secret, `whsec_${btoa("s".repeat(32))}\n`);
+  await writeFile(join(folder, "backend.mjs"), await exampleIn("README.md"));
+  await writeFile(join(folder, "hook.mjs"), (await exampleIn("../../docs/webhooks.md")).replace("3000", new URL(hook).port));
+  const receiver = spawn(process.execPath, ["hook.mjs"], { cwd: folder, stdio: ["ignore", "pipe", "inherit"] });
+  t.after(() => receiver.kill());
+  let printed = "";
+  receiver.stdout.on("data", (text) => (printed += text));
+  await until("the receiver to refuse an unsigned request", () => fetch(hook, { method: "POST" }).then(({ status }) => status === 401, () => false));
+  const node = await startNode({ args: [...args, "--webhook-url", hook, "--before-send-url", hook, "--webhook-secret-file", secret] });
+  t.after(() => node.stop());
+  await writeFile(join(folder, "api.key"), await createApiKey(node));
+
+  for (const want of ["1n false\n", "1n true\n"]) {
+    const { stdout } = await run(process.execPath, ["backend.mjs"], { cwd: folder, env: { ROOKERY_URL: node.url }, timeout: 60_000 });
+    assert.equal(stdout, want);
+  }
+  const bob = await signUp(t, node.url, "bob");
+  await assert.rejects(bob.send("alice", "https://example.org"), { reason: "refused", message: /No links/ });
+  await bob.send("alice", "grüß dich");
+  await until("both events", () => printed.includes("shop On its way\n") && printed.includes("bob grüß dich\n"));
 });
 
 test("messages arrive once and in order across kill -9 and a restart of both programs", async (t) => {

@@ -1,0 +1,7 @@
+// @rookery/client/server: for an application's backend. The main entry imports nothing from here.
+
+export { RookeryError } from "../errors.js";
+export { ServerClient } from "./client.gen.js";
+export type * from "./models.gen.js";
+export { type CallOptions, ServerError, type ServerOptions } from "./transport.js";
+export { allow, refuse, type WebhookEvent, WebhookVerifier } from "./webhooks.js";
