@@ -28,7 +28,7 @@ export async function register({ url, user, password, name, invite, proof }: Reg
   await new Http(url, false).send(jsonRequest("POST", "/v1/users", { user, password, name, invite, proof }));
 }
 
-/** How to link a device. A store that has one needs none of these. */
+/** How to link a device. A store that has one needs none of these but `tokenSource`. */
 export interface LoginOptions {
   user?: string;
   password?: string;
@@ -36,6 +36,11 @@ export interface LoginOptions {
   issuerToken?: string;
   /** A device that the application's backend has linked, in place of a login. */
   credentials?: Credentials;
+  /**
+   * Returns a new token for this device, in place of the client's own renewal. Give it to every `open`, and limit its time.
+   * The connection asks again after a failure, unless that is a `RookeryError` with the code `unauthenticated` or `permission_denied`.
+   */
+  tokenSource?: (device: { user: string; device: number }) => Promise<string>;
   /** For the user's list of devices; at most 64 bytes. */
   deviceName?: string;
   /** Also fetch the waiting messages that no device has acked. */
@@ -78,14 +83,16 @@ export class Login {
   readonly http: Http;
   readonly #store: Store;
   readonly #password: string | undefined;
+  readonly #tokenSource: LoginOptions["tokenSource"];
   #saved: Saved;
   #renewal: Promise<void> | undefined;
 
-  private constructor(http: Http, store: Store, saved: Saved, password: string | undefined) {
+  private constructor(http: Http, store: Store, saved: Saved, options: LoginOptions) {
     this.http = http;
     this.#store = store;
     this.#saved = saved;
-    this.#password = saved.refreshToken ? undefined : password;
+    this.#password = saved.refreshToken ? undefined : options.password;
+    this.#tokenSource = options.tokenSource;
   }
 
   /** Loads the store's device, or links one. The lock keeps two tabs from linking one each. */
@@ -102,7 +109,7 @@ export class Login {
         await clear(store, (await get(store, keys.owner)) === saved.user ? [keys.outbox, keys.encrypt] : []);
         await store.write({ [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
       }
-      return new Login(http, store, saved, options.password);
+      return new Login(http, store, saved, options);
     } finally {
       release?.();
     }
@@ -160,7 +167,10 @@ export class Login {
     if (this.token !== old) return;
     const { user, device, refreshToken } = this.#saved;
     const body = refreshToken ? { refreshToken } : this.#password === undefined ? undefined : { user, device, password: this.#password };
-    const fresh = await this.http.send(jsonRequest<Credentials>("POST", "/v1/tokens", body, body ? {} : { headers: { Authorization: `Bearer ${old}` } }));
+    const fresh = this.#tokenSource
+      ? { token: await this.#tokenSource({ user, device }), expiresAt: undefined }
+      : await this.http.send(jsonRequest<Credentials>("POST", "/v1/tokens", body, body ? {} : { headers: { Authorization: `Bearer ${old}` } }));
+    if (typeof fresh.token !== "string") throw invalid("token: must be a string");
     await this.reload(); // the user may have logged out meanwhile
     this.#saved = { ...this.#saved, ...fresh, savedAt: Date.now() };
     await this.#store.write({ [keys.login]: JSON.stringify(this.#saved) }, true);

@@ -7,7 +7,7 @@ import { after, before, test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startNode, until, type TestNode } from "../../test/node.js";
-import { Client, memoryStore, newId, register, type ClientEvent, type ClientOptions, type Content, type Message } from "../src/index.js";
+import { Client, memoryStore, newId, register, RookeryError, type ClientEvent, type ClientOptions, type Content, type Message } from "../src/index.js";
 
 const password = "correct horse";
 let node: TestNode;
@@ -191,6 +191,31 @@ test("an expired token is renewed without the password, for the connection and f
   const bob = await Client.open({ url: short.url, store: restStore });
   await bob.close();
   assert.equal((await bob.account.profile()).user, bob.user);
+});
+
+test("a token source is asked again after a failure, and its refusal closes the client", async (t) => {
+  const linked = await signUp(t);
+  const { user, device } = linked;
+  const { token } = await linked.request<{ token: string }>("POST", "/v1/tokens");
+  await linked.close();
+  const credentials = { user, device, token: "stale" };
+  const asked: unknown[] = [];
+  const alice = await open(t, {
+    credentials,
+    async tokenSource(who) {
+      if (asked.push(who) === 1) throw new Error("the backend is down");
+      return token;
+    },
+  });
+  assert.equal(alice.state.status, "online");
+  assert.deepEqual(asked, [{ user, device }, { user, device }]);
+
+  const refused = await open(t, { credentials, tokenSource: () => Promise.reject(new RookeryError("unauthenticated", "logged out")) });
+  assert.deepEqual([refused.state.status, refused.state.error?.message], ["closed", "logged out"]);
+
+  const mistaken = await Client.open({ url: node.url, credentials, tokenSource: async () => ({ token }) as never });
+  t.after(() => mistaken.close());
+  await assert.rejects(mistaken.account.profile(), { code: "invalid_argument", message: "token: must be a string" });
 });
 
 test("transfers resume where they were cut, and a damaged file is refused", async (t) => {
