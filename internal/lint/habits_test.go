@@ -43,7 +43,7 @@ var calls = []struct {
 	{"time", "AfterFunc", inCore, "return a deadline; the shell has the clock"},
 	{"time", "NewTimer", inCore, "return a deadline; the shell has the clock"},
 	{"time", "NewTicker", inCore, "return a deadline; the shell has the clock"},
-	{"os", "Exit", func(s *source) bool { return !under(s.dir, "cmd", "sdk/generate", "sdk/conformance", "sdk/python") && !s.test }, "return an error: only cmd may end the process"},
+	{"os", "Exit", func(s *source) bool { return !under(s.dir, "cmd", "sdk/generate", "sdk/go", "sdk/python") && !s.test }, "return an error: only cmd may end the process"},
 	{"log/slog", "SetDefault", anywhere, "pass the logger"},
 	{"log/slog", "Default", anywhere, "pass the logger"},
 	{"github.com/prometheus/client_golang/prometheus", "MustRegister", anywhere, "registries are passed in: NewMetrics(prometheus.Registerer)"},

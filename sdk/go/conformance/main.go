@@ -1,0 +1,182 @@
+// Command conformance is the Go SDK's driver. sdk/conformance/README.md has its protocol.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/rookery-im/rookery/client"
+)
+
+type command struct {
+	Do                                             string
+	URL, User, Store, Password, TokenFile, StallOn string
+	To, Text, Path, Name                           string
+	Members                                        []string
+	Encrypt, Encrypted                             bool
+}
+
+type object = map[string]any
+
+type driver struct {
+	client   *client.Client
+	stallOn  string
+	printing sync.Mutex
+}
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	in := json.NewDecoder(os.Stdin)
+	var first command
+	if err := in.Decode(&first); err != nil {
+		return fmt.Errorf("read the first command: %w", err)
+	}
+	c, err := open(ctx, first)
+	d := &driver{client: c, stallOn: first.StallOn}
+	if err := errors.Join(err, d.answer(object{}, err)); err != nil {
+		return err
+	}
+	var receiver sync.WaitGroup
+	receiver.Go(func() {
+		if err := c.Receive(ctx, d.handle); ctx.Err() == nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+	})
+	err = d.serve(ctx, in)
+	cancel()
+	receiver.Wait()
+	return errors.Join(err, c.Close())
+}
+
+func open(ctx context.Context, cmd command) (*client.Client, error) {
+	store, err := client.OpenFileStore(cmd.Store)
+	if err != nil {
+		return nil, err
+	}
+	cfg := client.Config{URL: cmd.URL, User: cmd.User, Password: cmd.Password, Store: store, Encrypt: cmd.Encrypt, MaxBackoff: time.Second}
+	if cmd.TokenFile != "" {
+		cfg.TokenSource = func(context.Context) (string, error) {
+			token, err := os.ReadFile(cmd.TokenFile)
+			return string(token), err
+		}
+	}
+	return client.Open(ctx, cfg)
+}
+
+func (d *driver) serve(ctx context.Context, in *json.Decoder) error {
+	for {
+		var cmd command
+		if err := in.Decode(&cmd); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("read a command: %w", err)
+		}
+		id, err := d.execute(ctx, cmd)
+		if err := d.answer(object{"id": id}, err); err != nil {
+			return err
+		}
+	}
+}
+
+func (d *driver) execute(ctx context.Context, cmd command) (id string, err error) {
+	draft := client.Text(cmd.To, cmd.Text)
+	if strings.HasPrefix(cmd.To, "g_") {
+		draft = client.GroupText(cmd.To, cmd.Text)
+	}
+	switch cmd.Do {
+	case "sendFile":
+		if draft, err = d.client.Attach(ctx, draft.To, client.Attachment{Path: cmd.Path, Kind: client.KindDocument}); err != nil {
+			return "", err
+		}
+		fallthrough
+	case "send":
+		sent, err := d.client.Send(ctx, draft)
+		return sent.ID, err
+	case "queue":
+		return d.client.Queue(ctx, draft)
+	case "createGroup":
+		group, _, err := d.client.CreateGroup(ctx, client.GroupDraft{Name: cmd.Name, Members: cmd.Members, Encrypted: cmd.Encrypted})
+		return group.ID, err
+	default:
+		return "", fmt.Errorf("unknown command %q", cmd.Do)
+	}
+}
+
+func (d *driver) handle(ctx context.Context, event client.Event) error {
+	switch e := event.(type) {
+	case *client.Message:
+		return d.show(ctx, e)
+	case *client.Settled:
+		line := object{"event": "settled", "id": e.ID}
+		if e.Err != nil {
+			line["error"] = codeOf(e.Err)
+		}
+		return d.print(line)
+	default:
+		return nil
+	}
+}
+
+func (d *driver) show(ctx context.Context, m *client.Message) error {
+	line := object{"event": "message", "id": m.ID, "from": m.From.User, "conversation": m.Conversation.String(), "encrypted": m.Protection == client.Encrypted}
+	switch m.Kind {
+	case client.KindText:
+		line["text"] = string(m.Payload)
+	case client.KindDocument:
+		content, err := m.Content()
+		if err != nil {
+			return err
+		}
+		data, err := d.client.ReadMedia(ctx, content.GetMedia(), nil)
+		if err != nil {
+			return err
+		}
+		line["file"] = object{"name": content.GetMedia().GetName(), "data": data}
+	}
+	if err := d.print(line); err != nil {
+		return err
+	}
+	if d.stallOn != "" && line["text"] == d.stallOn {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return nil
+}
+
+func (d *driver) answer(ok object, err error) error {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return d.print(object{"error": codeOf(err)})
+	}
+	return d.print(object{"ok": ok})
+}
+
+func (d *driver) print(line object) error {
+	d.printing.Lock()
+	defer d.printing.Unlock()
+	return json.NewEncoder(os.Stdout).Encode(line)
+}
+
+// codeOf returns the server's code, or the text of an error that has none.
+func codeOf(err error) string {
+	var code client.Code
+	if errors.As(err, &code) {
+		return string(code)
+	}
+	return err.Error()
+}

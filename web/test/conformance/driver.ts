@@ -1,0 +1,113 @@
+// Runs an SDK's driver, whose protocol is in sdk/conformance/README.md.
+
+import assert from "node:assert/strict";
+import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { existsSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { until } from "../node.js";
+import { Ledger, type DriverEvent } from "./ledger.js";
+
+export interface OpenOptions {
+  url: string;
+  user: string;
+  store: string;
+  encrypt: boolean;
+  password?: string;
+  tokenFile?: string;
+  stallOn?: string;
+}
+
+export type Command =
+  | ({ do: "open" } & OpenOptions)
+  | { do: "send" | "queue"; to: string; text: string }
+  | { do: "sendFile"; to: string; path: string }
+  | { do: "createGroup"; name: string; members: string[]; encrypted: boolean };
+
+interface Answer {
+  ok?: { id?: string };
+  error?: string;
+}
+
+/** One device, over all runs of its driver. */
+export class Driver {
+  readonly user: string;
+  readonly ledger: Ledger;
+  stderr = "";
+  #child: ChildProcessWithoutNullStreams | undefined;
+  /** The exit status or signal, once all output has been read. */
+  #ended: string | undefined;
+  /** What the driver has printed and nobody has looked at. */
+  readonly #lines: string[] = [];
+  readonly #answers: Answer[] = [];
+
+  constructor(
+    private readonly sdk: string,
+    private readonly options: OpenOptions,
+  ) {
+    this.user = options.user;
+    this.ledger = new Ledger(options.user);
+  }
+
+  /** Starts the process and opens its client. */
+  async start(more: Partial<OpenOptions> = {}): Promise<void> {
+    const program = fileURLToPath(new URL(`../../../sdk/${this.sdk}/conformance/run`, import.meta.url));
+    assert.ok(existsSync(program), `the driver ${program} is missing`);
+    this.#ended = undefined;
+    const child = (this.#child = spawn(program));
+    const note = (text: string | Error): void => void (this.stderr += String(text));
+    child.on("error", note).on("close", (status, signal) => (this.#ended = signal ?? `status ${status}`));
+    child.stdin.on("error", note);
+    child.stderr.setEncoding("utf8").on("data", note);
+    createInterface(child.stdout).on("line", (line) => this.#lines.push(line));
+    await this.call({ do: "open", ...this.options, ...more });
+  }
+
+  ask(command: Command): Promise<Answer> {
+    this.#child?.stdin.write(`${JSON.stringify(command)}\n`);
+    return this.#waitFor(`the answer to ${command.do}`, () => this.#answers.shift());
+  }
+
+  /** Gives a command that must succeed, and returns the id in its answer. */
+  async call(command: Command): Promise<string> {
+    const { ok, error } = await this.ask(command);
+    assert.ok(ok, `${this.user}: ${command.do} failed: ${error}`);
+    assert.ok(ok.id || command.do === "open", `${this.user}: ${command.do} returned no id`);
+    return ok.id ?? "";
+  }
+
+  /** Waits until the driver has printed all that its ledger expects. */
+  async catchUp(): Promise<void> {
+    try {
+      await this.#waitFor("events", () => this.ledger.check().length === 0);
+    } catch (e) {
+      throw new Error(`${(e as Error).message}; missing: ${this.ledger.check().join(", ")}`, { cause: e });
+    }
+  }
+
+  /** Sends SIGKILL, and waits for the process to end. */
+  async kill(): Promise<void> {
+    if (this.#child?.kill("SIGKILL")) await until(`the end of ${this.user}`, () => this.#ended);
+  }
+
+  /** Ends the driver's input. It must exit cleanly, without further events. */
+  async close(): Promise<void> {
+    await this.catchUp();
+    this.#child?.stdin.end();
+    assert.equal(await this.#waitFor("the exit", () => this.#ended), "status 0");
+    this.ledger.check();
+  }
+
+  #waitFor<T>(what: string, condition: () => T): Promise<NonNullable<T>> {
+    return until(`${what} of ${this.user}`, () => {
+      for (const text of this.#lines.splice(0)) {
+        const line = JSON.parse(text) as DriverEvent | Answer;
+        if ("event" in line) this.ledger.record(line);
+        else this.#answers.push(line);
+      }
+      const value = condition();
+      assert.ok(value || !this.#ended, `${this.user} has ended with ${this.#ended} before ${what}`);
+      return value;
+    });
+  }
+}

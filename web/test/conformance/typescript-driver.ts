@@ -1,0 +1,76 @@
+// The TypeScript SDK's driver. sdk/conformance/README.md has its protocol.
+
+import { readFile } from "node:fs/promises";
+import { basename } from "node:path";
+import { createInterface } from "node:readline";
+import { Client, RookeryError, type LoginOptions, type StoredEvent } from "../../client/src/index.js";
+import { fileStore } from "../../client/src/node.js";
+import type { Command, OpenOptions } from "./driver.js";
+
+function print(line: object): void {
+  console.log(JSON.stringify(line));
+}
+
+async function tokenLogin(user: string, tokenFile: string): Promise<LoginOptions> {
+  const tokenSource = (): Promise<string> => readFile(tokenFile, "utf8");
+  const token = await tokenSource();
+  const { device } = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as { device: number };
+  return { credentials: { user, device, token }, tokenSource };
+}
+
+async function open({ url, user, store, encrypt, password, tokenFile, stallOn }: OpenOptions): Promise<Client> {
+  const login = tokenFile ? await tokenLogin(user, tokenFile) : { user, password };
+  const client = await Client.open({ url, store: fileStore(store), encrypt, ...login });
+  client.on("error", ({ error }) => console.error(error));
+  client.receive((event) => handle(client, event, stallOn));
+  return client;
+}
+
+async function handle(client: Client, event: StoredEvent, stallOn?: string): Promise<void> {
+  if (event.type === "sent") print({ event: "settled", id: event.message.id });
+  if (event.type === "failed") print({ event: "settled", id: event.message.id, error: event.error.code });
+  if (event.type !== "message") return;
+  const { id, from, conversation, protection, content } = event.message;
+  const line = { event: "message", id, from: from.user, conversation, encrypted: protection === "encrypted" };
+  if (content.type === "document") {
+    const blob = await client.media.download(content.media);
+    print({ ...line, file: { name: content.media.name, data: Buffer.from(await blob.arrayBuffer()).toString("base64") } });
+  } else {
+    const text = content.type === "text" ? content.text : null;
+    print({ ...line, text });
+    if (text === stallOn) await new Promise(() => undefined);
+  }
+}
+
+async function execute(client: Client, command: Command): Promise<string> {
+  switch (command.do) {
+    case "send":
+    case "queue":
+      return (await client[command.do](command.to, command.text)).id;
+    case "sendFile": {
+      const content = await client.media.upload(new Blob([await readFile(command.path)]), { type: "document", name: basename(command.path) });
+      return (await client.send(command.to, content)).id;
+    }
+    case "createGroup":
+      return (await client.groups.create({ name: command.name, members: command.members, encrypted: command.encrypted })).group;
+    default:
+      throw new Error(`unexpected command ${command.do}`);
+  }
+}
+
+let client: Client | undefined;
+for await (const line of createInterface(process.stdin)) {
+  try {
+    if (client) {
+      print({ ok: { id: await execute(client, JSON.parse(line) as Command) } });
+    } else {
+      client = await open(JSON.parse(line) as OpenOptions);
+      print({ ok: {} });
+    }
+  } catch (e) {
+    if (!(e instanceof RookeryError)) throw e;
+    console.error(e.message);
+    print({ error: e.code });
+  }
+}
+await client?.close();
