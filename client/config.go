@@ -142,8 +142,16 @@ func (cfg Config) validate() (base, error) {
 	fault(cfg.AckDelay < 0, "AckDelay: must not be negative")
 	fault(cfg.Backoff < 0, "Backoff: must not be negative")
 	fault(cfg.MaxBackoff < cfg.Backoff, "MaxBackoff: less than Backoff")
-	return u, errors.Join(faults...)
+	if err := errors.Join(faults...); err != nil {
+		return u, configError{err}
+	}
+	return u, nil
 }
+
+// configError is an ErrInvalidArgument whose text is only the faults.
+type configError struct{ error }
+
+func (e configError) Unwrap() []error { return []error{e.error, ErrInvalidArgument} }
 
 // base is a server's base URL.
 type base struct{ url url.URL }

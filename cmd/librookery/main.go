@@ -2,6 +2,7 @@
 // rookery.c has the five public functions, which call the ones here.
 package main
 
+// #cgo CFLAGS: -Wall
 // #include <stdint.h>
 // #include <string.h>
 import "C"

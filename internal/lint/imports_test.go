@@ -32,6 +32,7 @@ var directions = []direction{
 	{"bench", []string{"client", "proto", "internal", "transport/poll", "transport/ws"}, "a load generator measures the server from outside"},
 	{"e2e/sim", []string{"..."}, "a simulation wires what node wires, without sockets and processes"},
 	{"e2e/formats", []string{"..."}, "these tests open released data in their own process"},
+	{"e2e/library", []string{"..."}, "these tests run the C library's Go side and a node in their own process"},
 	{"e2e/compat", []string{"..."}, "these tests compile against the released Go API"},
 	{"e2e", nil, "end-to-end tests see only what a third-party client sees"},
 	{"examples", nil, "examples are clients without any code of ours"},

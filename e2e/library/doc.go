@@ -1,0 +1,2 @@
+// Package library tests the JSON protocol of librookery against a node in the same process.
+package library
