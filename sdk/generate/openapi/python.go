@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-const pyBanner = "# " + banner + "\n# fmt: off\n"
+const pyBanner = "# " + banner + "\n# ruff: noqa: E501\n# fmt: off\n"
 
 var (
 	capital   = regexp.MustCompile(`[A-Z]`)
