@@ -142,11 +142,22 @@ function catchUp({ alice, bob }: Cast): Promise<unknown> {
   return Promise.all([alice.catchUp(), bob.catchUp()]);
 }
 
-let pageFree: Promise<unknown> = Promise.resolve();
+/** Returns a function that runs its tasks one at a time. */
+function oneAtATime(): (task: () => Promise<void>) => Promise<void> {
+  let free = Promise.resolve();
+  return (task) => {
+    const done = free.then(task);
+    free = done.catch(() => undefined);
+    return done;
+  };
+}
+
+const atPage = oneAtATime();
+const inTurn = oneAtATime();
 
 /** Waits for a turn at the one page, checks that a chat shows its texts once and in order, and then acts in it. */
 function inChat({ title, texts }: WebChat, act?: () => Promise<void>): Promise<void> {
-  const turn = pageFree.then(async () => {
+  return atPage(async () => {
     await wendy.openChat(title);
     await wendy.message(texts.at(-1) ?? "").waitFor();
     assert.deepEqual(await wendy.texts(), texts);
@@ -154,8 +165,6 @@ function inChat({ title, texts }: WebChat, act?: () => Promise<void>): Promise<v
     await act?.();
     assert.deepEqual(wendy.problems.splice(0), []);
   });
-  pageFree = turn.catch(() => undefined);
-  return turn;
 }
 
 async function wendySays(alice: Driver, { conversation, texts }: WebChat, text: string): Promise<void> {
@@ -172,9 +181,10 @@ async function restartNode(): Promise<void> {
 
 step("direct and group messages arrive once and in order", async (cast) => {
   const { alice, bob } = cast;
-  await bothWays(alice, bob, async (driver) => {
-    await register({ url: node.url, user: driver.user, name: driver.user, password });
-    await driver.start({ password, stallOn });
+  // A busy node refuses password checks that wait too long.
+  await inTurn(async () => {
+    for (const { user } of [alice, bob]) await register({ url: node.url, user, name: user, password });
+    await Promise.all([alice, bob].map((driver) => driver.start({ password, stallOn })));
   });
   cast.group = await bob.call({ do: "createGroup", name: "plain", members: [alice.user], encrypted: false });
   await tellAll("send", cast, `${awkward}\n\0`);
@@ -197,7 +207,8 @@ step("a refused send reports its code, and holds up nothing", async (cast) => {
   await catchUp(cast);
 });
 
-step("encrypted texts and files reach the web app and come from it", async (cast) => {
+// The SDKs take turns, because the web app lists only the newest requests of strangers.
+step("encrypted texts and files reach the web app and come from it", (cast) => inTurn(async () => {
   const { alice, sdk } = cast;
   const title = `${sdk} club`;
   const direct: WebChat = { conversation: "wendy", title: alice.user, texts: [] };
@@ -215,7 +226,7 @@ step("encrypted texts and files reach the web app and come from it", async (cast
     alice.ledger.expectMessage({ from: "wendy", conversation: "wendy", encrypted: true, file });
   });
   await catchUp(cast);
-});
+}));
 
 step("the node is killed while messages are under way", (cast) => tellAll("queue", cast, "around the crash", 6), async () => {
   await until("the first messages", () => casts.some(({ chats }) => chats[0]?.texts.includes("around the crash 4")) || casts.every(({ failed }) => failed));
