@@ -1,0 +1,101 @@
+// The driver that sdk/conformance/README.md describes.
+
+import 'dart:async';
+import 'dart:convert';
+import 'dart:io';
+
+import 'package:rookery/rookery.dart';
+
+typedef Json = Map<String, Object?>;
+
+Future<void> main() async {
+  RookeryClient? client;
+  await for (final line in utf8.decoder.bind(stdin).transform(LineSplitter())) {
+    final command = jsonDecode(line) as Json;
+    try {
+      if (client == null) {
+        client = await open(command);
+        emit({'ok': Json()});
+      } else {
+        emit({
+          'ok': {'id': await run(client, command)},
+        });
+      }
+    } on RookeryException catch (error) {
+      stderr.writeln(error);
+      emit({'error': error.code});
+    }
+  }
+  await client?.close();
+}
+
+void emit(Json line) => print(jsonEncode(line));
+
+Future<RookeryClient> open(Json command) async {
+  final tokenFile = command['tokenFile'] as String?;
+  final client = await RookeryClient.open(
+    RookeryConfig(
+      command['url'] as String,
+      user: command['user'] as String,
+      password: command['password'] as String? ?? '',
+      store: command['store'] as String,
+      encrypt: command['encrypt'] == true,
+      maxBackoff: const Duration(seconds: 1),
+    ),
+    tokenSource: tokenFile == null ? null : File(tokenFile).readAsString,
+  );
+  unawaited(client.receive((event) => show(client, event, command['stallOn'])));
+  return client;
+}
+
+Future<String> run(RookeryClient client, Json command) async {
+  String field(String name) => command[name] as String;
+  switch (field('do')) {
+    case 'send':
+      return (await client.sendText(field('to'), field('text'))).id;
+    case 'queue':
+      return client.queueText(field('to'), field('text'));
+    case 'sendFile':
+      final file = await client.upload(
+        path: field('path'),
+        kind: Kind.document,
+      );
+      return (await client.send(field('to'), file)).id;
+    case 'createGroup':
+      final created = await client.createGroup(
+        field('name'),
+        members: (command['members'] as List<Object?>).cast(),
+        encrypted: command['encrypted'] == true,
+      );
+      return created.group.id;
+    default:
+      throw FormatException('unknown command', field('do'));
+  }
+}
+
+Future<void> show(
+  RookeryClient client,
+  RookeryEvent event,
+  Object? stallOn,
+) async {
+  if (event is Settled) {
+    emit({'event': 'settled', 'id': event.id, 'error': event.error?.code});
+  } else if (event is Message) {
+    emit({
+      'event': 'message',
+      'id': event.id,
+      'from': event.sender.user,
+      'conversation': event.conversation,
+      'encrypted': event.protection == Protection.encrypted,
+      'text': event.text,
+      if (event.content case MediaContent(:final media))
+        'file': {
+          'name': media.name,
+          'data': base64Encode(await client.readMedia(media)),
+        },
+    });
+    if (stallOn != null && event.text == stallOn) {
+      await Completer<void>().future;
+    }
+  }
+}

@@ -1,0 +1,126 @@
+import 'dart:async';
+
+import 'calls.g.dart';
+import 'cancellation.dart';
+import 'dispatcher.dart';
+import 'inbox.dart';
+import 'json.dart';
+import 'session.dart';
+import 'types.g.dart';
+
+/// One device of one user. It reconnects and resends until [close].
+///
+/// A program that queues or encrypts must take events, with [receive] or
+/// [deliveries], even if it only sends.
+interface class RookeryClient extends RookeryCalls {
+  RookeryClient._(this._session) : super(_session);
+
+  final Session _session;
+
+  /// Creates the account of [config], with the display name [name].
+  static Future<void> register(
+    RookeryConfig config, {
+    String name = '',
+    Duration? timeout,
+    Cancellation? cancellation,
+  }) async {
+    final session = await _start(
+      config.toJson(),
+      null,
+      (session) => session.call(
+        'register',
+        {'name': name},
+        ignore,
+        timeout: timeout,
+        cancellation: cancellation,
+      ),
+    );
+    await session.close();
+  }
+
+  /// Opens the store, logs in if that has no device, and connects in the
+  /// background.
+  ///
+  /// In place of a password, [tokenSource] supplies the tokens of a device that
+  /// is already linked, or [issuerToken] those of an identity provider.
+  static Future<RookeryClient> open(
+    RookeryConfig config, {
+    TokenSource? tokenSource,
+    TokenSource? issuerToken,
+    Duration? timeout,
+    Cancellation? cancellation,
+  }) async {
+    final session = await _start(
+      {
+        ...config.toJson(),
+        'tokenSource': tokenSource != null,
+        'issuerToken': issuerToken != null,
+      },
+      tokenSource ?? issuerToken,
+      (session) => session.call(
+        'connect',
+        {},
+        ignore,
+        timeout: timeout,
+        cancellation: cancellation,
+      ),
+    );
+    return RookeryClient._(session);
+  }
+
+  static Future<Session> _start(
+    Json config,
+    TokenSource? tokenSource,
+    Future<void> Function(Session) firstCall,
+  ) async {
+    final session = Session(await Dispatcher.instance, tokenSource);
+    try {
+      await session.open(config);
+      await firstCall(session);
+      return session;
+    } catch (_) {
+      await session.close().catchError(ignore); // the first error has the cause
+      rethrow;
+    }
+  }
+
+  /// The events, each of which comes after [Delivery.ack] of the one before.
+  ///
+  /// An event without an ack goes to the next listener, or comes after a
+  /// restart. The stream ends at [close], or with a [RookeryException] if the
+  /// client stops. A second listener at the same time gets a [StateError].
+  Stream<Delivery> get deliveries => _session.inbox.stream;
+
+  /// Passes each event to [handler], and acks it when that has completed.
+  ///
+  /// If the handler throws, so does this, and the next receiver gets the same
+  /// event. It returns after [close] or [cancellation], once a running handler
+  /// has completed, and fails as [deliveries] does.
+  Future<void> receive(
+    Future<void> Function(RookeryEvent event) handler, {
+    Cancellation? cancellation,
+  }) async {
+    final iterator = StreamIterator(deliveries);
+    bool cancelled() => cancellation?.isCancelled ?? false;
+    try {
+      while (!cancelled()) {
+        final more = await cancellation.during(
+          iterator.moveNext(),
+          iterator.cancel,
+        );
+        if (!more || cancelled()) return;
+        await handler(iterator.current.event);
+        iterator.current.ack();
+      }
+    } finally {
+      await iterator.cancel();
+    }
+  }
+
+  /// Ends the running calls, disconnects and closes the store, in which unsent
+  /// messages stay.
+  ///
+  /// It does not wait for a running handler, whose event comes again after a
+  /// restart. To avoid that, first cancel [receive] and wait for it.
+  Future<void> close() => _session.close();
+}

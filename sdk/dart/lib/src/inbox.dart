@@ -1,0 +1,78 @@
+import 'dart:async';
+
+import 'types.g.dart';
+
+/// An event that the application must acknowledge.
+final class Delivery {
+  Delivery._(this.event, this._number, this._inbox);
+
+  /// What has happened.
+  final RookeryEvent event;
+  final int _number;
+  final Inbox _inbox;
+
+  /// Says that [event] has been handled, and lets the next one come.
+  ///
+  /// It also works after the subscription has ended. It does nothing the second
+  /// time, or once the client is closing.
+  void ack() {
+    if (_inbox._waiting != this) return;
+    _inbox._waiting = null;
+    _inbox._ack(_number);
+    _inbox._notify();
+  }
+}
+
+/// Keeps the library's one event until it is acked, for one listener at a time.
+final class Inbox {
+  Inbox(this._ack);
+
+  final void Function(int number) _ack;
+  Delivery? _waiting;
+  RookeryException? _end;
+  MultiStreamController<Delivery>? _listener;
+  Delivery? _offered; // to this listener
+
+  late final Stream<Delivery> stream = Stream.multi((listener) {
+    if (_listener != null) {
+      listener.addError(
+        StateError('the client has a receiver: cancel it first'),
+      );
+      unawaited(listener.close());
+      return;
+    }
+    _offered = null;
+    _listener = listener
+      ..onResume = _notify
+      ..onCancel = () {
+        _listener = null;
+      };
+    _notify();
+  });
+
+  void add(int number, RookeryEvent event) {
+    if (_end != null) return;
+    _waiting = Delivery._(event, number, this);
+    _notify();
+  }
+
+  void stop(RookeryException cause) {
+    _end ??= cause;
+    if (cause.code == ErrorCode.closed) _waiting = null;
+    _notify();
+  }
+
+  void _notify() => scheduleMicrotask(_offer);
+
+  // The stream buffers nothing, so it cannot emit an event after its ack or a close.
+  void _offer() {
+    final listener = _listener;
+    if (listener == null || listener.isPaused || listener.isClosed) return;
+    if (_waiting case final delivery?) {
+      if (delivery != _offered) listener.addSync(_offered = delivery);
+    } else if (_end case final cause?) {
+      if (cause.code != ErrorCode.closed) listener.addError(cause);
+      unawaited(listener.close());
+    }
+  }
+}
