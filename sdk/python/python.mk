@@ -24,6 +24,7 @@ sdk-python-build: lib $(PYTHON_TOOLS)/installed ## the wheel in sdk/python/dist 
 	cp $(LIBRARY) sdk/python/build/src/rookery
 	ln -s $(abspath $(PYTHON)) sdk/python/build/python
 	$(PYTHON) -m pip wheel -q --no-index --no-build-isolation -w sdk/python/dist sdk/python/build
+	rm -r sdk/python/build/README.md sdk/python/build/build
 
 .PHONY: sdk-python-lint
 sdk-python-lint: $(PYTHON_TOOLS)/installed
@@ -32,3 +33,8 @@ sdk-python-lint: $(PYTHON_TOOLS)/installed
 .PHONY: sdk-python-test
 sdk-python-test: build sdk-python-build
 	$(PYTHON_ENV) $(PYTHON) -m unittest discover -s sdk/python/tests $(PYTHON_TEST_FLAGS)
+
+.PHONY: sdk-python-bench
+sdk-python-bench: build lib $(PYTHON_TOOLS)/installed ## CPU per message of the Go SDK and both Python clients (PYTHON_BENCH_FLAGS=--help)
+	CGO_ENABLED=0 go build -o bin/python-baseline ./sdk/python/bench
+	$(PYTHON_ENV) $(PYTHON) sdk/python/bench/compare.py bin/python-baseline $(PYTHON_BENCH_FLAGS)

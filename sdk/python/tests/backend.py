@@ -17,7 +17,8 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[3]
-ENV = {**os.environ, "PYTHONPATH": str(ROOT / "sdk/python/src")}
+ENV = {name: value for name, value in os.environ.items() if not name.startswith("ROOKERY_")}
+ENV["PYTHONPATH"] = str(ROOT / "sdk/python/src")
 PATIENCE = 60
 
 
@@ -38,8 +39,9 @@ def until(what: str, condition: Callable[[], Any]) -> Any:
 def http(method: str, url: str, body: object = None, **headers: str) -> tuple[int, bytes]:
     host, _, path = url.removeprefix("http://").partition("/")
     data = body if body is None or isinstance(body, bytes) else json.dumps(body)
+    headers.setdefault("Content-Type", "application/json")
     with closing(HTTPConnection(host, timeout=PATIENCE)) as connection:
-        connection.request(method, "/" + path, data, {"Content-Type": "application/json"} | headers)
+        connection.request(method, "/" + path, data, headers)
         response = connection.getresponse()
         return response.status, response.read()
 

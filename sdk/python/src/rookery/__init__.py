@@ -1,1 +1,11 @@
-"""The Rookery SDK."""
+"""Clients for the Rookery messaging server. The first client loads the C library.
+
+A backend uses `rookery.server` and `rookery.webhooks`, which need no library.
+"""
+
+from ._asyncio import AsyncClient as AsyncClient
+from ._blocking import Client as Client
+from ._codes import *  # noqa: F403
+from ._library import LibraryError as LibraryError
+from .errors import RookeryError as RookeryError
+from .models import *  # noqa: F403

@@ -1,8 +1,21 @@
 """The base of the package's errors."""
 
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .models import Device
+
 
 class RookeryError(Exception):
     """A failed call. Decide by `code`, then `reason`. `retry_after` is in seconds."""
+
+    queued_id: str | None = None
+    """The id of a message that stays queued. Do not send it again: a `Settled` event follows."""
+    missing: Sequence["Device"] = ()
+    """The devices that a send with `payloads` has left out."""
+    extra: Sequence["Device"] = ()
+    """The devices that such a send should not have named."""
 
     def __init__(
         self,

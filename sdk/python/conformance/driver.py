@@ -1,0 +1,86 @@
+"""The driver that sdk/conformance/README.md describes."""
+
+import asyncio
+import base64
+import json
+import sys
+from pathlib import Path
+from typing import Any
+
+import rookery
+
+
+def emit(line: dict[str, object]) -> None:
+    print(json.dumps(line), flush=True)
+
+
+class Driver:
+    def __init__(self, options: dict[str, Any]) -> None:
+        token_file = options.get("tokenFile")
+        self.stall_on = options.get("stallOn")
+        self.client = rookery.AsyncClient(
+            options["url"],
+            user=options["user"],
+            password=options.get("password", ""),
+            store=options["store"],
+            encrypt=options["encrypt"],
+            token_source=Path(token_file).read_text if token_file else None,
+            max_backoff=1,
+        )
+
+    async def handle(self, event: rookery.Event) -> None:
+        if isinstance(event, rookery.Settled):
+            emit({"event": "settled", "id": event.id, "error": event.error and event.error.code})
+        elif isinstance(event, rookery.Message):
+            line: dict[str, object] = {
+                "event": "message",
+                "id": event.id,
+                "from": event.sender.user,
+                "conversation": event.conversation,
+                "encrypted": event.protection is rookery.Protection.ENCRYPTED,
+                "text": event.text,
+            }
+            if isinstance(event.content, rookery.MediaContent):
+                data = base64.b64encode(await self.client.read_media(event.content.media))
+                line["file"] = {"name": event.content.media.name, "data": data.decode()}
+            emit(line)
+            if self.stall_on and event.text == self.stall_on:
+                await asyncio.Event().wait()
+
+    async def run(self, command: dict[str, Any]) -> dict[str, str]:
+        client = self.client
+        match command:
+            case {"do": "open"}:
+                await client.connect()
+                self.receiving = asyncio.create_task(client.receive(self.handle))
+                self.receiving.add_done_callback(lambda task: task.cancelled() or task.result())
+                return {}
+            case {"do": "send", "to": to, "text": text}:
+                return {"id": (await client.send(to, text)).id}
+            case {"do": "queue", "to": to, "text": text}:
+                return {"id": await client.queue(to, text)}
+            case {"do": "sendFile", "to": to, "path": path}:
+                content = await client.upload(path=path, kind=rookery.Kind.DOCUMENT)
+                return {"id": (await client.send(to, content)).id}
+            case {"do": "createGroup", "name": name, "members": members, "encrypted": encrypted}:
+                created = await client.create_group(name, members=members, encrypted=encrypted)
+                return {"id": created.group.id}
+        raise ValueError(f"unknown or incomplete command {command['do']}")
+
+
+async def main() -> None:
+    driver = None
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        command = json.loads(line)
+        try:
+            driver = driver or Driver(command)
+            emit({"ok": await driver.run(command)})
+        except rookery.RookeryError as error:
+            print(error, file=sys.stderr)
+            emit({"error": error.code})
+    if driver:
+        await driver.client.close()
+
+
+if __name__ == "__main__":
+    asyncio.run(main())
