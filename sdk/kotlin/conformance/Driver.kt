@@ -1,0 +1,97 @@
+// The driver of sdk/conformance. It borrows the SDK's internal JSON code for its own lines, and otherwise uses the public API.
+package im.rookery.conformance
+
+import im.rookery.Client
+import im.rookery.Config
+import im.rookery.Event
+import im.rookery.JsonObject
+import im.rookery.Kind
+import im.rookery.MediaContent
+import im.rookery.Message
+import im.rookery.Protection
+import im.rookery.RookeryException
+import im.rookery.Settled
+import im.rookery.asJson
+import im.rookery.asList
+import im.rookery.asString
+import im.rookery.readJson
+import im.rookery.writeJson
+import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.cancelAndJoin
+import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.launch
+import java.io.File
+import kotlin.time.Duration.Companion.seconds
+
+suspend fun main(): Unit = coroutineScope {
+    val commands = System.`in`.bufferedReader().lineSequence().map { asJson(readJson(it)) }.iterator()
+    val options = commands.next()
+    val client = try {
+        open(options)
+    } catch (e: RookeryException) {
+        return@coroutineScope printLine("error" to e.failure.code)
+    }
+    client.use { _ ->
+        printLine("ok" to emptyMap<String, Any>())
+        val receiver = launch { client.receive { handle(client, it, options["stallOn"]) } }
+        for (command in commands) {
+            try {
+                printLine("ok" to mapOf("id" to perform(client, command)))
+            } catch (e: RookeryException) {
+                printLine("error" to e.failure.code)
+            }
+        }
+        receiver.cancelAndJoin()
+    }
+}
+
+private suspend fun open(options: JsonObject): Client {
+    val config = Config(
+        asString(options["url"]),
+        user = asString(options["user"]),
+        password = asString(options["password"]),
+        store = asString(options["store"]),
+        encrypt = options["encrypt"] == true,
+        maxBackoff = 1.seconds,
+    )
+    val tokenFile = options["tokenFile"] as String? ?: return Client.open(config)
+    return Client.open(config, tokenSource = { File(tokenFile).readText() })
+}
+
+private suspend fun perform(client: Client, command: JsonObject): String {
+    fun field(name: String): String = command[name] as String
+    return when (field("do")) {
+        "send" -> client.send(field("to"), field("text")).id
+
+        "queue" -> client.queue(field("to"), field("text"))
+
+        "sendFile" -> client.send(field("to"), client.upload(path = field("path"), kind = Kind.DOCUMENT)).id
+
+        "createGroup" -> {
+            val members = asList(command["members"], ::asString)
+            client.createGroup(field("name"), members, encrypted = command["encrypted"] == true).group.id
+        }
+
+        else -> error("unknown command ${field("do")}")
+    }
+}
+
+private suspend fun handle(client: Client, event: Event, stallOn: Any?) {
+    if (event is Settled) printLine("event" to "settled", "id" to event.id, "error" to event.error?.code)
+    if (event !is Message) return
+    printLine(
+        "event" to "message",
+        "id" to event.id,
+        "from" to event.sender.user,
+        "conversation" to event.conversation,
+        "encrypted" to (event.protection == Protection.ENCRYPTED),
+        "text" to event.text,
+        "file" to (event.content as? MediaContent)?.media?.let { mapOf("name" to it.name, "data" to client.readMedia(it)) },
+    )
+    if (stallOn != null && event.text == stallOn) awaitCancellation()
+}
+
+private fun printLine(vararg fields: Pair<String, Any?>) {
+    System.out.write((writeJson(fields.toMap()) + "\n").toByteArray())
+    System.out.flush()
+}

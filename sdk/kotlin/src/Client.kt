@@ -1,0 +1,76 @@
+package im.rookery
+
+import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.flow.collect
+import kotlinx.coroutines.withContext
+
+/**
+ * Returns a token, or null if the user has signed out, which stops the client.
+ * It runs on [Dispatchers.IO], perhaps several times at once, and is cancelled after 30 seconds.
+ */
+public typealias TokenSource = suspend () -> String?
+
+/** Gets the progress of a transfer in bytes. If it throws, the transfer is cancelled. */
+public typealias ProgressListener = suspend (done: Long, total: Long) -> Unit
+
+/** One device of one user. It reconnects and resends until it is closed. Any thread may use it. */
+public class Client private constructor(override val session: Session) : Calls() {
+    /**
+     * Calls [handle] for each event in turn, until the client is closed.
+     *
+     * An event is acked when [handle] returns. If it throws, is cancelled, or the client is closed meanwhile,
+     * the event goes to the next receiver or comes again after a restart.
+     *
+     * @throws RookeryException if the client stops by itself, for example with [RookeryException.Unlinked].
+     * @throws IllegalStateException if the client has another receiver.
+     */
+    public suspend fun receive(handle: suspend (Event) -> Unit): Unit = events(handle).collect()
+
+    /**
+     * Returns a cold flow that does what [receive] does, and emits each event after [handle] has returned.
+     *
+     * Do in [handle] what must not be lost, such as storing a message. The ack depends on nothing else,
+     * so the flow can be buffered, shared, filtered or ended with any operator.
+     */
+    public fun events(handle: suspend (Event) -> Unit): Flow<Event> = session.inbox.events(handle)
+
+    /** Disconnects and closes the store, even in a cancelled coroutine. Unsent messages stay in the store. It may be repeated. */
+    public suspend fun close(): Unit = session.close()
+
+    /** Runs [block], and then closes the client. */
+    public suspend fun <T> use(block: suspend (Client) -> T): T {
+        val result = closeOnFailure { block(this) }
+        close()
+        return result
+    }
+
+    private suspend fun <T> closeOnFailure(block: suspend () -> T): T = try {
+        block()
+    } catch (e: Throwable) {
+        runCatching { close() }.onFailure { e.addSuppressed(it) }
+        throw e
+    }
+
+    public companion object {
+        /**
+         * Opens the store, logs in if that holds no device, and connects in the background.
+         *
+         * @param issuerToken Supplies an identity provider's token in place of the password.
+         * @param tokenSource Supplies the tokens of a device that is already linked. If it throws, it is asked again later.
+         * @throws UnsatisfiedLinkError if the native library cannot be loaded.
+         */
+        public suspend fun open(config: Config, issuerToken: TokenSource? = null, tokenSource: TokenSource? = null): Client =
+            create(config, issuerToken, tokenSource).apply { closeOnFailure { session.call("connect", Fields()) {} } }
+
+        /** Creates the account of [config], with a display [name]. */
+        public suspend fun register(config: Config, name: String = ""): Unit =
+            create(config, null, null).use { it.session.call("register", Fields().unlessEmpty("name", name)) {} }
+
+        private suspend fun create(config: Config, issuerToken: TokenSource?, tokenSource: TokenSource?): Client {
+            withContext(Dispatchers.IO) { Library.ensureLoaded() }
+            val fields = (encode(config) as Fields).with("issuerToken", issuerToken != null).with("tokenSource", tokenSource != null)
+            return Client(Session(Library.open(fields), tokenSource ?: issuerToken))
+        }
+    }
+}
