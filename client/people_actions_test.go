@@ -279,6 +279,8 @@ func (s *simulation) changeMembers() bool {
 	member := actor(func(other *simUser) bool { return g.members[other] && !u.blocks(other) && s.mayWrite(other, u) })
 	owner := actor(func(other *simUser) bool { return other == g.owner })
 	switch {
+	case !g.members[u] && byOther && member != nil && !s.mayAdd(member.user, u):
+		s.addInVain(member, g, u)
 	case !g.members[u] && byOther && member != nil:
 		s.add(member, g, u)
 	case !g.members[u] && own != nil:
@@ -299,6 +301,22 @@ func (s *simulation) add(d *simDevice, g *simGroup, u *simUser) {
 	g.members[u], g.joins[u] = true, append(g.joins[u], s.now())
 	s.must("add a member", func(ctx context.Context) error { return d.AddMember(ctx, g.id, u.name) })
 	s.awaitChange(g, u)
+}
+
+// addInVain is refused by privacy.groups. The message that follows must not give the user a key.
+func (s *simulation) addInVain(d *simDevice, g *simGroup, u *simUser) {
+	s.tell("%s tries to add %s to %s", d, u.name, g.name)
+	s.must("be refused", func(ctx context.Context) error {
+		err := d.AddMember(ctx, g.id, u.name)
+		if err == nil {
+			s.t.Fatalf("%s was added despite privacy.groups", u.name)
+		}
+		if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Reason == client.ReasonPrivacy {
+			return nil
+		}
+		return err
+	})
+	s.say(d, nil, g)
 }
 
 func (s *simulation) join(d *simDevice, g *simGroup) {

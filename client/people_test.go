@@ -228,17 +228,36 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	return s
 }
 
-// imposeRules turns on a hook and every rule but encrypt. Only Anna and Ben have a chat, so the keys and repairs
-// of all others travel between strangers.
+// imposeRules turns on a hook, the limits, privacy.groups and every rule but encrypt. Only Anna and Ben have a chat,
+// so the keys and repairs of all others travel between strangers.
 func (s *simulation) imposeRules() {
 	s.say(s.devices[0], s.users[1], nil)
 	s.say(s.devices[1], s.users[0], nil)
+	s.must("add a contact", func(ctx context.Context) error { return s.devices[0].AddContact(ctx, s.users[1].name) })
+	for i, who := range []client.Privacy{client.Contacts, client.Nobody, client.Contacts, client.Nobody} {
+		s.must("set privacy.groups", func(ctx context.Context) error {
+			_, err := s.devices[i].UpdateProfile(ctx, client.ProfileChange{WhoMayAdd: &who})
+			return err
+		})
+	}
 	s.ruled = true
 	hook, allow := &moderator{}, `{"allow":true}`
 	hook.fixed.Store(&allow)
 	s.node.args = append(s.node.args, hook.serve(s.t)...)
-	s.node.args = append(s.node.args, "--users-cannot", "start-chats,create-groups,edit-profile,look-up", "--strangers-per-day", "1")
+	s.node.args = append(s.node.args, "--users-cannot", "start-chats,create-groups,edit-profile,look-up", "--strangers-per-day", "1", "--strangers-per-day-new", "1")
 	s.restartNode()
+
+	// Few schedules would try both answers of privacy.groups.
+	anna, ben, club, shop := s.devices[0], s.devices[1], s.groups[0], s.groups[1]
+	s.add(ben, shop, anna.user)
+	s.remove(anna, club, ben.user)
+	s.addInVain(anna, club, ben.user)
+	s.join(ben, club)
+}
+
+// mayAdd is true under the rules only for Ben, whom Anna has as a contact.
+func (s *simulation) mayAdd(by, u *simUser) bool {
+	return !s.ruled || by == s.users[1] && u == s.users[0]
 }
 
 func (s *simulation) mayWrite(from, to *simUser) bool {
