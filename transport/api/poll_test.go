@@ -340,3 +340,26 @@ func TestEvents(t *testing.T) {
 		t.Errorf("without streams: %d %s", out.Code, out.Body)
 	}
 }
+
+// delayed is a backend whose first answer has an entry that expired on its way.
+type delayed struct{ parking }
+
+func (d *delayed) Ask(ctx context.Context, q *nodepb.Ask) (*nodepb.Answer, error) {
+	answer, err := d.parking.Ask(ctx, q)
+	if page := answer.GetPage(); d.asked == 1 {
+		page.Entries = append(page.Entries, &storepb.Entry{Seq: 8, Expires: 1, Body: &storepb.Entry_Message{Message: &storepb.Message{Peer: "bob"}}})
+	}
+	return answer, err
+}
+
+// The answer of a node that was cut off can be older than a message's ttl.
+func TestAPageThatExpiredInTransitIsReadAgain(t *testing.T) {
+	for _, path := range []string{"/v1/messages", "/v1/messages?wait=30s"} {
+		d := &delayed{}
+		d.add(7, "bob")
+		w := newWorld(t, func(c *Config) { c.Backend = d })
+		if got := (<-w.begin(t.Context(), "GET", path)).Body.String(); got != pageOf7 {
+			t.Errorf("%s: got %s", path, got)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package frames
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -14,6 +15,13 @@ import (
 // For reports whether the entry is for the device: everything but what the
 // device itself sent.
 func For(e *storepb.Entry, device uint32) bool { return e.GetSkip() == 0 || e.GetSkip() != device }
+
+// AnyExpired reports whether one of an actor's entries has expired on its way, by this node's clock.
+// The caller then asks once more, and writes that answer. It must not skip the entry itself: if its
+// clock is ahead, the next ack would confirm a message that nobody got.
+func AnyExpired(now time.Time, entries ...*storepb.Entry) bool {
+	return slices.ContainsFunc(entries, func(e *storepb.Entry) bool { return e.GetExpires() != 0 && e.GetExpires() <= uint64(now.UnixMilli()) })
+}
 
 // ErrUnknownEntry means that a mailbox entry is of a kind that this version does
 // not know. The caller must not move the device past the entry: acks are

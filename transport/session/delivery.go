@@ -58,6 +58,10 @@ func (d *delivery) page(s *session, m *nodepb.Page) {
 		return
 	}
 	d.g.pulls.release(s)
+	if s.reread.needed(d.at, m.GetEntries()) {
+		d.g.pulls.next(s)
+		return
+	}
 	asked := s.stream == pulling && m.GetAfter() == s.written
 	before := s.written
 	for _, e := range m.GetEntries() {
@@ -106,6 +110,8 @@ func (d *delivery) push(s *session, m *nodepb.Push) {
 		d.pull(s)
 	case d.conns.Pending(s.conn)+len(s.out) > d.cfg.HighWater:
 		d.pull(s) // turns it to lagging
+	case frames.AnyExpired(d.at, e):
+		d.pull(s)
 	default:
 		d.entry(s, e)
 		if t := e.GetMessage().GetTime(); t != 0 {

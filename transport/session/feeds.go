@@ -28,6 +28,7 @@ type feed struct {
 	live            []*subscription
 	byUser          map[string][]*subscription
 	askAt           int64 // when to send FollowChannel again; see env.clock
+	reread          reread
 
 	// Set while an update is being written.
 	update  *nodepb.ChannelUpdate
@@ -128,6 +129,10 @@ func (fs *feeds) take(m *nodepb.ChannelUpdate) {
 		for _, sub := range slices.Clone(f.live) {
 			fs.g.subscriptions.enqueue(sub)
 		}
+		return
+	}
+	if fs.readClock(); f.reread.needed(fs.at, m.GetEntries()) {
+		fs.ask(f)
 		return
 	}
 	f.update, f.order, f.removals = m, m.GetUpTo(), f.removals+uint64(len(m.GetRemoved()))

@@ -62,6 +62,7 @@ type session struct {
 	// broken counts the broken frames before hello.
 	broken      uint8
 	attachState attachState
+	reread      reread
 
 	user       string
 	device     uint32

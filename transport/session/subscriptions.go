@@ -49,6 +49,7 @@ type subscription struct {
 	// ref is that of the subscribe frame, which is answered with the first page.
 	ref      uint32
 	answered bool
+	reread   reread
 
 	// Set while it is in a feed.
 	feed     *feed
@@ -249,6 +250,10 @@ func (c *subscriptions) page(s *session, m *nodepb.ChannelPage) {
 		return
 	}
 	c.endRead(r)
+	if sub.reread.needed(c.at, m.GetEntries()) {
+		c.enqueue(sub)
+		return
+	}
 	if c.write(sub, m.GetEntries(), m.GetUpTo(), m.GetLast()); s.state != attached {
 		return
 	}

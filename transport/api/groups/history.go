@@ -19,6 +19,9 @@ func groupHistory(g *groupCall) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, f
 	}
 	answer, f := askGroup(g, rest.Reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_History{History: history}})
+	if messages.ExpiredInTransit(g.Call, answer) {
+		answer, f = askGroup(g, rest.Reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_History{History: history}})
+	}
 	if f != nil {
 		return rest.Reply{}, f
 	}

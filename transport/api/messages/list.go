@@ -32,11 +32,36 @@ func (a *API) listMessages(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 
 // readPage asks for a page of the caller's mailbox.
 func readPage(c *rest.Call, list *nodepb.List) (Listing, *nodepb.Fault) {
-	q := c.OwnRequest()
-	q.Body = &nodepb.Ask_List{List: list}
-	answer, f := c.Ask(rest.Reads, q)
+	answer, f := askForPage(c, list)
+	if ExpiredInTransit(c, answer) {
+		return rereadPage(c, list, answer)
+	}
 	if f != nil {
 		return Listing{}, f
+	}
+	return EncodePage(c, list.GetAfter(), answer)
+}
+
+func askForPage(c *rest.Call, list *nodepb.List) (*nodepb.Answer, *nodepb.Fault) {
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_List{List: list}
+	return c.Ask(rest.Reads, q)
+}
+
+// ExpiredInTransit is frames.AnyExpired for the page of an answer.
+func ExpiredInTransit(c *rest.Call, answer *nodepb.Answer) bool {
+	return frames.AnyExpired(c.Now(), answer.GetPage().GetEntries()...)
+}
+
+// rereadPage replaces an answer, without waiting. It keeps the typing and signals, which the actor gives only once.
+func rereadPage(c *rest.Call, list *nodepb.List, old *nodepb.Answer) (Listing, *nodepb.Fault) {
+	list.Park, list.Ephemeral = nil, false
+	answer, f := askForPage(c, list)
+	if f != nil {
+		return Listing{}, f
+	}
+	if page := answer.GetPage(); page != nil {
+		page.Ephemeral = old.GetPage().GetEphemeral()
 	}
 	return EncodePage(c, list.GetAfter(), answer)
 }

@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -61,6 +62,9 @@ func await(ctx context.Context, c *rest.Call, list *nodepb.List) (rest.Reply, st
 			return rest.Reply{}, "", answer.GetFault()
 		case answer.GetWoken() != nil:
 			continue
+		case ExpiredInTransit(c, answer):
+			p, f := rereadPage(c, list, answer)
+			return p.Reply(), cmp.Or(f.GetCode(), "entries"), f
 		}
 		p, f := EncodePage(c, list.GetAfter(), answer)
 		switch {
