@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bufio"
+	"encoding/base64"
 	"fmt"
 	"net"
 	"net/http"
@@ -44,6 +45,33 @@ func TestTakedownInS3(t *testing.T) {
 	backend.exchange(204, "DELETE", "/v1/server/users/bob?media=true", "")
 	backend.exchange(404, "DELETE", "/v1/server/users/bob?media=true", "")
 	s3.awaitObjects(0)
+}
+
+// A takedown leaves the thumbnail in the file's message, until a backend removes that.
+func TestRemovalTakesTheThumbnail(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "2", "--history", "forever")
+	tokens := s.people(1, "alice", "bob")
+	alice, backend := s.mediaClient(tokens["alice/1"]), s.mediaClient(s.apiKey())
+	file := alice.uploadText("illegal")
+	payload := `{"media":{"id":"` + file + `","thumbnail":"c21hbGw="}}`
+	message := alice.say("bob", "IMAGE", payload)
+	awaitThumbnail := func(want bool) {
+		for path, device := range map[string]string{"/v1/messages": "bob/1", "/v1/conversations/alice/messages": "bob/1", "/v1/conversations/bob/messages": "alice/1"} {
+			eventually(t, fmt.Sprintf("the thumbnail is in %s: %v", path, want), func() error {
+				var page any
+				s.mediaClient(tokens[device]).decode(200, "GET", path, "", &page)
+				if strings.Contains(compact(page), base64.StdEncoding.EncodeToString([]byte(payload))) != want {
+					return fmt.Errorf("it has %s", compact(page))
+				}
+				return nil
+			})
+		}
+	}
+	s.ctl("media", "delete", file)
+	awaitThumbnail(true)
+	backend.exchange(204, "DELETE", "/v1/server/users/bob/conversations/alice/messages/"+message, "")
+	awaitThumbnail(false)
 }
 
 // beginUpload returns once the node waits for the body. finish sends it, and returns the status.

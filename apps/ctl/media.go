@@ -28,6 +28,8 @@ func showMedia(out io.Writer, s status.Cluster) {
 	})
 }
 
+const thumbnailsStay = "A message keeps its file's thumbnail and caption until you remove the message too (docs/moderation.md)."
+
 // deleteMedia runs `rookery ctl media delete`.
 func (c *call) deleteMedia(ctx context.Context, id string) error {
 	if err := ident.CheckMediaID(id); err != nil {
@@ -43,6 +45,8 @@ func (c *call) deleteMedia(ctx context.Context, id string) error {
 		return c.print(map[string]string{"media": id, "done": "delete"})
 	}
 	fmt.Fprintf(c.out, "file %s was taken down; a cache may serve its signed links for up to two hours\n", id)
+	fmt.Fprintln(c.out, thumbnailsStay)
+	fmt.Fprintln(c.out, "Earlier backups still have the file: keep its id for rookery restore --taken-down.")
 	return nil
 }
 

@@ -27,6 +27,7 @@ Usage:
   --data DIR               a new or empty directory
   --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
   --redeliver              give devices all waiting messages again; needed after they have used an older backup
+  --taken-down FILE        leave out the media files whose ids it lists, one on each line
   --check                  only read the whole backup and verify it
 ` + backup.OptionsUsage
 
@@ -37,12 +38,13 @@ Usage:
   rookery recover --from DIR                     list what may be lost
   rookery recover --from DIR --data DIR --yes    list it, then recover
 
-  --from DIR    the data directory of a stopped node, which is only read; repeat it for each survivor
-  --data DIR    a new or empty directory
-  --shards N    the new cluster's number of shards, 1 to 4096; by default the old cluster's
+  --from DIR           the data directory of a stopped node, which is only read; repeat it for each survivor
+  --data DIR           a new or empty directory
+  --shards N           the new cluster's number of shards, 1 to 4096; by default the old cluster's
+  --taken-down FILE    leave out the media files whose ids it lists, one on each line
 `
 
-// parseRestoreFlags adds --data and --shards to the flags, and parses them.
+// parseRestoreFlags adds --data, --shards and --taken-down to the flags, and parses them.
 func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer) (data string, o restore.Options, err error) {
 	f.SetOutput(io.Discard)
 	f.Func("shards", "", func(text string) error {
@@ -54,6 +56,15 @@ func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writ
 	})
 	f.Func("data", "", func(text string) (err error) {
 		data, err = plaintext.Path(plaintext.Unquote(text))
+		return err
+	})
+	f.Func("taken-down", "", func(text string) error {
+		path, err := plaintext.Path(plaintext.Unquote(text))
+		if err != nil {
+			return err
+		}
+		ids, err := restore.ReadTakedowns(path)
+		o.TakenDown = append(o.TakenDown, ids...)
 		return err
 	})
 	switch err := f.Parse(args); {
@@ -171,7 +182,8 @@ Stop every node of the old cluster, then start this one with your usual settings
   rookery serve --data %[1]s
 
 For several machines, first run rookery init. Other nodes join it with empty directories.
-Repeat later unlinks, bans, password changes, revocations and deletions, also of files.
+Repeat later unlinks, bans, password changes, revocations and deletions, also of messages.
+Files that were taken down later are back, unless --taken-down listed them.
 `, data, cluster)
 	return nil
 }

@@ -78,12 +78,17 @@ func Build(ctx context.Context, path string, now func() time.Time, read func(bac
 type Options struct {
 	Shards    uint32 // of the new cluster; 0 keeps their number
 	Redeliver bool   // see era.Config
+	// TakenDown are valid media ids. Their files are left out, with all other ids of the same bytes.
+	TakenDown []string
 }
 
 // Build is the function Build with these options.
 func (o Options) Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
 	err = datadir.Build(path, func(dir *datadir.Dir) (err error) {
-		t := &target{ctx: ctx, wanted: o.Shards, scratch: filepath.Join(dir.Path(), "old-shards")}
+		t := &target{ctx: ctx, wanted: o.Shards, scratch: filepath.Join(dir.Path(), "old-shards"), takenDown: map[string]bool{}}
+		for _, id := range o.TakenDown {
+			t.takenDown[ident.ActorOfMedia(id)] = true
+		}
 		if t.storage, err = openStorage(dir, 0, true); err != nil {
 			return err
 		}
@@ -96,6 +101,11 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		}()
 		if err := read(t); err != nil {
 			return err
+		}
+		for id := range t.takenDown { // survivors have only the records of files in S3
+			if err := t.erase(id); err != nil {
+				return err
+			}
 		}
 		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Yield: t.yield}); err != nil {
 			return err
@@ -115,6 +125,8 @@ type target struct {
 	ctx    context.Context
 	shards uint32
 	spool  *files.Spool // of the current file
+
+	takenDown map[string]bool // the actors of files
 
 	// With another number of shards, the rows first go into a store in scratch, and final
 	// holds the directory's own. datadir.Build deletes scratch.
@@ -174,10 +186,15 @@ func (t *target) Write(p []byte) (n int, err error) {
 // EndFile deletes the ids of a file that is not whole, or the node would look for it until they expire.
 func (t *target) EndFile(name string, whole bool) error {
 	defer t.closeSpool()
-	if whole && t.spool != nil {
+	id := ident.ActorOfFile(name)
+	if whole && t.spool != nil && !t.takenDown[id] {
 		return cmp.Or(t.spool.Store(name), t.ctx.Err())
 	}
-	id := ident.ActorOfFile(name)
+	return t.erase(id)
+}
+
+// erase deletes the rows of an actor.
+func (t *target) erase(id string) error {
 	return era.Erase(t.store, mailbox.Space{Shard: t.shardOf(id)}.User(id))
 }
 
