@@ -4393,7 +4393,7 @@ components:
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         removedBy: { type: string, description: "In a `delete` that the server has made: the user who removed the message, or `*` for the backend." }
-        mentions: { $ref: "#/components/schemas/Mentions" }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key." }
         payload: { $ref: "#/components/schemas/Bytes", description: "This device's own payload, if the sender gave one per device." }
     Receipt:
       type: object
@@ -4650,7 +4650,7 @@ components:
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
         media: { $ref: "#/components/schemas/SendMedia" }
-        mentions: { $ref: "#/components/schemas/Mentions" }
+        mentions: { type: array, maxItems: 64, items: { type: string }, description: "User ids, or `*key` if the message has passed the hook or the rules only as a key." }
         removedBy: { type: string }
     WebhookReceipt:
       type: object

@@ -165,6 +165,7 @@ func (r ruled) groupKeys() {
 	group := r.group(`{"owner":"dan","members":["eve"]}`)
 	r.writes("start_chats", "dan", "eve", controlFields)
 	r.writes("", "dan", "eve", sdkKey)
+	r.has(r.may("eve", "GET /messages?conversation=dan", ""), "mentions:[*key]")
 	r.may("dan", "PATCH "+group, `{"encrypted":true}`)
 	key := r.writes("", "dan", "eve", controlFields)
 	dan := r.server.listener(r.tokens["dan"])

@@ -5,10 +5,28 @@ import (
 	"crypto/cipher"
 	"crypto/hmac"
 	"crypto/sha256"
+	"slices"
 
 	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
+
+// originalOf returns all that a rewrite replaces. Beside payloads, the payload may be empty or well known.
+func originalOf(m *nodepb.Send) []byte {
+	original := slices.Clip(m.GetPayload())
+	for _, p := range m.GetPayloads() {
+		original = append(original, p.GetPayload()...)
+	}
+	return original
+}
+
+// disappears reports whether a kept rewrite could outlast the message's own ttl. Sealing is not
+// enough then, because a short original can be guessed.
+func disappears(m *nodepb.Send) bool {
+	return m.GetTtl() != 0 && m.GetTtl() < uint64(2*limits.RewritePeriod.Milliseconds())
+}
 
 // cipherOf derives a key from the original payload, which a repeated send has and the store has
 // not. A kept rewrite outlives its message, and must not reveal one that was deleted.

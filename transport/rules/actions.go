@@ -1,11 +1,13 @@
 package rules
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // Action is what one user does to another.
@@ -41,7 +43,8 @@ func (k *Checker) OfSend(m *nodepb.Send) Action {
 	case k.Has(Encrypt) && isEncrypted(m):
 		return encrypt
 	case m.GetKind() != uint32(clientpb.Kind_CONTROL) || m.Timer != nil || len(m.GetReplyTo())+len(m.GetMedia())+len(m.GetMentions()) > 0,
-		setsTimer(m.GetPayload()) || slices.ContainsFunc(m.GetPayloads(), timer):
+		setsTimer(m.GetPayload()) || slices.ContainsFunc(m.GetPayloads(), timer),
+		review.IsUsersControl(m):
 		return Write
 	case !slices.ContainsFunc(m.GetPayloads(), sealed):
 		return control
@@ -54,5 +57,9 @@ func (k *Checker) OfSend(m *nodepb.Send) Action {
 // setsTimer reports whether a payload is a timer, the only CONTROL content that needs no replyTo.
 func setsTimer(payload []byte) bool {
 	var content struct{ Timer json.RawMessage }
-	return json.Unmarshal(payload, &content) == nil && content.Timer != nil
+	if json.Unmarshal(payload, &content) == nil {
+		return content.Timer != nil
+	}
+	// A client's parser may accept more, such as a byte order mark.
+	return bytes.HasPrefix(bytes.TrimLeft(payload, "\ufeff \t\r\n"), []byte("{")) && (bytes.Contains(payload, []byte("timer")) || bytes.Contains(payload, []byte(`\u00`)))
 }

@@ -14,6 +14,7 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // Actors sends a request to an actor on any node.
@@ -97,10 +98,11 @@ type Result struct {
 }
 
 // ForSend returns the refusal of a message. It makes one that passes only as a key silent, so that
-// the recipient's actor does not count it as the start of a chat.
+// the recipient's actor does not count it as the start of a chat, and marks it.
 func (r Result) ForSend(m *nodepb.Send) *nodepb.Fault {
 	if r.asKey {
 		m.Push = uint32(clientpb.Send_NONE)
+		review.MarkAsKey(m)
 	}
 	return r.Refusal
 }

@@ -74,7 +74,7 @@ func (r *relation) decide(ctx context.Context, a Action) (asKey bool, f *nodepb.
 	if closed || r.own == nil { // the peer's actor answers for a missing account
 		return false, r.k.Refuse(StartChats)
 	}
-	return false, r.count(ctx, a, r.k.config())
+	return a == sdkKey, r.count(ctx, a, r.k.config())
 }
 
 func (r *relation) lookUp(ctx context.Context) *nodepb.Fault {

@@ -66,7 +66,7 @@ func (h *BeforeSend) Timeout() time.Duration { return cmp.Or(h.cfg.Timeout, limi
 // Ask implements review.Hook.
 func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, done func(review.Verdict)) {
 	if review.Exempt(user, m) {
-		done(review.Verdict{})
+		done(review.AsKey(user, m))
 		return
 	}
 	size := limits.BeforeSendCall + m.SizeVT()
@@ -114,6 +114,8 @@ func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send) (v review
 	h.seconds.Observe(time.Since(begin).Seconds())
 	result := "allowed"
 	switch {
+	case a.Allow != nil && !*a.Allow && review.MayBeKey(user, m):
+		result, v = "refused", review.AsKey(user, m)
 	case a.Allow != nil && !*a.Allow: // a refusal counts even if another field is malformed
 		reason := strings.ToValidUTF8(a.Reason[:min(len(a.Reason), limits.BeforeSendReason)], "")
 		result, v.Refusal = "refused", fault.New(fault.PermissionDenied, fault.ReasonSendRefused, "%s", cmp.Or(reason, "this message is not allowed"))

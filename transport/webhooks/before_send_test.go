@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -95,6 +96,30 @@ func TestOnlyKeysAreExempt(t *testing.T) {
 		m := &nodepb.Send{To: "bob", Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}
 		m.Payload, m.Payloads = []byte(c[0]), []*nodepb.TargetPayload{{Payload: []byte(c[1])}}
 		if got := verdictOn(h, "ann", m); got != c[2] {
+			t.Errorf("%q: got %q", c, got)
+		}
+	}
+}
+
+// What passes without the hook's consent is marked. An older SDK's key looks like its edit, so the hook is asked.
+func TestUncheckedKeysAreMarked(t *testing.T) {
+	for _, c := range []struct{ to, payload, answer, want string }{
+		{"bob", "\xE2\xEE\x04", "down", "*key"},
+		{"bob", "\xE2\xEE\x85", `{"allow":true}`, "*key"},
+		{"bob", "\xE2\xEE\x05", `{"allow":true}`, ""},
+		{"ann", "\xE2\xEE\x05", "down", ""},
+		{"ann", "", "down", ""},
+		{"bob", "", `{"allow":true}`, ""},
+		{"bob", "", `{"allow":false}`, "*key"},
+		{"bob", "", "down", "unchecked"},
+	} {
+		m := &nodepb.Send{To: c.to, Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}
+		m.Payload, m.Payloads = []byte(c.payload), []*nodepb.TargetPayload{{Payload: []byte("\xE2\xEE\x02")}}
+		done := make(chan review.Verdict, 1)
+		newHook(t, "refuse", 200, c.answer).Ask("ann", 1, m, func(v review.Verdict) { done <- v })
+		v := <-done
+		v.Apply(feature.Recovery, m)
+		if got := v.Refusal.GetReason() + strings.Join(m.GetMentions(), " "); got != c.want {
 			t.Errorf("%q: got %q", c, got)
 		}
 	}

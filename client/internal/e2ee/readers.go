@@ -24,6 +24,7 @@ type readers map[string]Source
 
 // rosterRecord has the members of a group that the application has been shown.
 type rosterRecord struct {
+	// Users also has, without a Source, those whom only a group event has named so far.
 	Users readers
 	// Complete means that it began with all members, so that any other has been added since.
 	Complete bool
@@ -96,12 +97,17 @@ func (ro *rosters) forgetMembers(group string, users []string) {
 func (ro *rosters) groupEvent(group string, c MemberChange) {
 	ro.groups.invalidate(group)
 	ro.forgetMembers(group, c.Removed)
-	if c.Created || len(c.Added) > 0 && !ro.groups.record(group).Encrypted {
-		r := ro.record(group)
-		r.Users.add(c.Added, Listed)
-		r.Complete = r.Complete || c.Created
-		ro.env.store.put(prefixRoster+group, r)
+	if !c.Created && len(c.Added) == 0 {
+		return
 	}
+	var source Source
+	if c.Created || !ro.groups.record(group).Encrypted {
+		source = Listed
+	}
+	r := ro.record(group)
+	r.Users.add(c.Added, source)
+	r.Complete = r.Complete || c.Created
+	ro.env.store.put(prefixRoster+group, r)
 }
 
 // GroupChanged reports that this device has changed a group, so that its next message need not wait
@@ -124,13 +130,17 @@ func (m *Machine) announce(group string, c control) {
 	m.sent.sendInternal(sentRecord{To: Conversation{Group: group}, Repair: true, Payload: toJSON(c)})
 }
 
-// announced takes a member's word that it has added the users.
+// announced takes a member's word that it has added the users. The server must have named them before,
+// or a member could show any text as a name.
 func (ro *rosters) announced(group, by string, users []string) {
 	r := ro.record(group)
 	if len(r.Users)+len(users) > maxMembers || by != ro.env.self.User && r.Complete && r.Users[by] == "" {
 		return
 	}
-	users = slices.DeleteFunc(slices.Clone(users), func(user string) bool { return user == by })
+	users = slices.DeleteFunc(slices.Clone(users), func(user string) bool {
+		_, named := r.Users[user]
+		return user == by || !named
+	})
 	ro.reportReaders(Conversation{Group: group}, r.Users, users, Announced, by)
 	ro.env.store.put(prefixRoster+group, r)
 }

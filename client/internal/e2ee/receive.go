@@ -185,7 +185,7 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 		return
 	}
 	in := first.In
-	if in.Kind == KindControl && h.Kind != KindControl { // disguised as a key, it has passed the server's rules
+	if isKeyOnly(in) || in.Kind == KindControl && h.Kind != KindControl { // disguised as a key, it has avoided the server's checks
 		return
 	}
 	if protection == Encrypted && in.Kind == KindEncrypted {

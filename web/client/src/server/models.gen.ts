@@ -70,7 +70,7 @@ export interface Message {
   replyTo?: string;
   /** In a `delete` that the server has made: the user who removed the message, or `*` for the backend. */
   removedBy?: string;
-  /** Members who are notified even if they have muted the group. */
+  /** User ids, or `*key` if the message has passed the hook or the rules only as a key. */
   mentions?: string[];
   /** This device's own payload, if the sender gave one per device. */
   payload?: Uint8Array;
@@ -443,7 +443,7 @@ export interface WebhookMessage {
   replyTo?: string;
   /** The files that the payload points to. */
   media?: string[];
-  /** Members who are notified even if they have muted the group. */
+  /** User ids, or `*key` if the message has passed the hook or the rules only as a key. */
   mentions?: string[];
   removedBy?: string;
 }

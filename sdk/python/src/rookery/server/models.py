@@ -90,7 +90,7 @@ class Message(Model):
     removed_by: str | None = None
     """In a `delete` that the server has made: the user who removed the message, or `*` for the backend."""
     mentions: list[str] = field(default_factory=list)
-    """Members who are notified even if they have muted the group."""
+    """User ids, or `*key` if the message has passed the hook or the rules only as a key."""
     payload: bytes | None = field(default=None, repr=False)
     """This device's own payload, if the sender gave one per device."""
 
@@ -513,7 +513,7 @@ class WebhookMessage(Model):
     media: list[str] = field(default_factory=list)
     """The files that the payload points to."""
     mentions: list[str] = field(default_factory=list)
-    """Members who are notified even if they have muted the group."""
+    """User ids, or `*key` if the message has passed the hook or the rules only as a key."""
     removed_by: str | None = None
 
 

@@ -1,0 +1,76 @@
+package review
+
+import (
+	"bytes"
+	"slices"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// keyMark tells the recipient that a message has passed only as a possible key, and is not to be shown.
+// It is a mention, because older clients ignore those, and no user can send this one.
+const keyMark = "*key"
+
+// MarkAsKey adds the mark. It needs feature level Recovery.
+func MarkAsKey(m *nodepb.Send) { m.Mentions = []string{keyMark} }
+
+func isMarked(m *nodepb.Send) bool { return slices.Contains(m.GetMentions(), keyMark) }
+
+// The beginnings of encrypted payloads; see client/internal/e2ee/envelope.go.
+const (
+	envelope     = "\xE2\xEE"
+	filler       = envelope + "\x04" // keys for some devices
+	withheld     = envelope + "\x05" // anything for all devices, such as an edit
+	hint         = envelope + "\x06"
+	announcement = envelope + "\x83" // of a group's new members
+	repair       = envelope + "\x85"
+)
+
+func begins(payload []byte, with string) bool { return bytes.HasPrefix(payload, []byte(with)) }
+
+// isSealedControl reports whether a message is CONTROL, and no client would read any of it as plaintext.
+func isSealedControl(m *nodepb.Send) bool {
+	for _, p := range m.GetPayloads() {
+		if !begins(p.GetPayload(), envelope) {
+			return false
+		}
+	}
+	return m.GetKind() == uint32(clientpb.Kind_CONTROL) && (begins(m.GetPayload(), envelope) || len(m.GetPayload()) == 0 && len(m.GetPayloads()) > 0)
+}
+
+// Encrypted reports whether a rewrite could only make the message unreadable.
+func Encrypted(m *nodepb.Send) bool {
+	return m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) || isSealedControl(m)
+}
+
+// IsUsersControl reports whether a message to another user has the form of an encrypted reaction, deletion or timer.
+func IsUsersControl(m *nodepb.Send) bool { return string(m.GetPayload()) == withheld }
+
+// MayBeKey reports whether a message has the form of those that the SDKs' encryption sends by itself.
+func MayBeKey(from string, m *nodepb.Send) bool {
+	if !isSealedControl(m) || m.GetPush() != uint32(clientpb.Send_NONE) || m.Timer != nil ||
+		len(m.GetReplyTo())+len(m.GetMedia()) > 0 || len(m.GetMentions()) > 0 && !isMarked(m) {
+		return false
+	}
+	switch string(m.GetPayload()) {
+	case filler, hint, repair, "": // older SDKs give only the devices' payloads
+		return true
+	case withheld:
+		return m.GetTo() == from
+	}
+	return begins(m.GetPayload(), announcement)
+}
+
+// Exempt reports whether a message passes as a key without the hook. An older SDK's key does not,
+// because that SDK's edits have the same form, and the mark would hide them.
+func Exempt(from string, m *nodepb.Send) bool {
+	return MayBeKey(from, m) && (len(m.GetPayload()) > 0 || m.GetTo() == from || isMarked(m))
+}
+
+// AsKey returns the verdict that lets a message pass only as a key. A group's members need no mark,
+// because they get the payload that MayBeKey saw. A user's own devices may show anything.
+func AsKey(from string, m *nodepb.Send) Verdict {
+	return Verdict{mark: m.GetTo() != from && !frames.IsGroup(m.GetTo())}
+}

@@ -1,0 +1,40 @@
+package review
+
+import (
+	"testing"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// The store has a rewrite's id, so only the original may open it. That may be in payloads alone.
+func TestOnlyTheOriginalOpensARewrite(t *testing.T) {
+	for name, send := range map[string]func(string) *nodepb.Send{
+		"payload": func(text string) *nodepb.Send { return &nodepb.Send{Payload: []byte(text)} },
+		"payloads": func(text string) *nodepb.Send {
+			return &nodepb.Send{Payloads: []*nodepb.TargetPayload{{Payload: []byte(text)}}}
+		},
+	} {
+		first := send("original")
+		(&Verdict{Payload: []byte("new")}).Apply(feature.Recovery, first)
+		for guess, want := range map[string]string{"original": "new", "": "", "other": ""} {
+			if got := (*Verdict)(nil).Rewritten(send(guess), &nodepb.Sent{Duplicate: true, Rewrite: first.GetRewrite()}); string(got) != want {
+				t.Errorf("%s: %q opens %q", name, guess, got)
+			}
+		}
+	}
+}
+
+// No copy outlives a disappearing message, or is sealed with nothing. A duplicate gets the hook's new answer.
+func TestSomeRewritesAreNotKept(t *testing.T) {
+	for name, m := range map[string]*nodepb.Send{"disappearing": {Payload: []byte("1234"), Ttl: 60_000}, "empty": {}} {
+		v := &Verdict{Payload: []byte("new")}
+		if v.Apply(feature.Recovery, m); m.GetRewrite() != nil {
+			t.Errorf("%s: the rewrite is kept", name)
+		}
+		another := seal(nil, []byte("an earlier send in the same row"), []byte("old"))
+		if got := v.Rewritten(m, &nodepb.Sent{Duplicate: true, Rewrite: another}); string(got) != "new" {
+			t.Errorf("%s: a duplicate gets %q", name, got)
+		}
+	}
+}
