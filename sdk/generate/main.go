@@ -16,7 +16,7 @@ import (
 const banner = "Code generated from sdk/schema/schema.yaml by make sdk-generate. DO NOT EDIT."
 
 // Each language returns its files by their paths from the root.
-var languages = []func(*schema.Schema) map[string]string{python, dart}
+var languages = []func(*schema.Schema) map[string]string{python, kotlin, dart}
 
 func main() {
 	if err := write(); err != nil {
