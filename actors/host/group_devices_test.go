@@ -130,3 +130,26 @@ func TestLostDeviceBlocksNoNewDevice(t *testing.T) {
 	}
 	lost.expect("CREATED", "1", "2", "3", "8", "9", "10", "11")
 }
+
+// Each lost device leaves a full quota of its own.
+func TestSeveralLostDevicesBlockNoNewDevice(t *testing.T) {
+	c := newChat(t, 4)
+	c.level = feature.Accounts
+	phones := c.team("ann1", "bob2")
+	ann, bob := phones[0], phones[1]
+	for _, texts := range []string{"abc", "defg", "hijk"} {
+		for _, text := range texts {
+			ann.send(string(text))
+		}
+		c.rest()
+		bob = c.link("bob2")
+	}
+	connect(c, bob)
+	ann.talk(bob, 1, 6)
+	c.crash(2)
+	connect(c, bob)
+	ann.talk(bob, 7, 8)
+
+	connect(c, phones[1])
+	phones[1].expect("CREATED", "a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "5", "6", "7", "8")
+}

@@ -185,7 +185,8 @@ func (q *quota) copiesFull() bool {
 }
 
 // groupSpace is how many more references the mailbox takes. Unacked ones that predate the
-// newest device have a second quota: that device cannot ack them, and the others may be lost.
+// newest device do not count: that device cannot ack them, and all the others may be lost.
+// They are bounded by one quota for each other device that a user can have.
 func (q *quota) groupSpace() int {
 	quota := q.u.settings.MailboxEntries
 	if len(q.u.devices.list) < 2 || quota-q.u.index.refs >= limits.GroupCatchUp { // no step needs more
@@ -196,7 +197,7 @@ func (q *quota) groupSpace() int {
 		start = max(start, d.start)
 	}
 	earlier := 0
-	for i := 0; i < len(q.u.index.items) && q.u.index.items[i].seq <= start && earlier < quota; i++ {
+	for i := 0; i < len(q.u.index.items) && q.u.index.items[i].seq <= start && earlier < quota*(limits.Devices-1); i++ {
 		if it := &q.u.index.items[i]; it.group && !it.acked {
 			earlier++
 		}
