@@ -20,6 +20,7 @@ import (
 // its members are not in memory: Prepare reads those that the input names.
 type channel struct {
 	counters *storepb.ChannelRow
+	former   formerSubscribers
 
 	// Member rows; nil stands for a user who is not a member.
 	loaded  map[string]*storepb.GroupMemberRow // for the next step
@@ -56,7 +57,7 @@ func (g *group) loadChannel(rows actor.Rows, followers []actor.Attachment) error
 	for _, f := range followers {
 		g.channel.followers = append(g.channel.followers, f.Conn)
 	}
-	return nil
+	return g.channel.former.load(rows)
 }
 
 // prepareChannel reads the member rows that an input needs.
@@ -211,6 +212,8 @@ func (t *step) leaveChannel(m *storepb.GroupMemberRow, by string) {
 	t.saveCounters()
 	t.listAdmin(who.GetUser(), false)
 	t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite.GetBy() == who.GetUser() })
+	c.former.add(t, m)
+	c.former.repeat(&t.output, m)
 	t.notify(by, storepb.GroupEvent_REMOVED, who)
 	t.raiseChannelChange(by, storepb.GroupEvent_REMOVED, who)
 	t.announceRemoval(who.GetUser())
@@ -286,7 +289,12 @@ func (t *step) eraseMembers() {
 	if t.output.ctx.OutboxFull {
 		c.eraseAt = t.output.ctx.Now + millis(limits.OutboxRetry)
 	} else if len(c.erasing) > 0 {
+		repeated := 0
 		for _, m := range c.erasing {
+			if repeated >= limits.ChannelErase {
+				break
+			}
+			repeated += c.former.repeat(&t.output, m)
 			c.counters.Members--
 			c.eraseAfter = m.GetMember().GetUser()
 			t.writeSubscriber(c.eraseAfter, nil)

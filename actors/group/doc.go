@@ -40,7 +40,7 @@
 //
 // A channel is a group without branches. Its log holds posts and changes of its settings.
 // Its members are rows that are read one at a time; a change of one takes no order, and is
-// relayed to that user only.
+// relayed to that user only. So is the removal of a post to a former subscriber (channel_former.go).
 //
 //	channel <- ReadChannel ----  session   checks the membership, reads a page
 //	        <- FollowChannel --  gateway   waits for the next entries or removals

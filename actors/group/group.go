@@ -122,7 +122,7 @@ func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 		t.fanout.hurry()
 		t.progress.saveAt = min(t.progress.saveAt, atOnce)
 		if t.channel != nil {
-			t.channel.eraseAt = atOnce
+			t.channel.eraseAt, t.channel.former.workAt = atOnce, atOnce
 		}
 	case actor.Tick:
 		t.tick()
@@ -170,6 +170,9 @@ func (t *step) tick() {
 	if t.erasingMembers() && t.channel.eraseAt <= o.ctx.Now {
 		t.eraseMembers()
 	}
+	if at := t.formerDeadline(); at != 0 && at <= o.ctx.Now {
+		o.out.Err = cmp.Or(o.out.Err, t.channel.former.tick(t))
+	}
 	if t.erasable() {
 		t.log.trim(o, t.log.last)
 	}
@@ -189,13 +192,13 @@ func (g *group) Deadline() uint64 {
 		return g.channel.eraseAt
 	}
 	return earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.log.deadline(), g.removals.deadline(), g.kept.Deadline(),
-		dedup.RewritesDue(g.row.GetRewrites()))
+		dedup.RewritesDue(g.row.GetRewrites()), g.formerDeadline())
 }
 
 // Idle implements actor.Core.
 func (g *group) Idle() bool {
 	return g.fanout.deadline() == 0 && g.receiptsAt == 0 && g.progress.saveAt == 0 && g.removals.deadline() == 0 && g.kept.Deadline() != atOnce &&
-		!g.erasable() && !g.erasingMembers()
+		!g.erasable() && !g.erasingMembers() && g.formerDeadline() == 0
 }
 
 // Empty implements actor.Core.

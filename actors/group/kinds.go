@@ -25,6 +25,11 @@ const (
 	expiryRow   mailbox.Kind = 'X' // no suffix: LogExpiryRow; from feature level Recovery on
 	banRow      mailbox.Kind = '9' // group only; user: empty; from feature level Recovery on
 	gapRow      mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped; from feature level Operations on
+
+	// Only in a channel, from feature level Recovery on; see channel_former.go.
+	formerRow mailbox.Kind = 'L' // last and first readable order 8+8, user: the GroupEvent of its leaving
+	noticeRow mailbox.Kind = 'T' // order 8: the Entry of a post's removal
+	owedRow   mailbox.Kind = 'W' // order 8: BytesValue, the key of the next formerRow to tell of it
 )
 
 // branchPrefix cannot begin a user or group id, which have no colon.

@@ -49,6 +49,8 @@ func (r *removals) remove(t *step, me *storepb.GroupMemberRow, request uint64, m
 	case len(erases) == 0 && (len(former) == 0 || !m.GetContinues()) && (found.GetRemoved() || slices.Contains(r.recent, found.GetOrder())):
 	case found.GetLast() < r.stale:
 		return fault.New(fault.Unavailable, "", "conversation: the group has just changed; try again")
+	case t.channel != nil && t.channel.former.full():
+		return fault.New(fault.Unavailable, "", "conversation: the channel is still telling former subscribers of earlier removals; try again")
 	default:
 		r.recent = append(r.recent[max(0, len(r.recent)-limits.RemovalsRecent+1):], found.GetOrder())
 		e, time := t.next(0, 0)
@@ -59,6 +61,7 @@ func (r *removals) remove(t *step, me *storepb.GroupMemberRow, request uint64, m
 		}
 		if t.channel != nil {
 			e.Body = &storepb.Entry_Post{Post: notice}
+			t.channel.former.postRemoved(t, e)
 		} else {
 			e.Body = &storepb.Entry_Message{Message: notice}
 			t.fanout.includeFormer(&t.output, append(shards, found.GetShards()...), e.GetSeq())
