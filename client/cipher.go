@@ -282,6 +282,9 @@ func (c *cipher) Next() core.Event {
 		return frame.GetGroupEvent()
 	}
 	d := frame.GetDeliver()
+	if in.Unordered && d != nil {
+		d.Order = 0
+	}
 	c.vault.Record(*item, d.GetTime())
 	return &Message{
 		Seq: d.GetSeq(), ID: in.ID, From: Device(in.From), Conversation: Conversation(in.Conversation), Order: d.GetOrder(), Time: Time(d.GetTime()),

@@ -811,8 +811,47 @@ paths:
       operationId: removeMessage
       summary: Remove a message for everyone
       description: For its author, or an admin of the group. It works with or without history, and may be repeated. It gets `mailbox_full` while too many of the author's removals wait for a recipient, or for its own devices.
+      parameters:
+        - name: editBy
+          in: query
+          description: Only in a group. Removes this member's encrypted edit that has the id and names no target, and no other message.
+          schema: { $ref: "#/components/schemas/UserId" }
       responses:
         "204": { description: The message is removed. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/conversations/{conversation}/messages/{message}/former-members:
+    parameters:
+      - name: conversation
+        in: path
+        required: true
+        description: The id of a group.
+        example: g_01h
+        schema: { type: string, pattern: "^(group:)?g_[A-Za-z0-9+_.@-]{1,62}$" }
+      - { name: message, in: path, required: true, example: 01935b3e-7c1a-7000-8000-5a3f1c9d2e41, schema: { $ref: "#/components/schemas/MessageId" } }
+    get:
+      tags: [conversations]
+      operationId: listFormerMembers
+      summary: List who was a member at a message, and has left since
+      description: For those who may remove the message, also after its removal. The SDKs send these users an encrypted deletion directly. A channel lists nobody.
+      responses:
+        "200":
+          description: The users, including any who have returned, but no deleted accounts.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [users]
+                properties:
+                  users: { type: array, maxItems: 4096, items: { $ref: "#/components/schemas/UserId" } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }

@@ -91,6 +91,21 @@ func (w *walk) removal(t *testing.T) {
 		return nil
 	})
 	count("GET /v1/messages", late, "removedBy", 0)
+	former := "/" + id + "/former-members"
+	count("GET /v1"+path(left)+former, alice, "users:[eve]", 1)
+	w.ask(t, 400, "GET /v1"+path("bob")+former, alice, "")
+	w.ask(t, 403, "GET /v1"+path(left)+former, eve, "")
+	w.ask(t, 404, "GET /v1"+path(group)+former, alice, "")
+	w.ask(t, 204, "DELETE /v1/server/users/eve", key, "")
+	count("GET /v1"+path(left)+former, alice, "users:[]", 1)
+	link("eve")
+	count("GET /v1"+path(left)+former, alice, "users:[]", 1)
+
+	// An encrypted edit that names no target goes by its own id.
+	w.ask(t, 200, "POST /v1/messages", bob, fmt.Sprintf(`{"id":%q,"to":{"group":%q},"kind":"CONTROL","payload":%q}`, id, group, encode("\xE2\xEE"+markerAcked+markerAcked)))
+	w.ask(t, 409, "DELETE /v1"+path("bob")+"/"+id+"?editBy=bob", alice, "")
+	w.ask(t, 404, "DELETE /v1"+path(group)+"/"+id+"?editBy=alice", alice, "")
+	w.ask(t, 204, "DELETE /v1"+path(group)+"/"+id+"?editBy=bob", alice, "")
 
 	if found, _ := markersIn(w.server.dataDir()); len(found) == 0 {
 		t.Fatal("the search does not find the text before it is erased")

@@ -9,15 +9,29 @@ import (
 )
 
 // Subject returns the id whose removal erases a message: its own, or the target of an edit.
-// It is nil for other CONTROL messages.
+// It is nil for CONTROL messages that cannot be edits.
 func Subject(m *storepb.Message) []byte {
 	switch {
-	case m.GetKind() != uint32(clientpb.Kind_CONTROL):
+	case m.GetKind() != uint32(clientpb.Kind_CONTROL), MayBeUnnamedEdit(m):
 		return m.GetId()
 	case len(m.GetReplyTo()) > 0 && isEdit(m.GetPayload()):
 		return m.GetReplyTo()
 	}
 	return nil
+}
+
+// MayBeUnnamedEdit reports whether a message looks like a released client's encrypted edit, which
+// names no target. Only a client that has read it can tell.
+func MayBeUnnamedEdit(m *storepb.Message) bool {
+	return m.GetKind() == uint32(clientpb.Kind_CONTROL) && len(m.GetReplyTo()) == 0 && m.GetPush() != uint32(clientpb.Send_NONE) && IsEncrypted(m)
+}
+
+// AnyPayload returns a message's common payload, or else one device's. Released clients encrypt without a common one.
+func AnyPayload[P interface{ GetPayload() []byte }](common []byte, perDevice []P) []byte {
+	if len(common) == 0 && len(perDevice) > 0 {
+		return perDevice[0].GetPayload()
+	}
+	return common
 }
 
 // Edits reports whether a send is an edit of the message in its ReplyTo.
@@ -41,5 +55,5 @@ func Notice(m *nodepb.RemoveMessage, peer string, order, time uint64) *storepb.M
 
 // IsEncrypted reports whether devices would refuse the notice for a message, and warn of a forgery.
 func IsEncrypted(m *storepb.Message) bool {
-	return m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) || m.GetKind() == uint32(clientpb.Kind_CONTROL) && isEnvelope(m.GetPayload())
+	return m.GetKind() == uint32(clientpb.Kind_ENCRYPTED) || m.GetKind() == uint32(clientpb.Kind_CONTROL) && isEnvelope(AnyPayload(m.GetPayload(), m.GetPayloads()))
 }

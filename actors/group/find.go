@@ -69,6 +69,9 @@ type findQuery struct {
 // Run implements actor.Query.
 func (q findQuery) Run(rows actor.Rows) (proto.Message, error) {
 	found := proto.CloneOf(cmp.Or(q.find.GetSoFar(), &nodepb.FoundMessage{Last: q.log.last, Next: q.log.last}))
+	if q.find.GetAuthor() != "" {
+		return q.findEdit(rows, found)
+	}
 	all := q.view
 	all.First, all.Hidden = 0, nil
 	records, err := all.Find(rows, q.group, q.find.GetId())
@@ -97,11 +100,23 @@ func (q findQuery) Run(rows actor.Rows) (proto.Message, error) {
 			found.Next = 0
 		}
 	}
-	if err == nil && found.GetNext() == 0 && found.GetOrder() != 0 && found.GetOrder() < q.log.first && !found.GetEncrypted() && !q.channel {
+	if err == nil && found.GetNext() == 0 && found.GetOrder() != 0 && found.GetOrder() < q.log.first && !q.channel {
 		all.First = found.GetOrder() // only the history knows who left before the log begins
 		found.Next, err = all.Before(rows, q.group, min(from+1, q.log.first), func(e *storepb.Entry) { noteChange(found, e) })
 		found.Next = max(found.GetNext(), 1) - 1
 	}
+	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_FoundMessage{FoundMessage: found}}, err
+}
+
+// findEdit looks for one author's encrypted edit by its own id. Only the log has those.
+func (q findQuery) findEdit(rows actor.Rows, found *nodepb.FoundMessage) (_ proto.Message, err error) {
+	found.Next, err = q.log.search(rows, found.GetNext(), found.GetOrder, func(e *storepb.Entry) {
+		if m := messageOf(e); m == nil {
+			q.visit(found, e)
+		} else if bytes.Equal(m.GetId(), q.find.GetId()) && m.GetFrom() == q.find.GetAuthor() && dedup.MayBeUnnamedEdit(m) {
+			q.consider(found, m, m.GetOrder(), false)
+		}
+	})
 	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_FoundMessage{FoundMessage: found}}, err
 }
 

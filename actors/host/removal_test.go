@@ -59,9 +59,10 @@ func (p *phone) say(to, payload string, replyTo []byte) (id []byte) {
 
 // removal finds a message as the REST API does, and returns the request that removes it.
 func (c *chat) removal(by, to string, id []byte) *nodepb.Ask {
-	find := &nodepb.FindMessage{Id: id, Peer: to, Author: by}
+	find := &nodepb.FindMessage{Id: id}
 	m := &nodepb.RemoveMessage{Id: id, By: by, Notice: append(mailbox.U64(c.ids), id[8:]...)}
 	if to != team {
+		find.Peer, find.Author = to, by
 		m.Found = c.ask(by, &nodepb.Ask{Body: &nodepb.Ask_FindMessage{FindMessage: find}}).GetFoundMessage()
 		return &nodepb.Ask{Asker: by, Body: &nodepb.Ask_RemoveMessage{RemoveMessage: m}}
 	}

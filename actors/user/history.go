@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -65,7 +66,7 @@ func (f chatHistory) change(apply func(*history.Writer)) {
 // accept keeps an accepted message, and returns the Step.KeepUntil of its copy. That does not
 // depend on whether the sender is ignored.
 func (f chatHistory) accept(m *nodepb.Send, ask *nodepb.Ask, msg *storepb.Message, ignored bool) (keepUntil uint64) {
-	if !f.u.ctx.History.On() || !history.Keeps(m.GetKind(), m.GetPush(), m.GetPayload(), len(m.GetPayloads()) > 0) {
+	if !f.u.ctx.History.On() || !history.Keeps(m.GetKind(), m.GetPush(), dedup.AnyPayload(m.GetPayload(), m.GetPayloads()), len(m.GetPayloads()) > 0) {
 		return 0
 	}
 	var expires uint64

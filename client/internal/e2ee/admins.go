@@ -156,9 +156,14 @@ func (ad *admins) keyChanged(user string) {
 
 // mayDelete reports whether a user may delete another's message. The server must list the role too.
 func (ad *admins) mayDelete(group, user, target string) bool {
+	return ad.reaches(group, user, target) && slices.Contains(ad.groups.state(group).admins, user)
+}
+
+// reaches is mayDelete for a former member, to whom the server lists no roles.
+func (ad *admins) reaches(group, user, target string) bool {
 	r, _ := ad.record(group)
 	since, known := r[user]
-	return known && writtenAt(target) >= since && slices.Contains(ad.groups.state(group).admins, user) && !ad.rosters.isUnannounced(group, user)
+	return known && writtenAt(target) >= since && !ad.rosters.isUnannounced(group, user)
 }
 
 // writtenAt returns the time in a message's id, or 0. Unlike the server's time, the id is inside the encryption.

@@ -1,6 +1,10 @@
 package e2ee
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // successorWait is how long a backlog may still bring the successor whom a former admin has announced.
 // The server says when a backlog ends, so this device's clock must bound it.
@@ -18,6 +22,12 @@ func (ad *admins) demotions(group string) map[string]demotion {
 	former := map[string]demotion{}
 	ad.env.store.get(prefixDemoted+group, &former)
 	return former
+}
+
+// demoteUnannounced precedes the end of a roster, after which nothing tells who was unannounced.
+func (ad *admins) demoteUnannounced(group string) {
+	r, _ := ad.record(group)
+	ad.demote(group, slices.DeleteFunc(slices.Collect(maps.Keys(r)), func(user string) bool { return !ad.rosters.isUnannounced(group, user) }), 0)
 }
 
 // demote ends the users' reach at once, so that the server cannot give it back.

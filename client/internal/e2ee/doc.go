@@ -47,6 +47,7 @@
 //	admins      admins.go, demotions.go who may delete others' messages in a group
 //	sessions    sessions.go             Olm sessions and claims of prekeys
 //	groups      group.go, groupsend.go  members, epochs and this device's sender keys
+//	            former.go               deletions for those who have left
 //	senderKeys  senderkeys.go           other devices' sender keys, and the keys of status posts
 //	rosters     readers.go              the readers that the application has been shown
 //	siblings    siblings.go             what the user's devices pass to each other

@@ -85,6 +85,8 @@ type control struct {
 	// Request asks for messages again, by id. Without ids it only starts a new session.
 	Request *[]string `json:"request,omitempty"`
 	Report  *report   `json:"report,omitempty"`
+	// Deleted tells a former member of a group that the sender has deleted this message.
+	Deleted *groupMessage `json:"deleted,omitempty"`
 	// These are the only fields of a control in a group: the sender has added members, or made one an admin.
 	Added      []string `json:"added,omitempty"`
 	Promoted   string   `json:"promoted,omitempty"`
@@ -104,6 +106,11 @@ type control struct {
 	Admins         map[string][]string `json:"admins,omitempty"` // by group
 	AccountKey     []byte              `json:"accountKey,omitempty"`
 	History        []byte              `json:"history,omitempty"`
+}
+
+type groupMessage struct {
+	Group string `json:"group"`
+	ID    string `json:"id"`
 }
 
 // plaintext is the header as one line of JSON, then the payload.

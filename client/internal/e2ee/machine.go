@@ -47,7 +47,7 @@ func newMachine(self Address, now func() time.Time) *Machine {
 		sent: &m.sent, inbox: &m.inbox, states: map[string]*groupState{},
 	}
 	m.senderKeys = senderKeys{env: &m.env, directory: &m.directory, inbox: &m.inbox}
-	m.rosters = rosters{env: &m.env, groups: &m.groups, ready: &m.ready}
+	m.rosters = rosters{env: &m.env, admins: &m.admins, groups: &m.groups, ready: &m.ready}
 	m.admins = admins{env: &m.env, account: &m.account, backlog: &m.backlog, directory: &m.directory, groups: &m.groups, rosters: &m.rosters}
 	m.siblings = siblings{
 		env: &m.env, account: &m.account, admins: &m.admins, directory: &m.directory, groups: &m.groups, senderKeys: &m.senderKeys, rosters: &m.rosters,
@@ -93,6 +93,9 @@ func Open(self Address, records []Record, now func() time.Time) (*Machine, error
 	m.inbox.load()
 	for _, key := range m.env.store.keys(prefixRemoval) {
 		m.env.remove(key)
+	}
+	for _, key := range m.env.store.keys(prefixFormer) {
+		m.groups.tellFormer(key)
 	}
 	return m, nil
 }
@@ -155,9 +158,11 @@ func (m *Machine) sweep() {
 	}
 	m.sweptAt = m.env.now()
 	m.sent.prune()
-	for _, key := range slices.Concat(m.env.store.keys(prefixSenderKeys), m.env.store.keys(prefixStatus), m.env.store.keys(prefixReports)) {
-		if m.env.now().After(m.env.store.expiry(key)) {
-			m.env.store.delete(key)
+	for _, prefix := range []string{prefixSenderKeys, prefixStatus, prefixReports, prefixEdits, prefixDeleted} {
+		for _, key := range m.env.store.keys(prefix) {
+			if m.env.now().After(m.env.store.expiry(key)) {
+				m.env.store.delete(key)
+			}
 		}
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"github.com/google/uuid"
 )
 
-const deletion = `{"delete":{}}`
-
 // The server must not be able to destroy a device's history, or to choose whom a message mentions.
 func TestOnlyAnAdminsEncryptedDeletionRemoves(t *testing.T) {
 	w, group := newWorld(t), Conversation{Group: "g_1"}

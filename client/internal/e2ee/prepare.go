@@ -29,7 +29,7 @@ type target struct {
 }
 
 func (r sentRecord) target() target {
-	return target{To: r.To, only: r.Devices, theirs: r.Theirs, internal: r.Internal, onlyIDs: r.Repair && r.Resends == "" && r.To.Group == ""}
+	return target{To: r.To, only: r.Devices, theirs: r.Theirs, internal: r.Internal, onlyIDs: r.OnlyIDs || r.Repair && r.Resends == "" && r.To.Group == ""}
 }
 
 func (t target) addresses(user string, device uint32) bool {

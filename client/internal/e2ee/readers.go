@@ -43,6 +43,7 @@ func (r readers) add(users []string, source Source) (added []string) {
 // rosters stores the readers that the application has been shown, of each group and of status posts.
 type rosters struct {
 	env    *env
+	admins *admins
 	groups *groups
 	ready  *readyQueue
 }
@@ -82,6 +83,7 @@ func (ro *rosters) forgetMembers(group string, users []string) {
 		return
 	}
 	if slices.Contains(users, ro.env.self.User) {
+		ro.admins.demoteUnannounced(group)
 		ro.env.store.delete(prefixRoster + group)
 		return
 	}

@@ -126,7 +126,7 @@ func (ib *inbox) attempt(e *entry) {
 	}
 
 	protection, known := ib.directory.judge(in.From, d.signer, e.Tick)
-	if !known || protection == Encrypted && d.deletesInGroup() && !ib.groups.listed(d.header.To.Group) {
+	if !known || protection == Encrypted && !ib.rolesKnown(d) {
 		e.checking = true
 		return
 	}
@@ -177,6 +177,10 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 		ib.directory.learn(h, conversation)
 		ib.directory.vouch(h.From.User, d.certified)
 	}
+	if m := d.formerDeletion(); m != nil && protection == Encrypted {
+		ib.takeFormerDeletion(first, *m)
+		return
+	}
 	if h.Control {
 		var c control
 		if json.Unmarshal(d.payload, &c) == nil {
@@ -197,6 +201,12 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 	// The sender cannot tell this device's ack from that of one that is not approved.
 	if reported || slices.Contains(h.Confirm, ib.env.self.User) || h.Resent || in.Kind == KindEncrypted && ib.directory.peer(ib.env.self.User).hasUnapproved() {
 		ib.repairer.confirm(originOf(in), h.ID, reported)
+	}
+	if ib.overtaken(d) {
+		return
+	}
+	if protection == Encrypted && in.Kind == KindControl && in.ReplyTo == "" {
+		ib.env.noteUnnamedEdit(conversation, h.From.User, h.ID, d.edited())
 	}
 	in.Kind, in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = h.Kind, h.ReplyTo, d.payload, h.Mentions, ""
 	if protection == Encrypted && d.deletesInGroup() && ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) {

@@ -1,8 +1,10 @@
 package e2ee
 
 import (
+	"bytes"
 	"cmp"
 	"net/url"
+	"time"
 
 	"github.com/google/uuid"
 )
@@ -14,7 +16,7 @@ func (m *Machine) RemoveTarget(id string) {
 	id = canonicalID(id)
 	m.env.store.get(prefixSent+id, &r)
 	if target := r.targetOf("delete"); target != "" {
-		m.env.store.put(prefixRemoval+id, "/v1/conversations/"+url.PathEscape(cmp.Or(r.To.Group, r.To.User))+"/messages/"+target)
+		m.env.store.put(prefixRemoval+id, messagePath(r.To, target))
 		m.env.remove(prefixRemoval + id)
 	}
 }
@@ -34,4 +36,68 @@ func (en *env) remove(key string) {
 	var path string
 	en.store.get(key, &path)
 	en.call("DELETE", path, nil, nil, func(*failure) { en.store.delete(key) })
+}
+
+func messagePath(c Conversation, id string) string {
+	return "/v1/conversations/" + url.PathEscape(cmp.Or(c.Group, c.User)) + "/messages/" + id
+}
+
+// deletionSent does what the server cannot do for a deletion that it has accepted.
+func (m *Machine) deletionSent(id string, r sentRecord, target string) {
+	if r.To.Group != "" {
+		m.env.store.put(prefixFormer+id, formerRecord{groupMessage{r.To.Group, target}, r.SealedAt})
+		m.groups.tellFormer(prefixFormer + id)
+	}
+	for _, ref := range m.sent.refs { // this device may have sent edits before it was upgraded
+		var old sentRecord
+		if key := prefixSent + ref.id; bytes.Contains(m.env.store.records[key], []byte(target)) && m.env.store.get(key, &old) && !old.Named {
+			m.env.noteUnnamedEdit(old.To, m.env.self.User, ref.id, old.targetOf("edit"))
+		}
+	}
+	for _, key := range m.env.store.keys(prefixEdits + editsKey(r.To, target)) {
+		var edit noteRecord
+		m.env.store.get(key, &edit)
+		m.env.store.delete(key)
+		m.env.store.put(prefixRemoval+key, edit.Path)
+		m.env.remove(prefixRemoval + key)
+	}
+}
+
+// edited returns the target of an edit, or "".
+func (d decrypted) edited() string {
+	return sentRecord{Kind: d.header.Kind, ReplyTo: d.header.ReplyTo, Payload: d.payload}.targetOf("edit")
+}
+
+func editsKey(c Conversation, target string) string { return c.String() + "/" + target + "/" }
+
+// noteUnnamedEdit remembers how to remove an edit of a released client, whose target the server does not
+// know. Its author chose its id, so the request must not be able to reach another user's message.
+func (en *env) noteUnnamedEdit(c Conversation, author, id, target string) {
+	parsed, err := uuid.Parse(id)
+	if err != nil || target == "" || c.Group == "" && author != en.self.User {
+		return
+	}
+	path := messagePath(c, parsed.String())
+	if c.Group != "" {
+		path += "?editBy=" + url.QueryEscape(author)
+	}
+	en.note(prefixEdits, editsKey(c, target)+id+"/"+author, path)
+}
+
+// The records with each of prefixEdits and prefixDeleted are kept within these limits.
+const (
+	notesKept     = 2048
+	noteRetention = 90 * 24 * time.Hour
+)
+
+type noteRecord struct {
+	Path    string `json:",omitempty"`
+	Expires time.Time
+}
+
+func (en *env) note(prefix, key, path string) {
+	en.store.put(prefix+key, noteRecord{path, en.now().Add(noteRetention)})
+	if keys := en.store.keys(prefix); len(keys) > notesKept {
+		en.store.trim(keys, notesKept*3/4)
+	}
 }

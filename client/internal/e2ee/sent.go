@@ -30,6 +30,7 @@ type sentRecord struct {
 	ResentAt time.Time      `json:",omitzero"`
 	Accepted bool           `json:",omitempty"` // set only if it has Doubts
 	Awaits   bool           `json:",omitempty"` // its confirmations are not overdue yet
+	Named    bool           `json:",omitempty"` // it is an edit, and the server knows its target
 	// Granted has the tick at which SendAgain allowed a user to have it.
 	Granted map[string]uint64 `json:",omitempty"`
 	// Doubts has the users whose ack may come from a device that cannot read it, each with the
@@ -43,6 +44,7 @@ type sentRecord struct {
 	Devices  []uint32 `json:",omitempty"` // the only devices of the recipient that it is for
 	Theirs   bool     `json:",omitempty"` // it is for none of this user's other devices
 	KeyOf    string   `json:",omitempty"` // the group whose sender key it carries
+	OnlyIDs  bool     `json:",omitempty"` // see target
 	Hint     bool     `json:",omitempty"`
 	Repair   bool     `json:",omitempty"`
 	Resends  string   `json:",omitempty"` // the id of the message that it carries
@@ -148,6 +150,9 @@ func (m *Machine) Settle(id string, accepted bool) {
 	var r sentRecord
 	if !m.env.store.get(prefixSent+id, &r) {
 		return
+	}
+	if target := r.targetOf("delete"); accepted && target != "" {
+		m.deletionSent(id, r, target)
 	}
 	if r.KeyOf != "" {
 		m.groups.keySettled(r.KeyOf, id)

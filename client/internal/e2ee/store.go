@@ -26,7 +26,10 @@ const (
 	prefixMembers    = "members/" // + group: the tick at which each member was first seen
 	prefixRoster     = "roster/"  // + group: rosterRecord
 	prefixAdmins     = "admins/"  // + group: adminsRecord
-	prefixRemoval    = "remove/"  // + id of a deletion: the path of its target
+	prefixRemoval    = "remove/"  // + id of a deletion, or key of an edit: the path to remove
+	prefixFormer     = "former/"  // + id of a deletion: formerRecord
+	prefixEdits      = "edit/"    // + conversation/target/id/author: noteRecord
+	prefixDeleted    = "deleted/" // + group/id/author: noteRecord
 	prefixNewest     = "newest/"  // + user or group: about the time of the newest message
 	prefixDemoted    = "demoted/" // + group: demotions
 	prefixWritten    = "written/" // + user: written

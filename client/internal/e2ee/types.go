@@ -106,6 +106,8 @@ type Incoming struct {
 	// RemovedBy is the server's word in plaintext. In an encrypted deletion it is the sender, if that is
 	// an admin who may delete the target.
 	RemovedBy string `json:"removedBy,omitempty"`
+	// Unordered marks a group's deletion that came as a direct message. The order in Frame is not the group's.
+	Unordered bool `json:"unordered,omitempty"`
 	// TimeMs is the server's time of a message, in Unix milliseconds.
 	TimeMs int64 `json:"timeMs,omitempty"`
 	// Frame is whatever else the SDK needs for its event, such as the time.

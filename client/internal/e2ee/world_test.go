@@ -25,6 +25,7 @@ type world struct {
 	flagged map[string]bool   // the groups whose field "encrypted" is set
 	hadKeys map[string]bool
 	roles   map[string]string // by user, in all groups
+	former  []string          // who has left since any message
 	vaults  map[string]bool
 	blocks  map[[2]string]bool    // who has blocked whom
 	kept    map[string][]Incoming // for users without a device
@@ -328,6 +329,8 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 			}
 		}
 		return 200, map[string]any{"groups": groups, "end": true}
+	case strings.HasSuffix(path, "/former-members"):
+		return 200, map[string]any{"users": w.former}
 	case path == "/v1/vault":
 		return map[bool]int{true: 200, false: 404}[w.vaults[own.User]], nil
 	case path == "/v1/identities":

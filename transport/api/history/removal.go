@@ -27,6 +27,7 @@ func RemovalRoutes() rest.Routes {
 	const path = messagesPath + "/{message}"
 	routes := rest.WithAPIKey(rest.Routes{"DELETE " + userPath + path: asUser(removeMessage)})
 	routes["DELETE /v1"+path] = rest.AuthenticatedChange(rest.FromLevel(feature.Recovery, "removing a message")(removeMessage))
+	routes["GET /v1"+path+"/former-members"] = rest.AuthenticatedAt(rest.PageWeight, rest.FromLevel(feature.Recovery, "listing former members")(listFormer))
 	return routes
 }
 
@@ -36,25 +37,41 @@ type removal struct {
 	account uint64
 	id      []byte
 	by      string
+	editBy  string // if set, id is that of this member's encrypted edit
+}
+
+// newRemoval reads the path, and also returns the conversation.
+func newRemoval(c *rest.Call) (removal, string, *nodepb.Fault) {
+	peer, f := messages.PathPeer(c)
+	if f != nil {
+		return removal{}, "", f
+	}
+	id, err := ident.ParseMessageID(c.R.PathValue("message"))
+	if err != nil {
+		return removal{}, "", rest.Invalid("message", err.Error())
+	}
+	account, f := accountOf(c)
+	if f != nil {
+		return removal{}, "", f
+	}
+	r := removal{Call: c, account: account, id: id[:], by: c.Caller.User}
+	if c.ByBackend() {
+		r.by = "*"
+	}
+	return r, peer, nil
 }
 
 // removeMessage: DELETE /v1/conversations/{conversation}/messages/{message}.
 func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	peer, f := messages.PathPeer(c)
+	r, peer, f := newRemoval(c)
+	if f == nil && !c.ByBackend() {
+		f = rest.ReadQuery(c.R.URL, rest.Parameters{"editBy": rest.IDParameter(&r.editBy, ident.CheckUser)})
+	}
+	if f == nil && r.editBy != "" && !frames.IsGroup(peer) {
+		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for groups; leave it out in a direct chat")
+	}
 	if f != nil {
 		return rest.Reply{}, f
-	}
-	id, err := ident.ParseMessageID(c.R.PathValue("message"))
-	if err != nil {
-		return rest.Reply{}, rest.Invalid("message", err.Error())
-	}
-	account, f := accountOf(c)
-	if f != nil {
-		return rest.Reply{}, f
-	}
-	r := removal{c, account, id[:], c.Caller.User}
-	if c.ByBackend() {
-		r.by = "*"
 	}
 	if frames.IsGroup(peer) {
 		f = r.inGroup(peer)
@@ -169,7 +186,7 @@ func (r removal) search(group string) (found *nodepb.FoundMessage, f *nodepb.Fau
 		if found != nil {
 			r.Owe(partWeight) // refusing would make an old message impossible to remove
 		}
-		q := r.toGroup(group, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_FindMessage{FindMessage: &nodepb.FindMessage{Id: r.id, SoFar: found}}})
+		q := r.toGroup(group, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_FindMessage{FindMessage: &nodepb.FindMessage{Id: r.id, Author: r.editBy, SoFar: found}}})
 		if found, f = rest.AskFor(r.Call, rest.Reads, q, (*nodepb.Answer).GetFoundMessage); f != nil {
 			return nil, f
 		}

@@ -88,6 +88,7 @@ export function eventOf(item: Ready): StoredEvent {
   const message: Message = {
     ...{ id, conversation: conversation.group ?? conversation.user ?? "", from, ...(kept as Pick<Message, "order" | "time" | "clock">), ...present({ replyTo, mentions, removedBy }) },
     ...openedContent({ protection: item.protection, kind, payload }, replyTo),
+    ...(item.entry.unordered && { order: 0 }),
     ...(item.replaces && { replaces: true }),
   };
   return { type: "message", message };

@@ -55,6 +55,8 @@ export interface Incoming {
   payload?: string;
   mentions?: string[];
   removedBy?: string;
+  /** The order in `frame` belongs to another conversation. */
+  unordered?: boolean;
   timeMs?: number;
   frame: string;
 }

@@ -28,7 +28,7 @@ const (
 type FindMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// For a user: the other user, and which of the two wrote the message.
+	// For a user: the other user, and which of the two wrote the message. For a group, author asks for that member's encrypted edit.
 	Peer   string `protobuf:"bytes,2,opt,name=peer,proto3" json:"peer,omitempty"`
 	Author string `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
 	// For a group: the previous answer, whose search is to go on.

@@ -1,0 +1,127 @@
+package e2ee
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/google/uuid"
+)
+
+func (d *device) postInGroup(kind int32, payload, target string) (id string) {
+	id = uuid.NewString()
+	d.outbox = append(d.outbox, Outgoing{ID: id, To: Conversation{Group: "g_1"}, Kind: kind, ReplyTo: target, Payload: []byte(payload)})
+	d.w.run()
+	return id
+}
+
+// leave removes a member of g_1, whom the server then names for every message.
+func (d *device) leave() {
+	w, user := d.w, d.env.self.User
+	w.former = append(w.former, user)
+	d.mailbox = append(d.mailbox, Incoming{GroupEvent: true, Conversation: Conversation{Group: "g_1"}, Members: MemberChange{Removed: []string{user}}})
+	w.setMembers("g_1", slices.DeleteFunc(slices.Clone(w.groups["g_1"]), func(member string) bool { return member == user })...)
+}
+
+// A former member gets a deletion as a member would, and obeys only the admins that it knew.
+func TestADeletionReachesFormerMembers(t *testing.T) {
+	w := newWorld(t)
+	alice, bob, carol, eve := w.link("alice"), w.link("bob"), w.link("carol"), w.link("eve")
+	w.roles = map[string]string{"alice": "OWNER"}
+	w.setMembers("g_1", "alice", "bob", "carol", "eve")
+	id := bob.postInGroup(1, "secret", "")
+	carol.leave()
+	carol.expect("encrypted secret")
+	w.roles["eve"], w.blocks[[2]string{"carol", "bob"}] = "ADMIN", true
+	for from, admin := range map[*device]string{bob: "", eve: "", w.approved(alice): "alice"} {
+		carol.restart()
+		from.postInGroup(KindControl, `{"delete":{},"more":"for members"}`, id)
+		items := carol.items
+		carol.expect("encrypted " + deletion)
+		if e := items[0].Entry; e.Conversation.Group != "g_1" || e.ReplyTo != id || e.From != from.env.self || e.RemovedBy != admin || e.Order != 0 {
+			t.Errorf("the deletion of %s is %+v", from.env.self, e)
+		}
+	}
+}
+
+// A group's entries wait in its log, so a direct message can overtake them.
+func TestADeletionOvertakesItsTarget(t *testing.T) {
+	w := newWorld(t)
+	alice, bob, carol := w.link("alice"), w.link("bob"), w.link("carol")
+	w.setMembers("g_1", "alice", "bob", "carol")
+	carol.offline = true
+	id, other := bob.postInGroup(1, "secret", ""), bob.postInGroup(1, "stays", "")
+	bob.postInGroup(KindControl, `{"edit":{"text":"secret"}}`, id)
+	carol.leave()
+	bob.postInGroup(KindControl, deletion, id)
+	alice.postInGroup(KindControl, deletion, other) // without the right
+	slices.SortStableFunc(carol.mailbox, func(a, b Incoming) int { return len(a.Conversation.Group) - len(b.Conversation.Group) })
+	carol.offline = false
+	w.run()
+	carol.expect("encrypted stays")
+}
+
+// Whoever has left cannot use direct messages to delete in the group, and members get no second deletion.
+func TestMembersGetNoDirectDeletion(t *testing.T) {
+	w := newWorld(t)
+	alice, bob, carol := w.link("alice"), w.link("bob"), w.link("carol")
+	w.setMembers("g_1", "alice", "bob", "carol")
+	id := carol.postInGroup(1, "stays", "")
+	carol.leave()
+	carol.sent.sendControl("bob", nil, control{Deleted: &groupMessage{"g_1", id}})
+	w.run()
+	bob.expect("encrypted stays")
+	w.former = []string{"bob"} // it has returned
+	alice.postInGroup(KindControl, deletion, uuid.NewString())
+	bob.expect("encrypted " + deletion)
+}
+
+// The world passes on no target, so every received edit is like a released client's.
+func TestADeletionRemovesUnnamedEdits(t *testing.T) {
+	w := newWorld(t)
+	alice, bob := w.link("alice"), w.link("bob")
+	w.setMembers("g_1", "alice", "bob")
+	const edit = `{"edit":{"text":"secret"}}`
+	id := bob.postInGroup(1, "text", "")
+	want := "/v1/conversations/g_1/messages/" + bob.postInGroup(KindControl, edit, id) + "?editBy=bob"
+	bob.postInGroup(KindControl, edit, uuid.NewString())
+	bob.postInGroup(KindControl, `{"reaction":{}}`, id)
+	expectCalls := func(d *device, want ...string) {
+		t.Helper()
+		var got []string
+		w.refuse = func(c Call) bool {
+			if c.Method == "DELETE" {
+				got = append(got, c.Path)
+			}
+			return c.Method == "DELETE"
+		}
+		d.restart()
+		if d.postInGroup(KindControl, deletion, id); !slices.Equal(got, want) {
+			t.Errorf("%s removes %q, want %q", d.env.self, got, want)
+		}
+	}
+	expectCalls(alice, want)
+	expectCalls(bob)
+	for key, value := range bob.records { // as before an upgrade
+		bob.records[key] = bytes.Replace(value, []byte(`"Named":true`), []byte(`"Named":false`), 1)
+	}
+	expectCalls(bob, want)
+}
+
+// Leaving ends the list of readers, which was all that kept an unannounced admin from deleting.
+func TestAFormerMemberObeysNoUnannouncedAdmin(t *testing.T) {
+	w := newWorld(t)
+	bob, carol, eve := w.link("bob"), w.link("carol"), w.link("eve")
+	w.setMembers("g_1", "bob", "carol")
+	bob.postInGroup(1, "first", "")
+	w.roles = map[string]string{"eve": "ADMIN"}
+	for range 2 { // the second event is that of the role
+		w.setMembers("g_1", "bob", "carol", "eve")
+	}
+	carol.leave()
+	carol.items = nil
+	eve.postInGroup(KindControl, deletion, idAt(w.now))
+	if len(carol.items) != 1 || carol.items[0].Entry.RemovedBy != "" {
+		t.Errorf("carol got %s", toJSON(carol.items))
+	}
+}

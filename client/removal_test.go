@@ -1,0 +1,32 @@
+package client_test
+
+import (
+	"testing"
+
+	"github.com/rookery-im/rookery/client"
+)
+
+// A real node names the former members, also after it has removed its own copy.
+func TestRemovalReachesThoseWhoLeft(t *testing.T) {
+	t.Parallel()
+	n, ctx := newNode(t), t.Context()
+	alice, bob := openSecure(t, n.person("alice")), openSecure(t, n.person("bob"))
+	for _, channel := range []bool{false, true} {
+		g, _, err := alice.CreateGroup(ctx, client.GroupDraft{Channel: channel, Members: []string{"bob"}})
+		must(t, err)
+		sent, err := alice.Send(alice.context(), client.GroupText(g.ID, "secret"))
+		if must(t, err); !channel {
+			bob.expect("encrypted secret")
+		}
+		must(t, alice.RemoveMember(ctx, g.ID, "bob"))
+		must(t, alice.RemoveMessage(alice.context(), client.InGroup(g.ID), sent.ID))
+		e, text := bob.next()
+		m, ok := e.(*client.Message)
+		if !ok || string(m.Payload) != `{"delete":{}}` || m.ReplyTo != sent.ID || m.Conversation.Group != g.ID || m.From.User != "alice" {
+			t.Fatalf("bob got %s: %+v", text, e)
+		}
+		if !channel && (m.Protection != client.Encrypted || m.Order != 0) {
+			t.Errorf("the deletion is %s, with order %d", m.Protection, m.Order)
+		}
+	}
+}
