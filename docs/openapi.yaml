@@ -4205,6 +4205,10 @@ components:
       type: object
       required: [devices]
       properties:
+        onceHadKeys:
+          type: array
+          description: Only from `POST /v1/identities`. The users who have ever had a device with keys.
+          items: { $ref: "#/components/schemas/UserId" }
         hadKeys:
           type: array
           description: Only from `POST /v1/identities`. The users who have no device now, and once had one with keys.

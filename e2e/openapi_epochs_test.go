@@ -53,6 +53,7 @@ func (w *walk) epochs(t *testing.T) {
 	expect(200, "GET /v1/messages", lena, "", "messages", `"certificateReplaced":[1]`)
 	const lookup = `{"users":["alice","lena","nobody"]}`
 	expect(200, "POST /v1/identities", w.alice, lookup, "hadKeys", `[]`)
+	expect(200, "POST /v1/identities", w.alice, `{"users":["lena","nobody"]}`, "onceHadKeys", `["lena"]`)
 	change(204, "DELETE /v1/devices/1", "")
 	expect(200, "POST /v1/identities", w.alice, lookup, "hadKeys", `["lena"]`)
 	w.ask(t, 204, "DELETE"+group, w.alice, "")

@@ -51,7 +51,7 @@ func TestHadKeys(t *testing.T) {
 	c.level = feature.Recovery
 	expect("logged out", true)
 	bob = c.link("bob2")
-	expect("with a device", false)
+	expect("with a device that has no keys", true)
 	c.must(c.ask(bob.own(&nodepb.Ask{Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{}}})))
 	expect("deleted", false)
 	bob = c.register("bob2")

@@ -218,7 +218,7 @@ func (f keyDirectory) readAhead(m *nodepb.GetKeys) {
 
 func (f keyDirectory) get(ask *nodepb.Ask) {
 	keys := &nodepb.Keys{Exists: f.u.exists()}
-	keys.HadKeys = f.u.ctx.Level >= feature.Recovery && len(f.u.devices.list) == 0 && f.u.account.GetHasKeys()
+	keys.HadKeys = f.u.ctx.Level >= feature.Recovery && f.u.account.GetHasKeys()
 	asker := fmt.Sprintf("%s/%d", ask.GetAsker(), ask.GetGeneration()) // the next owner of a name has its own allowance
 	for _, device := range f.listedDevices(ask.GetGetKeys()) {
 		d := &nodepb.DeviceKeys{Device: device, Identity: f.identities.get(devicePrefix(device))}

@@ -194,7 +194,9 @@ func keysOfUsers(claim bool) rest.Handler {
 		}
 		body := map[string]any{"devices": append([]deviceKeys{}, slices.Concat(found...)...)}
 		if !claim && c.Level() >= feature.Recovery {
-			body["hadKeys"] = append(hadKeys(users, answers), hidden...) // so that the SDKs try no plaintext
+			// Hidden users are listed so that the SDKs try no plaintext.
+			all, loggedOut := hadKeys(users, answers)
+			body["onceHadKeys"], body["hadKeys"] = append(all, hidden...), append(loggedOut, hidden...)
 		}
 		return rest.Object(http.StatusOK, body)
 	}
@@ -226,15 +228,19 @@ func hideStrangers(c *rest.Call, users []string) (known, hidden []string, f *nod
 	return known, hidden, f
 }
 
-// hadKeys selects the users who have no device now, and once had one with keys.
-func hadKeys(users []string, answers []*nodepb.Keys) []string {
-	selected := []string{}
+// hadKeys selects the users who have ever had a device with keys, and those of them who have no device now.
+func hadKeys(users []string, answers []*nodepb.Keys) (all, loggedOut []string) {
+	all, loggedOut = []string{}, []string{}
 	for i, user := range users {
-		if answers[i].GetHadKeys() {
-			selected = append(selected, user)
+		if !answers[i].GetHadKeys() {
+			continue
+		}
+		all = append(all, user)
+		if len(answers[i].GetDevices()) == 0 {
+			loggedOut = append(loggedOut, user)
 		}
 	}
-	return selected
+	return all, loggedOut
 }
 
 // readKeyTargets returns the distinct users of a request, and the devices of those that it does not name whole.

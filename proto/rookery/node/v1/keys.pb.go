@@ -136,7 +136,7 @@ type Keys struct {
 	Counts  map[string]uint32      `protobuf:"bytes,1,rep,name=counts,proto3" json:"counts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // one-time keys by kind
 	Devices []*DeviceKeys          `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`
 	Exists  bool                   `protobuf:"varint,3,opt,name=exists,proto3" json:"exists,omitempty"`
-	// From feature level Recovery on: the user has no device, and once had one with keys.
+	// From feature level Recovery on: the user has, or once had, a device with keys.
 	HadKeys       bool `protobuf:"varint,4,opt,name=had_keys,json=hadKeys,proto3" json:"had_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
