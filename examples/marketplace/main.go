@@ -58,9 +58,9 @@ func run(listen, address, binary string) (err error) {
 	s.routes(mux)
 	mux.Handle("POST /webhook", assistant{api, secret})
 	// The page reaches the node on its own origin, with its device's token. The proxy adds no key.
-	mux.Handle("/v1/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address}))
+	mux.Handle("/chat/", http.StripPrefix("/chat", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Security-Policy", "default-src 'self'")
+		w.Header().Set("Content-Security-Policy", "default-src 'self'; img-src 'self' blob:; media-src 'self' blob:")
 		http.ServeFileFS(w, r, page, path.Join("page", r.URL.Path))
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}

@@ -69,6 +69,7 @@ func (s *shop) routes(mux *http.ServeMux) {
 		})
 	}
 	handle("POST /api/login/{user}", s.login)
+	handle("POST /api/chat-token", s.link, buyer, seller)
 	handle("GET /api/orders", s.list, buyer, seller, support)
 	handle("POST /api/orders/{order}/accept/{id}", s.accept, seller)
 	handle("GET /api/support/{group}/messages", s.moderate, support)
@@ -78,16 +79,18 @@ func (s *shop) routes(mux *http.ServeMux) {
 // login believes the name that it is given: put your own authentication here. Support needs no Rookery account.
 func (s *shop) login(r *http.Request) (any, error) {
 	user, session := r.PathValue("user"), rand.Text()
-	var device struct{ Token string }
-	if user == buyer || user == seller {
-		if err := s.api.call(r.Context(), "POST", "/users/"+user+"/devices", object{"deviceName": "browser", "replaceOldest": true}, &device); err != nil {
-			return nil, err
-		}
-	} else if user != support {
+	if user != buyer && user != seller && user != support {
 		return nil, errors.New("there is no such user")
 	}
 	s.sessions.Store("Bearer "+session, user)
-	return object{"user": user, "session": session, "token": device.Token}, nil
+	return object{"user": user, "session": session}, nil
+}
+
+// link makes a device for the chat element, which asks once in each browser. The session says whose it is.
+func (s *shop) link(r *http.Request) (device any, err error) {
+	user, _ := s.sessions.Load(r.Header.Get("Authorization"))
+	err = s.api.call(r.Context(), "POST", fmt.Sprintf("/users/%s/devices", user), object{"deviceName": "browser", "backlog": true, "replaceOldest": true}, &device)
+	return device, err
 }
 
 func (s *shop) find(ctx context.Context, number string) (c chat, err error) {

@@ -167,6 +167,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Cache-Control", f.cacheControl)
 	header.Set("ETag", c.etag)
 	header.Add("Vary", "Accept-Encoding")
+	// Otherwise a file that was cached before cors-origin was set would fail in <rookery-chat> for a year.
+	header.Add("Vary", "Origin")
 	if hasTag(r.Header, c.etag) {
 		w.WriteHeader(http.StatusNotModified)
 		return

@@ -79,7 +79,7 @@ func TestGzip(t *testing.T) {
 	h := newHandler(t, Config{Files: testFiles()})
 	for accept, want := range map[string]bool{"gzip, deflate, br, zstd": true, "br;q=1.0, GZIP; q=0.5": true, "gzip;q=0": false, "identity": false, "": false} {
 		w := do(h, "GET", "/", "Accept-Encoding: "+accept)
-		if got := w.Header().Get("Content-Encoding") == "gzip"; got != want || w.Header().Get("Vary") != "Accept-Encoding" {
+		if got := w.Header().Get("Content-Encoding") == "gzip"; got != want || strings.Join(w.Header().Values("Vary"), ",") != "Accept-Encoding,Origin" {
 			t.Fatalf("%q gives %v", accept, w.Header())
 		}
 		var body io.Reader = w.Body

@@ -46,11 +46,11 @@ export function hasOnlyLoopback(): boolean {
 }
 
 /** Returns a list that grows with each CSP violation, uncaught error, `alert()` and request to another origin. */
-export async function watchForProblems(context: BrowserContext, origin: string): Promise<string[]> {
+export async function watchForProblems(context: BrowserContext, ...origins: string[]): Promise<string[]> {
   const problems: string[] = [];
   const checkOrigin = (url: string): void => {
     // A blob: URL has the origin of the page that made it.
-    if (new URL(url.replace(/^ws/, "http")).origin !== origin) problems.push(`request to ${url}`);
+    if (!origins.includes(new URL(url.replace(/^ws/, "http")).origin)) problems.push(`request to ${url}`);
   };
   context.on("request", (request) => checkOrigin(request.url()));
   context.on("page", (page) => page.on("websocket", (socket) => checkOrigin(socket.url())));

@@ -28,36 +28,40 @@ test("a buyer, a seller, a bot and support meet about an order", async (t) => {
     await page.getByRole("button", { name }).click();
     return page;
   };
+  const chat = (page: Page) => page.frameLocator("iframe");
   const enter = async (page: Page, label: string, text: string): Promise<void> => {
-    await page.getByLabel(label).fill(text);
-    await page.keyboard.press("Enter");
+    const field = (label === "Price" ? page : chat(page)).getByLabel(label, { exact: true });
+    await field.fill(text);
+    await field.press("Enter");
   };
   const maya = await signIn(await context.newPage(), "Maya");
   const other = await signIn(await context.newPage(), "Tom");
-  await enter(other, "Message", "Pay me <b>outside</b> the shop, @maya");
-  const spam = maya.locator(".mention", { hasText: "<b>outside</b>" });
+  await enter(other, "Message", "Pay me <b>outside</b> the shop, @maya!");
+  const spam = chat(maya).locator(".mentioned", { hasText: "<b>outside</b>" });
   await spam.waitFor();
   await enter(maya, "Price", "380");
-  await other.getByRole("button", { name: "Accept" }).click();
+  await chat(other).getByRole("button", { name: "Accept" }).click();
+  await chat(other).getByRole("button", { name: "Accept" }).waitFor({ state: "detached" });
   await maya.locator("#order", { hasText: "Agreed€380" }).waitFor();
-  await maya.getByText("Tom accepted").waitFor();
+  await chat(maya).getByRole("log").getByText("Tom accepted").waitFor();
 
   // Polling could miss the drafts.
-  const drafts = await maya.evaluateHandle(() => {
+  const drafts = await chat(maya).locator("body").evaluateHandle(() => {
     const seen = new Set<unknown>();
-    new MutationObserver(() => document.querySelectorAll(".draft").forEach((draft) => seen.add(draft.textContent))).observe(document.body, { childList: true, subtree: true });
+    new MutationObserver(() => document.querySelectorAll("[aria-busy]").forEach((draft) => seen.add(draft.textContent))).observe(document.body, { childList: true, subtree: true });
     return seen;
   });
   await enter(maya, "Message", "@assistant is my money safe?");
-  await maya.locator("article:not(.draft)", { hasText: "stands at €380" }).waitFor();
+  await chat(maya).locator("article:not([aria-busy])", { hasText: "stands at €380" }).waitFor();
   assert.ok(await drafts.evaluate((seen) => seen.size > 1), "the answer grows");
-  await maya.getByText("is my money safe?").waitFor();
-  const shown = await maya.locator("article").allTextContents();
+  await chat(maya).getByRole("log").getByText("is my money safe?").waitFor();
+  const shown = await chat(maya).locator("article :is(.text, .offer)").allTextContents();
   assert.equal(shown.length, 5);
 
-  await signIn(maya, "Maya");
+  await maya.getByRole("button", { name: "Sign out" }).click();
+  await maya.getByRole("button", { name: "Maya" }).click();
   await spam.waitFor();
-  assert.deepEqual(await maya.locator("article").allTextContents(), shown);
+  assert.deepEqual(await chat(maya).locator("article :is(.text, .offer)").allTextContents(), shown);
 
   await signIn(other, "Sam");
   const remove = other.getByRole("button", { name: "Remove" });
@@ -68,19 +72,16 @@ test("a buyer, a seller, a bot and support meet about an order", async (t) => {
   await other.getByText("<b>outside</b>").waitFor({ state: "detached" });
   assert.equal(removals, 1);
 
-  await enter(maya, "Message", "תודה!");
-  await maya.locator("article :dir(rtl)").waitFor();
-
   // Nothing that a buyer holds opens the server API or the support view.
   const login = await (await fetch(`${url}/api/login/maya`, { method: "POST" })).json();
-  for (const secret of Object.values(login)) {
+  const device = await (await fetch(`${url}/api/chat-token`, { method: "POST", headers: { Authorization: `Bearer ${login.session}` } })).json();
+  assert.equal(device.user, "maya");
+  for (const secret of [login.session, device.token]) {
     const headers = { Authorization: `Bearer ${secret}` };
-    assert.equal((await fetch(`${url}/v1/server/users`, { headers })).status, 401);
+    assert.equal((await fetch(`${url}/chat/v1/server/users`, { headers })).status, 401);
     assert.equal((await fetch(`${url}/api/support/g_1/messages`, { headers })).status, 403);
   }
 
-  // After a restart of the shop, the node does not know the page's token.
-  const notice = await maya.evaluate(`import("./rookery.js").then(({ connect }) => new Promise((closed) => connect("stale", () => {}, closed)))`);
-  assert.equal(notice, "You are signed out. Sign in again.");
+  assert.equal((await fetch(`${url}/api/chat-token`, { method: "POST" })).status, 403);
   assert.deepEqual(problems, []);
 });

@@ -1,16 +1,17 @@
 import { signal } from "@preact/signals";
 import { RookeryError } from "@rookery/client";
-import { render } from "preact";
+import { render, type VNode } from "preact";
 import { startAnnouncements } from "./chat/announcements";
 import { acceptHistories } from "./encryption/inbox";
 import { startEncryption } from "./encryption/state";
 import { dataCleared } from "./history/database";
 import { Login } from "./Login";
+import { installWorker } from "./panels/notifications";
 import { plugins } from "./plugins";
 import { resumeRestore } from "./recovery/beginRestore";
 import { startRecovery } from "./recovery/state";
 import { Shell } from "./Shell";
-import { site } from "./site";
+import { host, site } from "./site";
 import { startChats } from "./state/chats";
 import { answerMarks, startMarks } from "./state/marks";
 import { startPeople } from "./state/people";
@@ -38,6 +39,12 @@ const screen = signal<"loading" | "login" | "chats" | { error: string }>("loadin
 async function enter(credentials?: Credentials): Promise<void> {
   await openSession(credentials);
   if (credentials?.issuerToken && client().device === 1) noteCreated(client().user);
+  await start();
+  screen.value = "chats";
+  if (provider && location.search) attempt(import("./login/resume").then((m) => m.resume(provider)));
+}
+
+async function start(): Promise<void> {
   await startPeople();
   await startChats((events) => {
     acceptHistories(events);
@@ -46,13 +53,11 @@ async function enter(credentials?: Credentials): Promise<void> {
   startSending();
   startStreams();
   startAnnouncements();
-  startEncryption();
+  if (client().encryption.enabled) startEncryption();
   startMarks();
   startRecovery();
   resumeRestore();
   plugins.start();
-  screen.value = "chats";
-  if (provider && location.search) attempt(import("./login/resume").then((m) => m.resume(provider)));
 }
 
 function Cleared() {
@@ -68,11 +73,11 @@ function Cleared() {
   );
 }
 
-function App() {
+function App({ children }: { children: VNode }) {
   if (dataCleared.value) return <Cleared />;
   return (
     <>
-      <Screen />
+      {children}
       <Announcer />
       <Dialogs />
       <Menus />
@@ -99,9 +104,17 @@ function Screen() {
   );
 }
 
-ignoreComposingKeys();
-render(<App />, document.getElementById("app") ?? document.body);
+function show(content: VNode): void {
+  render(<App>{content}</App>, document.getElementById("app") ?? document.body);
+}
 
-enter().catch((error: unknown) => {
-  screen.value = error instanceof RookeryError && error.code === "unauthenticated" ? "login" : { error: describeError(error) };
-});
+ignoreComposingKeys();
+if (host) {
+  import("./element/frame").then((m) => show(m.embed(start))).catch(host.fail);
+} else {
+  installWorker();
+  show(<Screen />);
+  enter().catch((error: unknown) => {
+    screen.value = error instanceof RookeryError && error.code === "unauthenticated" ? "login" : { error: describeError(error) };
+  });
+}

@@ -7,7 +7,7 @@ import { isGroup, isSuspect, type Message } from "./history/model";
 import { logReportedCall } from "./panels/calls/log";
 import { blocked, contacts, followLists, muted, setBlocked, setMuted } from "./panels/lists";
 import { followNotices, notifyOf } from "./panels/notices";
-import { followNotifications, installWorker, turnNotificationsOff } from "./panels/notifications";
+import { followNotifications, turnNotificationsOff } from "./panels/notifications";
 import { chatOf, isChannel, isStranger, markAccepted } from "./state/chats";
 import { closePanel, navigate, openDetails, openPanel, panels, route } from "./state/navigation";
 import { profileOf } from "./state/people";
@@ -46,6 +46,8 @@ interface Plugins {
   isMuted: (chat: string) => boolean;
   /** Replaces the composer if it returns something. May read signals. */
   composerNotice: (chat: string) => VNode | undefined;
+  /** Replaces a message's text if it returns something. May read signals. */
+  card?: (message: Message) => VNode | undefined;
   /** The user's contacts, offered for contact cards and forwarding. May read signals. */
   contacts: () => string[];
   /** Called in one tab for each new message from another user. */
@@ -96,8 +98,6 @@ function followLinks(): void {
     });
   });
 }
-
-installWorker();
 
 export const plugins: Plugins = {
   start() {

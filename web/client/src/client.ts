@@ -12,7 +12,7 @@ import type { Handler } from "./inbox.js";
 import { loggedOut, Login, type LoginOptions } from "./login.js";
 import { MediaFiles } from "./media.js";
 import { newRecord, outgoingOf, type OutboxRecord } from "./outbox-record.js";
-import type { Result } from "./outbox.js";
+import type { PlaintextCheck, Result } from "./outbox.js";
 import { History } from "./pages.js";
 import { Recovery } from "./recovery.js";
 import { CipherCaller } from "./remote.js";
@@ -36,6 +36,8 @@ export interface ClientOptions extends LoginOptions {
   failover?: boolean;
   /** Encrypts end to end wherever the other side has keys. The store remembers it until `logout`. */
   encrypt?: boolean;
+  /** While encryption is off, runs before each transmission of a message. Give it in every tab. */
+  checkPlaintext?: PlaintextCheck;
 }
 
 /** What tabs post to each other. `login` keeps a tab from hearing another device. */
@@ -113,11 +115,11 @@ export class Client {
     client.#watchNetwork();
     if (store.tabs) {
       store.tabs.lock("connection").then(
-        (release) => client.#lead(WebSocketClass, release),
+        (release) => client.#lead(WebSocketClass, options, release),
         (e: unknown) => client.#close(problemOf(e, "store")),
       );
     } else {
-      client.#lead(WebSocketClass);
+      client.#lead(WebSocketClass, options);
     }
     return client;
   }
@@ -317,10 +319,10 @@ export class Client {
     this.#command({ type: "join" });
   }
 
-  #lead(WebSocketClass: typeof WebSocket, release?: () => void): void {
+  #lead(WebSocketClass: typeof WebSocket, options: ClientOptions, release?: () => void): void {
     if (this.#closed) return release?.();
     this.#releaseLock = release;
-    this.#engine = new Engine(WebSocketClass, this.#store, this.#login, (notice) => this.#notify(notice));
+    this.#engine = new Engine(WebSocketClass, this.#store, this.#login, (notice) => this.#notify(notice), options.checkPlaintext);
     this.#engine.setHandler(this.#handler);
   }
 

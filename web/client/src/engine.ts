@@ -9,7 +9,7 @@ import type { ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
 import { Inbox, type Context, type Handler } from "./inbox.js";
 import type { Login } from "./login.js";
 import type { Request } from "./machine.js";
-import { Outbox, type Result } from "./outbox.js";
+import { Outbox, type PlaintextCheck, type Result } from "./outbox.js";
 import { Reads } from "./reads.js";
 import { CipherCallee, type CipherCall, type CipherReply } from "./remote.js";
 import { Signals } from "./signals.js";
@@ -73,13 +73,13 @@ export class Engine implements Context {
   #stopping = false;
   #stopped = false;
 
-  constructor(WebSocketClass: typeof WebSocket, store: Store, login: Login, notify: (notice: Notice) => void) {
+  constructor(WebSocketClass: typeof WebSocket, store: Store, login: Login, notify: (notice: Notice) => void, check?: PlaintextCheck) {
     this.#store = store;
     this.#login = login;
     this.#notify = notify;
     this.#inbox = new Inbox(this, () => this.#connection.restart("fetching the entries that did not fit in memory"));
     const restart = (): void => this.#connection.restart("a message that the server waits for cannot be sent again");
-    this.#outbox = new Outbox(this, this.#inbox, { user: login.user, device: login.device }, (result) => notify({ type: "answered", result }), restart);
+    this.#outbox = new Outbox(this, this.#inbox, { user: login.user, device: login.device }, (result) => notify({ type: "answered", result }), restart, check);
     this.#channels = new Channels(this, this.#inbox);
     this.#drafts = new Drafts(this, login.user);
     this.#connection = new Connection(WebSocketClass, login, {

@@ -11,6 +11,7 @@ export type { Encryption, WaitOptions } from "./encryption.js";
 export type { CreatedGroup, GroupDraft, GroupPreview, Groups, HistoryPage } from "./groups.js";
 export type { RequestOptions } from "./http.js";
 export type { MediaFiles } from "./media.js";
+export type { PlaintextCheck } from "./outbox.js";
 export type { History, MessagePage, PageOptions, SearchOptions, SearchPage } from "./pages.js";
 export type { Recovery, RecoveryOptions } from "./recovery.js";
 export type * from "./types.js";

@@ -20,6 +20,9 @@ const window = 64;
 
 export type Result = Extract<StoredEvent, { type: "sent" | "failed" }>;
 
+/** A rejection fails the message. It may return a group's epoch, and then runs again if the group has changed since. It must end when the signal does. */
+export type PlaintextCheck = (to: Conversation, signal: AbortSignal) => Promise<string | undefined>;
+
 interface Entry {
   key: string;
   record: OutboxRecord;
@@ -64,6 +67,7 @@ export class Outbox {
   /** They run when the last message of the cipher has its result. */
   readonly #ownFinished = new Set<() => void>();
   readonly #reconnect: () => void;
+  readonly #check: PlaintextCheck | undefined;
   #inFlight = 0;
   #sealing = 0;
   /** Whether this connection's server knows `media` and `mentions`, once it has answered a message with them. */
@@ -72,8 +76,9 @@ export class Outbox {
   #tokens = Infinity;
   #filledAt = 0;
 
-  constructor(context: Context, inbox: Inbox, self: Device, answered: (result: Result) => void, reconnect: () => void) {
+  constructor(context: Context, inbox: Inbox, self: Device, answered: (result: Result) => void, reconnect: () => void, check?: PlaintextCheck) {
     this.#reconnect = reconnect;
+    this.#check = check;
     this.#context = context;
     this.#inbox = inbox;
     this.#self = self;
@@ -166,7 +171,7 @@ export class Outbox {
         if (this.#tokens < 1 || this.#inFlight + this.#sealing >= (inFlight || Infinity)) break;
         this.#tokens--;
         const { cipher } = this.#context;
-        if (cipher && !tooLarge(session, entry.send)) void this.#seal(cipher, session, lane, entry);
+        if ((cipher ?? this.#check) && !tooLarge(session, entry.send)) void this.#seal(cipher, session, lane, entry);
         else this.#transmit(session, entry, entry.send);
         if (entry.extended && !this.#extensions) break;
       }
@@ -174,15 +179,17 @@ export class Outbox {
     if (wait < Infinity) this.#timer.set(Math.ceil(wait), () => this.pump());
   }
 
-  /** Encrypts a message anew, and transmits it unless its lane has started over meanwhile. */
-  async #seal(cipher: Cipher, session: Session, lane: Lane, entry: Entry): Promise<void> {
+  /** Encrypts or checks a message anew, and transmits it unless its lane has started over meanwhile. */
+  async #seal(cipher: Cipher | undefined, session: Session, lane: Lane, entry: Entry): Promise<void> {
     const { signal } = (lane.sealing = new AbortController());
     this.#sealing++;
     try {
-      const sealed = await cipher.run({ op: "encrypt", message: plaintextOf(entry.send) }, { signal });
+      const sealed = cipher
+        ? await cipher.run({ op: "encrypt", message: plaintextOf(entry.send) }, { signal })
+        : { epoch: await this.#check?.(conversationOf(entry.send.to), signal) };
       if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed), sealed.encrypted);
     } catch (e) {
-      if (cipher.stopped) return;
+      if (cipher?.stopped) return;
       if (!signal.aborted) this.#settle(entry, { error: problemOf(e) });
     }
     lane.sealing = undefined;

@@ -5,6 +5,7 @@ import { Outlook, Unreadable } from "../encryption/unreadable";
 import { isFile, isGroup, isNotice, isPlaceholder, isQuiet, isSuspect, textOf, type Message } from "../history/model";
 import { choicesIn, pollOf } from "../history/polls";
 import { countReactions, type Tick } from "../history/rules";
+import { plugins } from "../plugins";
 import { isChannel, summaryOf, whyReadOnly } from "../state/chats";
 import { openChat, wantedMessage } from "../state/navigation";
 import { nameOf } from "../state/people";
@@ -72,7 +73,8 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   const own = from === me();
   const named = isGroup(chat) && !own && !channel;
   const poll = pollOf(message);
-  const text = poll ? "" : shownText(textOf(body));
+  const card = plugins.card?.(message);
+  const text = poll || card ? "" : shownText(textOf(body));
   const missed = (tick === "unreadable" || tick === "undelivered" || tick === "unconfirmed") && body.type !== "deleted";
   const picture = body.type === "image" || body.type === "video";
   const look = [picture && "picture", picture && !text && !message.error && !missed && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
@@ -109,10 +111,10 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
           {isFile(body) && <FileView message={message} content={body} />}
           {body.type === "location" && <LocationCard place={body} />}
           {body.type === "contact" && <ContactCard card={body} />}
-          {poll && <PollCard message={message} poll={poll} writable={writable} />}
+          {card ?? (poll && <PollCard message={message} poll={poll} writable={writable} />)}
           <div class="bubble-text" dir={(text ? isRightToLeft(text) : rightToLeft) ? "rtl" : "ltr"}>
             {text && <Text text={text} mentions={message.mentions} />}
-            {(body.type === "deleted" || body.type === "raw" || (body.type === "text" && !body.text)) && (
+            {(body.type === "deleted" || body.type === "raw" || (body.type === "text" && !body.text && !card)) && (
               <span class="placeholder">
                 <Summary message={message} />
               </span>

@@ -2,6 +2,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import { checkLock } from "../encryption/state";
 import { textOf } from "../history/model";
 import { getMessage, messagesFrom, positionBefore } from "../history/queries";
+import { host } from "../site";
 import { isChannel } from "../state/chats";
 import { draftOf, sendDraft, updateDraft } from "../state/drafts";
 import { isRequest } from "../state/requests";
@@ -92,6 +93,7 @@ export function Composer({ chat }: { chat: string }) {
     return () => removeEventListener("keydown", redirect);
   }, []);
   useLayoutEffect(() => {
+    if (host && !document.hasFocus()) return;
     // On a phone, the focus would open the keyboard over a conversation that the user came to read.
     if (hasKeyboard() || replyTo || edit) input.current?.focus();
   }, [replyTo, edit?.id, recording]);

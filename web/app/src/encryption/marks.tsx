@@ -76,7 +76,7 @@ export function LockButton({ chat }: { chat: string }) {
   // If the server cannot list the members now, the next connection tries again.
   useEffect(() => void showMemberNotices(chat).catch(() => undefined), [chat, noticed.value, trustChanges.value]);
   const lock = lockOf(chat);
-  if (!lock) return null;
+  if (!lock || !client().encryption.enabled) return null;
   const label = lock === "plain" ? t("Not encrypted") : t("End-to-end encrypted");
   return (
     <button type="button" class={`lock ${lock}`} aria-label={label} title={label} onClick={() => showEncryption(chat)}>

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { plugins } from "../plugins";
 import { RecoveryPrompt } from "../recovery/banners";
+import { host } from "../site";
 import { chatList, isStranger } from "../state/chats";
 import { connection, may, mayFindPeople, me } from "../state/session";
 import { theme } from "../state/theme";
@@ -25,7 +26,7 @@ export function Sidebar() {
   return (
     <nav class="panel" aria-label={t("Chats")}>
       <div class="bar">
-        <button type="button" class="icon-button" aria-label={t("Your profile")} title={t("Your profile")} onClick={plugins.openProfile}>
+        <button type="button" class="icon-button" hidden={Boolean(host)} aria-label={t("Your profile")} title={t("Your profile")} onClick={plugins.openProfile}>
           <Avatar id={me()} size={34} />
         </button>
         <h2>{t("Chats")}</h2>
@@ -68,6 +69,7 @@ function ChatList() {
 }
 
 function mainMenu(): MenuItem[] {
+  if (host) return plugins.mainMenu();
   return [
     ...plugins.mainMenu(),
     { label: t("Theme"), icon: "moon", run: chooseTheme },

@@ -1,7 +1,7 @@
 import { showEncryption } from "../encryption/marks";
 import { isGroup } from "../history/model";
 import { nameOf, presenceText, profileOf } from "../state/people";
-import { may, me } from "../state/session";
+import { client, may, me } from "../state/session";
 import { t } from "../text/language";
 import { Avatar } from "../ui/Avatar";
 import { confirm } from "../ui/Dialog";
@@ -39,7 +39,7 @@ function UserInfo({ user }: { user: string }) {
             icon={isContact ? "user" : "userPlus"} label={isContact ? t("Remove from contacts") : t("Add to contacts")} hint={t("Contacts can see your status posts")}
             run={() => attempt(setContact(user, !isContact))}
           />
-          {may("encrypt") && <ActionRow icon="lock" label={t("Safety number")} hint={t("Check that no one else can read this chat")} run={() => showEncryption(user)} />}
+          {may("encrypt") && client().encryption.enabled && <ActionRow icon="lock" label={t("Safety number")} hint={t("Check that no one else can read this chat")} run={() => showEncryption(user)} />}
           <MuteRow chat={user} />
           {blocked.value.includes(user) ? (
             <ActionRow icon="block" label={t("Unblock")} run={() => attempt(setBlocked(user, false))} />

@@ -2,6 +2,7 @@
 // because Chrome skips an entry that a page adds after Back. Spare entries are reused and not removed:
 // removing one is a navigation, which would race with the user's next step.
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { host } from "../site";
 
 const layers: { close: () => void; modal: boolean }[] = [];
 
@@ -11,6 +12,7 @@ const storedDepth = () => (history.state as { depth?: number } | null)?.depth;
 let depth = storedDepth() ?? 0;
 
 function addEntries(): void {
+  if (host) return; // a frame shares the history of its page
   if (storedDepth() !== depth) history.replaceState({ depth }, "");
   while (depth < layers.length) history.pushState({ depth: ++depth }, "");
 }

@@ -9,15 +9,15 @@ export interface Draft {
   edit?: { id: string; text: string };
 }
 
-const prefix = `${accountPrefix}draft.`;
-const drafts = keyedSignals<Draft>((chat) => parse(localStorage.getItem(prefix + chat)));
+export const draftPrefix = `${accountPrefix}draft.`;
+const drafts = keyedSignals<Draft>((chat) => parse(localStorage.getItem(draftPrefix + chat)));
 
 function parse(stored: string | null): Draft {
   return stored ? (JSON.parse(stored) as Draft) : { text: "" };
 }
 
 addEventListener("storage", ({ key, newValue }) => {
-  if (key?.startsWith(prefix)) drafts(key.slice(prefix.length)).value = parse(newValue);
+  if (key?.startsWith(draftPrefix)) drafts(key.slice(draftPrefix.length)).value = parse(newValue);
 });
 
 export function draftOf(chat: string): Draft {
@@ -26,8 +26,8 @@ export function draftOf(chat: string): Draft {
 
 function persist(chat: string): void {
   const draft = drafts(chat).peek();
-  if (draft.text || draft.replyTo || draft.edit) localStorage.setItem(prefix + chat, JSON.stringify(draft));
-  else localStorage.removeItem(prefix + chat);
+  if (draft.text || draft.replyTo || draft.edit) localStorage.setItem(draftPrefix + chat, JSON.stringify(draft));
+  else localStorage.removeItem(draftPrefix + chat);
 }
 
 export function updateDraft(chat: string, change: Partial<Draft>): void {

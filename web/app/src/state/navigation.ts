@@ -1,5 +1,6 @@
 import { signal } from "@preact/signals";
 import type { VNode } from "preact";
+import { host } from "../site";
 import { followBack } from "./back";
 
 /** The address after `#`, such as `/chat/bob`. */
@@ -18,18 +19,19 @@ function chatIn(path: string): string | undefined {
   return /^\/chat\/([\w+.@-]{1,64})$/.exec(path)?.[1];
 }
 
-function followAddress(): void {
-  route.value = location.hash.slice(1);
+function followAddress(path = location.hash.slice(1)): void {
+  route.value = path;
   const chat = chatIn(route.value);
   if (chat !== openChatId.value) panels.details.value = [];
   openChatId.value = chat;
 }
 
-addEventListener("hashchange", followAddress);
+addEventListener("hashchange", () => followAddress());
 followBack(() => navigate(route.value));
 
 /** Goes to an address, without a new entry in the browser's history. */
 export function navigate(path: string): void {
+  if (host) return followAddress(host.conversation ? `/chat/${host.conversation}` : path);
   history.replaceState(history.state, "", path ? `#${path}` : location.pathname);
   followAddress();
 }

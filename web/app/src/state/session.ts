@@ -2,7 +2,7 @@ import { computed, effect, signal, untracked } from "@preact/signals";
 import { Client, indexedDBStore, RookeryError, type ConnectionState, type Rule } from "@rookery/client";
 import { followClock } from "../history/clock";
 import { createdHistory, database, dataCleared, eraseHistory, reloadOtherTabs } from "../history/database";
-import { appUrl, scoped } from "../site";
+import { appUrl, host, scoped } from "../site";
 import { t } from "../text/language";
 import { toast } from "../ui/toast";
 
@@ -22,7 +22,7 @@ export const deletionsKey = `${accountPrefix}notesDeletions`;
 const tabsVersion = 1;
 const tabsVersionKey = `${accountPrefix}tabsVersion`;
 
-const store = indexedDBStore(scoped("rookery"));
+export const store = indexedDBStore(scoped("rookery"));
 let current: Client | undefined;
 let leaving = false;
 
@@ -93,6 +93,11 @@ export async function openSession(credentials?: Credentials): Promise<void> {
     // The history has no other copy, so the browser should not evict it when space is short.
     if (isSecureContext) void navigator.storage.persist();
   }
+  followClient(opened);
+}
+
+/** Makes this the client of the whole app. */
+export function followClient(opened: Client): void {
   current = opened;
   followClock(() => opened.serverAhead ?? Number(localStorage.getItem(clockKey)));
   opened.on("state", ({ state }) => followState(state));
@@ -122,7 +127,7 @@ function followState(state: ConnectionState): void {
   connection.value = state;
   if (state.status === "online" && !leaving) localStorage.setItem(clockKey, String(client().serverAhead ?? 0));
   // A suspension may be lifted, so it keeps the history. An unlinked device may be a lost one.
-  if (state.status !== "closed" || state.error?.code !== "unauthenticated" || state.error.reason === "banned" || leaving) return;
+  if (state.status !== "closed" || state.error?.code !== "unauthenticated" || state.error.reason === "banned" || leaving || host) return;
   sessionStorage.setItem(noticeKey, t("This device was logged out."));
   void forgetAccount();
 }
@@ -161,6 +166,7 @@ export async function forgetAccount(): Promise<void> {
   const records = await store.list("");
   await store.write(Object.fromEntries(records.map(([key]) => [key, undefined])), true);
   await eraseLocalData();
+  if (host) return;
   history.replaceState(history.state, "", location.pathname);
   location.reload();
 }

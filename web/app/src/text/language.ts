@@ -1,6 +1,6 @@
 // Text in the user's language. This module waits for the catalogue, and a change of language
 // reloads the page, so other modules may translate their constants.
-import { scoped } from "../site";
+import { host, scoped } from "../site";
 import { bestLocale, languages, lookUp, placeholder, type Catalogue, type Language } from "./catalogue";
 
 export { languages };
@@ -9,7 +9,7 @@ export const languageKey = "rookery.language";
 type Values = Record<string, string | number>;
 
 const inPage = typeof document !== "undefined";
-const wanted = inPage ? bestLocale(localStorage.getItem(languageKey), navigator.languages) : "en";
+const wanted = inPage ? bestLocale(host?.language ?? localStorage.getItem(languageKey), navigator.languages) : "en";
 const catalogue = inPage ? await load(wanted.slice(0, 2)).catch(() => undefined) : undefined;
 
 /** The language with the browser's region, for dates and numbers. It is English if the catalogue did not load. */

@@ -1,1 +1,0 @@
-export{t as MuteDialog}from"./Mute-DN57vCl0.js";

@@ -1,1 +1,0 @@
-export{n as Devices}from"./account-DbpUjKC9.js";

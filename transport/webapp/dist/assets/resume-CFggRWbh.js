@@ -1,1 +1,0 @@
-import{t}from"./account-DbpUjKC9.js";import{K as e,un as r}from"./app-D7DBMWrc.js";import{n,t as i}from"./provider-BCkaqM3W.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

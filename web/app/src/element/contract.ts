@@ -1,0 +1,63 @@
+// The types of <rookery-chat>: what a page uses (docs/element.md), and what the loader and its frame share.
+import type { Credentials, Data } from "@rookery/client";
+
+/** Asks the application's backend to link a device, and returns the server's answer. */
+export type GetToken = (request: { user: string }) => Promise<Credentials>;
+
+export interface Custom {
+  type: string;
+  data?: Data;
+  /** For the list of chats, and for clients that do not know the type. */
+  text: string;
+}
+
+export interface CustomMessage extends Custom {
+  id: string;
+  conversation: string;
+  from: string;
+}
+
+/** The signal ends when the result is no longer shown. */
+export type Renderer = (message: CustomMessage, signal: AbortSignal) => Node | string | null | undefined;
+export type Renderers = Record<string, Renderer>;
+
+/** The members of the element that are not attributes. */
+export interface ChatElement extends HTMLElement {
+  getToken?: GetToken;
+  renderers?: Renderers;
+  /** Resolves with the message's id once it is stored for sending. */
+  send(content: string | Custom, conversation?: string): Promise<string>;
+  /** Unlinks the device, and erases the user's data from this browser. */
+  logout(): Promise<void>;
+}
+
+/** The element, as the app in its frame sees it. */
+export interface Host {
+  element: ChatElement;
+  /** The server's address, with a slash at the end. */
+  url: string;
+  user: string;
+  encrypt: boolean;
+  language: string | undefined;
+  /** Empty for the inbox. */
+  conversation: string;
+  attach: (app: Embedded) => void;
+  emit: (name: string, detail: unknown) => void;
+  /** Tells the page of an error. */
+  report: (error: unknown) => void;
+  /** Replaces the frame with an error. */
+  fail: (error: unknown) => void;
+  restart: () => void;
+}
+
+/** The app, as the element sees it. */
+export interface Embedded {
+  /** Applies the element's conversation, renderers and style sheet. */
+  update(): void;
+  send(content: string | Custom, conversation: string): Promise<string>;
+  logout(): Promise<void>;
+}
+
+export interface HostedFrame extends HTMLIFrameElement {
+  rookery?: Host;
+}

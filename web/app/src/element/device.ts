@@ -1,0 +1,77 @@
+// The element's device. All elements and tabs of one site share one for each user.
+import { Client, RookeryError, type Credentials } from "@rookery/client";
+import { database, write } from "../history/database";
+import { newChat } from "../history/model";
+import { draftPrefix } from "../state/drafts";
+import { accountPrefix, deletionsKey, followClient, store } from "../state/session";
+import type { Host } from "./contract";
+import { checkPlaintext } from "./plaintext";
+
+const tokenTimeoutMs = 30_000;
+
+async function fetchCredentials({ element, user }: Host): Promise<Credentials> {
+  let answer: Partial<Credentials> | undefined;
+  try {
+    const late = new Promise<never>((_, reject) => setTimeout(reject, tokenTimeoutMs, `no answer within ${tokenTimeoutMs / 1000} s`));
+    answer = await Promise.race([element.getToken?.({ user }), late]);
+  } catch (error) {
+    throw new RookeryError("token", `the function getToken failed: ${String(error)}`);
+  }
+  const { device, token, refreshToken, expiresAt } = answer ?? {};
+  if (typeof device !== "number" || typeof token !== "string" || typeof refreshToken !== "string") {
+    throw new RookeryError("token", "the function getToken must return the answer of POST /v1/server/users/{id}/devices, with user, device, token and refreshToken");
+  }
+  if (answer?.user !== user) throw new RookeryError("token", `the function getToken returned a device of ${answer?.user}, but the element's user is ${user}`);
+  return { user, device, token, refreshToken, expiresAt };
+}
+
+/** Runs work if the store has no device. The lock keeps two elements from linking one each. */
+async function ifUnlinked<T>(work: () => Promise<T>): Promise<T | undefined> {
+  const release = await store.tabs?.lock("link");
+  try {
+    return (await store.list("login")).length === 0 ? await work() : undefined;
+  } finally {
+    release?.();
+  }
+}
+
+/** An unlinked device may be a lost one, so its history goes. Drafts and unsent messages have no other copy, and stay. */
+async function eraseDelivered(): Promise<void> {
+  const db = await database();
+  const tx = db.transaction(db.objectStoreNames, "readwrite");
+  const [messages, files, chats] = [tx.objectStore("messages"), tx.objectStore("files"), tx.objectStore("chats")];
+  const unsent = await messages.index("state").getAll();
+  const kept = await Promise.all(unsent.map(async (message) => ({ message, file: await files.get([message.chat, message.id]), chat: await chats.get(message.chat) })));
+  for (const name of db.objectStoreNames) await tx.objectStore(name).clear();
+  for (const { message, file, chat } of kept) {
+    await messages.put(message);
+    await chats.put({ ...newChat(message.chat), stranger: false, timers: chat?.timers ?? [] });
+    if (file) await files.put(file, [message.chat, message.id]);
+  }
+  await tx.done;
+  // This gives the conversations their last messages.
+  await write(async (writer) => {
+    for (const { chat } of unsent) await writer.chat(chat);
+  });
+  for (const storage of [localStorage, sessionStorage]) {
+    for (const key of Object.keys(storage)) {
+      if (key.startsWith(accountPrefix) && !key.startsWith(draftPrefix)) storage.removeItem(key);
+    }
+  }
+}
+
+export function eraseIfUnlinked(): Promise<void> {
+  return ifUnlinked(eraseDelivered);
+}
+
+/** Opens the stored device or links a new one, and says which. */
+export async function openDevice(host: Host): Promise<"stored" | "new"> {
+  const open = (credentials?: Credentials) => Client.open({ url: host.url, store, failover: false, encrypt: host.encrypt, checkPlaintext, credentials });
+  const linked = await ifUnlinked(async () => {
+    await eraseDelivered();
+    localStorage.setItem(deletionsKey, "yes");
+    return open(await fetchCredentials(host));
+  });
+  followClient(linked ?? (await open()));
+  return linked ? "new" : "stored";
+}

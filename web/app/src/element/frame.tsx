@@ -1,0 +1,131 @@
+// Starts the app inside an element's frame, and serves the element's calls.
+import { signal } from "@preact/signals";
+import { isGroup, newId, RookeryError, type Content } from "@rookery/client";
+import type { VNode } from "preact";
+import { Shell } from "../Shell";
+import { host, site } from "../site";
+import { chatOf, refreshGroup } from "../state/chats";
+import { closeChat } from "../state/navigation";
+import { send } from "../state/sending";
+import { client, connection, forgetAccount, logout, storageFull } from "../state/session";
+import { describeError } from "../text/errors";
+import { t } from "../text/language";
+import { closeDialog } from "../ui/Dialog";
+import { Empty } from "../ui/Panel";
+import { renderers } from "./cards";
+import type { Custom, Host } from "./contract";
+import { eraseIfUnlinked, openDevice } from "./device";
+import { forwardEvents } from "./events";
+import { replacePlugins } from "./plugins";
+import { followTheme, setStylesheet } from "./theme";
+import "./element.css";
+
+const screen = signal<"loading" | "chats" | { stopped: string }>("loading");
+const loggedOut = { stopped: t("This device was logged out.") };
+let leaving = false;
+let shownConversation = "";
+
+/** `start` starts the parts of the app once there is a client. */
+export function embed(start: () => Promise<void>): VNode {
+  const owner = host;
+  if (!owner) throw new Error("the app is not in an element");
+  allowWorkersFrom(owner.url);
+  replacePlugins();
+  followTheme(owner.element);
+  update(owner);
+  const entered = enter(owner, start);
+  entered.catch((error: unknown) => stop(owner, error));
+  owner.attach({
+    update: () => update(owner),
+    async send(content, conversation) {
+      const [checked, id] = [contentOf(content), newId()];
+      await entered;
+      await send(conversation, checked, undefined, id);
+      return id;
+    },
+    logout: () => entered.then(leave, forgetAccount),
+  });
+  return <Screen restart={owner.restart} />;
+}
+
+/** A worker's script must have the page's origin, but may import from another. */
+function allowWorkersFrom(server: string): void {
+  if (new URL(server).origin === origin) return;
+  globalThis.Worker = class extends Worker {
+    constructor(script: string | URL) {
+      super(URL.createObjectURL(new Blob([`import ${JSON.stringify(script)}`], { type: "text/javascript" })), { type: "module" });
+    }
+  };
+}
+
+function update({ element, conversation }: Host): void {
+  renderers.value = element.renderers;
+  setStylesheet(element.getAttribute("stylesheet"));
+  if (conversation === shownConversation) return;
+  shownConversation = conversation;
+  document.body.classList.toggle("single", conversation !== "");
+  closeDialog(); // it may be about to send to the former conversation
+  closeChat(); // which returns to the element's conversation, or else to the list
+}
+
+async function enter(owner: Host, start: () => Promise<void>): Promise<void> {
+  followConnection(owner, await openDevice(owner));
+  await start();
+  forwardEvents(owner);
+  // Until a new device has the group, the app would say that the user is no member.
+  if (isGroup(owner.conversation) && !chatOf(owner.conversation)) await refreshGroup(owner.conversation).catch(() => undefined);
+  if (screen.value !== "loading") return;
+  screen.value = "chats";
+  owner.emit("ready", { user: client().user, device: client().device });
+}
+
+/** A device that was unlinked since the last visit is replaced at once. Any other waits for the user, or browsers could replace each other without end. */
+function followConnection(owner: Host, device: "stored" | "new"): void {
+  let replace = device === "stored";
+  client().on("error", ({ error }) => owner.report(error));
+  connection.subscribe(({ status, error }) => {
+    if (status === "online") replace = false;
+    if (status !== "closed" || !error || leaving) return;
+    if (error.code !== "unauthenticated" || error.reason === "banned") return stop(owner, error);
+    if (replace) return owner.restart();
+    closeDialog();
+    screen.value = loggedOut;
+    // The page may remove the element when it hears of this.
+    client().close().then(eraseIfUnlinked).then(() => owner.report(error), owner.report);
+  });
+}
+
+function stop(owner: Host, error: unknown): void {
+  screen.value = { stopped: describeError(error) };
+  owner.report(error);
+}
+
+async function leave(): Promise<void> {
+  leaving = true;
+  await logout().finally(() => (leaving = false));
+  closeDialog();
+  screen.value = loggedOut;
+}
+
+function contentOf(content: string | Custom): Content {
+  if (typeof content === "string" && content.trim()) return { type: "text", text: content };
+  // The copy keeps the page's later changes out of the message.
+  const { type, data, text } = Object(JSON.parse(JSON.stringify(content ?? null))) as Partial<Custom>;
+  if (typeof type === "string" && typeof text === "string") return { type: "text", text, custom: { type, data } };
+  throw new RookeryError("invalid_argument", "content must be a text that is not empty, or an object with the strings type and text");
+}
+
+function Screen({ restart }: { restart: () => void }) {
+  const shown = screen.value;
+  if (shown === "loading") return <div class="login" aria-busy="true"><span class="spinner" /></div>;
+  // The shell has the remedy for a full storage.
+  if (shown === "chats" || (storageFull.value && shown !== loggedOut)) return <Shell />;
+  return (
+    <main class="login">
+      <Empty icon="alert" title={t("{app} has stopped", { app: site.name })}>
+        <p role="alert">{shown.stopped}</p>
+        <button type="button" class="button primary" onClick={restart}>{t("Try again")}</button>
+      </Empty>
+    </main>
+  );
+}

@@ -1,0 +1,226 @@
+// Defines <rookery-chat>. It runs the web app in a frame of the page's own origin, which gives each element its own
+// module state, dialogs, styles and viewport, and lets it call the page's functions. It may import only types.
+import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, Renderers } from "./contract";
+
+const tag = "rookery-chat";
+const script = (document.currentScript ?? document.querySelector(`script[src*="${tag}.js"]`)) as HTMLScriptElement;
+const url = new URL(".", script.src).href;
+const idPattern = /^[\w+.@-]{1,64}$/;
+const loadTimeoutMs = 60_000;
+const hintAfterMs = 5000;
+
+// Unlike a style element, this needs no exception in the page's content security policy.
+const styles = new CSSStyleSheet();
+styles.replaceSync(":host{display:block;height:32rem;overflow:hidden}:host([hidden]){display:none}iframe{display:block;width:100%;height:100%;border:0}p{margin:1em}");
+
+function failure(code: string, message: string): Error {
+  return Object.assign(new Error(message), { code });
+}
+
+/** An error from the frame is no instance of the page's Error. */
+function ownError(thrown: unknown): Error {
+  const { code, message } = Object(thrown) as Record<string, unknown>;
+  return failure(typeof code === "string" ? code : "internal", typeof message === "string" ? message : String(thrown));
+}
+
+function checkId(name: string, id: unknown): void {
+  if (typeof id !== "string" || !idPattern.test(id)) throw failure("invalid_argument", `${name} must be an id of 1 to 64 letters, digits or _+.@-`);
+}
+
+/** Fetches the app's page, which names the current files. */
+async function fetchApp(): Promise<Document> {
+  const page = `${url}index.html`;
+  const response = await fetch(page).catch(async () => {
+    // A browser does not say why a request failed, but only CORS explains that this one works.
+    const reachable = await fetch(page, { mode: "no-cors" }).catch(() => undefined);
+    if (reachable) throw failure("cors", `${url} does not allow this page. Start the server with --cors-origin ${origin}`);
+    throw failure("network", `Cannot reach ${url}. Check the connection, and connect-src in this page's content security policy.`);
+  });
+  if (!response.ok) throw failure("network", `${page} has HTTP status ${response.status}.`);
+  return new DOMParser().parseFromString(await response.text(), "text/html");
+}
+
+function createFrame(app: Document, host: Host): HostedFrame {
+  const frame: HostedFrame = Object.assign(document.createElement("iframe"), { rookery: host, title: host.element.title || "Chat", srcdoc: '<!doctype html><div id="app"></div>' });
+  frame.onload = () => {
+    const page = frame.contentDocument;
+    if (!page) return;
+    for (const source of app.querySelectorAll("meta[name=site], meta[name=referrer], link[rel=stylesheet], script[src]")) {
+      const copy = page.createElement(source.localName);
+      for (const { name, value } of source.attributes) copy.setAttribute(name, name === "src" || name === "href" ? new URL(value, url).href : value);
+      copy.onerror = () => host.fail(failure("network", `Cannot load the files at ${url}. Check script-src and style-src in this page's content security policy.`));
+      page.head.append(copy);
+    }
+  };
+  return frame;
+}
+
+/** The life of one frame. */
+interface Run {
+  host: Host;
+  app?: Embedded;
+}
+
+class RookeryChat extends HTMLElement implements ChatElement {
+  static observedAttributes = ["user", "conversation", "encrypt", "lang", "stylesheet"];
+
+  readonly #root = this.attachShadow({ mode: "open" });
+  #getToken: GetToken | undefined;
+  #renderers: Renderers | undefined;
+  #run: Run | undefined;
+  #error: Error | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  /** The page's unfinished calls. A removed frame settles no promise, so the element must. */
+  readonly #calls = new Set<{ begin?: (app: Embedded) => void; reject: (error: Error) => void }>();
+
+  get user(): string { return this.getAttribute("user") ?? ""; }
+  set user(id: string | null | undefined) { this.setAttribute("user", id ?? ""); }
+
+  get conversation(): string { return this.getAttribute("conversation") ?? ""; }
+  set conversation(id: string | null | undefined) { this.setAttribute("conversation", id ?? ""); }
+
+  get stylesheet(): string { return this.getAttribute("stylesheet") ?? ""; }
+  set stylesheet(address: string | null | undefined) { this.setAttribute("stylesheet", address ?? ""); }
+
+  get encrypt(): boolean { return this.hasAttribute("encrypt"); }
+  set encrypt(on: boolean | "" | undefined) { this.toggleAttribute("encrypt", on === "" || Boolean(on)); }
+
+  get getToken(): GetToken | undefined { return this.#getToken; }
+  set getToken(getToken: GetToken | undefined) {
+    if (getToken && typeof getToken !== "function") throw failure("invalid_argument", "getToken must be a function");
+    this.#getToken = getToken;
+    this.#updateSoon();
+  }
+
+  get renderers(): Renderers | undefined { return this.#renderers; }
+  set renderers(renderers: Renderers | undefined) {
+    this.#renderers = renderers;
+    this.#updateSoon();
+  }
+
+  async send(content: string | Custom, conversation = this.conversation): Promise<string> {
+    checkId("conversation", conversation);
+    return this.#call((app) => app.send(content, conversation));
+  }
+
+  logout(): Promise<void> {
+    return this.#call((app) => app.logout());
+  }
+
+  connectedCallback(): void {
+    this.#root.adoptedStyleSheets = [styles];
+    // A property that was set before the element was defined hides its setter.
+    for (const name of ["user", "conversation", "stylesheet", "encrypt", "getToken", "renderers"] as const) {
+      if (!Object.hasOwn(this, name)) continue;
+      const value = this[name];
+      Reflect.deleteProperty(this, name);
+      Reflect.set(this, name, value);
+    }
+    this.#updateSoon();
+  }
+
+  disconnectedCallback(): void {
+    this.#stop();
+  }
+
+  attributeChangedCallback(name: string, old: string | null, value: string | null): void {
+    if (old === value) return;
+    if (this.#error || (name !== "conversation" && name !== "stylesheet")) this.#stop();
+    this.#updateSoon();
+  }
+
+  /** Waits, so that properties which are set together take effect together. */
+  #updateSoon(): void {
+    queueMicrotask(() => this.#update());
+  }
+
+  #update(): void {
+    if (!this.isConnected || this.#error) return;
+    try {
+      for (const name of ["user", "conversation"] as const) if (this[name]) checkId(name, this[name]);
+      if (this.#run) {
+        this.#run.host.conversation = this.conversation;
+        return this.#run.app?.update();
+      }
+      clearTimeout(this.#timer);
+      if (this.user && this.#getToken) this.#start();
+      else this.#timer = setTimeout(() => console.warn(`<${tag}> stays empty until it has user and getToken.`), hintAfterMs);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #start(): void {
+    const { user, conversation, encrypt } = this;
+    const host: Host = {
+      element: this, url, user, conversation, encrypt,
+      language: this.closest<HTMLElement>("[lang]")?.lang.split("-")[0]?.toLowerCase(),
+      attach: (app) => {
+        clearTimeout(this.#timer);
+        run.app = app;
+        this.#beginCalls();
+      },
+      emit: (name, detail) => this.#emit(name, structuredClone(detail)),
+      report: (error) => this.#report(ownError(error)),
+      fail: (error) => this.#run === run && this.#fail(error),
+      restart: () => this.#restart(),
+    };
+    const run: Run = (this.#run = { host });
+    this.#timer = setTimeout(host.fail, loadTimeoutMs, failure("network", `The chat did not load from ${url} within a minute.`));
+    fetchApp().then((app) => this.#run === run && this.#root.replaceChildren(createFrame(app, host))).catch(host.fail);
+  }
+
+  #stop(error?: Error): void {
+    clearTimeout(this.#timer);
+    this.#run = undefined;
+    this.#error = error;
+    this.#root.replaceChildren();
+    for (const { reject } of this.#calls) reject(error ?? failure("closed", "the element was removed or restarted during the call"));
+    this.#calls.clear();
+  }
+
+  #restart(): void {
+    this.#stop();
+    this.#update();
+  }
+
+  #fail(thrown: unknown): void {
+    const error = ownError(thrown);
+    this.#stop(error);
+    const notice = Object.assign(document.createElement("p"), { role: "alert", lang: "en" });
+    notice.append(error.message, " ", Object.assign(document.createElement("button"), { textContent: "Try again", onclick: () => this.#restart() }));
+    this.#root.append(notice);
+    this.#report(error);
+  }
+
+  #report(error: Error): void {
+    console.error(`<${tag}>: ${error.message}`);
+    this.#emit("error", error);
+  }
+
+  #emit(name: string, detail: unknown): void {
+    this.dispatchEvent(new CustomEvent(`rookery-${name}`, { detail }));
+  }
+
+  #call<T>(work: (app: Embedded) => Promise<T>): Promise<T> {
+    this.#update();
+    return new Promise((resolve, reject) => {
+      if (!this.#run) throw this.#error ?? failure("failed_precondition", "the element must be in a page, and have user and getToken");
+      const begin = (app: Embedded): void => void work(app).then(resolve, (error: unknown) => reject(ownError(error))).finally(() => this.#calls.delete(call));
+      const call = { begin, reject };
+      this.#calls.add(call);
+      this.#beginCalls();
+    });
+  }
+
+  #beginCalls(): void {
+    const app = this.#run?.app;
+    if (!app) return;
+    for (const call of this.#calls) {
+      call.begin?.(app);
+      call.begin = undefined;
+    }
+  }
+}
+
+if (!customElements.get(tag)) customElements.define(tag, RookeryChat);

@@ -1,0 +1,212 @@
+// <rookery-chat> in the pages of another origin, in Chromium.
+
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { after, test } from "node:test";
+import type { FrameLocator, Page } from "playwright-core";
+import { AppPage } from "./app-page.js";
+import { startBrowser, watchForProblems } from "./browser.js";
+import { startSite } from "./element-site.js";
+import { until } from "./node.js";
+
+const [site, browser] = await Promise.all([startSite(), startBrowser({ hosts: ["other.test"] })]);
+after(() => Promise.all([browser.close(), site.stop()]));
+const { api } = site;
+const otherOrigin = site.url.replace("127.0.0.1", "other.test");
+await api("PUT", "/users/bob", {});
+
+/** Runs a story with a new user in a new browser. */
+function scenario(name: string, user: string, story: (page: Page, chat: FrameLocator) => Promise<void>): void {
+  test(name, async (t) => {
+    await api("PUT", `/users/${user}`, {});
+    const context = await browser.newContext({ locale: "en-GB", reducedMotion: "reduce" });
+    t.after(() => context.close());
+    context.setDefaultTimeout(60_000);
+    const problems = await watchForProblems(context, site.url, site.node.url, otherOrigin);
+    const page = await context.newPage();
+    await story(page, page.locator("iframe").first().contentFrame());
+    assert.deepEqual(problems, []);
+  });
+}
+
+/** Loads a page with one element, whose name there is `chat`. */
+async function open(page: Page, properties: object, url = site.url): Promise<void> {
+  await page.goto(url);
+  await page.evaluate(`window.chat = add(${JSON.stringify(properties)})`);
+}
+
+const composer = (chat: FrameLocator) => chat.getByRole("textbox", { name: "Message", exact: true });
+const shows = (chat: FrameLocator, text: string) => chat.getByRole("log").getByText(text, { exact: true }).waitFor();
+const holds = (page: Page, condition: string) => until(condition, () => page.evaluate(condition));
+const links = (user: string) => site.linked.filter((linked) => linked === user).length;
+const bobSays = (user: string, text: string) => api("POST", "/messages", { from: "bob", to: { user }, id: randomUUID(), payload: btoa(text) });
+
+async function say(chat: FrameLocator, text: string): Promise<void> {
+  await composer(chat).fill(text);
+  await composer(chat).press("Enter");
+  await shows(chat, text);
+}
+
+/** The texts that the server can read. */
+async function stored(user: string, conversation: string): Promise<string[]> {
+  const { messages = [] } = await api("GET", `/users/${user}/conversations/${conversation}/messages`);
+  return messages.flatMap(({ deliver }: { deliver?: { kind: string; payload: string } }) => (deliver?.kind === "TEXT" ? atob(deliver.payload) : []));
+}
+
+/** Makes the check before each send fail, so that messages stay queued. */
+const holdSends = (page: Page) => page.route("**/v1/identities", (route) => route.abort());
+
+scenario("the guide's first example chats, takes a theme, and leaves its page alone", "alice", async (page, chat) => {
+  await page.goto(`${site.url}/guide`);
+  await page.getByLabel("Search").focus();
+  await bobSays("alice", "<b>hello</b>");
+  await shows(chat, "<b>hello</b>");
+  assert.equal(await page.evaluate("document.activeElement.localName"), "input");
+  await say(chat, "hi");
+  await until("the answer", async () => (await stored("bob", "alice")).includes("hi"));
+  await composer(chat).press("Escape");
+  await chat.getByLabel("Files to send").setInputFiles({ name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("a") });
+  await chat.getByRole("button", { name: "Remove a.txt" }).waitFor();
+  await chat.getByLabel("Caption").press("Enter");
+  await chat.locator("article", { hasText: "a.txt" }).getByRole("img", { name: "Sent", exact: true }).waitFor();
+
+  await page.evaluate(`document.body.style.cssText = "letter-spacing: 9px; --rookery-bubble-own: rgb(1, 2, 3)"`);
+  const look = () => chat.locator(".own .bubble").first().evaluate((bubble) => `${getComputedStyle(bubble).backgroundColor} ${getComputedStyle(bubble).letterSpacing}`);
+  await until("the theme", async () => (await look()) === "rgb(1, 2, 3) normal");
+  assert.equal(await chat.getByRole("navigation").isVisible(), false);
+  assert.deepEqual(await page.evaluate("[document.title, history.length, location.hash, codes]"), ["Shop", 2, "", []]);
+});
+
+scenario("two elements that precede the script share a device, and draw custom messages", "carol", async (page, chat) => {
+  await open(page, { user: "carol", conversation: "bob" }, `${site.url}/bare`);
+  await page.evaluate(`add({ user: "carol", lang: "de" }); chat.renderers = { offer: ({ data }) => "<i>" + data.price.toFixed(2) }`);
+  await page.addScriptTag({ url: `${site.node.url}/rookery-chat.js` });
+  await page.evaluate(`Promise.all([{ type: "offer", data: { price: 3 }, text: "three" }, { type: "offer", text: "no price" }, { type: "constructor", text: "unknown" }].map((m) => chat.send(m)))`);
+  for (const text of ["<i>3.00", "no price", "unknown"]) await shows(chat, text);
+  const inbox = page.locator("[lang=de] iframe").contentFrame();
+  await inbox.locator("html[lang=de] .chat-row").click();
+  await shows(inbox, "three");
+
+  await page.evaluate("chat.remove()");
+  await bobSays("carol", "still there?");
+  await shows(inbox, "still there?");
+  await page.evaluate(`document.body.replaceChildren(chat); chat.send("back")`);
+  await shows(chat, "still there?");
+  await until("the answer", async () => (await stored("bob", "carol")).includes("back"));
+  assert.equal(links("carol"), 1);
+});
+
+scenario("React changes the conversation and the user, and draws a message", "dave", async (page, chat) => {
+  await page.goto(`${site.url}/react`);
+  await page.evaluate(`show({ user: "dave", conversation: "bob" })`);
+  await bobSays("dave", "your price?");
+  await holds(page, "window.unread === 1");
+  await page.evaluate(`document.querySelector("rookery-chat").send({ type: "offer", data: { price: 7 }, text: "seven" })`);
+  await chat.getByRole("button", { name: "Take 7" }).click();
+  await shows(chat, "Taken 7");
+  await chat.getByRole("log").getByRole("img", { name: "Sent", exact: true }).waitFor();
+  await page.evaluate(`show({ user: "dave", conversation: "dave" })`);
+  await holds(page, "cards === 0");
+  await composer(chat).fill("private");
+  await page.evaluate(`show({ user: "bob", conversation: "dave" })`);
+  await shows(chat, "Take 7");
+  assert.equal(await composer(chat).inputValue(), "");
+  await page.evaluate("show(null)");
+  await holds(page, "cards === 0");
+  assert.equal(links("dave"), 1);
+});
+
+scenario("drafts and queued messages outlast a reload, an unlink and a failed getToken, but not a logout", "erin", async (page, chat) => {
+  const load = () => open(page, { user: "erin", conversation: "bob" });
+  await holdSends(page);
+  await load();
+  for (const text of ["one", "two"]) await say(chat, text);
+  await composer(chat).fill("draft");
+  await load();
+  await bobSays("erin", "online");
+  await shows(chat, "online");
+  await api("DELETE", "/users/erin/devices/1");
+  await holds(page, `codes.includes("unauthenticated")`);
+  await page.evaluate("sessionStorage.broken = 1");
+  await chat.getByRole("button", { name: "Try again" }).click();
+  await chat.getByText("getToken failed: Error: no session").waitFor();
+  await page.evaluate("sessionStorage.clear()");
+  await chat.getByRole("button", { name: "Try again" }).click();
+  await shows(chat, "two");
+
+  // A device that was unlinked between two visits needs no click.
+  await page.goto("about:blank");
+  await api("DELETE", "/users/erin/devices/2");
+  await page.unrouteAll();
+  await load();
+  await until("the queue", async () => (await stored("bob", "erin")).includes("two"));
+  assert.deepEqual(await stored("bob", "erin"), ["online", "one", "two"]);
+  assert.equal(await composer(chat).inputValue(), "draft");
+
+  await page.evaluate("chat.logout()");
+  assert.deepEqual((await api("GET", "/users/erin")).devices, []);
+  await load();
+  assert.equal(await composer(chat).inputValue(), "");
+});
+
+scenario("a token that the server refuses is renewed without a new device", "fay", async (page) => {
+  await page.goto(site.url);
+  await page.evaluate(`add({ user: "fay", getToken: async (request) => ({ ...(await getToken(request)), token: "expired" }) }).send("hi", "bob")`);
+  await until("the message", async () => (await stored("bob", "fay")).includes("hi"));
+  assert.equal(links("fay"), 1);
+});
+
+scenario("a message is refused if its group becomes encrypted between the check and the send", "gus", async (page, chat) => {
+  const { group } = await api("PUT", "/group-keys/plans", { name: "Plans", owner: "bob", members: ["gus"] });
+  await open(page, { user: "gus", conversation: group });
+  await say(chat, "plain");
+  await until("the message", async () => (await stored("bob", group)).includes("plain"));
+  const { token } = await api("POST", "/users/bob/devices", {});
+  await page.route("**/v1/identities", async (route) => {
+    await fetch(`${site.node.url}/v1/groups/${group}`, { method: "PATCH", headers: { Authorization: `Bearer ${token}` }, body: '{"encrypted":true}' });
+    await route.continue();
+  });
+  await say(chat, "secret");
+  await holds(page, `codes.includes("encrypted")`);
+  await composer(chat).waitFor({ state: "detached" });
+  assert.deepEqual(await stored("bob", group), ["plain"]);
+});
+
+scenario("with keys it encrypts for the web app, and without them it refuses that chat", "hana", async (page, chat) => {
+  const ivan = await AppPage.open(browser, site.node.url, { serviceWorkers: "block" });
+  await ivan.register("ivan", "Ivan");
+  await open(page, { user: "hana", conversation: "ivan", encrypt: true });
+  await say(chat, "sealed");
+  await ivan.openChat("hana");
+  await ivan.message("sealed").waitFor();
+  await ivan.say("sealed too");
+  await shows(chat, "sealed too");
+  await ivan.close();
+
+  const refuses = async (keyless: Page) => {
+    await open(keyless, { user: "hana", conversation: "ivan" });
+    await keyless.evaluate(`chat.send("secret")`);
+    await holds(keyless, `codes.includes("encrypted")`);
+    await keyless.frameLocator("iframe").getByRole("status").getByText("This chat is encrypted").waitFor();
+    assert.deepEqual(await stored("ivan", "hana"), []);
+  };
+  const second = await browser.newPage({ locale: "en-GB" });
+  await refuses(second).finally(() => second.close());
+  // The chat stays encrypted when the user's last keys are gone.
+  await page.evaluate("chat.logout()");
+  await refuses(page);
+});
+
+scenario("mistakes get errors that name their cause", "jo", async (page, chat) => {
+  await open(page, { user: "jo" }, otherOrigin);
+  await page.getByRole("alert").getByText(`--cors-origin ${otherOrigin}`).waitFor();
+  const refusal = (call: string) => page.evaluate(`${call}.catch((error) => error instanceof Error && error.code)`);
+  assert.equal(await refusal(`chat.send("hi", "bob")`), "cors");
+
+  await open(page, { user: "jo", conversation: "a/b" });
+  await page.getByRole("alert").getByText("conversation must be an id").waitFor();
+  await page.evaluate(`Object.assign(chat, { conversation: "bob", getToken: () => getToken({ user: "bob" }) })`);
+  await chat.getByText("returned a device of bob").waitFor();
+  assert.equal(await refusal("chat.send({ price: 1 })"), "invalid_argument");
+  assert.equal(await refusal(`Promise.all([chat.send("hi"), chat.remove()])`), "closed");
+});
