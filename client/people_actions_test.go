@@ -358,7 +358,8 @@ func (s *simulation) sendAgain() {
 		for _, u := range s.others(m.from.user) {
 			due := false
 			s.locked(func() {
-				due = !s.sameKey(m, u) && s.canResend(m, u) && m.from.unreadable[readerOf{m.id, u.name}] != 0 &&
+				told := m.from.unreadable[readerOf{m.id, u.name}]
+				due = !s.sameKey(m, u) && s.canResend(m, u) && told != 0 && !m.from.forgot(told, told) &&
 					slices.ContainsFunc(s.devicesOf(u), func(d *simDevice) bool {
 						c := m.copies[d]
 						return c != nil && c.read == 0 && !c.forgotten

@@ -462,3 +462,28 @@ func TestAnUnreadableMessageHoldsUpAGroupOnlyBriefly(t *testing.T) {
 	w.pass(shortHoldTime)
 	anna.expect("unreadable", "encrypted hello")
 }
+
+// A sibling that is approved later gets a message by repair, and has missed the reports on it.
+func TestALateSiblingLearnsWhoCannotRead(t *testing.T) {
+	w := newWorld(t)
+	phone, ben := w.link("anna"), w.link("ben")
+	w.setMembers("g_1", "anna", "ben")
+	laptop := w.link("anna")
+	ben.offline = true
+	phone.send("g_1", "hello")
+	reporter := w.replace(ben, true)
+	w.pass(holdTime)
+	w.pass(holdTime)
+	reporter.offline = true // or it would report again
+	if _, err := phone.Approve(laptop.Status().Code); err != nil {
+		t.Fatal(err)
+	}
+	w.run()
+	w.pass(holdTime)
+	for _, item := range laptop.items {
+		if n := item.Notice; n != nil && n.Type == CannotRead && n.Users[0] == "ben" {
+			return
+		}
+	}
+	t.Error("the laptop was not told")
+}

@@ -3,6 +3,7 @@ package e2ee
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -199,6 +200,26 @@ func (rs *resender) requested(from Address, ids []string, released, blocked bool
 		}
 		if entitled {
 			rs.resend(id, r, from)
+		}
+	}
+	if from.User == rs.env.self.User {
+		rs.repeatReports(from.Device, ids[:min(len(ids), idsPerRequest)])
+	}
+}
+
+// repeatReports tells a sibling who cannot read the messages that it asks for. It could not read those reports either.
+func (rs *resender) repeatReports(sibling uint32, ids []string) {
+	users := map[string][]string{}
+	for _, key := range rs.env.store.keys(prefixReports) {
+		id, user, _ := strings.Cut(key[len(prefixReports):], "/")
+		if r := (reportRecord{}); slices.Contains(ids, id) && rs.env.store.get(key, &r) && !r.Readable {
+			users[id] = append(users[id], user)
+		}
+	}
+	for _, id := range ids {
+		if r := (sentRecord{}); users[id] != nil && rs.env.store.get(prefixSent+id, &r) {
+			// As an overdue one, it can still be corrected.
+			rs.sent.sendControl(rs.env.self.User, []uint32{sibling}, control{Excluded: &exclusion{ID: id, To: r.To, Users: users[id], Overdue: true}})
 		}
 	}
 }
