@@ -30,3 +30,24 @@ func TestRemovalReachesThoseWhoLeft(t *testing.T) {
 		}
 	}
 }
+
+// An encrypted deletion for a former member travels as a key does, so it passes between strangers.
+func TestRemovalReachesAStrangerWhoLeft(t *testing.T) {
+	t.Parallel()
+	n, ctx := newNode(t, "--users-cannot", "start-chats"), t.Context()
+	alice, bob := openSecure(t, n.person("alice")), openSecure(t, n.person("bob"))
+	g, _, err := alice.CreateGroup(ctx, client.GroupDraft{Encrypted: true})
+	must(t, err)
+	invite, err := alice.CreateInvite(ctx, g.ID, 0)
+	must(t, err)
+	must(t, bob.JoinGroup(ctx, g.ID, invite.Code))
+	sent, err := alice.Send(alice.context(), client.GroupText(g.ID, "secret"))
+	must(t, err)
+	bob.expect("encrypted secret")
+	must(t, alice.RemoveMember(ctx, g.ID, "bob"))
+	must(t, alice.RemoveMessage(alice.context(), client.InGroup(g.ID), sent.ID))
+	e, text := bob.next()
+	if m, ok := e.(*client.Message); !ok || m.ReplyTo != sent.ID {
+		t.Fatalf("bob got %s: %+v", text, e)
+	}
+}

@@ -21,8 +21,9 @@ func isMarked(m *nodepb.Send) bool { return slices.Contains(m.GetMentions(), key
 // The beginnings of encrypted payloads; see client/internal/e2ee/envelope.go.
 const (
 	envelope     = "\xE2\xEE"
-	filler       = envelope + "\x04" // keys for some devices
-	withheld     = envelope + "\x05" // anything for all devices, such as an edit
+	filler       = envelope + "\x04"  // keys for some devices
+	withheld     = envelope + "\x05"  // anything for all devices, such as an edit
+	notice       = withheld + keyMark // of a deletion, for a group's former member
 	hint         = envelope + "\x06"
 	announcement = envelope + "\x83" // of a group's new members
 	repair       = envelope + "\x85"
@@ -55,7 +56,7 @@ func MayBeKey(from string, m *nodepb.Send) bool {
 		return false
 	}
 	switch string(m.GetPayload()) {
-	case filler, hint, repair, "": // older SDKs give only the devices' payloads
+	case filler, notice, hint, repair, "": // older SDKs give only the devices' payloads
 		return true
 	case withheld:
 		return m.GetTo() == from

@@ -104,6 +104,8 @@ func (sn *sender) encryptForUser(id string, r *sentRecord) Sealed {
 	}
 	if sealed.Payload = withheld; r.Devices != nil { // for devices that are linked while it waits
 		sealed.Payload = envelope(typeFiller)
+	} else if r.Theirs && !r.Repair {
+		sealed.Payload = envelope(typeWithheld, []byte(keyMark)) // or the server would take it for the user's own
 	}
 	if sealed.Kind == KindEncrypted && r.To.User != sn.env.self.User && sn.directory.peer(r.To.User).hasUnapproved() {
 		h.Confirm = []string{r.To.User}
