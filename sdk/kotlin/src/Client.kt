@@ -23,7 +23,7 @@ public class Client private constructor(override val session: Session) : Calls()
      * the event goes to the next receiver or comes again after a restart.
      *
      * @throws RookeryException if the client stops by itself, for example with [RookeryException.Unlinked].
-     * @throws IllegalStateException if the client has another receiver.
+     * @throws IllegalStateException if the client has another receiver that is not cancelled.
      */
     public suspend fun receive(handle: suspend (Event) -> Unit): Unit = events(handle).collect()
 

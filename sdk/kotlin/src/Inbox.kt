@@ -1,12 +1,15 @@
 package im.rookery
 
+import kotlinx.coroutines.currentCoroutineContext
+import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.MutableStateFlow
 import kotlinx.coroutines.flow.filterNotNull
 import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.update
-import java.util.concurrent.atomic.AtomicBoolean
+import kotlinx.coroutines.isActive
+import kotlin.coroutines.CoroutineContext
 
 /** Holds the one event that awaits its ack. A receiver only looks at it, so a failed or cancelled one loses nothing. */
 internal class Inbox(private val ack: (number: Long) -> Unit) {
@@ -17,14 +20,14 @@ internal class Inbox(private val ack: (number: Long) -> Unit) {
     private class Stopped(val reason: Failure) : State
 
     private val state = MutableStateFlow<State?>(null)
-    private val receiving = AtomicBoolean()
+    private val receiver = MutableStateFlow<CoroutineContext?>(null)
 
     fun put(number: Long, event: Any?): Unit = state.update { it as? Stopped ?: Waiting(number, event) }
 
     fun stop(reason: Failure): Unit = state.update { it as? Stopped ?: Stopped(reason) }
 
     fun events(handle: suspend (Event) -> Unit): Flow<Event> = flow {
-        check(receiving.compareAndSet(false, true)) { "The client has a receiver already. Cancel and join that one first." }
+        becomeReceiver()
         try {
             while (true) {
                 val waiting = next() ?: break
@@ -35,7 +38,18 @@ internal class Inbox(private val ack: (number: Long) -> Unit) {
                 emit(event)
             }
         } finally {
-            receiving.set(false)
+            receiver.value = null
+        }
+    }
+
+    /** Waits for a cancelled receiver to end, because a life cycle callback cannot join it. */
+    private suspend fun becomeReceiver() {
+        val context = currentCoroutineContext()
+        while (!receiver.compareAndSet(null, context)) {
+            val other = receiver.value ?: continue
+            context.ensureActive()
+            check(!other.isActive) { "The client has a receiver already. Cancel that one first." }
+            receiver.first { it != other }
         }
     }
 

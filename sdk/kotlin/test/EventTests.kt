@@ -7,6 +7,8 @@ import im.rookery.RookeryException
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.flow.SharingStarted
@@ -14,6 +16,7 @@ import kotlinx.coroutines.flow.buffer
 import kotlinx.coroutines.flow.flowOn
 import kotlinx.coroutines.flow.shareIn
 import kotlinx.coroutines.launch
+import kotlinx.coroutines.withContext
 import java.io.IOException
 import kotlin.test.assertEquals
 import kotlin.test.assertFailsWith
@@ -61,6 +64,26 @@ val eventTests: Suite = Suite {
         val client = open(account())
         launch(start = CoroutineStart.UNDISPATCHED) { client.receive { awaitCancellation() } }
         assertFailsWith<IllegalStateException> { client.next<Event>() }
+    }
+
+    test("a receiver waits for a cancelled one, and gets its event") {
+        val (bob) = recipient("one", "two")
+        val handling = CompletableDeferred<Unit>()
+        val finish = CompletableDeferred<Unit>()
+        val old = launch {
+            bob.receive {
+                if (it is Message) {
+                    handling.complete(Unit)
+                    withContext(NonCancellable) { finish.await() }
+                    awaitCancellation()
+                }
+            }
+        }
+        handling.await()
+        old.cancel()
+        val next = async(start = CoroutineStart.UNDISPATCHED) { bob.next<Message>().text to finish.isCompleted }
+        finish.complete(Unit)
+        assertEquals("one" to true, next.await())
     }
 
     test("the receiver learns why the client has stopped") {
