@@ -134,7 +134,7 @@ func (d *dartFile) record(name, parent, tag string, r schema.Record) {
 		}
 		fields.line("  final %s %s;", dartType(f.Value), f.Name)
 		writes.line("    %s,", dartEntry(f.Name, f.Value))
-		if slices.Contains(dartShown, f.Name) || name == "RookeryException" && slices.Contains([]string{"code", "message"}, f.Name) {
+		if slices.Contains(dartShown, f.Name) || name == "RookeryException" && slices.Contains([]string{"code", "reason", "message"}, f.Name) {
 			shown = append(shown, f.Name+": $"+f.Name)
 		}
 	}

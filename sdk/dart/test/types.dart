@@ -21,6 +21,11 @@ void typeTests() {
     expect({media(1), Media.fromJson(media(1).toJson()), media(2)}.length, 2);
   });
 
+  test('an exception shows its reason', () {
+    const error = RookeryException(ErrorCode.notFound, 'x', reason: 'no_vault');
+    expect('$error'.contains('reason: no_vault'), true);
+  });
+
   test('toString shows no secrets or texts', () {
     final values = [
       const RookeryConfig('url', user: 'al', password: 'x', invite: 'x'),

@@ -36,7 +36,7 @@ final class Inbox {
   late final Stream<Delivery> stream = Stream.multi((listener) {
     if (_listener != null) {
       listener.addError(
-        StateError('the client has a receiver: cancel it first'),
+        StateError('the client has a receiver: cancel and await it first'),
       );
       unawaited(listener.close());
       return;

@@ -391,7 +391,7 @@ final class RookeryException extends Value implements Exception {
   };
 
   @override
-  String toString() => 'RookeryException(code: $code, message: $message)';
+  String toString() => 'RookeryException(code: $code, reason: $reason, message: $message)';
 }
 
 /// One device of one user.
