@@ -27,7 +27,7 @@ An empty value counts: 'ROOKERY_TLS_CERT=' overrides a certificate set in the fi
 **Checking.** 'rookery config' takes the flags of 'rookery serve' and starts nothing. It reports all errors at once, each with
 its source, and exits with 2. An unknown name is an error, with a suggestion. So is an unknown 'ROOKERY_' variable, except
 'ROOKERY_BIN' and 'ROOKERY_TORTURE' (for tests), 'ROOKERY_PASSWORD' and 'ROOKERY_INVITE' (for the chat),
-and the service variables of Kubernetes and Docker. 'ROOKERY_PORT=9000' is a warning: the port is part of 'listen'.
+'ROOKERY_LIBRARY' and 'ROOKERY_URL' (for the SDKs and their examples), and the service variables of Kubernetes and Docker. 'ROOKERY_PORT=9000' is a warning: the port is part of 'listen'.
 
 **Secrets in URLs.** In a terminal, 'rookery config' hides the user, password, query and long path segments of a URL, and a node
 refuses a URL in that form. A file, a pipe and '--show-secrets' get whole URLs, so the result is a valid file.

@@ -24,6 +24,8 @@ var foreign = []string{
 	"ROOKERY_PASSWORD", // for rookery chat
 	"ROOKERY_ADMIN_CA", // for rookery ctl and bench
 	"ROOKERY_INVITE",   // for rookery chat
+	"ROOKERY_LIBRARY",  // for the SDKs that load librookery
+	"ROOKERY_URL",      // for the examples
 }
 
 // link matches the variables that Kubernetes and Docker inject for a service named rookery or

@@ -75,7 +75,7 @@ func TestSourcesAndPrecedence(t *testing.T) {
 		{"networks", "proxy-protocol-from", "", nil, []string{"--proxy-protocol-from=10.0.0.0/8,192.168.1.7,::1"}, "10.0.0.0/8,192.168.1.7/32,::1/128", "--proxy-protocol-from"},
 		{"level", "log-level", "log-level: WARN", nil, nil, "warn", "FILE:1"},
 		{"a node beside a service of its name", "data", "", []string{"ROOKERY_PORT=tcp://10.0.0.1:80", "ROOKERY_SERVICE_HOST=10.0.0.1", "ROOKERY_PORT_80_TCP_ADDR=10.0.0.1", "ROOKERY_ADMIN_SERVICE_PORT=1"}, nil, "./data", "default"},
-		{"a node in a shell that also chats", "data", "", []string{"ROOKERY_PASSWORD=correct horse", "ROOKERY_INVITE=abc", "ROOKERY_TORTURE=1"}, nil, "./data", "default"},
+		{"a node in a shell that also chats", "data", "", []string{"ROOKERY_PASSWORD=correct horse", "ROOKERY_INVITE=abc", "ROOKERY_TORTURE=1", "ROOKERY_LIBRARY=lib.so", "ROOKERY_URL=http://localhost"}, nil, "./data", "default"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			args, file := c.args, ""
