@@ -4,6 +4,9 @@ LANGUAGES := python kotlin dart
 LIBRARY_DIR := bin
 LIBRARY := $(LIBRARY_DIR)/librookery.$(if $(filter Darwin,$(shell uname -s)),dylib,so)
 
+# A package that holds the library must hold the licences of its modules.
+library-licences = CGO_ENABLED=1 deploy/licences $(1) ./cmd/librookery
+
 .PHONY: lib
 lib: ## the C library and its header in bin/ (needs a C compiler)
 	CGO_ENABLED=1 go build -buildmode=c-shared -buildvcs=false -ldflags '-s -w' -o $(LIBRARY) ./cmd/librookery

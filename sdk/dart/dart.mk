@@ -9,7 +9,8 @@ DART_SOURCES := $(wildcard sdk/dart/lib/*.dart sdk/dart/lib/src/*.dart)
 .PHONY: sdk-dart-build sdk-dart-lint sdk-dart-test
 sdk-dart-build: lib bin/dart/driver
 	rm -rf bin/dart/rookery && mkdir bin/dart/rookery
-	cp -R LICENSE $(addprefix sdk/dart/,README.md pubspec.yaml lib) bin/dart/rookery
+	$(call library-licences,bin/dart/rookery)
+	cp -R $(addprefix sdk/dart/,README.md pubspec.yaml lib) bin/dart/rookery
 	cp $(LIBRARY) bin/dart/rookery/lib
 
 sdk-dart-lint: $(DART_CONFIG)

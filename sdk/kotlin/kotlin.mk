@@ -22,7 +22,7 @@ KOTLINC   := JAVA_HOME=$(KOTLIN_JDK) $(KOTLIN_TOOLS)/libexec/kotlin/bin/kotlinc 
 sdk-kotlin-jar: lib $(KOTLIN_OUT)/classes.jar $(KOTLIN_SHIM)
 	cp $(LIBRARY) $(KOTLIN_NATIVE)/
 	mkdir -p $(KOTLIN_OUT)/resources/META-INF/proguard
-	cp LICENSE $(KOTLIN_OUT)/resources/META-INF/
+	$(call library-licences,$(KOTLIN_OUT)/resources/META-INF)
 	cp sdk/kotlin/jni/rookery.pro $(KOTLIN_OUT)/resources/META-INF/proguard/
 	cp $(KOTLIN_OUT)/classes.jar $(KOTLIN_OUT)/rookery.part
 	$(KOTLIN_JDK)/bin/jar -uf $(KOTLIN_OUT)/rookery.part -C $(KOTLIN_OUT)/resources .

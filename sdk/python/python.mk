@@ -20,7 +20,9 @@ $(PYTHON_TOOLS)/installed:
 # The conformance driver runs the package in build/src with build/python.
 .PHONY: sdk-python-build
 sdk-python-build: lib $(PYTHON_TOOLS)/installed ## the wheel in sdk/python/dist (needs micromamba)
-	cd sdk/python && rm -rf build dist && mkdir build && cp -R pyproject.toml setup.py README.md src ../../LICENSE build
+	cd sdk/python && rm -rf build dist && mkdir build && cp -R pyproject.toml setup.py README.md src build
+	$(call library-licences,sdk/python/build)
+	mv sdk/python/build/THIRD-PARTY sdk/python/build/NOTICE
 	cp $(LIBRARY) sdk/python/build/src/rookery
 	ln -s $(abspath $(PYTHON)) sdk/python/build/python
 	$(PYTHON) -m pip wheel -q --no-index --no-build-isolation -w sdk/python/dist sdk/python/build
