@@ -164,6 +164,8 @@ func parseBase(text string) (base, error) {
 	switch {
 	case text == "":
 		return base{}, errors.New("URL: missing")
+	case !strings.Contains(text, "://"):
+		return base{}, errors.New("URL: must begin with http:// or https://")
 	case err != nil:
 		return base{}, fmt.Errorf("URL: %w", err)
 	case u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil:

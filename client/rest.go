@@ -235,7 +235,27 @@ func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 		no.Gone = said.Reason == ReasonDeviceUnlinked
 		no.After = said.RetryAfter
 	}
+	if no.Gone && e.FormerURL != "" {
+		return c.confirmUnlinked(ctx, e, no)
+	}
 	return no
+}
+
+// confirmUnlinked checks that a new URL leads to the device's server, because any other also calls
+// the device unlinked. Only the server that signed a token gives a reason for refusing it.
+func (c *Client) confirmUnlinked(ctx context.Context, e core.GetToken, gone core.NoToken) core.NoToken {
+	err := c.rest.do(ctx, http.MethodPost, pathTokens, e.FormerToken, nil, nil)
+	said, ok := errors.AsType[*Error](err)
+	switch {
+	case !ok || said.Code != ErrUnauthenticated:
+		return core.NoToken{Method: e.Method, Err: errors.Join(err, gone.Err)}
+	case said.Reason != "":
+		return gone
+	}
+	return core.NoToken{Method: e.Method, Foreign: true, Err: &Error{
+		Code:    ErrUnauthenticated,
+		Message: "this server does not know the store's device, which is from " + e.FormerURL + "; correct the URL, or use a new store",
+	}}
 }
 
 // Register creates an account. It uses cfg's URL, User, Password, Invite and

@@ -159,6 +159,7 @@ func (c *connection) welcome(w *clientpb.Welcome) {
 	if c.auth.device.User != w.GetUser() || c.auth.device.Device != w.GetDevice() {
 		c.auth.adoptDevice(w.GetUser(), w.GetDevice())
 	}
+	c.auth.adoptURL()
 	c.auth.adjustRenewal()
 	c.auth.refusals, c.err = 0, nil
 	c.awayUntil, c.alternates = time.Time{}, nil

@@ -71,6 +71,7 @@ type NoToken struct {
 	Method  AuthMethod
 	Refused bool // the issuer refused permanently
 	Gone    bool // the device is not linked any more
+	Foreign bool // the device seems to belong to another server
 	After   time.Duration
 	Err     error
 }

@@ -35,6 +35,7 @@ type device struct {
 	Expires time.Time `json:"expires,omitzero"`
 	Issued  time.Time `json:"issued,omitzero"`
 	Refresh string    `json:"refresh,omitempty"`
+	URL     string    `json:"url,omitempty"` // the Config.URL at which the device last worked
 }
 
 func (d device) record() Record {
