@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/rookery-im/rookery/client"
 )
@@ -117,6 +118,9 @@ func guarded(run func() ([]byte, error)) (result []byte, err error) {
 func parse(text []byte, c *codec, into any) error {
 	if len(text) > RequestBytes {
 		return fmt.Errorf("%w: a request may have at most %d MiB", client.ErrPayloadTooLarge, RequestBytes>>20)
+	}
+	if !utf8.Valid(text) { // the decoder would silently change a text or a path
+		return invalid("the JSON is not UTF-8")
 	}
 	var value any
 	decoder := json.NewDecoder(bytes.NewReader(text))

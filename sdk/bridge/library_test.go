@@ -58,6 +58,7 @@ var badRequests = map[string]string{
 	`{"call":`:                            "malformed",
 	`{"call":"status"} {}`:                "text after its end",
 	strings.Repeat("[", 20000):            "max depth",
+	"{\"call\":\"caf\xe9\"}":              "not UTF-8",
 	`null`:                                "must be a JSON object",
 	`{}`:                                  "call: is missing",
 	`{"call":"Close"}`:                    "not a known call",

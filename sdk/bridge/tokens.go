@@ -3,6 +3,7 @@ package bridge
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/client"
@@ -27,6 +28,7 @@ func (s *session) askForToken(ctx context.Context) (string, error) {
 	s.items.offer(`{"token":%d}`, number)
 	select {
 	case a := <-answered:
+		a.Token = strings.TrimSpace(a.Token) // one from a file or a command ends with a line break
 		if a.Refused {
 			return "", fmt.Errorf("%w: the application has refused a token: %s", client.ErrUnauthenticated, a.Error)
 		} else if a.Token == "" {

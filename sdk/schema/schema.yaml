@@ -209,7 +209,7 @@ unions:
       EditContent: {doc: A new text or caption. Apply it only to a message of the same user and conversation., fields: {text: string}}
       DeleteContent: {doc: "A deletion. Apply it only to a message of the same user and conversation, unless it is encrypted and names who removed it."}
       TimerContent: {doc: How long devices keep later messages. Zero turns the timer off., fields: {seconds: int}}
-      CustomContent: {doc: An application's own message. Other clients show the text., fields: {customType: string, data: "json?", text: string=, forwarded: bool=}}
+      CustomContent: {doc: An application's own message. Other clients show the text. Numbers in its data are doubles., fields: {customType: string, data: "json?", text: string=, forwarded: bool=}}
       RawContent: {doc: "A payload as it is: unreadable, malformed, or of a newer format.", fields: {kind: Kind, payload: bytes=}}
   Event:
     doc: Something that has happened. The list may grow.
@@ -287,11 +287,11 @@ calls:
     returns: Sent
   queue: {doc: Stores a message and returns its id. Its result arrives as a Settled event., args: *message, returns: string}
   unsent: {doc: Returns the messages that have no result yet., returns: "Unsent[]"}
-  forward: {doc: "Returns the content to send for a forward, and renews its file.", args: {content: Content}, returns: Content}
+  forward: {doc: "Returns the content to send for a forward, and renews its file. It does not mark it as forwarded.", args: {content: Content}, returns: Content}
   read: {doc: Marks a conversation as read up to an order., args: {conversation: string, order: int}}
   dismiss: {doc: Takes deleted messages out of the unread count., args: {conversation: string, orders: "int[]"}}
   typing: {doc: Says that the user has started or stopped typing., args: {conversation: string, active: bool}}
-  stream: {doc: Shows the whole text so far of the message that will have this UUID., args: {conversation: string, id: string, text: string}}
+  stream: {doc: Shows the whole text so far of the message that will have this UUID. An encrypted conversation shows only typing., args: {conversation: string, id: string, text: string}}
   signal: {doc: Sends bytes to a user's connected devices at most once., args: {to: string, payload: bytes}}
   ring: {doc: Sends a signal that also wakes the user's other devices., args: {to: string, payload: bytes}}
   watch: {doc: Replaces the set of users whose presence arrives as events., args: {users: "string[]"}}

@@ -100,10 +100,10 @@ class BlockingTest(ClientTest):
 
     def test_tokens_are_fetched_while_the_program_is_idle(self):
         token = self.server.link_device(self.bob_id).token
-        source = mock.Mock(side_effect=[OSError(), "expired", token])
+        source = mock.Mock(side_effect=[OSError(), "expired", token + "\r\n"])
         bob = self.bob(store="", token_source=source, backoff=0.01)
         until("three requests", lambda: source.call_count == 3)
-        self.assertEqual(bob.send(self.alice_id, "hello").id, take(self.alice).id)
+        self.assertEqual(bob.send(self.alice_id, "hello", timeout=PATIENCE).id, take(self.alice).id)
         with self.assertRaises(rookery.UnauthenticatedError):
             take(self.bob(store="", token_source=lambda: None))
 

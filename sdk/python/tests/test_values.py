@@ -49,6 +49,7 @@ class ValuesTest(ClientTest):
             "users: must be a list": lambda: alice.watch(bob),
             "until: .* time zone": lambda: alice.mute(bob, until=datetime.now()),
             "timeout": lambda: alice.status(timeout=math.nan),
+            "begin with http": rookery.Client(self.url.removeprefix("http://")).connect,
             "token_source": lambda: rookery.Client(self.url, token_source="a token"),
         }.items():
             self.assertRaisesRegex(rookery.InvalidArgumentError, cause, call)

@@ -73,7 +73,7 @@ abstract class RookeryCalls {
   Future<List<Unsent>> unsent({Duration? timeout, Cancellation? cancellation}) =>
       _session.call('unsent', {}, (json) => listOf(Unsent.fromJson)(json), timeout: timeout, cancellation: cancellation);
 
-  /// Returns the content to send for a forward, and renews its file.
+  /// Returns the content to send for a forward, and renews its file. It does not mark it as forwarded.
   Future<Content> forward(Content content, {Duration? timeout, Cancellation? cancellation}) =>
       _session.call('forward', {'content': content}, (json) => Content.fromJson(json), timeout: timeout, cancellation: cancellation);
 
@@ -89,7 +89,7 @@ abstract class RookeryCalls {
   Future<void> typing(String conversation, bool active, {Duration? timeout, Cancellation? cancellation}) =>
       _session.call('typing', {'conversation': conversation, 'active': active}, ignore, timeout: timeout, cancellation: cancellation);
 
-  /// Shows the whole text so far of the message that will have this UUID.
+  /// Shows the whole text so far of the message that will have this UUID. An encrypted conversation shows only typing.
   Future<void> stream(String conversation, String id, String text, {Duration? timeout, Cancellation? cancellation}) =>
       _session.call('stream', {'conversation': conversation, 'id': id, 'text': text}, ignore, timeout: timeout, cancellation: cancellation);
 

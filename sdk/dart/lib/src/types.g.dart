@@ -1691,7 +1691,7 @@ final class TimerContent extends Content {
   String toString() => 'TimerContent()';
 }
 
-/// An application's own message. Other clients show the text.
+/// An application's own message. Other clients show the text. Numbers in its data are doubles.
 final class CustomContent extends Content {
   const CustomContent(this.customType, {this.data, this.text = '', this.forwarded = false});
 

@@ -86,7 +86,7 @@ public sealed class Calls {
         session.call("unsent", Fields()) { v -> asList(v) { e -> asUnsent(e) } }
 
     /**
-     * Returns the content to send for a forward, and renews its file.
+     * Returns the content to send for a forward, and renews its file. It does not mark it as forwarded.
      */
     public suspend fun forward(content: Content): Content =
         session.call("forward", Fields().with("content", content)) { v -> asContent(v) }
@@ -110,7 +110,7 @@ public sealed class Calls {
         session.call("typing", Fields().with("conversation", conversation).with("active", active)) {}
 
     /**
-     * Shows the whole text so far of the message that will have this UUID.
+     * Shows the whole text so far of the message that will have this UUID. An encrypted conversation shows only typing.
      */
     public suspend fun stream(conversation: String, id: String, text: String): Unit =
         session.call("stream", Fields().with("conversation", conversation).with("id", id).with("text", text)) {}

@@ -581,7 +581,7 @@ public data class TimerContent(
     val seconds: Long,
 ) : Content()
 
-/** An application's own message. Other clients show the text. */
+/** An application's own message. Other clients show the text. Numbers in its data are doubles. */
 public data class CustomContent(
     val customType: String,
     val data: JsonObject? = null,

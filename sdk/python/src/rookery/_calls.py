@@ -174,7 +174,7 @@ class Calls(ABC):
         return [c.decode_unsent(x) for x in answer["result"]]
 
     def forward(self, content: str | m.Content, *, timeout: v.Timeout = None) -> m.Content:
-        """Returns the content to send for a forward, and renews its file."""
+        """Returns the content to send for a forward, and renews its file. It does not mark it as forwarded."""
         answer = self._call("forward", {
             "content": content,
         }, timeout)
@@ -215,7 +215,7 @@ class Calls(ABC):
         *,
         timeout: v.Timeout = None,
     ) -> None:
-        """Shows the whole text so far of the message that will have this UUID."""
+        """Shows the whole text so far of the message that will have this UUID. An encrypted conversation shows only typing."""
         self._call("stream", {
             "conversation": conversation,
             "id": id,
@@ -1180,7 +1180,7 @@ class AsyncCalls(ABC):
         return [c.decode_unsent(x) for x in answer["result"]]
 
     async def forward(self, content: str | m.Content, *, timeout: v.Timeout = None) -> m.Content:
-        """Returns the content to send for a forward, and renews its file."""
+        """Returns the content to send for a forward, and renews its file. It does not mark it as forwarded."""
         answer = await self._call("forward", {
             "content": content,
         }, timeout)
@@ -1221,7 +1221,7 @@ class AsyncCalls(ABC):
         *,
         timeout: v.Timeout = None,
     ) -> None:
-        """Shows the whole text so far of the message that will have this UUID."""
+        """Shows the whole text so far of the message that will have this UUID. An encrypted conversation shows only typing."""
         await self._call("stream", {
             "conversation": conversation,
             "id": id,

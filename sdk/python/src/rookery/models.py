@@ -604,7 +604,7 @@ class TimerContent:
 
 @dataclass(frozen=True, slots=True)
 class CustomContent:
-    """An application's own message. Other clients show the text."""
+    """An application's own message. Other clients show the text. Numbers in its data are doubles."""
 
     custom_type: str
     _: KW_ONLY
