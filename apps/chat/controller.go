@@ -46,6 +46,8 @@ type controller struct {
 	// groupCalls counts the group commands that have no result yet.
 	groupCalls int
 	transfers  []*transfer
+	// deletions has the targets of queued deletions, by their id. The receiving goroutine uses it too.
+	deletions sync.Map
 	// findChannels runs at the first connection. The receiving goroutine owns it.
 	findChannels sync.Once
 	// postsDrained is closed once the posts that waited then have been applied.
@@ -136,6 +138,7 @@ func (d *controller) reconcile() error {
 	}
 	for _, c := range d.model.List() {
 		for _, p := range c.Unsettled() {
+			d.noteDeletion(p)
 			if !queued[p.ID] {
 				if err := d.post(p); err != nil {
 					return fmt.Errorf("queue a line of the history again: %w", err)
@@ -163,6 +166,9 @@ func (d *controller) receiving(names *groupNames, timers *lateTimers) {
 		}
 		if drained, ok := e.(*client.Drained); ok && drained.Skipped > 0 {
 			d.deliver(ctx, update{notice: skippedNotice(drained.Skipped)})
+		}
+		if settled, ok := e.(*client.Settled); ok {
+			d.finishDeletion(ctx, settled)
 		}
 		if d.channelEvent(ctx, e) {
 			return nil
@@ -256,6 +262,7 @@ func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err er
 			if err := d.history.Sync(); err != nil {
 				return shown, err
 			}
+			d.noteDeletion(f)
 			if err := d.post(f); err == nil {
 				d.posted = f.ID
 			} else {

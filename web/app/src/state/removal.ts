@@ -1,19 +1,20 @@
 // Removes the server's copies of what the user has deleted. The server cannot read an encrypted deletion.
 import { RookeryError, type StoredEvent } from "@rookery/client";
 import { write, type Records } from "../history/database";
-import type { Chat } from "../history/model";
+import { isGroup, type Chat } from "../history/model";
 import { client, serverHistory } from "./session";
 
 export function isFinal(error: unknown): boolean {
   return error instanceof RookeryError && ["not_found", "permission_denied", "failed_precondition", "invalid_argument"].includes(error.code);
 }
 
-/** Notes the deletions that this device has sent. Without history, only an admin's needs the server. */
+/** Notes the deletions that this device has sent. Without history, only an admin's needs the server, and that of a group's plaintext, for those who have left. */
 export async function noteRemovals(records: Records, events: StoredEvent[]): Promise<void> {
   for (const event of events) {
     if (event.type !== "sent" || event.message.content.type !== "delete") continue;
     const { conversation, replyTo = "" } = event.message;
-    if (serverHistory.peek() || (await records.get(conversation, replyTo))?.removed) ((await records.chat(conversation)).unremoved ??= []).push(replyTo);
+    const target = await records.get(conversation, replyTo);
+    if (serverHistory.peek() || target?.removed || (isGroup(conversation) && target?.protection !== "encrypted")) ((await records.chat(conversation)).unremoved ??= []).push(replyTo);
   }
 }
 
