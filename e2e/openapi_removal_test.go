@@ -61,6 +61,7 @@ func (w *walk) removal(t *testing.T) {
 		w.ask(t, 400, "DELETE /v1"+path(c.to)+"/1", alice, "")
 		w.ask(t, 404, "DELETE /v1"+path(c.to)+"/"+newID(), alice, "")
 		w.ask(t, 403, "DELETE /v1"+path(c.back)+"/"+first, bob, "")
+		w.ask(t, 409, "DELETE /v1/server/users/bob"+path(c.back)+"/"+second+"?editBy=alice", key, "")
 		for range 2 {
 			w.ask(t, 204, "DELETE /v1"+path(c.to)+"/"+first, alice, "")
 			w.ask(t, 204, "DELETE /v1/server/users/bob"+path(c.back)+"/"+second, key, "")

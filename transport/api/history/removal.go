@@ -66,6 +66,8 @@ func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	r, peer, f := newRemoval(c)
 	if f == nil && !c.ByBackend() {
 		f = rest.ReadQuery(c.R.URL, rest.Parameters{"editBy": rest.IDParameter(&r.editBy, ident.CheckUser)})
+	} else if f == nil && c.R.URL.Query().Has("editBy") { // ignoring it could remove another message
+		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for clients, which can read the edit")
 	}
 	if f == nil && r.editBy != "" && !frames.IsGroup(peer) {
 		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for groups; leave it out in a direct chat")
