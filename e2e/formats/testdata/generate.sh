@@ -79,6 +79,16 @@ moderate() { # the prefix of three new users
 	"$binary" ctl --admin "$work/admin.sock" report resolve \
 		"$(call "$member" POST /reports "{\"user\":\"$1-outsider\",\"reason\":\"$1-resolved\"}" | jq -r .id)" >/dev/null
 }
+desert() { # the prefix of three new users; sets posts to the path of nine posts, without the last digit
+	local user author channel digit
+	for user in author former reader; do register "$1-$user"; done
+	for user in former reader; do link "$1-$user" phone >/dev/null; done
+	author=$(link "$1-author" phone)
+	channel=$(call "$author" POST /groups "{\"type\":\"CHANNEL\",\"members\":[\"$1-former\",\"$1-reader\"]}" | jq -r .group)
+	for digit in {1..9}; do send "$author" "$channel" "$digit" post; done
+	call "$author" DELETE "/groups/$channel/members/$1-former"
+	posts=/server/users/$1-author/conversations/$channel/messages/01935b3e-6f2c-7a4e-9d1b-00000000000
+}
 settle() { sleep 2; } # for receipts, which follow the response, and for a checkpoint
 
 start 200ms
@@ -189,6 +199,12 @@ fi
 # messages, messages that one user has deleted from its history, reports and the audit log.
 if ((level >= 8)); then moderate badger; fi
 
+# Level 8: a channel's former subscriber, and removed posts.
+if ((level >= 8)); then
+	desert badger
+	call "$apikey" DELETE "${posts}[1-8]"
+fi
+
 # Level 7: the record of the last backup.
 "$binary" ctl --admin "$work/admin.sock" backup --to "$work/backup" >/dev/null 2>&1
 settle
@@ -223,8 +239,11 @@ if ((level >= 8)); then
 	send "$sybil" "$secret" 1 "encrypted in the log"
 	call "$trent" PUT /vault "{\"header\":\"$(printf %s "in the log" | base64)\"}" >/dev/null
 	moderate log
+	desert log
 fi
 settle
+# A channel pauses between the removals that it passes on, so the last ones are still owed at the kill.
+if ((level >= 8)); then call "$apikey" DELETE "${posts}[1-8]"; fi
 kill -9 $pid
 wait $pid || true
 
