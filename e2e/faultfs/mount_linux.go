@@ -29,6 +29,7 @@ func (d *Disk) Mount(dir string) (unmount func() error, err error) {
 		MountOptions: fuse.MountOptions{
 			DirectMountStrict: true, FsName: "faultfs", Name: "faultfs",
 			MaxWrite: 1 << 20, ExplicitDataCacheControl: true, DisableReadDirPlus: true,
+			DisableSplice: true, // the pages are in memory, and each failed attempt would be logged
 		},
 	})
 	if err != nil {
