@@ -117,9 +117,9 @@ func (w *walk) try(t *testing.T, client *http.Client, call, token, body string, 
 		t.Fatal(err)
 	}
 	var out map[string]any
-	if len(text) > 0 {
+	if len(text) > 0 && strings.Contains(answer.Header.Get("Content-Type"), "json") { // the witness checks the type
 		if err := json.Unmarshal(text, &out); err != nil {
-			t.Fatalf("%s: %v: %s", call, err, text)
+			t.Fatalf("%s: %v: %q", call, err, text)
 		}
 	}
 	return answer.StatusCode, out
@@ -378,6 +378,7 @@ func (w *walk) crowded(t *testing.T) {
 	w.server = startServer(t, "--concurrent-requests", "1", "--rate-login", "100000/100000", "--fruitless-per-address", "1000000")
 	w.register(t, "alice")
 	token := w.login(t, "alice")
+	w.ask(t, 200, "GET /v1/export", w.login(t, "alice"), "") // any call below may get through, also one that answers with a file
 	var hands sync.WaitGroup
 	enough := make(chan struct{})
 	for range 3 {
