@@ -1,0 +1,1 @@
+export{n as Devices}from"./account-BK8CQYPq.js";

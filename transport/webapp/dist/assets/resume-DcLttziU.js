@@ -1,1 +1,0 @@
-import{t}from"./account-BeqXgdy0.js";import{Cn as e,Y as r}from"./app-GdnQRLbh.js";import{n,t as i}from"./provider-OaC_GFrn.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
