@@ -36,6 +36,7 @@ const (
 	ReasonTooManyDevices     = "too_many_devices"
 	ReasonTokenExpired       = "token_expired"
 	ReasonDeviceUnlinked     = "device_unlinked"
+	ReasonOtherServer        = "other_server" // the URL is wrong, or the server lacks its data; the store keeps its device
 	ReasonBanned             = "banned"
 	ReasonWrongPassword      = "wrong_password"
 	ReasonOutsideIssuer      = "outside_issuer"

@@ -115,6 +115,6 @@ func repeatable(method, path string) bool {
 	if method == http.MethodPost && strings.HasPrefix(path, pathMedia+"/") {
 		return true
 	}
-	return method == http.MethodGet || method == http.MethodPut && !strings.HasSuffix(path, pathPassword) || path == pathTokens ||
+	return method == http.MethodGet || method == http.MethodPut && !strings.HasSuffix(path, pathPassword) || strings.HasPrefix(path, pathTokens) ||
 		path == "/v1/identities" || path == "/v1/prekeys/claim"
 }

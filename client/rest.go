@@ -144,6 +144,7 @@ type tokenAnswer struct {
 	Token     string    `json:"token"`
 	ExpiresAt time.Time `json:"expiresAt"`
 	Refresh   string    `json:"refreshToken"`
+	ServerID  string    `json:"serverId"`
 	now       time.Time // by the server
 }
 
@@ -154,7 +155,7 @@ type dated interface{ at(server time.Time) }
 func (t *tokenAnswer) at(server time.Time) { t.now = server }
 
 func (t tokenAnswer) core() core.Token {
-	in := core.Token{User: t.User, Device: t.Device, Token: t.Token, Refresh: t.Refresh}
+	in := core.Token{User: t.User, Device: t.Device, Token: t.Token, Refresh: t.Refresh, ServerID: t.ServerID}
 	if !t.ExpiresAt.IsZero() {
 		in.Life = t.ExpiresAt.Sub(t.now)
 	}
@@ -221,7 +222,11 @@ func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 	case core.ByPassword:
 		err = c.rest.postAsUser(ctx, c.cfg, pathTokens, map[string]any{"device": e.Device}, &t)
 	case core.ByRefresh:
-		err = c.rest.do(ctx, http.MethodPost, pathTokens, "", map[string]any{"refreshToken": e.Refresh}, &t)
+		path := pathTokens
+		if e.ServerID != "" {
+			path += "?serverId=" + url.QueryEscape(e.ServerID)
+		}
+		err = c.rest.do(ctx, http.MethodPost, path, "", map[string]any{"refreshToken": e.Refresh}, &t)
 	case core.ByToken:
 		err = c.rest.do(ctx, http.MethodPost, pathTokens, e.Token, nil, &t)
 	}
@@ -233,6 +238,7 @@ func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 	var said *Error
 	if errors.As(err, &said) {
 		no.Gone = said.Reason == ReasonDeviceUnlinked
+		no.Foreign = said.Reason == ReasonOtherServer
 		no.After = said.RetryAfter
 	}
 	if no.Gone && e.FormerURL != "" {
@@ -241,8 +247,8 @@ func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 	return no
 }
 
-// confirmUnlinked checks that a new URL leads to the device's server, because any other also calls
-// the device unlinked. Only the server that signed a token gives a reason for refusing it.
+// confirmUnlinked checks that a new URL leads to the device's server, because an older one calls any
+// unknown device unlinked. Only the server that signed a token gives a reason for refusing it.
 func (c *Client) confirmUnlinked(ctx context.Context, e core.GetToken, gone core.NoToken) core.NoToken {
 	err := c.rest.do(ctx, http.MethodPost, pathTokens, e.FormerToken, nil, nil)
 	said, ok := errors.AsType[*Error](err)
@@ -254,6 +260,7 @@ func (c *Client) confirmUnlinked(ctx context.Context, e core.GetToken, gone core
 	}
 	return core.NoToken{Method: e.Method, Foreign: true, Err: &Error{
 		Code:    ErrUnauthenticated,
+		Reason:  ReasonOtherServer,
 		Message: "this server does not know the store's device, which is from " + e.FormerURL + "; correct the URL, or use a new store",
 	}}
 }

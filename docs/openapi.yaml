@@ -435,6 +435,11 @@ paths:
         Takes a valid token and no body; or `refreshToken` alone; or `user`, `device` and `password` and no token.
         With an external identity provider, an issuer token that names no device, together
         with `device`, replaces the password.
+      parameters:
+        - name: serverId
+          in: query
+          description: From the device's last token. If it is not this server's, a 401 has the reason `other_server`.
+          schema: { type: string }
       security:
         - token: []
         - {}
@@ -4299,6 +4304,7 @@ components:
         token: { type: string }
         expiresAt: { type: string, format: date-time }
         refreshToken: { type: string, description: "Given once: at login, or at the first renewal by password or issuer token of a device that has none." }
+        serverId: { type: string, description: "Names this server, also after a restore. Pass it on to the client." }
     Privacy:
       type: object
       additionalProperties: false
@@ -4762,7 +4768,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, overloaded, vault_changed, vault_full]
+          examples: [unknown_field, token_expired, device_unlinked, other_server, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, overloaded, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

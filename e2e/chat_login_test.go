@@ -170,7 +170,11 @@ func TestChatServerSetUpAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.restart()
+	if _, errs, code := chatLines(t, s, state, "alice", "correct horse", ""); code == 0 || !strings.Contains(errs, "Try again later") {
+		t.Fatalf("with nobody to ask, exit %d: %s", code, errs)
+	}
 	a := x.open("a", chatCommand(t, s, state))
+	a.answers(`Delete this device's keys`, "y")
 	a.answers(`Password of alice`, "correct horse")
 	a.answers(`no such name with that password(.*\n)*Password of alice`, "correct horse")
 	a.answers(`new on this server`, "")

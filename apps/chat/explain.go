@@ -50,6 +50,7 @@ var reasons = []struct {
 
 // refusals gives the reasons of the encryption and of the server's rules a text that names the chat's commands.
 var refusals = map[string]string{
+	client.ReasonOtherServer:       "this server does not have the data of your login",
 	client.ReasonDeviceNotApproved: "this device is not approved yet; /devices shows what to do",
 	client.ReasonMistypedKey:       "that key has a typo; a recovery key has 8 groups of 4 characters",
 	client.ReasonWrongKey:          "that is not this vault's key; it may be an older one, or another account's",

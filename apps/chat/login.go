@@ -268,6 +268,10 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 		switch {
 		case errors.As(err, &server) && server.Reason == client.ReasonBanned:
 			return nil, &loginError{"The operator of this server has banned " + a.User + ".", err}
+		case errors.As(err, &server) && server.Reason == client.ReasonOtherServer:
+			if err := d.abandonDevice(ctx, a, err); err != nil {
+				return nil, err
+			}
 		case errors.Is(err, client.ErrUnlinked) && (d.password != "" || d.given.issuerTokenFile != "") && !linkAnew:
 			linkAnew = true // the store knows now that its device is gone, and the password links another
 		case errors.As(err, &server) && server.Reason == client.ReasonOutsideIssuer:

@@ -35,6 +35,7 @@ const (
 	ReasonOutcomeUnknown    = "outcome_unknown"        // unavailable, REST only: the same id can be sent again
 	ReasonUnknownField      = "unknown_field"          // invalid_argument
 	ReasonTokenExpired      = "token_expired"          // unauthenticated
+	ReasonOtherServer       = "other_server"           // unauthenticated
 	ReasonDeviceUnlinked    = "device_unlinked"        // unauthenticated
 	ReasonPrekeyLimit       = "too_many_prekeys"       // failed_precondition
 	ReasonIdentityChanged   = "identity_changed"       // failed_precondition

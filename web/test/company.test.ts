@@ -128,7 +128,7 @@ test("a server at another path has its own login, here with an access token", as
 
 test("a refused token is renewed without the provider, and the history stays", async () => {
   await ben.page.context().route(/\/v1\/users\?/, (route) => route.continue({ headers: { Authorization: "Bearer expired" } }), { times: 1 });
-  const renewed = ben.page.waitForResponse(`${url}v1/tokens`);
+  const renewed = ben.page.waitForResponse(`${url}v1/tokens*`);
   await ben.button("New chat").click();
   await ben.page.getByRole("region", { name: "New chat" }).getByRole("searchbox").fill("m");
   assert.equal((await (await renewed).json()).device, 1);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { rename, rm } from "node:fs/promises";
 import { after, test } from "node:test";
 import type { FrameLocator, Page } from "playwright-core";
 import { AppPage } from "./app-page.js";
@@ -209,4 +210,29 @@ scenario("mistakes get errors that name their cause", "jo", async (page, chat) =
   await chat.getByText("returned a device of bob").waitFor();
   assert.equal(await refusal("chat.send({ price: 1 })"), "invalid_argument");
   assert.equal(await refusal(`Promise.all([chat.send("hi"), chat.remove()])`), "closed");
+});
+
+scenario("the device outlasts a node without its data, until the user gives it up", "kim", async (page, chat) => {
+  const { node } = site;
+  await open(page, { user: "kim", conversation: "bob" });
+  await say(chat, "hello");
+  await until("the message to be stored", async () => (await stored("kim", "bob")).length);
+  await node.kill();
+  await rename(node.data, `${node.data}.real`);
+  await node.start();
+  await chat.getByRole("button", { name: "Try again" }).waitFor();
+  await node.kill();
+  await rm(node.data, { recursive: true });
+  await rename(`${node.data}.real`, node.data);
+  await node.start();
+  const tab = await page.context().newPage();
+  await open(tab, { user: "kim", conversation: "bob" });
+  await shows(tab.locator("iframe").contentFrame(), "hello");
+  assert.equal(links("kim"), 1);
+  await tab.close();
+
+  await chat.getByRole("button", { name: "Log out" }).click();
+  await chat.getByRole("dialog").getByRole("button", { name: "Log out" }).click();
+  await say(chat, "anew");
+  assert.equal(links("kim"), 2);
 });

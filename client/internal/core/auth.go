@@ -33,7 +33,7 @@ func (a *auth) method() AuthMethod {
 
 // SpareToken returns how a REST call can get a token of its own, while the connection has no valid one.
 func (m *Machine) SpareToken() (get GetToken, ok bool) {
-	get = GetToken{Method: m.auth.methodWithoutToken(), Device: m.auth.device.Device, Refresh: m.auth.device.Refresh}
+	get = GetToken{Method: m.auth.methodWithoutToken(), Device: m.auth.device.Device, Refresh: m.auth.device.Refresh, ServerID: m.auth.device.ServerID}
 	return get, get.Method != 0 && get.Method != ByLogin
 }
 
@@ -56,7 +56,7 @@ func (a *auth) getToken(means AuthMethod) {
 	a.asked = means
 	get := GetToken{Method: means, Device: a.device.Device, Token: a.device.Token}
 	if means == ByRefresh {
-		get.Refresh = a.device.Refresh
+		get.Refresh, get.ServerID = a.device.Refresh, a.device.ServerID
 	}
 	if a.moved() {
 		get.FormerURL, get.FormerToken = a.device.URL, a.used
@@ -76,7 +76,7 @@ func (a *auth) token(in Token) {
 	if !fresh && in.Refresh == "" {
 		in.Refresh = a.device.Refresh
 	}
-	a.device = device{User: in.User, Device: in.Device, Token: in.Token, Issued: a.env.now, Refresh: in.Refresh, URL: a.env.cfg.URL}
+	a.device = device{User: in.User, Device: in.Device, Token: in.Token, Issued: a.env.now, Refresh: in.Refresh, URL: a.env.cfg.URL, ServerID: in.ServerID}
 	if in.Life > 0 {
 		a.device.Expires = a.env.now.Add(in.Life)
 	}

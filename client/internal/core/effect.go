@@ -41,7 +41,7 @@ type GetToken struct {
 	Device uint32
 	Token  string
 
-	Refresh string // with ByRefresh
+	Refresh, ServerID string // with ByRefresh
 
 	// If the device last worked at another URL: that URL, and the token that this one has refused.
 	FormerURL, FormerToken string

@@ -63,7 +63,8 @@ type Token struct {
 	Token  string
 	Life   time.Duration // by the issuer's clock; 0 if unknown
 
-	Refresh string // a new refresh token, or empty
+	Refresh  string // a new refresh token, or empty
+	ServerID string // empty from an older server
 }
 
 // NoToken reports that GetToken failed.

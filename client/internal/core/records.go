@@ -36,6 +36,8 @@ type device struct {
 	Issued  time.Time `json:"issued,omitzero"`
 	Refresh string    `json:"refresh,omitempty"`
 	URL     string    `json:"url,omitempty"` // the Config.URL at which the device last worked
+
+	ServerID string `json:"serverId,omitempty"` // of the server that gave the token
 }
 
 func (d device) record() Record {

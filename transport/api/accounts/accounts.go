@@ -26,6 +26,8 @@ type API struct {
 	Invites   Invites
 	Registrar Registrar
 
+	VAPIDPublicKey func() string // empty while the cluster has none
+
 	HoldPicture func(c *rest.Call, field, picture, holder string) *nodepb.Fault // keeps its media id alive
 
 	DeletingUploads func(deleteUser rest.Handler) rest.Handler

@@ -19,7 +19,7 @@ import (
 func (a *API) DeviceRoutes() rest.Routes {
 	return rest.Routes{
 		"POST /v1/devices":        a.login,
-		"POST /v1/tokens":         a.token,
+		"POST /v1/tokens":         a.namingOtherServer(a.token),
 		"GET /v1/devices":         rest.Authenticated(listDevices),
 		"DELETE /v1/devices/{id}": rest.Authenticated(unlinkDevice),
 	}
@@ -41,7 +41,8 @@ func (a *API) tokenReply(c *rest.Call, user string, device uint32, secret ident.
 		Token     string    `json:"token"`
 		ExpiresAt time.Time `json:"expiresAt"`
 		Refresh   string    `json:"refreshToken,omitempty"`
-	}{user, device, token, expires, secret.Token(user, device)})
+		ServerID  string    `json:"serverId,omitempty"`
+	}{user, device, token, expires, secret.Token(user, device), a.serverID()})
 }
 
 // login: POST /v1/devices, by password or by a token of the external issuer.

@@ -11,7 +11,7 @@ import { logo, site } from "./site";
 import { useBack } from "./state/back";
 import { chatList } from "./state/chats";
 import { closeChat, closePanel, openChat, openChatId, panels } from "./state/navigation";
-import { client, connection, forgetAccount, me, storageFull } from "./state/session";
+import { client, connection, forgetAccount, mayBeLifted, me, storageFull } from "./state/session";
 import { StorageBanner } from "./StorageBanner";
 import { describeError } from "./text/errors";
 import { t } from "./text/language";
@@ -145,7 +145,7 @@ function ConnectionBanner() {
         <button type="button" class="link-button" onClick={() => location.reload()}>
           {t("Reconnect")}
         </button>
-        {error?.reason === "banned" && (
+        {mayBeLifted(error) && (
           <button type="button" class="link-button" onClick={() => attempt(forget())}>
             {t("Log out")}
           </button>

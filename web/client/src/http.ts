@@ -42,7 +42,7 @@ export function jsonRequest<T>(method: string, path: string, body?: unknown, opt
     signal: options.signal,
     headers: { ...(body !== undefined && { "Content-Type": "application/json" }), ...options.headers },
     body: body === undefined ? undefined : JSON.stringify(body),
-    repeatable: method === "GET" || (method === "PUT" && !path.endsWith("/password")) || path === "/v1/tokens" || "Idempotency-Key" in (options.headers ?? {}),
+    repeatable: method === "GET" || (method === "PUT" && !path.endsWith("/password")) || path.startsWith("/v1/tokens") || "Idempotency-Key" in (options.headers ?? {}),
     read: async (response) => (response.status === 204 ? undefined : await response.json()) as T,
   };
 }

@@ -9,6 +9,8 @@ export interface Credentials {
   token: string;
   expiresAt?: string;
   refreshToken?: string;
+  /** Lets another server say that it is not the device's, so that the client keeps the device. */
+  serverId?: string;
 }
 
 export interface Registration {
@@ -165,15 +167,25 @@ export class Login {
   async #renew(old: string): Promise<void> {
     await this.reload();
     if (this.token !== old) return;
-    const { user, device, refreshToken } = this.#saved;
-    const body = refreshToken ? { refreshToken } : this.#password === undefined ? undefined : { user, device, password: this.#password };
-    const fresh = this.#tokenSource
-      ? { token: await this.#tokenSource({ user, device }), expiresAt: undefined }
-      : await this.http.send(jsonRequest<Credentials>("POST", "/v1/tokens", body, body ? {} : { headers: { Authorization: `Bearer ${old}` } }));
+    const { user, device } = this.#saved;
+    const fresh = this.#tokenSource ? { token: await this.#tokenSource({ user, device }), expiresAt: undefined } : await this.#requestToken();
     if (typeof fresh.token !== "string") throw invalid("token: must be a string");
     await this.reload(); // the user may have logged out meanwhile
     this.#saved = { ...this.#saved, ...fresh, savedAt: Date.now() };
     await this.#store.write({ [keys.login]: JSON.stringify(this.#saved) }, true);
+  }
+
+  async #requestToken(): Promise<Credentials> {
+    const { user, device, token, refreshToken, serverId } = this.#saved;
+    const body = refreshToken ? { refreshToken } : this.#password === undefined ? undefined : { user, device, password: this.#password };
+    const path = serverId ? `/v1/tokens?serverId=${encodeURIComponent(serverId)}` : "/v1/tokens";
+    try {
+      return await this.http.send(jsonRequest("POST", path, body, body ? {} : { headers: { Authorization: `Bearer ${token}` } }));
+    } catch (e) {
+      // A server always says why it refuses a refresh token that it gave. A proxy does not.
+      if (refreshToken && hasCode(e, "unauthenticated") && !e.reason) throw new RookeryError(e.code, e.message, { reason: "other_server" });
+      throw e;
+    }
   }
 
   /** Sends a request with the token. If the server refuses that, it renews the token and tries once more. */

@@ -17,12 +17,12 @@ async function fetchCredentials({ element, user }: Host): Promise<Credentials> {
   } catch (error) {
     throw new RookeryError("token", `the function getToken failed: ${String(error)}`);
   }
-  const { device, token, refreshToken, expiresAt } = answer ?? {};
+  const { device, token, refreshToken, expiresAt, serverId } = answer ?? {};
   if (typeof device !== "number" || typeof token !== "string" || typeof refreshToken !== "string") {
     throw new RookeryError("token", "the function getToken must return the answer of POST /v1/server/users/{id}/devices, with user, device, token and refreshToken");
   }
   if (answer?.user !== user) throw new RookeryError("token", `the function getToken returned a device of ${answer?.user}, but the element's user is ${user}`);
-  return { user, device, token, refreshToken, expiresAt };
+  return { user, device, token, refreshToken, expiresAt, serverId };
 }
 
 /** Runs work if the store has no device. The lock keeps two elements from linking one each. */

@@ -7,11 +7,12 @@ import { host, site } from "../site";
 import { chatOf, refreshGroup } from "../state/chats";
 import { closeChat } from "../state/navigation";
 import { send } from "../state/sending";
-import { client, connection, forgetAccount, logout, storageFull } from "../state/session";
+import { client, connection, forgetAccount, logout, mayBeLifted, storageFull } from "../state/session";
 import { describeError } from "../text/errors";
 import { t } from "../text/language";
-import { closeDialog } from "../ui/Dialog";
+import { closeDialog, confirm } from "../ui/Dialog";
 import { Empty } from "../ui/Panel";
+import { attempt } from "../ui/toast";
 import { renderers } from "./cards";
 import type { Custom, Host } from "./contract";
 import { eraseIfUnlinked, openDevice } from "./device";
@@ -86,7 +87,7 @@ function followConnection(owner: Host, device: "stored" | "new"): void {
   connection.subscribe(({ status, error }) => {
     if (status === "online") replace = false;
     if (status !== "closed" || !error || leaving) return;
-    if (error.code !== "unauthenticated" || error.reason === "banned") return stop(owner, error);
+    if (error.code !== "unauthenticated" || mayBeLifted(error)) return stop(owner, error);
     if (replace) return owner.restart();
     closeDialog();
     screen.value = loggedOut;
@@ -120,11 +121,15 @@ function Screen({ restart }: { restart: () => void }) {
   if (shown === "loading") return <div class="login" aria-busy="true"><span class="spinner" /></div>;
   // The shell has the remedy for a full storage.
   if (shown === "chats" || (storageFull.value && shown !== loggedOut)) return <Shell />;
+  const startAgain = async () => {
+    if (await confirm(t("Log out?"), t("This deletes your messages from this browser, which may have the only copy."), t("Log out"))) await forgetAccount().then(restart);
+  };
   return (
     <main class="login">
       <Empty icon="alert" title={t("{app} has stopped", { app: site.name })}>
         <p role="alert">{shown.stopped}</p>
         <button type="button" class="button primary" onClick={restart}>{t("Try again")}</button>
+        {connection.value.error?.reason === "other_server" && <button type="button" class="button" onClick={() => attempt(startAgain())}>{t("Log out")}</button>}
       </Empty>
     </main>
   );

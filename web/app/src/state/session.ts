@@ -121,13 +121,18 @@ function followStorage(opened: Client): void {
   });
 }
 
+/** A suspension may end, and a server may get its data back, so these refusals keep the history. */
+export function mayBeLifted(error?: { reason: string }): boolean {
+  return error?.reason === "banned" || error?.reason === "other_server";
+}
+
 function followState(state: ConnectionState): void {
   if (state.status === "online" && !leaving) localStorage.setItem(historyKey, String((serverHistory.value = state.history ?? false)));
   if (state.status === "online" && !leaving) localStorage.setItem(rulesKey, (cannot.value = state.cannot?.join() ?? ""));
   connection.value = state;
   if (state.status === "online" && !leaving) localStorage.setItem(clockKey, String(client().serverAhead ?? 0));
-  // A suspension may be lifted, so it keeps the history. An unlinked device may be a lost one.
-  if (state.status !== "closed" || state.error?.code !== "unauthenticated" || state.error.reason === "banned" || leaving || host) return;
+  // An unlinked device may be a lost one.
+  if (state.status !== "closed" || state.error?.code !== "unauthenticated" || mayBeLifted(state.error) || leaving || host) return;
   sessionStorage.setItem(noticeKey, t("This device was logged out."));
   void forgetAccount();
 }

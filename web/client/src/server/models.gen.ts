@@ -195,6 +195,8 @@ export interface Token {
   expiresAt: string;
   /** Given once: at login, or at the first renewal by password or issuer token of a device that has none. */
   refreshToken?: string;
+  /** Names this server, also after a restore. Pass it on to the client. */
+  serverId?: string;
 }
 
 export type MediaType = "image" | "video" | "audio" | "document";

@@ -228,6 +228,8 @@ class Token(Model):
     expires_at: datetime
     refresh_token: str | None = field(default=None, repr=False)
     """Given once: at login, or at the first renewal by password or issuer token of a device that has none."""
+    server_id: str | None = None
+    """Names this server, also after a restore. Pass it on to the client."""
 
 
 MediaType = Literal["image", "video", "audio", "document"]

@@ -1,0 +1,84 @@
+// Only the server that knows a device may make the client forget it.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { rename, rm } from "node:fs/promises";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { binary, startNode, until } from "../../test/node.js";
+import { Client, memoryStore, register, type ClientOptions } from "../src/index.js";
+
+const account = { user: "alice", password: "correct horse" };
+const rookery = (...args: string[]) => promisify(execFile)(binary, args);
+
+test("a device and the servers that do not know it", async (t) => {
+  const args = ["--shards", "2", "--rate-login", "1000/1000"];
+  const [home, other] = await Promise.all([startNode({ args }), startNode({ args })]);
+  t.after(() => Promise.all([home.stop(), other.stop()]));
+  for (const { url } of [home, other]) await register({ url, ...account });
+
+  /** Connects once. The outcome is "online", or the reason for the refusal. */
+  async function visit(options: Partial<ClientOptions>) {
+    const client = await Client.open({ url: home.url, ...options });
+    client.receive(() => undefined);
+    await until("an answer", () => ["online", "closed"].includes(client.state.status));
+    const outcome = client.state.error?.reason ?? client.state.status;
+    await client.close();
+    return { client, outcome };
+  }
+
+  async function link() {
+    const store = memoryStore();
+    return { store, device: (await visit({ store, ...account })).client.device };
+  }
+
+  await t.test("it survives a wrong URL, and can move there by logging out", async () => {
+    const { store } = await link();
+    const { client, outcome } = await visit({ store, url: other.url });
+    assert.deepEqual([outcome, (await visit({ store })).outcome], ["other_server", "online"]);
+    await client.logout();
+    assert.equal((await visit({ store, url: other.url, ...account })).outcome, "online");
+  });
+
+  await t.test("it survives the 401 of a proxy", async (t) => {
+    const { store } = await link();
+    const proxy = t.mock.method(globalThis, "fetch", () => Promise.resolve(new Response("", { status: 401 })));
+    await visit({ store, url: other.url });
+    proxy.mock.restore();
+    assert.equal((await visit({ store })).outcome, "online");
+  });
+
+  await t.test("it survives an empty data directory", async () => {
+    const { store } = await link();
+    await home.kill();
+    await rename(home.data, `${home.data}.real`);
+    await home.start();
+    const { outcome } = await visit({ store });
+    await home.kill();
+    await rm(home.data, { recursive: true });
+    await rename(`${home.data}.real`, home.data);
+    await home.start();
+    assert.deepEqual([outcome, (await visit({ store })).outcome], ["other_server", "online"]);
+  });
+
+  await t.test("an unlink and a deletion erase it, also after its key is retired and a backup is restored", async (t) => {
+    const [lost, last] = [await link(), await link()];
+    const admin = ["--admin", new URL(home.adminUrl).host];
+    const { keys } = (await (await fetch(`${home.adminUrl}/v1/keys`)).json()) as { keys: { id: string }[] };
+    await rookery("ctl", "key", "rotate", ...admin);
+    await rookery("ctl", "key", "retire", ...admin, "--", keys[0].id);
+    await rookery("ctl", "backup", "--to", `${home.data}.backup`, ...admin);
+    await home.kill();
+    await rm(home.data, { recursive: true });
+    await rookery("restore", "--from", `${home.data}.backup`, "--data", home.data);
+    await home.start();
+
+    const phone = await Client.open({ url: home.url, ...account });
+    t.after(() => phone.close());
+    await phone.account.unlink(lost.device);
+    assert.equal((await visit({ store: lost.store })).outcome, "device_unlinked");
+    await phone.account.delete(account.password);
+    assert.equal((await visit({ store: last.store })).outcome, "device_unlinked");
+    for (const { store } of [lost, last]) await assert.rejects(visit({ store }), { reason: "no_device" });
+  });
+});

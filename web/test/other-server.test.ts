@@ -1,0 +1,43 @@
+// A node that starts without its volume must not make the browser erase the only copy of its chats.
+
+import assert from "node:assert/strict";
+import { rename, rm } from "node:fs/promises";
+import { test } from "node:test";
+import { AppPage } from "./app-page.js";
+import { startBrowser } from "./browser.js";
+import { startNode } from "./node.js";
+
+test("the app keeps its chats while the node is empty, and can start again after a wipe", async (t) => {
+  const node = await startNode({ args: ["--shards", "2"] });
+  t.after(() => node.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  const app = await AppPage.open(browser, node.url, { serviceWorkers: "block" });
+  await app.register("alice", "Alice");
+  await app.createGroup("Notes", []);
+  await app.say("old");
+  await app.waitForTick("old", "Sent");
+  await node.kill();
+  await app.say("queued");
+
+  await rename(node.data, `${node.data}.real`);
+  await node.start();
+  await app.button("Reconnect").or(app.button("Log in")).waitFor();
+  assert.deepEqual(await app.texts(), ["old", "queued"]);
+  await node.kill();
+  await rm(node.data, { recursive: true });
+  await rename(`${node.data}.real`, node.data);
+  await node.start();
+  await app.button("Reconnect").click();
+  await app.waitForTick("queued", "Sent");
+  assert.deepEqual(await app.texts(), ["old", "queued"]);
+
+  await node.kill();
+  await rm(node.data, { recursive: true });
+  await node.start();
+  await app.enter();
+  await app.button("Log out").click();
+  await app.page.getByRole("dialog").getByRole("button", { name: "Log out" }).click();
+  await app.button("Log in").waitFor();
+  await app.register("alice", "Alice");
+});
