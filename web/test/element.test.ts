@@ -212,6 +212,57 @@ scenario("mistakes get errors that name their cause", "jo", async (page, chat) =
   assert.equal(await refusal(`Promise.all([chat.send("hi"), chat.remove()])`), "closed");
 });
 
+scenario("it takes the page's colour scheme, fits a phone, and draws a renderer's button as one", "kai", async (page, chat) => {
+  await page.setViewportSize({ width: 360, height: 640 });
+  await open(page, { user: "kai", conversation: "bob" });
+  await page.evaluate(`chat.renderers = { offer: () => document.createElement("button") }; chat.send({ type: "offer", text: "" })`);
+  const layout = await chat.locator(".custom-card button").evaluate((button) => ({
+    button: getComputedStyle(button).backgroundColor,
+    overflow: document.documentElement.scrollHeight - innerHeight,
+    avatarHasMargin: Number(document.querySelector(".conversation > .bar .avatar")?.getBoundingClientRect().left) >= 8,
+  }));
+  assert.deepEqual(layout, { button: "rgb(10, 113, 99)", overflow: 0, avatarHasMargin: true });
+
+  const shown = () => chat.locator("body").evaluate((body) => (getComputedStyle(body).backgroundColor === "rgb(255, 255, 255)" ? "light" : "dark"));
+  for (const [system, change, want] of [
+    ["light", `chat.style.colorScheme = "only dark"`, "dark"],
+    ["dark", `chat.style.colorScheme = "normal"`, "light"],
+    ["dark", `document.head.innerHTML += '<meta name="color-scheme" content="light dark">'`, "dark"],
+  ] as const) {
+    await page.emulateMedia({ colorScheme: system });
+    await page.evaluate(change);
+    await until(`a ${want} chat after ${change}`, async () => (await shown()) === want);
+  }
+});
+
+scenario('encrypt="false" makes no keys, and a refused link names the reason', "lea", async (page, chat) => {
+  await open(page, { user: "lea", encrypt: "false" });
+  assert.deepEqual(await page.evaluate("codes"), ["invalid_argument"]);
+  await page.evaluate(`Object.assign(chat, { encrypt: false, getToken: async () => ({ status: 404, detail: "there is no such user" }) })`);
+  assert.match(await chat.getByRole("alert").innerText(), /there is no such user/);
+  assert.equal(links("lea"), 0);
+});
+
+test("a policy that blocks only the WebSocket is reported", async (t) => {
+  const page = await browser.newPage();
+  t.after(() => page.close());
+  await page.goto(site.url);
+  await page.evaluate(`document.head.innerHTML += '<meta http-equiv="Content-Security-Policy" content="connect-src ${site.url} ${site.node.url}">'; add({ user: "bob" })`);
+  await holds(page, `codes.includes("network")`);
+});
+
+scenario("a file can be chosen offline, and a change of conversation closes its dialog without taking the focus", "max", async (page, chat) => {
+  await open(page, { user: "max", conversation: "bob" });
+  await composer(chat).click();
+  await page.route("**/assets/*.js", (route) => route.abort());
+  await chat.getByLabel("Files to send").setInputFiles({ name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("a") });
+  await chat.getByLabel("Caption").waitFor();
+  await page.getByLabel("Search").focus();
+  await page.evaluate(`chat.conversation = "max"`);
+  await chat.getByLabel("Caption").waitFor({ state: "detached" });
+  assert.equal(await page.evaluate("document.activeElement.localName"), "input");
+});
+
 scenario("the device outlasts a node without its data, until the user gives it up", "kim", async (page, chat) => {
   const { node } = site;
   await open(page, { user: "kim", conversation: "bob" });

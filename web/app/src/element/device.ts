@@ -10,14 +10,15 @@ import { checkPlaintext } from "./plaintext";
 const tokenTimeoutMs = 30_000;
 
 async function fetchCredentials({ element, user }: Host): Promise<Credentials> {
-  let answer: Partial<Credentials> | undefined;
+  let answer: Partial<Credentials & { detail: unknown }> | undefined;
   try {
     const late = new Promise<never>((_, reject) => setTimeout(reject, tokenTimeoutMs, `no answer within ${tokenTimeoutMs / 1000} s`));
     answer = await Promise.race([element.getToken?.({ user }), late]);
   } catch (error) {
     throw new RookeryError("token", `the function getToken failed: ${String(error)}`);
   }
-  const { device, token, refreshToken, expiresAt, serverId } = answer ?? {};
+  const { device, token, refreshToken, expiresAt, serverId, detail } = answer ?? {};
+  if (!token && typeof detail === "string") throw new RookeryError("token", `the function getToken returned an error: ${detail}`);
   if (typeof device !== "number" || typeof token !== "string" || typeof refreshToken !== "string") {
     throw new RookeryError("token", "the function getToken must return the answer of POST /v1/server/users/{id}/devices, with user, device, token and refreshToken");
   }

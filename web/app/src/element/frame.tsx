@@ -31,6 +31,7 @@ export function embed(start: () => Promise<void>): VNode {
   const owner = host;
   if (!owner) throw new Error("the app is not in an element");
   allowWorkersFrom(owner.url);
+  reportBlockedSocket(owner);
   replacePlugins();
   followTheme(owner.element);
   update(owner);
@@ -59,20 +60,43 @@ function allowWorkersFrom(server: string): void {
   };
 }
 
+/** To the client, a blocked WebSocket looks like being offline. */
+function reportBlockedSocket({ report }: Host): void {
+  document.onsecuritypolicyviolation = ({ blockedURI, disposition }) => {
+    if (disposition !== "enforce" || !blockedURI.startsWith("ws")) return;
+    document.onsecuritypolicyviolation = null;
+    report({ code: "network", message: `Cannot connect to ${blockedURI}. Add it to connect-src in this page's content security policy.` });
+  };
+}
+
+/** A closing dialog gives the focus to its opener, even out of the page, unless the opener is inert. */
+function closeDialogs(): void {
+  document.body.inert = !document.hasFocus();
+  for (const dialog of document.querySelectorAll("dialog")) {
+    dialog.close();
+    closeDialog();
+  }
+  document.body.inert = false;
+  closeDialog(); // one whose code is still loading
+}
+
 function update({ element, conversation }: Host): void {
   renderers.value = element.renderers;
   setStylesheet(element.getAttribute("stylesheet"));
   if (conversation === shownConversation) return;
   shownConversation = conversation;
   document.body.classList.toggle("single", conversation !== "");
-  closeDialog(); // it may be about to send to the former conversation
+  closeDialogs(); // one may be about to send to the former conversation
   closeChat(); // which returns to the element's conversation, or else to the list
 }
 
 async function enter(owner: Host, start: () => Promise<void>): Promise<void> {
+  // No service worker keeps this code for a user who goes offline.
+  const fileDialog = import("../chat/dialogs/SendFiles").catch(() => undefined);
   followConnection(owner, await openDevice(owner));
   await start();
   forwardEvents(owner);
+  await fileDialog;
   // Until a new device has the group, the app would say that the user is no member.
   if (isGroup(owner.conversation) && !chatOf(owner.conversation)) await refreshGroup(owner.conversation).catch(() => undefined);
   if (screen.value !== "loading") return;
@@ -89,7 +113,7 @@ function followConnection(owner: Host, device: "stored" | "new"): void {
     if (status !== "closed" || !error || leaving) return;
     if (error.code !== "unauthenticated" || mayBeLifted(error)) return stop(owner, error);
     if (replace) return owner.restart();
-    closeDialog();
+    closeDialogs();
     screen.value = loggedOut;
     // The page may remove the element when it hears of this.
     client().close().then(eraseIfUnlinked).then(() => owner.report(error), owner.report);
@@ -104,7 +128,7 @@ function stop(owner: Host, error: unknown): void {
 async function leave(): Promise<void> {
   leaving = true;
   await logout().finally(() => (leaving = false));
-  closeDialog();
+  closeDialogs();
   screen.value = loggedOut;
 }
 

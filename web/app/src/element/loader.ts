@@ -27,6 +27,11 @@ function checkId(name: string, id: unknown): void {
   if (typeof id !== "string" || !idPattern.test(id)) throw failure("invalid_argument", `${name} must be an id of 1 to 64 letters, digits or _+.@-`);
 }
 
+/** HTML would read encrypt="false" as true, and a chat that was once encrypted stays so. */
+function checkEncrypt(value: string | null): void {
+  if (value && !/^(true|encrypt)$/i.test(value)) throw failure("invalid_argument", `encrypt must be empty or "true", not "${value}". Leave it out for no encryption.`);
+}
+
 /** Fetches the app's page, which names the current files. */
 async function fetchApp(): Promise<Document> {
   const page = `${url}index.html`;
@@ -83,7 +88,10 @@ class RookeryChat extends HTMLElement implements ChatElement {
   set stylesheet(address: string | null | undefined) { this.setAttribute("stylesheet", address ?? ""); }
 
   get encrypt(): boolean { return this.hasAttribute("encrypt"); }
-  set encrypt(on: boolean | "" | undefined) { this.toggleAttribute("encrypt", on === "" || Boolean(on)); }
+  set encrypt(on: boolean | string | undefined) {
+    if (typeof on === "string") this.setAttribute("encrypt", on);
+    else this.toggleAttribute("encrypt", Boolean(on));
+  }
 
   get getToken(): GetToken | undefined { return this.#getToken; }
   set getToken(getToken: GetToken | undefined) {
@@ -138,6 +146,7 @@ class RookeryChat extends HTMLElement implements ChatElement {
     if (!this.isConnected || this.#error) return;
     try {
       for (const name of ["user", "conversation"] as const) if (this[name]) checkId(name, this[name]);
+      checkEncrypt(this.getAttribute("encrypt"));
       if (this.#run) {
         this.#run.host.conversation = this.conversation;
         return this.#run.app?.update();

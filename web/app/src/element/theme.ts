@@ -8,12 +8,19 @@ const variables = [
 /** No event reports a change of a computed style. */
 const pollMs = 250;
 
+/** The build compiles `light-dark()` away, so the app's colours follow its theme and not an inline `color-scheme`. */
+function themeOf(colorScheme: string): string {
+  const declared = colorScheme === "normal" ? parent.document.querySelector<HTMLMetaElement>("meta[name=color-scheme]")?.content : colorScheme;
+  if (!declared?.includes("dark")) return "light";
+  return declared.includes("light") ? "system" : "dark";
+}
+
 export function followTheme(element: HTMLElement): void {
   const outer = parent.getComputedStyle(element);
-  const { style } = document.documentElement;
+  const { style, dataset } = document.documentElement;
   const copy = (): void => {
     for (const name of variables) style.setProperty(`--${name}`, outer.getPropertyValue(`--rookery-${name}`));
-    style.colorScheme = outer.colorScheme;
+    dataset["theme"] = themeOf(outer.colorScheme);
     document.body.style.fontFamily = outer.getPropertyValue("--rookery-font");
   };
   copy();
