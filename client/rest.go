@@ -303,6 +303,12 @@ func (c *Client) bearer(ctx context.Context, expired string) (string, error) {
 	if canGet {
 		switch in := c.requestToken(ctx, get).(type) {
 		case core.Token:
+			if in.Refresh != "" { // the server gives it only once
+				select {
+				case c.results <- in:
+				case <-c.done:
+				}
+			}
 			return in.Token, nil
 		case core.NoToken:
 			return "", in.Err

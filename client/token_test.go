@@ -3,7 +3,9 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 )
@@ -13,7 +15,7 @@ func TestRESTCallReplacesAnExpiredToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		renewed := false
 		rest := fakeREST{
-			"POST /v1/tokens": func(string) (int, string) { renewed = true; return 200, `{"token":"new"}` },
+			"POST /v1/tokens": func(string) (int, string) { renewed = true; return 200, `{"token":"new","refreshToken":"given-once"}` },
 			"GET /v1/devices": func(string) (int, string) {
 				if !renewed {
 					return 401, `{"code":"unauthenticated","reason":"token_expired"}`
@@ -27,6 +29,10 @@ func TestRESTCallReplacesAnExpiredToken(t *testing.T) {
 		defer c.Close()
 		if _, err := c.Devices(t.Context()); err != nil {
 			t.Error(err)
+		}
+		synctest.Wait()
+		if records, _ := c.store.Load(t.Context()); !strings.Contains(fmt.Sprintf("%s", records), "given-once") {
+			t.Error("the store lacks the refresh token")
 		}
 	})
 }
