@@ -148,6 +148,15 @@ scenario("drafts and queued messages outlast a reload, an unlink and a failed ge
   assert.deepEqual((await api("GET", "/users/erin")).devices, []);
   await load();
   assert.equal(await composer(chat).inputValue(), "");
+
+  // On a shared computer, the data must go even while the server cannot be told.
+  await composer(chat).fill("private");
+  await page.route("**/v1/devices/*", (route) => route.abort());
+  await assert.rejects(page.evaluate("chat.logout()"));
+  await page.evaluate("chat.logout({ force: true })");
+  await load();
+  assert.equal(await composer(chat).inputValue(), "");
+  assert.equal((await api("GET", "/users/erin")).devices.length, 2);
 });
 
 scenario("a token that the server refuses is renewed without a new device", "fay", async (page) => {

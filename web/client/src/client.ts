@@ -260,11 +260,14 @@ export class Client {
     return this.#login.json<T>(method.toUpperCase(), path, body, options);
   }
 
-  /** Unlinks this device, empties the store and closes all tabs. If the server cannot be reached, it rejects and changes nothing. */
-  async logout(): Promise<void> {
+  /**
+   * Unlinks this device, empties the store and closes all tabs. If the server cannot be reached, it rejects and changes nothing.
+   * With `force`, it then still empties the store, and the device stays linked.
+   */
+  async logout(options?: { force?: boolean }): Promise<void> {
     if (this.#state.status === "online") await this.encryption.flush({ signal: AbortSignal.timeout(logoutFlush) }).catch(() => undefined);
     await this.account.unlink(this.device).catch((e: unknown) => {
-      if (!hasCode(e, "unauthenticated", "not_found")) throw e;
+      if (options?.force !== true && !hasCode(e, "unauthenticated", "not_found")) throw e;
     });
     await this.#erase();
   }

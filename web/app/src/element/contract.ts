@@ -27,8 +27,8 @@ export interface ChatElement extends HTMLElement {
   renderers?: Renderers;
   /** Resolves with the message's id once it is stored for sending. */
   send(content: string | Custom, conversation?: string): Promise<string>;
-  /** Unlinks the device, and erases the user's data from this browser. */
-  logout(): Promise<void>;
+  /** Unlinks the device, and erases the user's data from this browser. `force` erases it even if the server cannot be reached. */
+  logout(options?: { force?: boolean }): Promise<void>;
 }
 
 /** The element, as the app in its frame sees it. */
@@ -55,7 +55,7 @@ export interface Embedded {
   /** Applies the element's conversation, renderers and style sheet. */
   update(): void;
   send(content: string | Custom, conversation: string): Promise<string>;
-  logout(): Promise<void>;
+  logout(force: boolean): Promise<void>;
 }
 
 export interface HostedFrame extends HTMLIFrameElement {

@@ -45,7 +45,7 @@ export function embed(start: () => Promise<void>): VNode {
       await send(conversation, checked, undefined, id);
       return id;
     },
-    logout: () => entered.then(leave, forgetAccount),
+    logout: (force) => entered.then(() => leave(force), forgetAccount),
   });
   return <Screen restart={owner.restart} />;
 }
@@ -125,9 +125,9 @@ function stop(owner: Host, error: unknown): void {
   owner.report(error);
 }
 
-async function leave(): Promise<void> {
+async function leave(force: boolean): Promise<void> {
   leaving = true;
-  await logout().finally(() => (leaving = false));
+  await logout(force).finally(() => (leaving = false));
   closeDialogs();
   screen.value = loggedOut;
 }

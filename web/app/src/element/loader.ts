@@ -111,8 +111,8 @@ class RookeryChat extends HTMLElement implements ChatElement {
     return this.#call((app) => app.send(content, conversation));
   }
 
-  logout(): Promise<void> {
-    return this.#call((app) => app.logout());
+  logout(options?: { force?: boolean }): Promise<void> {
+    return this.#call((app) => app.logout(options?.force === true));
   }
 
   connectedCallback(): void {

@@ -1,1 +1,0 @@
-import{t}from"./account-BK8CQYPq.js";import{Cn as e,Y as r}from"./app-Cu-d1Ze8.js";import{n,t as i}from"./provider-DEhrN_T2.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
