@@ -59,6 +59,9 @@ func TestEmptyNodeCannotUnlink(t *testing.T) {
 	alice, bob := open(t, cfg), open(t, bobs)
 	next[*client.Drained](t, alice)
 	next[*client.Drained](t, bob)
+	if err := errors.Join(alice.FlushKeys(t.Context()), bob.FlushKeys(t.Context())); err != nil {
+		t.Fatal(err)
+	}
 	me := alice.Status().Self
 	home.kill()
 	empty.kill()
