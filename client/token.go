@@ -1,0 +1,139 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/rookery-im/rookery/client/internal/core"
+)
+
+type tokenAnswer struct {
+	User      string    `json:"user"`
+	Device    uint32    `json:"device"`
+	Token     string    `json:"token"`
+	ExpiresAt time.Time `json:"expiresAt"`
+	Refresh   string    `json:"refreshToken"`
+	ServerID  string    `json:"serverId"`
+	now       time.Time // by the server
+}
+
+// dated is a response whose times must be read by the server's clock, because the
+// local clock may be hours off.
+type dated interface{ at(server time.Time) }
+
+func (t *tokenAnswer) at(server time.Time) { t.now = server }
+
+func (t tokenAnswer) core() core.Token {
+	in := core.Token{User: t.User, Device: t.Device, Token: t.Token, Refresh: t.Refresh, ServerID: t.ServerID}
+	if !t.ExpiresAt.IsZero() {
+		in.Life = t.ExpiresAt.Sub(t.now)
+	}
+	return in
+}
+
+// getToken gets a token for the core, by the method that the core chose.
+func (c *Client) getToken(e core.GetToken) {
+	in := c.requestToken(c.ctx, e)
+	select {
+	case c.results <- in:
+	case <-c.done:
+	}
+}
+
+func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
+	var t tokenAnswer
+	var err error
+	switch e.Method {
+	case core.BySource:
+		t.Token, err = c.cfg.TokenSource(ctx)
+		if err == nil && t.Token == "" {
+			err = errors.New("TokenSource returned an empty token")
+		}
+	case core.ByLogin:
+		var token core.Token
+		if token, err = c.rest.login(ctx, c.cfg); err == nil {
+			return token
+		}
+	case core.ByPassword:
+		err = c.rest.postAsUser(ctx, c.cfg, pathTokens, map[string]any{"device": e.Device}, &t)
+	case core.ByRefresh:
+		path := pathTokens
+		if e.ServerID != "" {
+			path += "?serverId=" + url.QueryEscape(e.ServerID)
+		}
+		err = c.rest.do(ctx, http.MethodPost, path, "", map[string]any{"refreshToken": e.Refresh}, &t)
+	case core.ByToken:
+		err = c.rest.do(ctx, http.MethodPost, pathTokens, e.Token, nil, &t)
+	}
+	if err == nil {
+		return t.core()
+	}
+	no := core.NoToken{Method: e.Method, Refused: errors.Is(err, ErrUnauthenticated), Err: fmt.Errorf("get a token: %w", err)}
+	no.Refused = no.Refused || e.Method == core.ByRefresh && optionRefused(err)
+	var said *Error
+	if errors.As(err, &said) {
+		no.Gone = said.Reason == ReasonDeviceUnlinked
+		no.Foreign = said.Reason == ReasonOtherServer
+		no.After = said.RetryAfter
+	}
+	if no.Gone && e.FormerURL != "" {
+		return c.confirmUnlinked(ctx, e, no)
+	}
+	return no
+}
+
+// confirmUnlinked checks that a new URL leads to the device's server, because an older one calls any
+// unknown device unlinked. Only the server that signed a token gives a reason for refusing it.
+func (c *Client) confirmUnlinked(ctx context.Context, e core.GetToken, gone core.NoToken) core.NoToken {
+	err := c.rest.do(ctx, http.MethodPost, pathTokens, e.FormerToken, nil, nil)
+	said, ok := errors.AsType[*Error](err)
+	switch {
+	case !ok || said.Code != ErrUnauthenticated:
+		return core.NoToken{Method: e.Method, Err: errors.Join(err, gone.Err)}
+	case said.Reason != "":
+		return gone
+	}
+	return core.NoToken{Method: e.Method, Foreign: true, Err: &Error{
+		Code:    ErrUnauthenticated,
+		Reason:  ReasonOtherServer,
+		Message: "this server does not know the store's device, which is from " + e.FormerURL + "; correct the URL, or use a new store",
+	}}
+}
+
+// bearer returns this device's current token. It gets another if there is none, or only the expired one.
+func (c *Client) bearer(ctx context.Context, expired string) (string, error) {
+	var token string
+	var get core.GetToken
+	var canGet bool
+	_, err := c.request(ctx, request{inspect: func(m *core.Machine) {
+		token = m.Bearer()
+		get, canGet = m.SpareToken()
+	}})
+	if err != nil || token != "" && (token != expired || !canGet) {
+		return token, err
+	}
+	if canGet {
+		switch in := c.requestToken(ctx, get).(type) {
+		case core.Token:
+			if in.Refresh != "" { // the server gives it only once
+				select {
+				case c.results <- in:
+				case <-c.done:
+				}
+			}
+			return in.Token, nil
+		case core.NoToken:
+			return "", in.Err
+		}
+	}
+	return "", ErrUnauthenticated
+}
+
+func tokenExpired(err error) bool {
+	said, ok := errors.AsType[*Error](err)
+	return ok && said.Reason == ReasonTokenExpired
+}
