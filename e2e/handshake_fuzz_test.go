@@ -135,7 +135,7 @@ func (f *fuzz) mangled(t *rapid.T, text string) {
 		if p, ok := x.Problem(); method != http.MethodHead && (!ok || p.Code == "" || p.Status != x.Status || p.Code == "internal") {
 			t.Fatalf("%.2000q\n%s", text, x)
 		}
-	case "application/json", "application/octet-stream", "text/event-stream", "":
+	case "application/json", "application/octet-stream", "application/zip", "text/event-stream", "":
 		if x.Status >= 300 && x.Status != 417 { // an expectation that is not 100-continue
 			t.Fatalf("%.2000q\n%s", text, x)
 		}
