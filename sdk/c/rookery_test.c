@@ -31,7 +31,8 @@ int main(void) {
   rookery_free(NULL);
   expect(rookery_open(NULL), "the JSON is empty");
   expect(rookery_call(0, "{}"), "not from rookery_open");
-  expect(rookery_open("{\"url\":\"\xff\"}"), "{\"result\":1}");
+  expect(rookery_open("{\"url\":\"\xff\"}"), "not UTF-8");
+  expect(rookery_open("{\"url\":\"\"}"), "{\"result\":1}");
   expect(rookery_call(1, NULL), "the JSON is empty");
 
   struct pollfd items = {.events = POLLIN};
