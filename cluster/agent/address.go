@@ -106,3 +106,18 @@ func SplitHost(address string) (host, port string) {
 	}
 	return strings.Trim(address, "[]"), ""
 }
+
+// listenForPeers listens on the peer address. Gossip does not listen yet, so the kernel can assign
+// gossip's port as a free one.
+func listenForPeers(listen func(network, address string) (net.Listener, error), peer, gossip string) (net.Listener, error) {
+	l, err := listen("tcp", peer)
+	if _, port := SplitHost(peer); err != nil || port != "0" {
+		return l, err
+	}
+	_, assigned := SplitHost(l.Addr().String())
+	if _, port := SplitHost(gossip); assigned != port {
+		return l, nil
+	}
+	defer l.Close()
+	return listen("tcp", peer)
+}

@@ -39,7 +39,7 @@ func (a *Agent) Connect(key []byte, t *TLS) error {
 		return err
 	}
 	a.host, a.peerHost, a.tls = host, a.cfg.Addresses.peerHost(peerAt, host), t
-	if a.listener, err = net.Listen("tcp", peerAt); err != nil {
+	if a.listener, err = listenForPeers(net.Listen, peerAt, gossipAt); err != nil {
 		return fmt.Errorf("listen for other nodes: %w", err)
 	}
 	self := membership.Member{
