@@ -43,7 +43,7 @@ func (f accounts) create(name, password string) {
 	last := f.u.lastDevice()
 	f.u.account = &storepb.AccountRow{
 		Created: f.u.ctx.Now, Password: password, Profile: &storepb.Profile{Name: name}, LastDevice: last, Spellings: f.u.account.GetSpellings(),
-		Rewrites: f.u.account.GetRewrites(),
+		Rewrites: f.u.account.GetRewrites(), SkippedDevices: f.u.skippedDevicesToStore(),
 	}
 	if f.u.ctx.Level >= feature.Accounts {
 		f.u.account.Generation, f.u.account.StartSeq, f.u.account.StartTime = last, f.u.index.lastSeq, f.u.index.lastTime
@@ -106,7 +106,10 @@ func (f accounts) erase() (sessions []actor.Attachment) {
 	}
 	f.u.index.removeAll()
 	f.u.deleteAccountRows()
-	f.u.account = &storepb.AccountRow{Deleted: true, LastDevice: f.nextGeneration(), Spellings: f.u.account.GetSpellings(), Rewrites: rewritesOf(f.u).discard()}
+	f.u.account = &storepb.AccountRow{
+		Deleted: true, LastDevice: f.nextGeneration(), Spellings: f.u.account.GetSpellings(), Rewrites: rewritesOf(f.u).discard(),
+		SkippedDevices: f.u.account.GetSkippedDevices(),
+	}
 	f.u.putAccount()
 	f.raise(hook.UserDeleted)
 	namesOf(f.u).report()

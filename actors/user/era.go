@@ -6,6 +6,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -23,6 +24,32 @@ func (cs *conversations) skipOrders(c *conv) {
 // lastDevice is at least every number that a device of this name may have had, so that the
 // token of a device that a restore has lost never fits a new one.
 func (u *State) lastDevice() uint32 { return max(u.account.GetLastDevice(), u.ctx.Era.LastDevice()) }
+
+// skippedDevices returns the numbers up to lastDevice that only a lost cluster can have given.
+func (u *State) skippedDevices() []*storepb.Range {
+	skipped, last := u.account.GetSkippedDevices(), u.account.GetLastDevice()
+	if last == u.lastDevice() {
+		return skipped
+	}
+	return ranges.Union(skipped, []*storepb.Range{{First: uint64(last) + 1, Last: uint64(u.lastDevice())}})
+}
+
+// skippedDevicesToStore must be stored whenever the account's last device number rises to lastDevice.
+func (u *State) skippedDevicesToStore() []*storepb.Range {
+	if u.ctx.Level < feature.Recovery {
+		return u.account.GetSkippedDevices()
+	}
+	return u.skippedDevices()
+}
+
+// mayHaveLost reports whether a restore may have lost a device. Without a token of that device
+// the answer does not depend on the account, or anyone could find out which accounts exist.
+func (u *State) mayHaveLost(device uint32, hadToken bool) bool {
+	if !hadToken {
+		return device <= u.ctx.Era.LastDevice()
+	}
+	return ranges.Contains(u.skippedDevices(), uint64(device))
+}
 
 // lostUpTo reports whether an order up to this one is undelivered for another reason than a restore.
 func (c *conv) lostUpTo(order uint64) bool {

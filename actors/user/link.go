@@ -128,7 +128,11 @@ func (f links) checkRefresh(ask *nodepb.Ask) {
 	m := ask.GetCheckRefresh()
 	d := f.u.devices.get(m.GetDevice())
 	if d == nil || len(m.GetHash()) == 0 || subtle.ConstantTimeCompare(d.row.GetRefreshHash(), m.GetHash()) != 1 {
-		f.u.fail(ask, fault.New(fault.Unauthenticated, fault.ReasonDeviceUnlinked, "refreshToken: is not that of a linked device"))
+		refusal := fault.New(fault.Unauthenticated, fault.ReasonDeviceUnlinked, "refreshToken: is not that of a linked device")
+		if m.GetReportLost() && f.u.mayHaveLost(m.GetDevice(), m.GetHadToken()) {
+			refusal = fault.New(fault.Unauthenticated, fault.ReasonDeviceLost, "the server was restored from a backup that lacks this device; log in again")
+		}
+		f.u.fail(ask, refusal)
 		return
 	}
 	if f.u.account.GetBanned() {

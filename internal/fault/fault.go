@@ -36,6 +36,7 @@ const (
 	ReasonUnknownField      = "unknown_field"          // invalid_argument
 	ReasonTokenExpired      = "token_expired"          // unauthenticated
 	ReasonOtherServer       = "other_server"           // unauthenticated
+	ReasonDeviceLost        = "device_lost"            // unauthenticated
 	ReasonDeviceUnlinked    = "device_unlinked"        // unauthenticated
 	ReasonPrekeyLimit       = "too_many_prekeys"       // failed_precondition
 	ReasonIdentityChanged   = "identity_changed"       // failed_precondition

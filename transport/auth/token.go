@@ -228,6 +228,22 @@ func (t *Tokens) Prove(token string) (user string, err error) {
 	return claims.User, nil
 }
 
+// IssuedTo reports whether this cluster gave a token to a device, even if the token has expired.
+// It grants no access. The only error is ErrUndecided.
+func (t *Tokens) IssuedTo(token, user string, device uint32) (bool, error) {
+	if len(token) > tokenMax {
+		return false, nil
+	}
+	_, _, err := t.parse(token)
+	if errors.Is(err, ErrUndecided) {
+		return false, err
+	}
+	signed := err == nil || errors.Is(err, ErrTokenExpired)
+	var wire wireClaims
+	_, _, err = t.parser.ParseUnverified(token, &wire)
+	return signed && err == nil && wire.Subject == user && wire.Device == device, nil
+}
+
 // verify checks a token and reports whether it is external. An external token may name no device.
 func (t *Tokens) verify(token string) (Claims, bool, error) {
 	if len(token) > externalMax {

@@ -83,6 +83,24 @@ func TestTokenLivesItsTime(t *testing.T) {
 }
 
 // A cached token must not outlive the key that it was signed with.
+func TestExpiredTokenStillNamesItsDevice(t *testing.T) {
+	tokens, _, now := newTokens(t)
+	token, expires, err := tokens.Issue("alice", 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	now.now = expires.Add(time.Hour)
+	forged := token[:strings.LastIndex(token, ".")+1] + strings.Repeat("A", 86)
+	for i, c := range []struct {
+		token, user string
+		device      uint32
+	}{{token, "alice", 2}, {token, "alice", 1}, {token, "bob", 2}, {forged, "alice", 2}, {"", "alice", 2}} {
+		if got, err := tokens.IssuedTo(c.token, c.user, c.device); got != (i == 0) || err != nil {
+			t.Errorf("case %d: %v, %v", i, got, err)
+		}
+	}
+}
+
 func TestTokenDiesWithItsKey(t *testing.T) {
 	tokens, ring, _ := newTokens(t)
 	token, _, err := tokens.Issue("alice", 1)

@@ -296,3 +296,16 @@ scenario("the device outlasts a node without its data, until the user gives it u
   await say(chat, "anew");
   assert.equal(links("kim"), 2);
 });
+
+scenario("a device that a restore has lost is replaced, and its history stays", "lee", async (page, chat) => {
+  const restore = await site.node.backUp();
+  await open(page, { user: "lee", conversation: "bob" });
+  await say(chat, "hello");
+  await until("the message to be stored", async () => (await stored("lee", "bob")).length);
+  await restore();
+  await site.node.start();
+  await until("a new device", () => links("lee") === 2);
+  await say(chat, "again");
+  await until("the message to be stored", async () => (await stored("lee", "bob")).length);
+  await shows(chat, "hello");
+});

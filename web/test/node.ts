@@ -1,6 +1,6 @@
 // Starts and kills real nodes for the tests. The binary is $ROOKERY_BIN, or bin/rookery.
 
-import { spawn, type ChildProcess } from "node:child_process";
+import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 
 export const binary = process.env.ROOKERY_BIN ?? fileURLToPath(new URL("../../bin/rookery", import.meta.url));
 
@@ -23,6 +24,8 @@ export interface TestNode {
   kill(): Promise<void>;
   /** Starts the node again, with the same addresses and data. */
   start(): Promise<void>;
+  /** Makes a backup. The returned function kills the node, and replaces its data with that backup. */
+  backUp(): Promise<() => Promise<void>>;
   /** Kills the node and removes its data. */
   stop(): Promise<void>;
 }
@@ -94,6 +97,15 @@ export async function startNode({ args = [] }: { args?: string[] } = {}): Promis
         if (!running()) throw new Error(`the node has exited:\n${log}`);
         return fetch(`${node.url}/readyz`).then((response) => response.text().then(() => response.ok), () => false);
       });
+    },
+    async backUp() {
+      const file = join(await mkdtemp(join(data, "backup-")), "backup");
+      await promisify(execFile)(binary, ["ctl", "backup", "--to", file, "--admin", admin]);
+      return async () => {
+        await node.kill();
+        await rm(node.data, { recursive: true });
+        await promisify(execFile)(binary, ["restore", "--from", file, "--data", node.data]);
+      };
     },
     async kill() {
       if (!child || !running()) return;

@@ -1,4 +1,4 @@
-// A node that starts without its volume must not make the browser erase the only copy of its chats.
+// A node that starts without its volume, or from a backup, must not make the browser erase the only copy of its chats.
 
 import assert from "node:assert/strict";
 import { rename, rm } from "node:fs/promises";
@@ -40,4 +40,31 @@ test("the app keeps its chats while the node is empty, and can start again after
   await app.page.getByRole("dialog").getByRole("button", { name: "Log out" }).click();
   await app.button("Log in").waitFor();
   await app.register("alice", "Alice");
+});
+
+test("a user who is newer than the restored backup registers again, and keeps the chats", async (t) => {
+  const node = await startNode({ args: ["--shards", "2"] });
+  t.after(() => node.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  const open = () => AppPage.open(browser, node.url, { serviceWorkers: "block" });
+  const [alice, bob] = [await open(), await open()];
+  await bob.register("bob", "Bob");
+  const restore = await node.backUp();
+  await alice.register("alice", "Alice");
+  await alice.startChat("bob", "Bob");
+  await alice.say("old");
+  await alice.waitForTick("old", "Delivered");
+  await restore();
+  await alice.say("queued");
+  await node.start();
+
+  await alice.button("Log in").waitFor();
+  assert.deepEqual(await alice.texts(), ["old", "queued"]);
+  await alice.button("Log in").click();
+  await alice.page.getByText("Log in as alice").waitFor();
+  await alice.submitRegistration("alice", "Alice");
+  await alice.openChat("Bob");
+  await alice.waitForTick("queued", "Delivered");
+  assert.deepEqual(await alice.texts(), ["old", "queued"]);
 });

@@ -11,7 +11,7 @@ import (
 // refresh gives a token for a refresh token. Only failures count against the address, so
 // that the devices behind one address can all come back at once.
 func (a *API) refresh(c *rest.Call, token string) (rest.Reply, *nodepb.Fault) {
-	f := checkRefresh(c, token)
+	f := a.checkRefresh(c, token)
 	if rest.HasCode(f, fault.Unauthenticated) {
 		if limit := a.limitAddress(c); limit != nil {
 			f = limit
@@ -27,7 +27,7 @@ func (a *API) refresh(c *rest.Call, token string) (rest.Reply, *nodepb.Fault) {
 }
 
 // checkRefresh makes the device of a valid refresh token the caller.
-func checkRefresh(c *rest.Call, token string) *nodepb.Fault {
+func (a *API) checkRefresh(c *rest.Call, token string) *nodepb.Fault {
 	if f := c.Level().Require(feature.Accounts, "refreshToken"); f != nil {
 		return f
 	}
@@ -35,9 +35,24 @@ func checkRefresh(c *rest.Call, token string) *nodepb.Fault {
 	if err != nil {
 		return fault.New(fault.Unauthenticated, "", "refreshToken: %v", err)
 	}
-	_, f := rest.AskFor(c, rest.Reads, &nodepb.Ask{User: user, Body: &nodepb.Ask_CheckRefresh{
-		CheckRefresh: &nodepb.CheckRefresh{Device: device, Hash: secret.Hash()},
-	}}, (*nodepb.Answer).GetDone)
+	check := func(reportLost, hadToken bool) *nodepb.Fault {
+		_, f := rest.AskFor(c, rest.Reads, &nodepb.Ask{User: user, Body: &nodepb.Ask_CheckRefresh{
+			CheckRefresh: &nodepb.CheckRefresh{Device: device, Hash: secret.Hash(), ReportLost: reportLost, HadToken: hadToken},
+		}}, (*nodepb.Answer).GetDone)
+		return f
+	}
+	reportLost, f := rest.Flag(c.R.URL, "reportLost")
+	if f == nil {
+		f = check(reportLost, false)
+	}
+	if f.GetReason() == fault.ReasonDeviceLost { // only now is a signature worth checking
+		last, _ := rest.Bearer(c.R)
+		hadToken, err := a.Tokens.IssuedTo(last, user, device)
+		if err != nil {
+			return rest.TokenFault("Authorization", err)
+		}
+		f = check(true, hadToken)
+	}
 	if f != nil {
 		return f
 	}

@@ -10,8 +10,9 @@ import { RecoveryBanner } from "./recovery/banners";
 import { logo, site } from "./site";
 import { useBack } from "./state/back";
 import { chatList } from "./state/chats";
+import { showLogin } from "./state/lostDevice";
 import { closeChat, closePanel, openChat, openChatId, panels } from "./state/navigation";
-import { client, connection, forgetAccount, mayBeLifted, me, storageFull } from "./state/session";
+import { client, connection, forgetAccount, mayBeLifted, me, noticeKey, storageFull } from "./state/session";
 import { StorageBanner } from "./StorageBanner";
 import { describeError } from "./text/errors";
 import { t } from "./text/language";
@@ -137,6 +138,10 @@ function ConnectionBanner() {
   const forget = async () => {
     if (await confirm(t("Log out?"), t("This deletes your messages from this browser, which may have the only copy."), t("Log out"))) await forgetAccount();
   };
+  const logInAgain = () => {
+    sessionStorage.setItem(noticeKey, t("Log in as {user} to continue your chats. If the account is gone, create it again. Reload to go back.", { user: me() }));
+    showLogin();
+  };
   let content: VNode | undefined;
   if (status === "closed") {
     content = (
@@ -145,6 +150,11 @@ function ConnectionBanner() {
         <button type="button" class="link-button" onClick={() => location.reload()}>
           {t("Reconnect")}
         </button>
+        {error?.reason === "device_lost" && (
+          <button type="button" class="link-button" onClick={logInAgain}>
+            {t("Log in")}
+          </button>
+        )}
         {mayBeLifted(error) && (
           <button type="button" class="link-button" onClick={() => attempt(forget())}>
             {t("Log out")}

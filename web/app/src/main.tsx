@@ -13,6 +13,7 @@ import { startRecovery } from "./recovery/state";
 import { Shell } from "./Shell";
 import { host, site } from "./site";
 import { startChats } from "./state/chats";
+import { startsAtLogin } from "./state/lostDevice";
 import { answerMarks, startMarks } from "./state/marks";
 import { startPeople } from "./state/people";
 import { noteCreated } from "./state/requests";
@@ -114,7 +115,8 @@ if (host) {
 } else {
   installWorker();
   show(<Screen />);
-  enter().catch((error: unknown) => {
+  if (startsAtLogin()) screen.value = "login";
+  else enter().catch((error: unknown) => {
     screen.value = error instanceof RookeryError && error.code === "unauthenticated" ? "login" : { error: describeError(error) };
   });
 }

@@ -196,7 +196,7 @@ export class Engine implements Context {
     if (this.#stopping) return;
     this.#stopping = true;
     void this.#connection.stop();
-    if (error.code === "unauthenticated" && error.reason !== "banned" && error.reason !== "other_server") await this.#login.forget().catch(() => undefined);
+    if (error.code === "unauthenticated" && !["banned", "other_server", "device_lost"].includes(error.reason)) await this.#login.forget().catch(() => undefined);
     this.publish({ type: "state", state: { status: "closed", synced: false, error } });
   }
 

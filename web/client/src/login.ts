@@ -30,7 +30,7 @@ export async function register({ url, user, password, name, invite, proof }: Reg
   await new Http(url, false).send(jsonRequest("POST", "/v1/users", { user, password, name, invite, proof }));
 }
 
-/** How to link a device. A store that has one needs none of these but `tokenSource`. */
+/** How to link a device. A store that has one needs none of these but `tokenSource` and `reportLost`. */
 export interface LoginOptions {
   user?: string;
   password?: string;
@@ -49,6 +49,10 @@ export interface LoginOptions {
   backlog?: boolean;
   /** At the limit of devices, unlink the one that was seen least recently. */
   replaceOldest?: boolean;
+  /** If a restore of the server has lost the device, close with the reason `device_lost`, and keep the device in the store. Give it to every `open`. */
+  reportLost?: boolean;
+  /** If the store has this device, link a new one of the same user in its place. */
+  replaceDevice?: number;
 }
 
 interface Saved extends Credentials {
@@ -62,6 +66,12 @@ export function loggedOut(): RookeryError {
 async function load(store: Store): Promise<Saved | undefined> {
   const text = await get(store, keys.login);
   return text === undefined ? undefined : (JSON.parse(text) as Saved);
+}
+
+function requireOwner(saved: Saved | undefined, user: string | undefined): void {
+  if (saved && user !== undefined && user.toLowerCase() !== saved.user.toLowerCase()) {
+    throw invalid(`user: the store belongs to ${saved.user}; log out first, or use another store`);
+  }
 }
 
 async function link(http: Http, o: LoginOptions & { encrypt?: boolean }): Promise<Credentials> {
@@ -86,6 +96,7 @@ export class Login {
   readonly #store: Store;
   readonly #password: string | undefined;
   readonly #tokenSource: LoginOptions["tokenSource"];
+  readonly #reportLost: boolean;
   #saved: Saved;
   #renewal: Promise<void> | undefined;
 
@@ -95,6 +106,7 @@ export class Login {
     this.#saved = saved;
     this.#password = saved.refreshToken ? undefined : options.password;
     this.#tokenSource = options.tokenSource;
+    this.#reportLost = options.reportLost ?? false;
   }
 
   /** Loads the store's device, or links one. The lock keeps two tabs from linking one each. */
@@ -102,12 +114,11 @@ export class Login {
     const release = await store.tabs?.lock("login");
     try {
       let saved = await load(store);
-      const wanted = options.credentials?.user ?? options.user;
-      if (saved && wanted !== undefined && wanted.toLowerCase() !== saved.user.toLowerCase()) {
-        throw invalid(`user: the store belongs to ${saved.user}; log out first, or use another store`);
-      }
-      if (!saved || (options.credentials && options.credentials.device !== saved.device)) {
-        saved = { ...(await link(http, options)), savedAt: Date.now() };
+      requireOwner(saved, options.credentials?.user ?? options.user);
+      if (!saved || saved.device === options.replaceDevice || (options.credentials && options.credentials.device !== saved.device)) {
+        const linked = await link(http, options);
+        requireOwner(saved, linked.user); // only the server reads an issuer's token
+        saved = { ...linked, savedAt: Date.now() };
         await clear(store, (await get(store, keys.owner)) === saved.user ? [keys.outbox, keys.encrypt] : []);
         await store.write({ [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
       }
@@ -178,9 +189,11 @@ export class Login {
   async #requestToken(): Promise<Credentials> {
     const { user, device, token, refreshToken, serverId } = this.#saved;
     const body = refreshToken ? { refreshToken } : this.#password === undefined ? undefined : { user, device, password: this.#password };
-    const path = serverId ? `/v1/tokens?serverId=${encodeURIComponent(serverId)}` : "/v1/tokens";
+    const reportLost = this.#reportLost && refreshToken !== undefined;
+    const query = [serverId && `serverId=${encodeURIComponent(serverId)}`, reportLost && "reportLost=true"].filter(Boolean).join("&");
+    const path = query ? `/v1/tokens?${query}` : "/v1/tokens";
     try {
-      return await this.http.send(jsonRequest("POST", path, body, body ? {} : { headers: { Authorization: `Bearer ${token}` } }));
+      return await this.http.send(jsonRequest("POST", path, body, body && !reportLost ? {} : { headers: { Authorization: `Bearer ${token}` } }));
     } catch (e) {
       // A server always says why it refuses a refresh token that it gave. A proxy does not.
       if (refreshToken && hasCode(e, "unauthenticated") && !e.reason) throw new RookeryError(e.code, e.message, { reason: "other_server" });

@@ -61,16 +61,45 @@ test("a device and the servers that do not know it", async (t) => {
     assert.deepEqual([outcome, (await visit({ store })).outcome], ["other_server", "online"]);
   });
 
+  await t.test("a restore that has lost it differs from an unlink, for a client that asks", async (t) => {
+    const stolen = await link();
+    const restore = await home.backUp();
+    const [lost, unaware] = [await link(), await link()];
+    const bob = { ...account, user: "bob", store: memoryStore() };
+    await register({ url: home.url, ...bob });
+    await visit(bob);
+    await restore();
+    await home.start();
+    const reasons = (...devices: Partial<ClientOptions>[]) => Promise.all(devices.map(async ({ store }) => (await visit({ store, reportLost: true })).outcome));
+    assert.deepEqual(await reasons(lost, bob), ["device_lost", "device_lost"]);
+    assert.equal((await visit({ store: unaware.store })).outcome, "device_unlinked");
+
+    await register({ url: home.url, ...bob });
+    const phone = await Client.open({ url: home.url, ...account });
+    t.after(() => phone.close());
+    await phone.account.unlink(stolen.device);
+
+    // With another device's token, the answer tells nothing about the account.
+    const [[[, own]], [[, another]]] = [await stolen.store.list("login"), await bob.store.list("login")];
+    const store = memoryStore();
+    await store.write({ login: JSON.stringify({ ...JSON.parse(own), token: (JSON.parse(another) as { token: string }).token }) }, true);
+    assert.deepEqual(await reasons(lost, bob, stolen, { store }), ["device_lost", "device_lost", "device_unlinked", "device_lost"]);
+
+    const again = { ...account, store: lost.store, replaceDevice: lost.device };
+    await assert.rejects(visit({ ...again, password: "wrong password" }), { code: "unauthenticated" });
+    await assert.rejects(visit({ ...again, user: "bob" }), /belongs to alice/);
+    assert.deepEqual(await reasons(lost), ["device_lost"]);
+    const [first, second] = [await visit(again), await visit(again)];
+    assert.deepEqual([first.outcome, second.client.device], ["online", first.client.device]);
+  });
+
   await t.test("an unlink and a deletion erase it, also after its key is retired and a backup is restored", async (t) => {
     const [lost, last] = [await link(), await link()];
     const admin = ["--admin", new URL(home.adminUrl).host];
     const { keys } = (await (await fetch(`${home.adminUrl}/v1/keys`)).json()) as { keys: { id: string }[] };
     await rookery("ctl", "key", "rotate", ...admin);
     await rookery("ctl", "key", "retire", ...admin, "--", keys[0].id);
-    await rookery("ctl", "backup", "--to", `${home.data}.backup`, ...admin);
-    await home.kill();
-    await rm(home.data, { recursive: true });
-    await rookery("restore", "--from", `${home.data}.backup`, "--data", home.data);
+    await (await home.backUp())();
     await home.start();
 
     const phone = await Client.open({ url: home.url, ...account });

@@ -2458,9 +2458,13 @@ func (x *LinkDevice) GetEncryptedBacklog() bool {
 
 // CheckRefresh is answered by Done if the device is linked and has this hash.
 type CheckRefresh struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
-	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Device uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	Hash   []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	// report_lost asks for the reason device_lost where it applies. An older node ignores it.
+	ReportLost bool `protobuf:"varint,3,opt,name=report_lost,json=reportLost,proto3" json:"report_lost,omitempty"`
+	// had_token says that the caller has shown a token of this device, perhaps an expired one.
+	HadToken      bool `protobuf:"varint,4,opt,name=had_token,json=hadToken,proto3" json:"had_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2507,6 +2511,20 @@ func (x *CheckRefresh) GetHash() []byte {
 		return x.Hash
 	}
 	return nil
+}
+
+func (x *CheckRefresh) GetReportLost() bool {
+	if x != nil {
+		return x.ReportLost
+	}
+	return false
+}
+
+func (x *CheckRefresh) GetHadToken() bool {
+	if x != nil {
+		return x.HadToken
+	}
+	return false
 }
 
 // AddRefresh gives the asker's device a refresh token. It is answered by Done, or
@@ -8230,10 +8248,13 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\abacklog\x18\x03 \x01(\bR\abacklog\x12%\n" +
 	"\x0ereplace_oldest\x18\x04 \x01(\bR\rreplaceOldest\x12!\n" +
 	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\x12+\n" +
-	"\x11encrypted_backlog\x18\x06 \x01(\bR\x10encryptedBacklog\":\n" +
+	"\x11encrypted_backlog\x18\x06 \x01(\bR\x10encryptedBacklog\"x\n" +
 	"\fCheckRefresh\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\" \n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x1f\n" +
+	"\vreport_lost\x18\x03 \x01(\bR\n" +
+	"reportLost\x12\x1b\n" +
+	"\thad_token\x18\x04 \x01(\bR\bhadToken\" \n" +
 	"\n" +
 	"AddRefresh\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\"\f\n" +

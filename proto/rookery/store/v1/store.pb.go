@@ -2591,9 +2591,11 @@ type AccountRow struct {
 	HasVault     bool   `protobuf:"varint,40,opt,name=has_vault,json=hasVault,proto3" json:"has_vault,omitempty"`
 	VaultVersion uint64 `protobuf:"varint,41,opt,name=vault_version,json=vaultVersion,proto3" json:"vault_version,omitempty"`
 	// From feature level Recovery on. It stays after a deletion.
-	Rewrites      *RewritePeriods `protobuf:"bytes,200,opt,name=rewrites,proto3" json:"rewrites,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Rewrites *RewritePeriods `protobuf:"bytes,200,opt,name=rewrites,proto3" json:"rewrites,omitempty"`
+	// From feature level Recovery on: the device numbers that restores have skipped. They stay after a deletion.
+	SkippedDevices []*Range `protobuf:"bytes,201,rep,name=skipped_devices,json=skippedDevices,proto3" json:"skipped_devices,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AccountRow) Reset() {
@@ -2776,6 +2778,13 @@ func (x *AccountRow) GetVaultVersion() uint64 {
 func (x *AccountRow) GetRewrites() *RewritePeriods {
 	if x != nil {
 		return x.Rewrites
+	}
+	return nil
+}
+
+func (x *AccountRow) GetSkippedDevices() []*Range {
+	if x != nil {
+		return x.SkippedDevices
 	}
 	return nil
 }
@@ -5551,7 +5560,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06silent\x18\x04 \x01(\bR\x06silent\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xf2\x05\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xb5\x06\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -5582,7 +5591,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"has_timers\x18\xbe\x01 \x01(\bR\thasTimers\x12\x1b\n" +
 	"\thas_vault\x18( \x01(\bR\bhasVault\x12#\n" +
 	"\rvault_version\x18) \x01(\x04R\fvaultVersion\x12=\n" +
-	"\brewrites\x18\xc8\x01 \x01(\v2 .rookery.store.v1.RewritePeriodsR\brewrites\"\xa1\x02\n" +
+	"\brewrites\x18\xc8\x01 \x01(\v2 .rookery.store.v1.RewritePeriodsR\brewrites\x12A\n" +
+	"\x0fskipped_devices\x18\xc9\x01 \x03(\v2\x17.rookery.store.v1.RangeR\x0eskippedDevices\"\xa1\x02\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apicture\x18\x02 \x01(\tR\apicture\x12\x14\n" +
@@ -5935,38 +5945,39 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	29, // 50: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
 	59, // 51: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
 	66, // 52: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	0,  // 53: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	0,  // 54: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 55: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 56: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 57: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 58: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 59: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	34, // 60: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 61: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	34, // 62: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 63: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
-	38, // 64: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
-	41, // 65: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
-	66, // 66: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	45, // 67: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
-	35, // 68: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
-	39, // 69: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
-	14, // 70: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
-	64, // 71: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	24, // 72: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	35, // 73: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 74: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	48, // 75: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 76: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 77: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 78: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	43, // 79: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	80, // [80:80] is the sub-list for method output_type
-	80, // [80:80] is the sub-list for method input_type
-	80, // [80:80] is the sub-list for extension type_name
-	80, // [80:80] is the sub-list for extension extendee
-	0,  // [0:80] is the sub-list for field type_name
+	18, // 53: rookery.store.v1.AccountRow.skipped_devices:type_name -> rookery.store.v1.Range
+	0,  // 54: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	0,  // 55: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 56: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 57: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 58: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 59: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 60: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	34, // 61: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 62: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	34, // 63: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 64: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
+	38, // 65: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	41, // 66: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	66, // 67: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	45, // 68: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	35, // 69: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
+	39, // 70: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
+	14, // 71: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
+	64, // 72: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	24, // 73: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	35, // 74: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 75: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	48, // 76: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 77: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 78: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 79: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	43, // 80: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	81, // [81:81] is the sub-list for method output_type
+	81, // [81:81] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }

@@ -2588,6 +2588,20 @@ func (m *AccountRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.SkippedDevices) > 0 {
+		for iNdEx := len(m.SkippedDevices) - 1; iNdEx >= 0; iNdEx-- {
+			size, err := m.SkippedDevices[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
+			if err != nil {
+				return 0, err
+			}
+			i -= size
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+			i--
+			dAtA[i] = 0xc
+			i--
+			dAtA[i] = 0xca
+		}
+	}
 	if m.Rewrites != nil {
 		size, err := m.Rewrites.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
@@ -6244,6 +6258,12 @@ func (m *AccountRow) SizeVT() (n int) {
 	if m.Rewrites != nil {
 		l = m.Rewrites.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if len(m.SkippedDevices) > 0 {
+		for _, e := range m.SkippedDevices {
+			l = e.SizeVT()
+			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13215,6 +13235,40 @@ func (m *AccountRow) UnmarshalVT(dAtA []byte) error {
 				m.Rewrites = &RewritePeriods{}
 			}
 			if err := m.Rewrites.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		case 201:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SkippedDevices", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.SkippedDevices = append(m.SkippedDevices, &Range{})
+			if err := m.SkippedDevices[len(m.SkippedDevices)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 				return err
 			}
 			iNdEx = postIndex

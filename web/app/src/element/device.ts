@@ -3,6 +3,7 @@ import { Client, RookeryError, type Credentials } from "@rookery/client";
 import { database, write } from "../history/database";
 import { newChat } from "../history/model";
 import { draftPrefix } from "../state/drafts";
+import { lostDevice } from "../state/lostDevice";
 import { accountPrefix, deletionsKey, followClient, store } from "../state/session";
 import type { Host } from "./contract";
 import { checkPlaintext } from "./plaintext";
@@ -26,17 +27,18 @@ async function fetchCredentials({ element, user }: Host): Promise<Credentials> {
   return { user, device, token, refreshToken, expiresAt, serverId };
 }
 
-/** Runs work if the store has no device. The lock keeps two elements from linking one each. */
-async function ifUnlinked<T>(work: () => Promise<T>): Promise<T | undefined> {
+/** Gives work the number of the store's device, if any. The lock keeps two elements from linking one each. */
+async function withDevice<T>(work: (device?: number) => Promise<T>): Promise<T> {
   const release = await store.tabs?.lock("link");
   try {
-    return (await store.list("login")).length === 0 ? await work() : undefined;
+    const record = (await store.list("login")).at(0);
+    return await work(record && (JSON.parse(record[1]) as Credentials).device);
   } finally {
     release?.();
   }
 }
 
-/** An unlinked device may be a lost one, so its history goes. Drafts and unsent messages have no other copy, and stay. */
+/** An unlinked device may be a stolen one, so its history goes. Drafts and unsent messages have no other copy, and stay. */
 async function eraseDelivered(): Promise<void> {
   const db = await database();
   const tx = db.transaction(db.objectStoreNames, "readwrite");
@@ -62,16 +64,21 @@ async function eraseDelivered(): Promise<void> {
 }
 
 export function eraseIfUnlinked(): Promise<void> {
-  return ifUnlinked(eraseDelivered);
+  return withDevice(async (device) => {
+    if (!device) await eraseDelivered();
+  });
 }
 
 /** Opens the stored device or links a new one, and says which. */
 export async function openDevice(host: Host): Promise<"stored" | "new"> {
-  const open = (credentials?: Credentials) => Client.open({ url: host.url, store, failover: false, encrypt: host.encrypt, checkPlaintext, credentials });
-  const linked = await ifUnlinked(async () => {
-    await eraseDelivered();
+  const open = (credentials?: Credentials) => Client.open({ url: host.url, store, failover: false, encrypt: host.encrypt, checkPlaintext, reportLost: true, credentials });
+  const linked = await withDevice(async (device) => {
+    if (device && device !== lostDevice()) return undefined;
+    if (!device && !lostDevice()) await eraseDelivered();
     localStorage.setItem(deletionsKey, "yes");
-    return open(await fetchCredentials(host));
+    const credentials = await fetchCredentials(host);
+    if (credentials.device === device) throw new RookeryError("token", "the function getToken returned a device that the server has lost; link a new one");
+    return open(credentials);
   });
   followClient(linked ?? (await open()));
   return linked ? "new" : "stored";

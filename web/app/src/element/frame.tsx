@@ -111,6 +111,7 @@ function followConnection(owner: Host, device: "stored" | "new"): void {
   connection.subscribe(({ status, error }) => {
     if (status === "online") replace = false;
     if (status !== "closed" || !error || leaving) return;
+    if (error.reason === "device_lost") return owner.restart();
     if (error.code !== "unauthenticated" || mayBeLifted(error)) return stop(owner, error);
     if (replace) return owner.restart();
     closeDialogs();

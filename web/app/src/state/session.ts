@@ -5,6 +5,7 @@ import { createdHistory, database, dataCleared, eraseHistory, reloadOtherTabs } 
 import { appUrl, host, scoped } from "../site";
 import { t } from "../text/language";
 import { toast } from "../ui/toast";
+import { lostDevice, setLostDevice } from "./lostDevice";
 
 /** Names the device that the local history belongs to. */
 const ownerKey = scoped("rookery.owner");
@@ -74,7 +75,8 @@ export async function openSession(credentials?: Credentials): Promise<void> {
     localStorage.setItem(tabsVersionKey, String(tabsVersion)); // first, or the reloaded tabs would reload this one
     await reloadOtherTabs();
   }
-  const opened = await Client.open({ url: appUrl, store, failover: false, backlog: true, encrypt: true, ...credentials }).catch((error: unknown) => {
+  const replaceDevice = credentials && lostDevice();
+  const opened = await Client.open({ url: appUrl, store, failover: false, backlog: true, encrypt: true, reportLost: true, replaceDevice, ...credentials }).catch((error: unknown) => {
     if (error instanceof RookeryError && error.reason === "no_device" && localStorage.getItem(ownerKey)) sessionStorage.setItem(noticeKey, clearedNotice);
     throw error;
   });
@@ -85,6 +87,7 @@ export async function openSession(credentials?: Credentials): Promise<void> {
     // A browser that has cleared only localStorage still has this device's history.
     if (!localStorage.getItem(ownerKey)) localStorage.setItem(ownerKey, owner);
   }
+  if (localStorage.getItem(ownerKey) === `${opened.user}/${lostDevice()}`) localStorage.setItem(ownerKey, owner);
   if (localStorage.getItem(ownerKey) !== owner) {
     await eraseLocalData();
     localStorage.setItem(deletionsKey, "yes");
@@ -123,15 +126,17 @@ function followStorage(opened: Client): void {
 
 /** A suspension may end, and a server may get its data back, so these refusals keep the history. */
 export function mayBeLifted(error?: { reason: string }): boolean {
-  return error?.reason === "banned" || error?.reason === "other_server";
+  return error?.reason === "banned" || error?.reason === "other_server" || error?.reason === "device_lost";
 }
 
 function followState(state: ConnectionState): void {
   if (state.status === "online" && !leaving) localStorage.setItem(historyKey, String((serverHistory.value = state.history ?? false)));
   if (state.status === "online" && !leaving) localStorage.setItem(rulesKey, (cannot.value = state.cannot?.join() ?? ""));
+  if (state.status === "online" || client().device > (lostDevice() ?? Infinity)) setLostDevice(undefined);
+  if (state.error?.reason === "device_lost" && !leaving) setLostDevice(client().device);
   connection.value = state;
   if (state.status === "online" && !leaving) localStorage.setItem(clockKey, String(client().serverAhead ?? 0));
-  // An unlinked device may be a lost one.
+  // An unlinked device may be a stolen one.
   if (state.status !== "closed" || state.error?.code !== "unauthenticated" || mayBeLifted(state.error) || leaving || host) return;
   sessionStorage.setItem(noticeKey, t("This device was logged out."));
   void forgetAccount();
@@ -139,7 +144,7 @@ function followState(state: ConnectionState): void {
 
 // Another tab has logged in.
 addEventListener("storage", (event) => {
-  if (event.key === ownerKey && event.newValue && !current) location.reload();
+  if (event.key === ownerKey && event.newValue && (!current || connection.peek().status === "closed")) location.reload();
 });
 
 async function eraseLocalData(): Promise<void> {

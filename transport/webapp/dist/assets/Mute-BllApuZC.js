@@ -1,1 +1,0 @@
-export{t as MuteDialog}from"./Mute-AYi_rHLb.js";

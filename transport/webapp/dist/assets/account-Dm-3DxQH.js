@@ -1,1 +1,0 @@
-export{n as Devices}from"./account-5vRbu1FM.js";

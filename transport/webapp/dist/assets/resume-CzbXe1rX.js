@@ -1,1 +1,0 @@
-import{t}from"./account-5vRbu1FM.js";import{Y as e,wn as r}from"./app-CUpbIOPh.js";import{n,t as i}from"./provider-DyQBWivh.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
