@@ -118,6 +118,6 @@ func listenForPeers(listen func(network, address string) (net.Listener, error), 
 	if _, port := SplitHost(gossip); assigned != port {
 		return l, nil
 	}
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	return listen("tcp", peer)
 }
