@@ -74,9 +74,16 @@ func (c *cipher) Bind(user string, device uint32) {
 		c.writes = append(c.writes, core.Record{Key: key})
 	}
 	clear(c.keys)
+	var inherited []e2ee.Record
+	if c.machine != nil && user == c.owner.User {
+		inherited = c.machine.ForSuccessor()
+	}
+	for _, r := range inherited {
+		c.keys[cipherPrefix+r.Key], c.writes = true, append(c.writes, core.Record{Key: cipherPrefix + r.Key, Value: r.Value})
+	}
 	value, err := json.Marshal(owner)
 	c.owner, c.writes = owner, append(c.writes, core.Record{Key: cipherOwner, Value: value})
-	c.err = errors.Join(err, c.open(nil))
+	c.err = errors.Join(err, c.open(inherited))
 }
 
 func (c *cipher) SetForbidden(forbidden bool) {

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { rename, rm } from "node:fs/promises";
 import { test } from "node:test";
-import { AppPage } from "./app-page.js";
+import { register } from "../client/src/index.js";
+import { AppPage, password } from "./app-page.js";
 import { startBrowser } from "./browser.js";
 import { startNode } from "./node.js";
 
@@ -48,22 +49,37 @@ test("a user who is newer than the restored backup registers again, and keeps th
   const browser = await startBrowser();
   t.after(() => browser.close());
   const open = () => AppPage.open(browser, node.url, { serviceWorkers: "block" });
-  const [alice, bob] = [await open(), await open()];
+  const [alice, bob, cat] = [await open(), await open(), await open()];
   await bob.register("bob", "Bob");
   const restore = await node.backUp();
   await alice.register("alice", "Alice");
+  await cat.register("cat", "Cat");
+  await alice.startChat("cat", "Cat");
+  await alice.say("hello");
+  await alice.waitForTick("hello", "Delivered");
+  await cat.leave();
   await alice.startChat("bob", "Bob");
   await alice.say("old");
   await alice.waitForTick("old", "Delivered");
   await restore();
+  await alice.openChat("Cat");
+  await alice.say("secret");
+  await alice.openChat("Bob");
   await alice.say("queued");
   await node.start();
+  // A stranger without keys takes the name that the restore has freed.
+  await register({ url: node.url, user: "cat", name: "Cat", password });
 
   await alice.button("Log in").waitFor();
   assert.deepEqual(await alice.texts(), ["old", "queued"]);
   await alice.button("Log in").click();
   await alice.page.getByText("Log in as alice").waitFor();
-  await alice.submitRegistration("alice", "Alice");
+  await alice.button("Create an account").click();
+  assert.equal(await alice.page.getByLabel("Username").isEditable(), false);
+  await alice.page.getByLabel("Password").fill(password);
+  await alice.page.keyboard.press("Enter");
+  await alice.openChat("Cat");
+  await alice.page.getByRole("log").getByRole("button", { name: "Try again" }).waitFor();
   await alice.openChat("Bob");
   await alice.waitForTick("queued", "Delivered");
   assert.deepEqual(await alice.texts(), ["old", "queued"]);

@@ -105,6 +105,7 @@ func (ac *ownAccount) open() (err error) {
 	} else if ac.olm, err = account.NewAccount(); err == nil {
 		ac.accountRecord = accountRecord{Self: ac.env.self, Announce: true}
 		ac.env.store.put(keyAudience, readers{})
+		ac.directory.inherit()
 		err = ac.replenish(0)
 	}
 	if err == nil && ac.Version < reportingVersion {

@@ -76,6 +76,7 @@ func newMachine(self Address, now func() time.Time) *Machine {
 }
 
 // Open continues from the records of earlier Effects, or makes the device's keys if there are none.
+// A new device may begin with the records of ForSuccessor.
 func Open(self Address, records []Record, now func() time.Time) (*Machine, error) {
 	m := newMachine(self, now)
 	if err := m.env.store.load(records); err != nil {

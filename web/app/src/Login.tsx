@@ -6,7 +6,7 @@ import { linkDevice, type Enter } from "./login/link";
 import { appUrl, logo, site } from "./site";
 import { navigate, route } from "./state/navigation";
 import { noteCreated } from "./state/requests";
-import { noticeKey } from "./state/session";
+import { noticeKey, returningUser } from "./state/session";
 import { describeError } from "./text/errors";
 import { language, languages, t } from "./text/language";
 import { plainCode } from "./text/typed";
@@ -41,6 +41,7 @@ export function Login({ enter }: { enter: Enter }) {
   const [chosen, setRegistering] = useState<boolean>();
   const registering = chosen ?? link !== null;
   const [asksFor, setAsksFor] = useState<"invite" | "proof">();
+  const [returning] = useState(returningUser);
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState(() => sessionStorage.getItem(noticeKey) ?? "");
   useEffect(() => sessionStorage.removeItem(noticeKey), []);
@@ -83,7 +84,7 @@ export function Login({ enter }: { enter: Enter }) {
         <h1>{registering ? t("Create your account") : t("Log in to {app}", { app: site.name })}</h1>
         {/^\/(join|user)\//.test(route.value) && <p class="muted">{t("Log in or create an account to accept your invitation.")}</p>}
         {route.value.startsWith("/approve/") && <p class="muted">{t("Open this link on a device that is approved already.")}</p>}
-        <Field key="user" label={t("Username")} name="user" hint={registering ? t("Others find you by this name.") : undefined} required autofocus autocomplete="username" autocapitalize="none" spellcheck={false} />
+        <Field key="user" label={t("Username")} name="user" defaultValue={returning} readOnly={returning !== undefined} hint={registering ? t("Others find you by this name.") : undefined} required autofocus autocomplete="username" autocapitalize="none" spellcheck={false} />
         {registering && <Field key="name" label={t("Display name")} name="name" hint={t("Optional. Shown in chats.")} autocomplete="name" />}
         <Field
           key="password"

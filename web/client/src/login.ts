@@ -1,6 +1,6 @@
 import { hasCode, invalid, RookeryError } from "./errors.js";
 import { Http, jsonRequest, type Request, type RequestOptions } from "./http.js";
-import { clear, get, keys, type Store } from "./store.js";
+import { clear, get, handOver, keys, type Store } from "./store.js";
 
 /** A linked device, as the server answers a login. */
 export interface Credentials {
@@ -68,10 +68,8 @@ async function load(store: Store): Promise<Saved | undefined> {
   return text === undefined ? undefined : (JSON.parse(text) as Saved);
 }
 
-function requireOwner(saved: Saved | undefined, user: string | undefined): void {
-  if (saved && user !== undefined && user.toLowerCase() !== saved.user.toLowerCase()) {
-    throw invalid(`user: the store belongs to ${saved.user}; log out first, or use another store`);
-  }
+function otherOwner(saved: Saved): RookeryError {
+  return invalid(`user: the store belongs to ${saved.user}; log out first, or use another store`);
 }
 
 async function link(http: Http, o: LoginOptions & { encrypt?: boolean }): Promise<Credentials> {
@@ -114,13 +112,13 @@ export class Login {
     const release = await store.tabs?.lock("login");
     try {
       let saved = await load(store);
-      requireOwner(saved, options.credentials?.user ?? options.user);
+      const wanted = options.credentials?.user ?? options.user;
+      if (saved && wanted !== undefined && wanted.toLowerCase() !== saved.user.toLowerCase()) throw otherOwner(saved);
       if (!saved || saved.device === options.replaceDevice || (options.credentials && options.credentials.device !== saved.device)) {
         const linked = await link(http, options);
-        requireOwner(saved, linked.user); // only the server reads an issuer's token
+        if (saved && saved.device === options.replaceDevice && saved.user !== linked.user) throw otherOwner(saved);
         saved = { ...linked, savedAt: Date.now() };
-        await clear(store, (await get(store, keys.owner)) === saved.user ? [keys.outbox, keys.encrypt] : []);
-        await store.write({ [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
+        await store.write({ ...(await handOver(store, saved)), [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
       }
       return new Login(http, store, saved, options);
     } finally {

@@ -44,10 +44,24 @@ export async function get(store: Store, key: string): Promise<string | undefined
   return (await store.list(key)).find(([k]) => k === key)?.[1];
 }
 
-/** Deletes every record, except those with the given prefixes. */
-export async function clear(store: Store, except: string[] = []): Promise<void> {
-  const doomed = (await store.list("")).filter(([key]) => !except.some((prefix) => key.startsWith(prefix)));
-  await store.write(Object.fromEntries(doomed.map(([key]) => [key, undefined])), true);
+export async function clear(store: Store): Promise<void> {
+  await store.write(Object.fromEntries((await store.list("")).map(([key]) => [key, undefined])), true);
+}
+
+/** The records of ForSuccessor in client/internal/e2ee, under the prefix that `cipherKeys` gives. */
+const inherited = /^e2ee\/[^/]+\/\d+\/(m\/(?:peer|group)\/.+)$/;
+
+/** Returns the changes that empty the store for a new device. One of the same user keeps the outbox, and the pinned keys that protect it. */
+export async function handOver(store: Store, { user, device }: { user: string; device: number }): Promise<Changes> {
+  const sameUser = (await get(store, keys.owner)) === user;
+  const changes: Changes = {};
+  for (const [key, value] of await store.list("")) {
+    if (sameUser && (key.startsWith(keys.outbox) || key === keys.encrypt)) continue;
+    changes[key] ??= undefined;
+    const name = sameUser && inherited.exec(key)?.[1];
+    if (name) changes[`${keys.cipher}${user}/${device}/${name}`] = value;
+  }
+  return changes;
 }
 
 /** A store that ends with the program. Every run then links a new device, and a user may have ten. */

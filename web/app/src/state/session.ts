@@ -61,6 +61,11 @@ export function requireConnection(): void {
   if (!online.peek()) throw new RookeryError("offline", t("the client is not connected"));
 }
 
+/** The user whose chats wait in this browser for a login after a restore. */
+export function returningUser(): string | undefined {
+  return lostDevice() ? localStorage.getItem(ownerKey)?.split("/")[0] : undefined;
+}
+
 export interface Credentials {
   user?: string;
   password?: string;
@@ -77,7 +82,10 @@ export async function openSession(credentials?: Credentials): Promise<void> {
   }
   const replaceDevice = credentials && lostDevice();
   const opened = await Client.open({ url: appUrl, store, failover: false, backlog: true, encrypt: true, reportLost: true, replaceDevice, ...credentials }).catch((error: unknown) => {
-    if (error instanceof RookeryError && error.reason === "no_device" && localStorage.getItem(ownerKey)) sessionStorage.setItem(noticeKey, clearedNotice);
+    if (error instanceof RookeryError && error.reason === "no_device" && localStorage.getItem(ownerKey)) {
+      sessionStorage.setItem(noticeKey, clearedNotice);
+      setLostDevice(undefined);
+    }
     throw error;
   });
   const owner = `${opened.user}/${opened.device}`;

@@ -1,1 +1,0 @@
-export{t as MuteDialog}from"./Mute-CwZ8r-gJ.js";

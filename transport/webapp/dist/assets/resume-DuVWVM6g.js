@@ -1,1 +1,0 @@
-import{t}from"./account-BGFEJjrR.js";import{Tn as e,Y as r}from"./app-DXQN3-T1.js";import{n,t as i}from"./provider-B060AWtL.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

@@ -1,0 +1,1 @@
+export{n as UserLink}from"./userLinks-q2fRz8ii.js";
