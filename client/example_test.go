@@ -105,7 +105,7 @@ func ExampleOpenFileStore() {
 	}
 	defer os.RemoveAll(dir)
 
-	run := func() {
+	start := func() *client.Client {
 		store, err := client.OpenFileStore(filepath.Join(dir, "alice"))
 		if err != nil {
 			log.Fatal(err)
@@ -116,35 +116,39 @@ func ExampleOpenFileStore() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		defer c.Close()
-		for _, d := range c.Unsent() {
-			fmt.Printf("still to be sent: %s\n", d.Payload)
-		}
-		if c.Status().Unsent > 0 {
-			for {
-				e, err := c.Next(ctx)
-				if err != nil {
-					log.Fatal(err)
-				}
-				if s, ok := e.(*client.Settled); ok {
-					fmt.Println("sent:", s.Err == nil)
-					if err := c.Ack(ctx); err != nil {
-						log.Fatal(err)
-					}
-					return
-				}
-			}
-		}
-		stopServer(ctx)
-		if _, err := c.Queue(ctx, client.Text("bob", "see you on Friday")); err != nil {
-			log.Fatal(err)
-		}
-		fmt.Println("queued while the server was away")
+		return c
 	}
 	register(ctx, url, "alice")
-	run()
+	c := start()
+	stopServer(ctx)
+	if _, err := c.Queue(ctx, client.Text("bob", "see you on Friday")); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("queued while the server was away")
+	if err := c.Close(); err != nil {
+		log.Fatal(err)
+	}
+
+	c = start()
+	defer c.Close()
+	for _, d := range c.Unsent() {
+		fmt.Printf("still to be sent: %s\n", d.Payload)
+	}
 	startServer(ctx)
-	run()
+	c.Wake()
+	for {
+		e, err := c.Next(ctx)
+		if err != nil {
+			log.Fatal(err)
+		}
+		if s, ok := e.(*client.Settled); ok {
+			fmt.Println("sent:", s.Err == nil)
+			break
+		}
+	}
+	if err := c.Ack(ctx); err != nil {
+		log.Fatal(err)
+	}
 	// Output:
 	// queued while the server was away
 	// still to be sent: see you on Friday
