@@ -3,67 +3,107 @@
 package e2e
 
 import (
+	"cmp"
+	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
 
-// listTakedowns runs the manual's command, and returns the file that it writes.
-func (s *server) listTakedowns() string {
-	s.t.Helper()
-	page, err := os.ReadFile("../docs/backup.md")
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	line := regexp.MustCompile(`(?m)^rookery ctl audit .*`).FindString(string(page))
-	cmd := exec.CommandContext(s.t.Context(), "sh", "-c", strings.Replace(line, "rookery ctl", `"$0" ctl --admin "$1"`, 1), binary(s.t), s.adminAddress())
-	cmd.Dir = s.t.TempDir()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.t.Fatalf("%s: %v: %s", line, err, out)
-	}
-	return filepath.Join(cmd.Dir, "taken-down.txt")
+// rebuilt runs restore or recover, which must print want, and starts the result.
+func rebuilt(t *testing.T, want string, args ...string) *server {
+	t.Helper()
+	data := t.TempDir()
+	offline(t, 0, want, append(args, "--data", data)...)
+	s := newServerIn(t, data)
+	s.restart()
+	return s
 }
 
-// A backup has the bytes of later takedowns, also from S3, and so has a node that missed them.
+// A backup has the bytes of later takedowns, also from S3. The next backup leaves a list beside it.
 func TestTakedownsOutliveARestore(t *testing.T) {
 	t.Parallel()
 	s3 := startS3(t)
 	s := startServer(t, append(s3.flags(), "--shards", "2", "--history", "forever")...)
-	token, backend := s.people(1, "alice", "bob")["alice/1"], s.mediaClient(s.apiKey())
-	alice := s.mediaClient(token)
+	at := func(name string, args ...string) []string {
+		return append(args, "s3://"+s3Bucket+"/backups/"+name, "--s3-endpoint", "http://"+s3.address, "--s3-access-key-file", s3.keyFile(s3Key), "--s3-secret-file", s3.keyFile(s3Secret))
+	}
+	tokens, backend := s.people(1, "alice", "bob"), s.mediaClient(s.apiKey())
+	alice, bob := s.mediaClient(tokens["alice/1"]), s.mediaClient(tokens["bob/1"])
 	first, second, kept := alice.uploadText("first"), alice.uploadText("second"), alice.uploadText("kept")
+	gone := []string{first, second, bob.uploadText("kept"), bob.uploadText("his own"), alice.uploadText("third"), alice.uploadText("third")}
 	alice.say("bob", "IMAGE", `{"media":{"id":"`+first+`"}}`)
-	saved := t.TempDir()
-	s.ctl("backup", "--to", saved)
+	elsewhere := t.TempDir()
+	s.ctl("backup", "--to", elsewhere)
+	s.ctl(at("old", "backup", "--to")...)
+
 	out, err := s.operator([]string{"media", "delete", alice.uploadText("first")}) // an id that the backup lacks
-	if err != nil || !strings.Contains(out, "thumbnail") || !strings.Contains(out, "--taken-down") {
+	if err != nil || !strings.Contains(out, "thumbnail") || !strings.Contains(out, "Earlier backups") {
 		t.Errorf("the takedown says %q, %v", out, err)
 	}
-	backend.exchange(204, "DELETE", "/v1/server/media/"+second, "")
+	alice.exchange(204, "DELETE", "/v1/media/"+second, "")
+	backend.exchange(204, "DELETE", "/v1/server/media/"+alice.uploadText("second"), "") // a file that the backup lacks
+	backend.exchange(204, "DELETE", "/v1/server/media/"+gone[4], "")
 	backend.exchange(204, "DELETE", "/v1/server/media/"+alice.uploadText("kept")+"?idOnly=true", "")
-	list := s.listTakedowns()
+	s.ctl("user", "delete", "bob", "--media")
+	alice.uploadText("first") // after its takedown, so it stays
+	s.ctl(at("new", "backup", "--to")...)
 	s.kill()
 
-	start := func(args ...string) {
-		data := t.TempDir()
-		offline(t, 0, "is the first node", append(args, "--data", data)...)
-		s = newServerIn(t, data)
-		s.restart()
-		alice = s.mediaClient(token)
+	const leftOut = "Left out 4 media files that were taken down, and some ids of 1 more."
+	s = rebuilt(t, leftOut, at("old", "restore", "--shards", "3", "--from")...)
+	alice = s.mediaClient(tokens["alice/1"])
+	for _, id := range gone {
+		alice.exchange(404, "GET", "/v1/media/"+id, "")
 	}
-	start("restore", "--from", saved)
-	alice.expect(first, []byte("first"))
+	alice.expect(kept, []byte("kept"))
+	s.awaitMediaFiles(1)
+	carried, err := s.operator([]string{"media", "taken-down"})
+	if err != nil || strings.Contains(carried, first[2:20]) || strings.Contains(carried, "bob") {
+		t.Fatalf("the list is %s, %v", carried, err)
+	}
 	s.stop()
-	offline(t, 2, "line 1 must be a media id", "recover", "--from", s.dataDir(), "--taken-down", filepath.Join(saved, "manifest.json"))
-	for _, args := range [][]string{{"recover", "--yes", "--from", s.dataDir()}, {"restore", "--from", saved, "--shards", "3"}} {
-		start(append(args, "--taken-down", list)...)
-		alice.exchange(404, "GET", "/v1/media/"+first, "")
-		alice.exchange(404, "GET", "/v1/media/"+second, "")
-		alice.expect(kept, []byte("kept"))
-		s.awaitMediaFiles(1)
-		s.kill()
+
+	offline(t, 0, "Left out 0 media", at("new", "restore", "--data", t.TempDir(), "--from")...)
+	offline(t, 0, "Found no list", "restore", "--from", elsewhere, "--check")
+	offline(t, 0, leftOut, "restore", "--from", elsewhere, "--data", t.TempDir(), "--taken-down", s3.keyFile(carried))
+	offline(t, 0, "Left out 1 media", "recover", "--yes", "--from", s.dataDir(), "--data", t.TempDir(), "--taken-down", s3.keyFile(kept))
+	offline(t, 2, "line 1 must be a media id", "recover", "--from", s.dataDir(), "--taken-down", s3.keyFile("m_short"))
+}
+
+// A schedule stores the list without another backup, as soon as its destination is back.
+func TestTakedownReachesScheduledBackups(t *testing.T) {
+	t.Parallel()
+	to := filepath.Join(t.TempDir(), "backups")
+	s := startServer(t, "--shards", "1", "--backup-to", to)
+	await := func(text string, want bool) {
+		t.Helper()
+		eventually(t, "the status changes", func() error {
+			if out, _ := s.operator([]string{"status"}); strings.Contains(out, text) != want {
+				return fmt.Errorf("it says %s", out)
+			}
+			return nil
+		})
 	}
+	id, saved := s.mediaClient(s.people(1, "alice")["alice/1"]).uploadText("illegal"), filepath.Join(to, "monday")
+	await("by node 1", true)
+	s.ctl("backup", "--to", saved)
+	if err := cmp.Or(os.Rename(to, to+".away"), os.WriteFile(to, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	s.ctl("media", "delete", id)
+	await("cannot store the list of takedowns", true)
+	if err := cmp.Or(os.Symlink(to+".away", to+".link"), os.Rename(to+".link", to)); err != nil {
+		t.Fatal(err)
+	}
+	await("takedowns", false)
+	s.kill()
+
+	offline(t, 0, "A list has the takedowns", "restore", "--from", saved, "--check")
+	if err := os.WriteFile(filepath.Join(to, ".rookery-takedowns-other"), []byte(`{"marks":{}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	offline(t, 1, ".rookery-takedowns-other: it is damaged", "restore", "--from", saved, "--data", t.TempDir())
+	offline(t, 0, "Left out 1 media", "restore", "--from", saved, "--data", t.TempDir(), "--skip-damaged-lists")
 }

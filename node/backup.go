@@ -31,6 +31,15 @@ func (n *Node) openBackups(plan *backup.Schedule) {
 			return nil
 		}
 		return &status.Problem{Kind: "backup", Cause: "its scheduled backup failed (" + cause + ")", Next: "Fix that cause; the node tries again within 5 minutes."}
+	}, func() *status.Problem {
+		cause := n.backups.TakedownError()
+		if cause == "" {
+			return nil
+		}
+		return &status.Problem{
+			Kind: "takedowns", Cause: "it cannot store the list of takedowns (" + cause + ")",
+			Next: "Fix that cause, or a restore may bring files back; the node keeps trying.",
+		}
 	})
 }
 

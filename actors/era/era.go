@@ -9,7 +9,8 @@
 //  2. Make branches and users' lists agree with their groups, remove the members whose
 //     accounts are missing, and raise every log to the era's floor.
 //  3. Make each vault hold the media that it lists.
-//  4. Erase the holds of messages and the lists of each account's files, and build them again.
+//  4. Erase the holds of messages and the lists of each account's files, and build them again
+//     without the ids that were taken down.
 //
 // The rows of push tokens and group keys are erased first, and built again from the users' targets
 // and from the groups.
@@ -54,6 +55,7 @@ type Config struct {
 	// Redeliver lifts all waiting entries above the floor. It is for clients whose cursors come
 	// from a restore of an older backup, and so cover entries that they never got.
 	Redeliver bool
+	Takedowns Takedowns
 	// Yield is called between actors, when no scan is open. An error ends the work.
 	Yield func() error
 }
@@ -87,7 +89,7 @@ func Begin(cfg Config) error {
 	}
 	for _, step := range []func(uint32) error{
 		c.readOutbox, c.resetShard, c.eraseDerived, c.deliver, c.eachActor(c.convertGroup), c.eachActor(c.convertUser),
-		c.eachActor(c.eraseHolds), c.eachActor(c.convertFile), c.eachActor(c.holdFiles),
+		c.eachActor(c.eraseHolds), c.mergeTakedowns, c.eachActor(c.takeDown), c.eachActor(c.convertFile), c.eachActor(c.holdFiles),
 	} {
 		for n := uint32(1); n <= cfg.Shards; n++ {
 			if err := step(n); err != nil {

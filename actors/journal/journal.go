@@ -1,6 +1,8 @@
 // Package journal is the core of the actors that keep reports and the audit log. A journal
 // numbers its records, recognises a repeated one by its key, and deletes the oldest first. It
 // belongs to no account, so its records outlive those that they name.
+//
+// The journal of takedowns deletes nothing: its records do not expire, and have no body to count.
 package journal
 
 import (
@@ -44,7 +46,7 @@ func (*journal) Attachments() []actor.Attachment       { return nil }
 func (j *journal) Empty() bool                         { return j.head.GetLast() == 0 }
 
 func (j *journal) Deadline() uint64 {
-	if j.head.GetOldest() == 0 {
+	if j.head.GetOldest() == 0 || j.id == ident.TakedownJournal {
 		return 0
 	}
 	return j.head.GetOldest() + j.life
@@ -54,7 +56,7 @@ func (j *journal) Step(ctx actor.Context, in actor.Input) actor.Output {
 	j.begin(ctx)
 	switch m := in.(type) {
 	case actor.Tick:
-		j.trimWhile(func() bool { return j.Deadline() <= m.Expiry })
+		j.trimWhile(func() bool { return j.Deadline() != 0 && j.Deadline() <= m.Expiry })
 	case *nodepb.Ask:
 		j.effect(j.answer(m))
 	}

@@ -123,3 +123,14 @@ func TestEntries(t *testing.T) {
 		}
 	})
 }
+
+// A backup may be of any age, so no takedown is forgotten.
+func TestTakedownsStay(t *testing.T) {
+	w := &world{T: t, id: ident.TakedownJournal, now: dayMillis, stored: map[string][]byte{}}
+	w.ask(&nodepb.JournalRequest{Entries: []*storepb.JournalRecord{{Key: "mark"}}}, "")
+	w.step(actor.Tick{Expiry: 10_000 * dayMillis})
+	w.settle(0)
+	if stored := (rows{ctx: actor.Context{Rows: w}}); stored.find("mark") == nil || w.core.Deadline() != 0 {
+		t.Error("the record expires")
+	}
+}

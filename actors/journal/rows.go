@@ -127,3 +127,14 @@ func (q pageQuery) Run(stored actor.Rows) (proto.Message, error) {
 	})
 	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_Journal{Journal: page}}, err
 }
+
+// EachRecord visits a journal's records that are not resolved.
+func EachRecord(stored actor.Rows, visit func(*storepb.JournalRecord) error) error {
+	return stored.Scan(byte(recordRow), nil, nil, func(_, value []byte) error {
+		r := &storepb.JournalRecord{}
+		if err := r.UnmarshalVT(value); err != nil {
+			return err
+		}
+		return visit(r)
+	})
+}

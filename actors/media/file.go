@@ -242,3 +242,17 @@ func ConfirmedIDs(rows actor.Rows) (views []*nodepb.MediaView, err error) {
 	}
 	return views, err
 }
+
+// RemoveIDs removes the chosen ids from the restored rows of a file, which lack the Rebuilt ones.
+// It returns the file's name, and whether no id is left.
+func RemoveIDs(ctx actor.Context, file string, rows actor.Rows, chosen func(name, id string, row *storepb.MediaRow) bool) (out actor.Output, name string, all bool, err error) {
+	f, err := loadFile(core{id: file, ctx: ctx}, rows)
+	name = f.file.GetName()
+	for _, id := range slices.Sorted(maps.Keys(f.ids)) {
+		if row := f.ids[id]; chosen(name, id, row) {
+			row.FirstMessage, row.Listed = row.GetNextMessage(), false
+			f.remove(id)
+		}
+	}
+	return f.out, name, f.Empty(), err
+}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/takedown"
 )
 
 // How long a node may send nothing. One without heartbeats is silent while it waits for checkpoints.
@@ -43,6 +45,11 @@ func (c *call) takeBackup(ctx context.Context) error {
 		return fmt.Errorf("no backup was written to %s: %w", to, err)
 	}
 	fmt.Fprintf(progress, "Backed up %v to %s.\n", s, to)
+	if s.Level >= feature.Recovery {
+		if err := c.saveTakedowns(ctx, backup.Parent(folder)); err != nil { // a script may have access to the backup's folder alone
+			fmt.Fprintf(c.prompt, "WARNING: the list of takedowns is not stored beside the backup: %v\nFor older backups, keep the output of rookery ctl media taken-down.\n", err)
+		}
+	}
 	if key == "" {
 		fmt.Fprintln(progress, "It is not encrypted, and holds messages and the keys that sign tokens. --key-file encrypts a backup.")
 	}
@@ -58,6 +65,14 @@ func (c *call) takeBackup(ctx context.Context) error {
 		return fmt.Errorf("the backup is complete, but the cluster has not recorded its time: %w", err)
 	}
 	return nil
+}
+
+func (c *call) saveTakedowns(ctx context.Context, folder backup.Folder) error {
+	var list takedown.List
+	if err := c.ask(ctx, http.MethodGet, "/v1/takedowns", &list); err != nil {
+		return err
+	}
+	return backup.SaveTakedowns(ctx, folder, "ctl", list)
 }
 
 // showBackup prints the state of the schedule, if there is one.

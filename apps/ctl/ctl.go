@@ -68,6 +68,7 @@ Commands:
   user delete ID             delete an account and its waiting messages permanently
        [--media]             also delete all its uploads
   media delete ID            take a file down permanently, with every id of the same bytes
+  media taken-down           print the list of takedowns, for --taken-down of restore and recover
   invite                     create an invitation for one user
   report list [resolved]     show users' open reports, or the resolved ones, newest first
        [--limit 100] [--json]
@@ -151,6 +152,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.remove(ctx, words[2])
 	case len(words) == 3 && strings.HasPrefix(line, "media delete "):
 		return c.deleteMedia(ctx, words[2])
+	case line == "media taken-down":
+		return c.printTakedowns(ctx)
 	case line == "drain":
 		return c.drain(ctx)
 	case line == "undrain":

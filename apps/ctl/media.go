@@ -10,6 +10,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/takedown"
 )
 
 // showMedia prints the nodes' media files, if there are any.
@@ -30,6 +31,21 @@ func showMedia(out io.Writer, s status.Cluster) {
 
 const thumbnailsStay = "A message keeps its file's thumbnail and caption until you remove the message too (docs/moderation.md)."
 
+const backupsStay = "Earlier backups keep the bytes. A restore leaves them out once the list of takedowns is beside the backup:\n" +
+	"within seconds in backup-to, and elsewhere after the next rookery ctl backup (docs/backup.md)."
+
+// printTakedowns runs `rookery ctl media taken-down`.
+func (c *call) printTakedowns(ctx context.Context) error {
+	if err := c.checkTakedowns(ctx); err != nil {
+		return err
+	}
+	var list takedown.List
+	if err := c.ask(ctx, http.MethodGet, "/v1/takedowns", &list); err != nil {
+		return err
+	}
+	return c.print(list)
+}
+
 // deleteMedia runs `rookery ctl media delete`.
 func (c *call) deleteMedia(ctx context.Context, id string) error {
 	if err := ident.CheckMediaID(id); err != nil {
@@ -46,7 +62,7 @@ func (c *call) deleteMedia(ctx context.Context, id string) error {
 	}
 	fmt.Fprintf(c.out, "file %s was taken down; a cache may serve its signed links for up to two hours\n", id)
 	fmt.Fprintln(c.out, thumbnailsStay)
-	fmt.Fprintln(c.out, "Earlier backups still have the file: keep its id for rookery restore --taken-down.")
+	fmt.Fprintln(c.out, backupsStay)
 	return nil
 }
 

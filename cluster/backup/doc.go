@@ -14,4 +14,6 @@
 // With a schedule, a node takes the place of ctl (schedule.go). A record in the meta group holds the
 // last attempt, and a lease keeps other nodes out during the next. series.go names the backups in
 // the destination, and decides which to delete.
+//
+// Lists of takedowns lie beside the backups, and are no part of their format (takedowns.go).
 package backup

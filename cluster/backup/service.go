@@ -22,6 +22,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cluster/upgrade"
+	"github.com/rookery-im/rookery/internal/takedown"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -48,6 +49,7 @@ type Cluster interface {
 type Media interface {
 	Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser
 	Deleted(ctx context.Context, name string) bool
+	ReadTakedowns(ctx context.Context, marks takedown.Marks, after uint64) (last uint64, err error)
 	CallBackup(ctx context.Context, node string) (io.ReadCloser, error)
 }
 
@@ -79,6 +81,8 @@ type Service struct {
 	taking  sync.Mutex   // held while this node takes a backup for ctl
 	reading sync.RWMutex // read-locked while snapshots are open
 	report  atomic.Pointer[controlpb.BackupReport]
+
+	listError atomic.Pointer[string] // see TakedownError
 }
 
 // Start starts a Service, which the caller must close before the store.
@@ -94,6 +98,7 @@ func Start(cfg Config) *Service {
 	if cfg.Schedule != nil {
 		s.report.Store(&controlpb.BackupReport{})
 		s.running.Go((&scheduler{Service: s, plan: *cfg.Schedule, hidden: map[string]bool{}}).run)
+		s.running.Go(func() { s.copyTakedowns(cfg.Schedule) })
 	}
 	return s
 }

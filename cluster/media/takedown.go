@@ -2,9 +2,13 @@ package media
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/takedown"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -12,8 +16,14 @@ import (
 // TakeDown removes a valid id, every other id of the same bytes, and the file. It needs feature
 // level Recovery.
 func (s *Service) TakeDown(ctx context.Context, id string) *nodepb.Fault {
-	name, f := s.records.nameOf(ctx, id)
+	view, f := s.records.anyID(ctx, id)
 	if f != nil {
+		return f
+	}
+	name := view.GetFile().GetName()
+	// A backup may also hold the bytes as an earlier file, which was deleted before this upload.
+	marks := takedown.Marks{takedown.File(name): takedown.Always, takedown.Bytes(s.cfg.View().Cluster, id): view.GetRow().GetCreated()}
+	if f := s.records.remember(ctx, marks); f != nil {
 		return f
 	}
 	for {
@@ -31,13 +41,13 @@ func (s *Service) TakeDown(ctx context.Context, id string) *nodepb.Fault {
 	return nil
 }
 
-// nameOf returns the name of an id's file, also if the id is pending or has ended.
-func (r records) nameOf(ctx context.Context, id string) (string, *nodepb.Fault) {
+// anyID returns an id's records, also if the id is pending or has ended.
+func (r records) anyID(ctx context.Context, id string) (*nodepb.MediaView, *nodepb.Fault) {
 	view, f := r.file(ctx, &nodepb.FileRequest{Id: id, Body: &nodepb.FileRequest_Describe_{Describe: &nodepb.FileRequest_Describe{}}})
 	if f == nil && view.GetRow() == nil {
 		f = fault.New(fault.NotFound, "", "id: there is no such media; it may have expired or been deleted")
 	}
-	return view.GetFile().GetName(), f
+	return view, f
 }
 
 // BanAndDeleteUploads prepares the deletion of an account. The ban stops further uploads, and the
@@ -51,6 +61,10 @@ func (s *Service) BanAndDeleteUploads(ctx context.Context, user string) *nodepb.
 		}
 		account = answer.GetUserDetails().GetSummary().GetCreated()
 	}
+	// The minute allows for other nodes' clocks. Later uploads mean that the ban was lifted.
+	if f := s.records.remember(ctx, takedown.Marks{takedown.Account(user, account): uint64(time.Now().Add(time.Minute).UnixMilli())}); f != nil {
+		return f
+	}
 	for after := ""; ; {
 		find := &nodepb.UploadsRequest_Find{All: true, After: after, Limit: limits.MediaPage}
 		page, f := s.records.uploads(ctx, user, &nodepb.UploadsRequest{Account: account, Body: &nodepb.UploadsRequest_Find_{Find: find}})
@@ -59,15 +73,45 @@ func (s *Service) BanAndDeleteUploads(ctx context.Context, user string) *nodepb.
 			return f
 		}
 		if f := eachID(ids, func(id string) *nodepb.Fault {
-			name, f := s.records.nameOf(ctx, id)
+			view, f := s.records.anyID(ctx, id)
 			if f != nil {
 				return f
 			}
-			return s.delete(ctx, id, name, user, account)
+			return s.delete(ctx, id, view.GetFile().GetName(), user, account)
 		}); f != nil {
 			return f
 		}
 		after = ids[len(ids)-1]
+	}
+}
+
+// remember must precede the removal, after which a repeated call would find nothing to remember.
+func (r records) remember(ctx context.Context, marks takedown.Marks) *nodepb.Fault {
+	_, f := r.takedowns(ctx, &nodepb.JournalRequest{Entries: marks.Records()})
+	return f
+}
+
+func (r records) takedowns(ctx context.Context, q *nodepb.JournalRequest) (*nodepb.JournalPage, *nodepb.Fault) {
+	answer, f := r.ask(ctx, &nodepb.Ask{User: ident.TakedownJournal, Body: &nodepb.Ask_Journal{Journal: q}})
+	return answer.GetJournal(), f
+}
+
+// ReadTakedowns adds the records after a number to marks, and returns the number of the last.
+func (s *Service) ReadTakedowns(ctx context.Context, marks takedown.Marks, after uint64) (last uint64, err error) {
+	for before, limit := uint64(0), uint32(1); ; limit = limits.JournalPage { // mostly nothing is new
+		page, f := s.records.takedowns(ctx, &nodepb.JournalRequest{List: &nodepb.JournalRequest_List{Before: before, Limit: limit}})
+		if f != nil {
+			return 0, fmt.Errorf("read the takedowns: %s", f.GetMessage())
+		}
+		for _, r := range page.GetRecords() {
+			before, last = r.GetNumber(), max(last, r.GetNumber())
+			if err := marks.AddRecord(r); err != nil {
+				return 0, err
+			}
+		}
+		if !page.GetMore() || before <= after {
+			return last, nil
+		}
 	}
 }
 

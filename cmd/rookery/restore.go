@@ -27,7 +27,8 @@ Usage:
   --data DIR               a new or empty directory
   --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
   --redeliver              give devices all waiting messages again; needed after they have used an older backup
-  --taken-down FILE        leave out the media files whose ids it lists, one on each line
+  --taken-down FILE        also leave out these files: the output of ctl media taken-down, or one media id on each line
+  --skip-damaged-lists     go on if a list of takedowns beside the backup cannot be read
   --check                  only read the whole backup and verify it
 ` + backup.OptionsUsage
 
@@ -41,7 +42,7 @@ Usage:
   --from DIR           the data directory of a stopped node, which is only read; repeat it for each survivor
   --data DIR           a new or empty directory
   --shards N           the new cluster's number of shards, 1 to 4096; by default the old cluster's
-  --taken-down FILE    leave out the media files whose ids it lists, one on each line
+  --taken-down FILE    also leave out these files: the output of ctl media taken-down, or one media id on each line
 `
 
 // parseRestoreFlags adds --data, --shards and --taken-down to the flags, and parses them.
@@ -63,9 +64,7 @@ func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writ
 		if err != nil {
 			return err
 		}
-		ids, err := restore.ReadTakedowns(path)
-		o.TakenDown = append(o.TakenDown, ids...)
-		return err
+		return o.Takedowns.ReadFile(path)
 	})
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
@@ -83,7 +82,7 @@ func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writ
 func restoreBackup(ctx context.Context, args []string, std streams) error {
 	f := flag.NewFlagSet("rookery restore", flag.ContinueOnError)
 	from, check := f.String("from", "", ""), f.Bool("check", false, "")
-	redeliver := f.Bool("redeliver", false, "")
+	redeliver, skipLists := f.Bool("redeliver", false, ""), f.Bool("skip-damaged-lists", false, "")
 	var options backup.Options
 	options.Flags(f)
 	data, build, err := parseRestoreFlags(f, args, restoreUsage, std.out)
@@ -106,6 +105,13 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", *from, err)
 	}
+	lists, err := backup.FindTakedowns(ctx, backup.Parent(folder))
+	if err != nil && !*skipLists && !errors.Is(err, backup.ErrUnlisted) {
+		return fmt.Errorf("read the lists of takedowns beside %s: %w\n--skip-damaged-lists goes on without those; files that only they name then come back", *from, err)
+	} else if err != nil {
+		fmt.Fprintf(std.out, "WARNING: files that were taken down may come back: %v\n", err)
+	}
+	build.Takedowns.Lists = append(build.Takedowns.Lists, lists...)
 	read := func(to backup.Sink) error {
 		s, err := backup.Read(stream, to, std.out)
 		if err != nil {
@@ -114,6 +120,9 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 		fmt.Fprintf(std.out, "The backup of %s is intact: %v.\n", s.Started.Format(time.RFC3339), s)
 		if s.MissingFiles > 0 {
 			fmt.Fprintf(std.out, "It lacks %d media files that could not be read when it was taken.\n", s.MissingFiles)
+		}
+		if *check {
+			build.Takedowns.Report(std.out, s.Cluster)
 		}
 		return nil
 	}
@@ -168,6 +177,7 @@ func checkOutside(source, name, path string) error {
 }
 
 func buildCluster(ctx context.Context, data string, o restore.Options, read func(backup.Sink) error, out io.Writer) error {
+	o.Out = out
 	cluster, err := o.Build(ctx, data, time.Now, read)
 	if err != nil {
 		return fmt.Errorf("nothing was restored: %w", err)
@@ -183,7 +193,6 @@ Stop every node of the old cluster, then start this one with your usual settings
 
 For several machines, first run rookery init. Other nodes join it with empty directories.
 Repeat later unlinks, bans, password changes, revocations and deletions, also of messages.
-Files that were taken down later are back, unless --taken-down listed them.
 `, data, cluster)
 	return nil
 }

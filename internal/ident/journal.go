@@ -8,3 +8,6 @@ const (
 	OperatorJournal = JournalPrefix + "operators"
 	APIKeyJournal   = JournalPrefix + "api-keys"
 )
+
+// TakedownJournal keeps the marks of package takedown for good.
+const TakedownJournal = JournalPrefix + "takedowns"

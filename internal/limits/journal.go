@@ -21,3 +21,9 @@ const (
 	AuditSpooled    = 10_000      // batches on a node's disk
 	AuditValue      = 256         // bytes of one id in an entry
 )
+
+// A list of takedowns.
+const (
+	TakedownMarks     = 1_000_000
+	TakedownListBytes = 64 << 20
+)

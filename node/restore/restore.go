@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"path/filepath"
 	"time"
@@ -78,17 +79,14 @@ func Build(ctx context.Context, path string, now func() time.Time, read func(bac
 type Options struct {
 	Shards    uint32 // of the new cluster; 0 keeps their number
 	Redeliver bool   // see era.Config
-	// TakenDown are valid media ids. Their files are left out, with all other ids of the same bytes.
-	TakenDown []string
+	Takedowns Takedowns
+	Out       io.Writer // if set, is told what the takedowns have left out
 }
 
 // Build is the function Build with these options.
 func (o Options) Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
 	err = datadir.Build(path, func(dir *datadir.Dir) (err error) {
-		t := &target{ctx: ctx, wanted: o.Shards, scratch: filepath.Join(dir.Path(), "old-shards"), takenDown: map[string]bool{}}
-		for _, id := range o.TakenDown {
-			t.takenDown[ident.ActorOfMedia(id)] = true
-		}
+		t := &target{ctx: ctx, wanted: o.Shards, scratch: filepath.Join(dir.Path(), "old-shards")}
 		if t.storage, err = openStorage(dir, 0, true); err != nil {
 			return err
 		}
@@ -102,16 +100,16 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		if err := read(t); err != nil {
 			return err
 		}
-		for id := range t.takenDown { // survivors have only the records of files in S3
-			if err := t.erase(id); err != nil {
-				return err
-			}
-		}
-		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Yield: t.yield}); err != nil {
+		takedowns := era.Takedowns{Cluster: t.source, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
+		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Takedowns: takedowns, Yield: t.yield}); err != nil {
 			return err
 		}
 		if err := t.reshard(); err != nil {
 			return err
+		}
+		if o.Out != nil {
+			o.Takedowns.Report(o.Out, t.source)
+			fmt.Fprintf(o.Out, "Left out %d media files that were taken down, and some ids of %d more.\n", t.leftOut, t.shared)
 		}
 		cluster = dir.Cluster()
 		return errors.Join(t.flush(), shard.InitLog(t.log, dir.Node(), t.shards))
@@ -126,7 +124,8 @@ type target struct {
 	shards uint32
 	spool  *files.Spool // of the current file
 
-	takenDown map[string]bool // the actors of files
+	source          string // the old cluster
+	leftOut, shared int    // files of which all ids were taken down, and only some
 
 	// With another number of shards, the rows first go into a store in scratch, and final
 	// holds the directory's own. datadir.Build deletes scratch.
@@ -138,7 +137,7 @@ type target struct {
 func (t *target) shardOf(id string) uint32 { return placement.ShardOf(id, t.shards) }
 
 func (t *target) Begin(h backup.Header) error {
-	t.shards = h.Shards
+	t.shards, t.source = h.Shards, h.Cluster
 	if t.wanted == 0 || t.wanted == h.Shards {
 		return nil
 	}
@@ -187,14 +186,9 @@ func (t *target) Write(p []byte) (n int, err error) {
 func (t *target) EndFile(name string, whole bool) error {
 	defer t.closeSpool()
 	id := ident.ActorOfFile(name)
-	if whole && t.spool != nil && !t.takenDown[id] {
+	if whole && t.spool != nil {
 		return cmp.Or(t.spool.Store(name), t.ctx.Err())
 	}
-	return t.erase(id)
-}
-
-// erase deletes the rows of an actor.
-func (t *target) erase(id string) error {
 	return era.Erase(t.store, mailbox.Space{Shard: t.shardOf(id)}.User(id))
 }
 
