@@ -35,6 +35,9 @@ func (f links) list(ask *nodepb.Ask) {
 	list := &nodepb.DeviceList{Time: f.u.index.lastTime, Full: f.u.quota.full, Account: f.u.account.GetCreated(), Generation: f.u.account.GetGeneration()}
 	for _, d := range f.u.devices.list {
 		list.Devices = append(list.Devices, &storepb.DeviceRow{Device: d.number(), Name: d.row.GetName(), Linked: d.row.GetLinked(), Start: d.start})
+		if d.number() == ask.GetDevice() {
+			list.Secret = rewriteSecret(d)
+		}
 	}
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: list}})
 }

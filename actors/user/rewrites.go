@@ -17,6 +17,13 @@ func rewriteFeature() userFeature {
 	return spec[rewrites]{of: rewritesOf, deadline: rewrites.deadline, expire: rewrites.expire}
 }
 
+// rewriteSecret is part of the key of the rewrites that other actors keep for a device. The hash of its refresh token
+// is random, never changes, and is stored only in the device's row. So erasing that row makes them all unreadable.
+func rewriteSecret(d *device) []byte {
+	hash := d.row.GetRefreshHash()
+	return hash[:len(hash)/2]
+}
+
 func (f rewrites) state() *dedup.Rewrites {
 	if f.u.rewrites == nil {
 		f.u.rewrites = &dedup.Rewrites{}

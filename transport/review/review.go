@@ -33,7 +33,7 @@ type Verdict struct {
 }
 
 // Apply changes a send into what its recipient's actor is to get.
-func (v *Verdict) Apply(level feature.Level, m *nodepb.Send) {
+func (v *Verdict) Apply(level feature.Level, secret Secret, m *nodepb.Send) {
 	v.original = originalOf(m)
 	switch {
 	case v.Refusal != nil:
@@ -45,8 +45,8 @@ func (v *Verdict) Apply(level feature.Level, m *nodepb.Send) {
 		}
 	case v.Payload != nil:
 		m.Payload, m.Payloads = v.Payload, nil
-		if level >= feature.Recovery && len(v.original) > 0 && !disappears(m) {
-			m.Rewrite = seal(m.GetId(), v.original, v.Payload)
+		if level >= feature.Recovery && len(v.original) > 0 && secret != (Secret{}) && !disappears(m) {
+			m.Rewrite = secret.seal(m.GetId(), v.original, v.Payload)
 		}
 	case v.mark && level >= feature.Recovery:
 		MarkAsKey(m)
@@ -63,14 +63,14 @@ func (v *Verdict) Fault(actors *nodepb.Fault) *nodepb.Fault {
 
 // Rewritten returns the payload that the recipients of an accepted send got, or nil if that is the
 // sender's own. v is nil if no hook was asked this time.
-func (v *Verdict) Rewritten(m *nodepb.Send, sent *nodepb.Sent) []byte {
+func (v *Verdict) Rewritten(secret Secret, m *nodepb.Send, sent *nodepb.Sent) []byte {
 	switch {
 	case v == nil && sent.GetRewrite() == nil:
 		return nil
 	case v == nil:
-		return open(m.GetId(), originalOf(m), sent.GetRewrite())
+		return secret.open(m.GetId(), originalOf(m), sent.GetRewrite())
 	}
-	if kept := open(m.GetId(), v.original, sent.GetRewrite()); kept != nil || sent.GetDuplicate() && m.GetRewrite() != nil {
+	if kept := secret.open(m.GetId(), v.original, sent.GetRewrite()); kept != nil || sent.GetDuplicate() && m.GetRewrite() != nil {
 		return kept
 	}
 	return v.Payload // also for a duplicate of a send whose rewrite is not kept

@@ -13,6 +13,15 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
+// Secret is the sending device's part of a rewrite's key. It is zero if the device has none.
+type Secret [16]byte
+
+// SecretOf converts the secret that a user's actor reports.
+func SecretOf(reported []byte) (s Secret) {
+	copy(s[:], reported)
+	return s
+}
+
 // originalOf returns all that a rewrite replaces. Beside payloads, the payload may be empty or well known.
 func originalOf(m *nodepb.Send) []byte {
 	original := slices.Clip(m.GetPayload())
@@ -30,8 +39,8 @@ func disappears(m *nodepb.Send) bool {
 
 // cipherOf derives a key from the original payload, which a repeated send has and the store has
 // not. A kept rewrite outlives its message, and must not reveal one that was deleted.
-func cipherOf(id, original []byte) cipher.AEAD {
-	key := hmac.New(sha256.New, id)
+func (s Secret) cipherOf(id, original []byte) cipher.AEAD {
+	key := hmac.New(sha256.New, slices.Concat(s[:], id))
 	key.Write(original)
 	block, err := aes.NewCipher(key.Sum(nil))
 	invariant.Check(err == nil, "review: %v", err)
@@ -40,16 +49,16 @@ func cipherOf(id, original []byte) cipher.AEAD {
 	return gcm
 }
 
-func seal(id, original, payload []byte) *storepb.Rewrite {
-	return &storepb.Rewrite{Sealed: cipherOf(id, original).Seal(nil, nil, payload, nil)}
+func (s Secret) seal(id, original, payload []byte) *storepb.Rewrite {
+	return &storepb.Rewrite{Sealed: s.cipherOf(id, original).Seal(nil, nil, payload, nil)}
 }
 
-// open returns nil unless r is the rewrite of this id and payload.
-func open(id, original []byte, r *storepb.Rewrite) []byte {
+// open returns nil unless r is the rewrite of this device, id and payload.
+func (s Secret) open(id, original []byte, r *storepb.Rewrite) []byte {
 	if r == nil {
 		return nil
 	}
-	payload, err := cipherOf(id, original).Open([]byte{}, nil, r.GetSealed(), nil)
+	payload, err := s.cipherOf(id, original).Open([]byte{}, nil, r.GetSealed(), nil)
 	if err != nil {
 		return nil
 	}

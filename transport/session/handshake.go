@@ -14,6 +14,7 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // handshake takes a session from hello to welcome.
@@ -215,6 +216,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 	}
 	s.hello, h.pausedUntil = nil, 0
 	s.state, s.number, s.account, s.generation = attached, m.GetSession(), m.GetAccount(), m.GetGeneration()
+	s.secret = review.SecretOf(m.GetSecret())
 	// Nothing delivered to an earlier session of the device is later than this. Sends must be
 	// later still, even on shards whose clocks are behind.
 	s.after = max(s.after, m.GetTime())

@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/slab"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // hibernated is the record of an idle session. It holds no pointer.
@@ -37,6 +38,7 @@ type hibernatedSet struct {
 	index    *slab.Index // by conn
 	siblings slab.Slab[sibling]
 	long     slab.Slab[[limits.UserID]byte]
+	secrets  map[uint32]review.Secret // by record; nil without a before-send hook
 }
 
 func newHibernatedSet() *hibernatedSet {
@@ -75,6 +77,9 @@ func (p *hibernatedSet) add(s *session) {
 		*o = sibling{list[i], r.others}
 		r.others = at
 	}
+	if p.secrets != nil {
+		p.secrets[n] = s.secret
+	}
 	p.index.Add(n)
 }
 
@@ -92,8 +97,9 @@ func (p *hibernatedSet) take(n uint32) *session {
 	s := &session{
 		conn: r.conn, enc: r.enc, state: attached, stream: live, drained: true,
 		user: p.user(r), device: r.device, number: r.number, account: r.account, sends: r.sends,
-		written: r.written, cursor: r.cursor, after: r.after,
+		written: r.written, cursor: r.cursor, after: r.after, secret: p.secrets[n],
 	}
+	delete(p.secrets, n)
 	for at := r.others; at != 0; {
 		o := *p.siblings.At(at)
 		s.others = append(s.others, o.device)

@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // reattacher restores attachments and watches after a shard has changed leader.
@@ -235,7 +236,7 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 	}
 	s.attachState, s.cursor = registered, max(s.cursor, m.GetCursor())
 	s.written = max(s.written, s.cursor)
-	s.account = m.GetAccount() // the previous leader may have been too old to report it
+	s.account, s.secret = m.GetAccount(), review.SecretOf(m.GetSecret()) // the previous leader may have been too old to report them
 	if !s.drained {
 		s.backlog = m.GetLastSeq()
 	}

@@ -41,7 +41,7 @@ type reviewed struct {
 func (g *Gateway) UseHook(hook review.Hook, post func(func()) bool) {
 	r := &g.reviews
 	r.open(g, post)
-	r.hook = hook
+	r.hook, g.table.hibernated.secrets = hook, map[uint32]review.Secret{}
 	r.grace = max(0, hook.Timeout()-limits.BeforeSendTimeout)
 }
 
@@ -125,7 +125,7 @@ func (r *reviews) release(s *session, c *sequence) {
 			r.g.sender.refuse(s, x.tag, earlierRefused())
 			continue
 		}
-		x.verdict.Apply(r.level(), p.send)
+		x.verdict.Apply(r.level(), s.secret, p.send)
 		r.g.sender.begin(s, c, p)
 	}
 }

@@ -103,3 +103,12 @@ func TestHookTurnsDraftsIntoTyping(t *testing.T) {
 		t.Error(m)
 	}
 }
+
+// A session that wakes must seal its rewrites so that the device's next session can open them.
+func TestHibernationKeepsTheSecret(t *testing.T) {
+	s := newHookScene(t)
+	s.g.table.find(7).secret = review.Secret{1}
+	if !s.hibernate() || s.g.table.find(7).secret != (review.Secret{1}) || len(s.g.table.hibernated.secrets) != 0 {
+		t.Error("the secret did not move to the record and back")
+	}
+}

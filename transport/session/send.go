@@ -191,7 +191,7 @@ func (sn *sender) sent(s *session, m *nodepb.Sent) {
 	sn.metrics.SentSeconds.Observe(p.open(sn.clock()))
 	var rewritten []byte
 	if len(sn.g.reviews.lines) > 0 || m.GetRewrite() != nil {
-		rewritten = sn.g.reviews.verdict(c, m.GetTag()).Rewritten(p.send, m)
+		rewritten = sn.g.reviews.verdict(c, m.GetTag()).Rewritten(s.secret, p.send, m)
 	}
 	if rewritten != nil {
 		sn.g.output.write(s, frames.RewrittenFrame(p.ref, p.id, p.peer, m, rewritten))

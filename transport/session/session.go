@@ -5,6 +5,7 @@ import (
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // state of a session.
@@ -70,6 +71,7 @@ type session struct {
 	reattaches uint32         // attempts to attach again; the tag of the latest
 	number     uint64         // assigned by the user's actor
 	account    uint64         // proves the user to groups, see nodepb.Attached
+	secret     review.Secret  // without a hook, hibernation drops it
 	from       *nodepb.Origin // cached, see origin
 	sends      uint64         // the last number given to a send
 	ref        uint32         // of hello

@@ -17,6 +17,7 @@ import (
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/frames"
+	"github.com/rookery-im/rookery/transport/review"
 )
 
 // API serves clients without a WebSocket.
@@ -76,8 +77,9 @@ func (a *API) submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault)
 			return rest.Reply{}, f
 		}
 	}
+	secret := review.SecretOf(devices.GetSecret())
 	if verdict != nil {
-		verdict.Apply(c.Level(), m)
+		verdict.Apply(c.Level(), secret, m)
 	}
 	m.Origin = &nodepb.Origin{User: c.Caller.User, Device: c.Caller.Device, Generation: devices.GetGeneration()}
 	m.After = devices.GetTime()
@@ -92,7 +94,7 @@ func (a *API) submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault)
 	}
 	return message(&clientpb.Sent{
 		Id: ident.MessageIDString(m.GetId()), Conversation: frames.With(m.GetTo()),
-		Order: sent.GetOrder(), Time: sent.GetTime(), Duplicate: sent.GetDuplicate(), Payload: verdict.Rewritten(m, sent),
+		Order: sent.GetOrder(), Time: sent.GetTime(), Duplicate: sent.GetDuplicate(), Payload: verdict.Rewritten(secret, m, sent),
 	})
 }
 

@@ -3194,7 +3194,9 @@ type Attached struct {
 	// account tells this owner of the name from earlier and later ones.
 	Account uint64 `protobuf:"varint,10,opt,name=account,proto3" json:"account,omitempty"`
 	// generation, see Origin.
-	Generation    uint32 `protobuf:"varint,11,opt,name=generation,proto3" json:"generation,omitempty"`
+	Generation uint32 `protobuf:"varint,11,opt,name=generation,proto3" json:"generation,omitempty"`
+	// secret seals the device's rewritten payloads, and is erased with the device. It may be empty.
+	Secret        []byte `protobuf:"bytes,12,opt,name=secret,proto3" json:"secret,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3304,6 +3306,13 @@ func (x *Attached) GetGeneration() uint32 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *Attached) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
 }
 
 // Page answers Pull: the entries after `after`, in order.
@@ -5182,7 +5191,9 @@ type DeviceList struct {
 	// account, see Attached.
 	Account uint64 `protobuf:"varint,4,opt,name=account,proto3" json:"account,omitempty"`
 	// generation, see Origin.
-	Generation    uint32 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
+	Generation uint32 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
+	// secret of the asking device, see Attached.
+	Secret        []byte `protobuf:"bytes,6,opt,name=secret,proto3" json:"secret,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5250,6 +5261,13 @@ func (x *DeviceList) GetGeneration() uint32 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *DeviceList) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
 }
 
 // ProfileView is a profile as the asker may see it.
@@ -8305,7 +8323,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aAckUpTo\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\"9\n" +
 	"\x06Unpark\x12/\n" +
-	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\xa7\x02\n" +
+	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\xbf\x02\n" +
 	"\bAttached\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\rR\x03tag\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
@@ -8320,7 +8338,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	" \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
 	"generation\x18\v \x01(\rR\n" +
-	"generation\"\x91\x02\n" +
+	"generation\x12\x16\n" +
+	"\x06secret\x18\f \x01(\fR\x06secret\"\x91\x02\n" +
 	"\x04Page\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x121\n" +
@@ -8445,7 +8464,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\vCredentials\x12\x1a\n" +
 	"\bpassword\x18\x01 \x01(\tR\bpassword\" \n" +
 	"\x06Linked\x12\x16\n" +
-	"\x06device\x18\x01 \x01(\rR\x06device\"\xa5\x01\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\"\xbd\x01\n" +
 	"\n" +
 	"DeviceList\x125\n" +
 	"\adevices\x18\x01 \x03(\v2\x1b.rookery.store.v1.DeviceRowR\adevices\x12\x12\n" +
@@ -8454,7 +8473,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aaccount\x18\x04 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x05 \x01(\rR\n" +
-	"generation\"w\n" +
+	"generation\x12\x16\n" +
+	"\x06secret\x18\x06 \x01(\fR\x06secret\"w\n" +
 	"\vProfileView\x123\n" +
 	"\aprofile\x18\x01 \x01(\v2\x19.rookery.store.v1.ProfileR\aprofile\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +

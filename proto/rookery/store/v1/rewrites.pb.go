@@ -26,7 +26,7 @@ const (
 // Rewrite is kept for a sender that repeats its send.
 type Rewrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// sealed is the new payload. Only the original one, which is not stored, decrypts it.
+	// sealed is the new payload. Its key needs the original one, which is not stored, and the sending device's secret.
 	Sealed []byte `protobuf:"bytes,1,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	// refused is set instead in a send that the hook has refused.
 	Refused bool `protobuf:"varint,2,opt,name=refused,proto3" json:"refused,omitempty"`
