@@ -2685,6 +2685,11 @@ paths:
       summary: Remove a message for everyone
       description: Any message of the chat or group, whoever wrote it. The user need not be a member.
       security: [{ apiKey: [] }]
+      parameters:
+        - name: olderChanges
+          in: query
+          description: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
+          schema: { type: boolean, default: false }
       responses:
         "204": { description: The message is removed. }
         "400": { $ref: "#/components/responses/InvalidArgument" }

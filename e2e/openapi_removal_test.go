@@ -107,6 +107,7 @@ func (w *walk) removal(t *testing.T) {
 	w.ask(t, 409, "DELETE /v1"+path("bob")+"/"+id+"?editBy=bob", alice, "")
 	w.ask(t, 404, "DELETE /v1"+path(group)+"/"+id+"?editBy=alice", alice, "")
 	w.ask(t, 204, "DELETE /v1"+path(group)+"/"+id+"?editBy=bob", alice, "")
+	w.olderChanges(t, key, alice, tablet, bob, group)
 
 	if found, _ := markersIn(w.server.dataDir()); len(found) == 0 {
 		t.Fatal("the search does not find the text before it is erased")
@@ -115,4 +116,38 @@ func (w *walk) removal(t *testing.T) {
 	w.server.extra = []string{"--erase-within", "2s"}
 	w.server.restart()
 	(&planting{t: t}).awaitErased(w.server)
+}
+
+// olderChanges: the backend's option takes what may be a released client's encrypted edit, and nothing else.
+func (w *walk) olderChanges(t *testing.T, key, alice, tablet, bob, group string) {
+	for kind, to := range map[string]string{"user": "bob", "group": group} {
+		send := func(text, fields string) string {
+			id, payload := newID(), fmt.Sprintf(`"payload":%q`, base64.StdEncoding.EncodeToString([]byte("\xE2\xEE"+text)))
+			if kind == "user" {
+				payload = fmt.Sprintf(`"payloads":[{"user":"bob","device":1,%s},{"user":"alice","device":2,%[1]s}]`, payload)
+			}
+			w.ask(t, 200, "POST /v1/messages", alice, fmt.Sprintf(`{"id":%q,"to":{%q:%q},%s,%s}`, id, kind, to, payload, fields))
+			return id
+		}
+		const control, text = `"kind":"CONTROL"`, `"kind":"ENCRYPTED"`
+		earlier, target, edit := send("earlier", control), send("target", text), send(markerAcked+markerAcked, control)
+		wanted := map[string]bool{target: false, earlier: true, send("key", control+`,"push":"NONE"`): true, send("later", text): true}
+		call := "DELETE /v1/server/users/alice/conversations/" + to + "/messages/" + target + "?olderChanges="
+		w.ask(t, 400, call+"yes", key, "")
+		for _, all := range []bool{false, true} {
+			w.ask(t, 204, fmt.Sprint(call, all), key, "")
+			wanted[edit] = !all
+			for _, device := range []string{bob, tablet} {
+				eventually(t, "the mailbox has what stays", func() error {
+					out := fmt.Sprint(w.ask(t, 200, "GET /v1/messages", device, ""))
+					for id, want := range wanted {
+						if strings.Contains(out, id) != want {
+							return fmt.Errorf("%s%v: %s should be there: %v, in %s", call, all, id, want, out)
+						}
+					}
+					return nil
+				})
+			}
+		}
+	}
 }

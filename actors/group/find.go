@@ -133,6 +133,8 @@ func (q findQuery) visit(found *nodepb.FoundMessage, e *storepb.Entry) {
 		if bytes.Equal(m.GetId(), id) && q.consider(found, m, m.GetOrder(), false) {
 			found.Edits = append(found.Edits, &nodepb.FoundEdit{Author: m.GetFrom(), Order: m.GetOrder()})
 		}
+	case m.GetOlderChange():
+		found.OlderChanges = append(found.OlderChanges, &nodepb.FoundEdit{Author: m.GetFrom(), Order: m.GetOrder()})
 	case !bytes.Equal(m.GetReplyTo(), id):
 	case m.GetRemovedBy() != "":
 		q.consider(found, m, m.GetDeletes(), true)
@@ -145,7 +147,7 @@ func (q findQuery) visit(found *nodepb.FoundMessage, e *storepb.Entry) {
 func (q findQuery) consider(found *nodepb.FoundMessage, m *storepb.Message, order uint64, removed bool) (allowed bool) {
 	// Devices need the notice if any of the author's messages with the id is in plaintext.
 	again := m.GetFrom() == found.GetAuthor() && !removed && !found.GetRemoved()
-	encrypted := dedup.IsEncrypted(m) && (!again || found.GetEncrypted())
+	encrypted := (dedup.IsEncrypted(m) || OnlyErases(m)) && (!again || found.GetEncrypted())
 	switch {
 	case !mayRemove(q.me, m.GetFrom(), order, m.GetTime()):
 		found.Forbidden = found.GetForbidden() || order >= q.view.First

@@ -103,6 +103,7 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	if t.output.ctx.Level >= feature.Recovery && t.deletes != refused {
 		message.Deletes = t.deletes
 	}
+	message.OlderChange = t.output.ctx.Level >= feature.Recovery && dedup.IsOlderChange(m, true)
 	if t.channel != nil {
 		e.Body = &storepb.Entry_Post{Post: message}
 	} else {

@@ -44,6 +44,12 @@ func failedJobs(own actor.Rows, ask *nodepb.Ask) actor.Output {
 	return st.out
 }
 
+func drops(m *nodepb.DropEvents, e *storepb.WebhookEvent) bool {
+	message := e.GetMessage()
+	older := m.GetOlderAfter() != 0 && message.GetOlderChange() && message.GetOrder() > m.GetOlderAfter()
+	return cmp.Or(e.GetGroup(), e.GetUser()) == m.GetTo() && message.GetFrom() == m.GetAuthor() && (older || bytes.Equal(dedup.Subject(message), m.GetId()))
+}
+
 // dropEvents deletes the webhook events of a removed message from one page of a queue.
 func dropEvents(own actor.Rows, ask *nodepb.Ask) actor.Output {
 	var st step
@@ -55,8 +61,7 @@ func dropEvents(own actor.Rows, ask *nodepb.Ask) actor.Output {
 		err = own.Scan(byte(mailbox.Job), prefix, from, func(suffix, value []byte) error {
 			number := binary.BigEndian.Uint64(suffix[len(prefix):])
 			j, e := &storepb.Job{}, &storepb.WebhookEvent{}
-			if bytes.Contains(value, m.GetId()) && j.UnmarshalVT(value) == nil && e.UnmarshalVT(j.GetBody()) == nil &&
-				cmp.Or(e.GetGroup(), e.GetUser()) == m.GetTo() && e.GetMessage().GetFrom() == m.GetAuthor() && bytes.Equal(dedup.Subject(e.GetMessage()), m.GetId()) {
+			if (m.GetOlderAfter() != 0 || bytes.Contains(value, m.GetId())) && j.UnmarshalVT(value) == nil && e.UnmarshalVT(j.GetBody()) == nil && drops(m, e) {
 				st.effect(actor.DropJob{Queue: job.Queue(m.GetQueue()), Number: number, Job: j})
 			}
 			if size += len(value); size >= limits.PageBytes {

@@ -46,6 +46,7 @@ type item struct {
 	perDevice bool // a message with a payload for each device
 	wrapped   bool // such a message from a blocked user; see blocked_keys.go
 	exempt    bool // see byBackend
+	older     bool // see Message.older_change
 
 	encryptedAt uint64 // see keyless.go
 	subject     uint64 // see subjectOf
@@ -75,7 +76,7 @@ func itemOf(user string, e *storepb.Entry) item {
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
 		it.perDevice = len(b.Message.GetPayloads()) > 0
 		it.wrapped = it.perDevice && isWrapped(b.Message)
-		it.exempt = byBackend(b.Message)
+		it.exempt, it.older = byBackend(b.Message), b.Message.GetOlderChange()
 		it.subject, it.encrypted = subjectOf(dedup.Subject(b.Message)), dedup.IsEncrypted(b.Message)
 		if group.IsGroup(it.peer) { // see takeFormer
 			it.kind, it.exempt = itemEvent, true

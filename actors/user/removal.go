@@ -125,6 +125,7 @@ func (f removals) remove(ask *nodepb.Ask) {
 	case !repeat && !u.Empty(): // a restore may have lost the account
 		f.accept(c, send, notice, found, unseen)
 	}
+	f.removeOlder(c.peer, m.GetOlderAfter())
 	if c.peer == u.id || formerAuthor {
 		u.done(ask)
 		return
@@ -136,6 +137,18 @@ func (f removals) remove(ask *nodepb.Ask) {
 		step.Expires = u.ttl(0)
 	}
 	u.relay(step)
+}
+
+// removeOlder deletes an author's older changes here, and their copies ahead of the notice's.
+func (f removals) removeOlder(author string, after uint64) {
+	if after != 0 {
+		f.dropOlder(itemInbound, author, after)
+		f.u.relay(&storepb.Step{To: author, Body: &storepb.Step_DropOlderChanges{DropOlderChanges: &storepb.DropOlderChanges{Peer: f.u.id, After: after}}})
+	}
+}
+
+func (f removals) dropOlder(kind itemKind, peer string, after uint64) {
+	f.u.index.dropWhere(func(it item) bool { return it.older && it.kind == kind && it.peer == peer && it.order > after })
 }
 
 // removalKey is the id under which a removal counts as a send of the server API, whose window then remembers it.

@@ -158,6 +158,7 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = order, time, m.GetKind(), m.GetReplyTo()
 	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, in.u.id)
 	msg.Media, msg.Mentions = m.GetMedia(), m.GetMentions()
+	msg.OlderChange = in.u.ctx.Level >= feature.Recovery && dedup.IsOlderChange(m, false)
 	expires := in.u.ttl(m.GetTtl())
 	if wrapped {
 		wrapBlocked(msg)
@@ -219,7 +220,7 @@ func copyStep(msg *storepb.Message, m *nodepb.Send, to string, expires, keepUnti
 	return &storepb.Step{To: from, Expires: expires, KeepUntil: keepUntil, Body: &storepb.Step_Copy{Copy: &storepb.Message{
 		Id: msg.GetId(), From: from, Device: msg.GetDevice(), Peer: to, Order: msg.GetOrder(), Time: msg.GetTime(),
 		Kind: msg.GetKind(), ReplyTo: msg.GetReplyTo(), Payload: m.GetPayload(), Payloads: payloadsOf(m, from), Generation: generation,
-		Media: m.GetMedia(), Mentions: m.GetMentions(),
+		Media: m.GetMedia(), Mentions: m.GetMentions(), OlderChange: msg.GetOlderChange(),
 	}}}
 }
 

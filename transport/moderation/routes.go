@@ -52,7 +52,7 @@ func targetOf(r *http.Request) map[string]string {
 		target[m[1]] = value
 	}
 	query := r.URL.Query()
-	for _, option := range []string{"force", "yes", "ban", "media", "idOnly"} {
+	for _, option := range []string{"force", "yes", "ban", "media", "idOnly", "olderChanges"} {
 		if query.Get(option) == "true" {
 			target[option] = "true"
 		}

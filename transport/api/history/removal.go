@@ -38,6 +38,9 @@ type removal struct {
 	id      []byte
 	by      string
 	editBy  string // if set, id is that of this member's encrypted edit
+
+	older      bool   // also remove what may be a released client's encrypted edit of the message
+	olderAfter uint64 // the message's order then
 }
 
 // newRemoval reads the path, and also returns the conversation.
@@ -64,10 +67,14 @@ func newRemoval(c *rest.Call) (removal, string, *nodepb.Fault) {
 // removeMessage: DELETE /v1/conversations/{conversation}/messages/{message}.
 func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	r, peer, f := newRemoval(c)
-	if f == nil && !c.ByBackend() {
+	switch {
+	case f != nil:
+	case !c.ByBackend():
 		f = rest.ReadQuery(c.R.URL, rest.Parameters{"editBy": rest.IDParameter(&r.editBy, ident.CheckUser)})
-	} else if f == nil && c.R.URL.Query().Has("editBy") { // ignoring it could remove another message
+	case c.R.URL.Query().Has("editBy"): // ignoring it could remove another message
 		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for clients, which can read the edit")
+	default:
+		r.older, f = rest.Flag(c.R.URL, "olderChanges")
 	}
 	if f == nil && r.editBy != "" && !frames.IsGroup(peer) {
 		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for groups; leave it out in a direct chat")
@@ -85,7 +92,7 @@ func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 
 func (r removal) request(found *nodepb.FoundMessage) *nodepb.RemoveMessage {
 	notice := uuid.New()
-	return &nodepb.RemoveMessage{Id: r.id, Found: found, Notice: notice[:], By: r.by}
+	return &nodepb.RemoveMessage{Id: r.id, Found: found, Notice: notice[:], By: r.by, OlderAfter: r.olderAfter}
 }
 
 // commit sends a RemoveMessage, and then deletes the webhook events that its actor has raised.
@@ -94,7 +101,7 @@ func (r removal) commit(q *nodepb.Ask, author string) *nodepb.Fault {
 	if _, f := r.Confirm(q); f != nil {
 		return f
 	}
-	if r.Directory.DropEvents(r.R.Context(), to, author, r.id) != nil {
+	if r.Directory.DropEvents(r.R.Context(), to, author, r.id, r.olderAfter) != nil {
 		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the message is removed, but a webhook event may still hold it; try again")
 	}
 	return nil
@@ -130,6 +137,13 @@ func (r removal) removeSent(author, recipient string) *nodepb.Fault {
 	if f != nil {
 		return f
 	}
+	if r.older {
+		received, f := r.findAt(recipient, author, author)
+		if f != nil {
+			return f
+		}
+		r.olderAfter = cmp.Or(received.GetOrder(), found.GetOrder())
+	}
 	return r.commit(&nodepb.Ask{User: recipient, Asker: author, Body: &nodepb.Ask_RemoveMessage{RemoveMessage: r.request(found)}}, author)
 }
 
@@ -146,9 +160,13 @@ func (r removal) inGroup(group string) *nodepb.Fault {
 	if f != nil {
 		return f
 	}
+	if r.older {
+		r.olderAfter = found.GetOrder()
+		found.Edits = append(found.Edits, slices.DeleteFunc(found.GetOlderChanges(), func(e *nodepb.FoundEdit) bool { return e.GetOrder() < r.olderAfter })...)
+	}
 	edits := slices.DeleteFunc(found.GetEdits(), func(e *nodepb.FoundEdit) bool { return e.GetAuthor() != found.GetAuthor() })
 	former := formerMembers(found)
-	found.Edits, found.Changes = nil, nil
+	found.Edits, found.OlderChanges, found.Changes = nil, nil, nil
 	for part := 0; f == nil && (part == 0 || len(edits)+len(former) > 0); part++ {
 		m, e, n := r.request(proto.CloneOf(found)), min(len(edits), limits.RemovalEdits), min(len(former), limits.RemovalFormer)
 		m.Found.Edits, m.Found.Former, m.Continues = edits[:e], former[:n], part > 0
@@ -182,7 +200,7 @@ func formerMembers(found *nodepb.FoundMessage) (list []*storepb.FormerMember) {
 
 // search has the group read its log in parts, each with a deadline of its own.
 func (r removal) search(group string) (found *nodepb.FoundMessage, f *nodepb.Fault) {
-	var edits []*nodepb.FoundEdit
+	var edits, older []*nodepb.FoundEdit
 	var changes []*storepb.GroupEvent
 	for found == nil || found.GetNext() != 0 {
 		if found != nil {
@@ -193,10 +211,11 @@ func (r removal) search(group string) (found *nodepb.FoundMessage, f *nodepb.Fau
 			return nil, f
 		}
 		edits, found.Edits = append(edits, found.GetEdits()...), nil
+		older, found.OlderChanges = append(older, found.GetOlderChanges()...), nil
 		changes, found.Changes = append(changes, found.GetChanges()...), nil
 		r.ResetDeadline(limits.AnswerTimeout)
 	}
-	switch found.Edits, found.Changes = edits, changes; {
+	switch found.Edits, found.OlderChanges, found.Changes = edits, older, changes; {
 	case found.GetOrder() != 0:
 		return found, nil
 	case found.GetForbidden():

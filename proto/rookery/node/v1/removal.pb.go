@@ -112,6 +112,8 @@ type FoundMessage struct {
 	Last  uint64       `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`
 	Next  uint64       `protobuf:"varint,6,opt,name=next,proto3" json:"next,omitempty"`
 	Edits []*FoundEdit `protobuf:"bytes,7,rep,name=edits,proto3" json:"edits,omitempty"`
+	// older_changes are all messages with Message.older_change that the search has passed.
+	OlderChanges []*FoundEdit `protobuf:"bytes,14,rep,name=older_changes,json=olderChanges,proto3" json:"older_changes,omitempty"`
 	// shards are those from which a member has left since the message.
 	Shards []uint32 `protobuf:"varint,8,rep,packed,name=shards,proto3" json:"shards,omitempty"`
 	// forbidden is set if the id is that of a message which the asker may not remove.
@@ -217,6 +219,13 @@ func (x *FoundMessage) GetEdits() []*FoundEdit {
 	return nil
 }
 
+func (x *FoundMessage) GetOlderChanges() []*FoundEdit {
+	if x != nil {
+		return x.OlderChanges
+	}
+	return nil
+}
+
 func (x *FoundMessage) GetShards() []uint32 {
 	if x != nil {
 		return x.Shards
@@ -309,7 +318,10 @@ type RemoveMessage struct {
 	// by is a user, or "*" for the server API.
 	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
 	// continues marks the further parts of a removal that is too large for one entry.
-	Continues     bool `protobuf:"varint,5,opt,name=continues,proto3" json:"continues,omitempty"`
+	Continues bool `protobuf:"varint,5,opt,name=continues,proto3" json:"continues,omitempty"`
+	// older_after, if set, also takes the author's messages with Message.older_change after this order.
+	// A group gets those among the edits.
+	OlderAfter    uint64 `protobuf:"varint,6,opt,name=older_after,json=olderAfter,proto3" json:"older_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -379,6 +391,13 @@ func (x *RemoveMessage) GetContinues() bool {
 	return false
 }
 
+func (x *RemoveMessage) GetOlderAfter() uint64 {
+	if x != nil {
+		return x.OlderAfter
+	}
+	return 0
+}
+
 // DropEvents deletes the webhook events with a message or its edits from one page of a shard's
 // queue. Answered by FailedJobList, of which only next is set.
 type DropEvents struct {
@@ -388,7 +407,9 @@ type DropEvents struct {
 	Id     []byte                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
 	Author string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
 	// to is the recipient or the group.
-	To            string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
+	To string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
+	// older_after, see RemoveMessage.
+	OlderAfter    uint64 `protobuf:"varint,6,opt,name=older_after,json=olderAfter,proto3" json:"older_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -458,6 +479,13 @@ func (x *DropEvents) GetTo() string {
 	return ""
 }
 
+func (x *DropEvents) GetOlderAfter() uint64 {
+	if x != nil {
+		return x.OlderAfter
+	}
+	return 0
+}
+
 var File_rookery_node_v1_removal_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_removal_proto_rawDesc = "" +
@@ -467,7 +495,7 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\tR\x04peer\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\tR\x06author\x124\n" +
-	"\x06so_far\x18\x04 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05soFar\"\xa9\x03\n" +
+	"\x06so_far\x18\x04 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05soFar\"\xea\x03\n" +
 	"\fFoundMessage\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\tR\x06author\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
@@ -479,27 +507,32 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"copiesFull\x12\x12\n" +
 	"\x04last\x18\x05 \x01(\x04R\x04last\x12\x12\n" +
 	"\x04next\x18\x06 \x01(\x04R\x04next\x120\n" +
-	"\x05edits\x18\a \x03(\v2\x1a.rookery.node.v1.FoundEditR\x05edits\x12\x16\n" +
+	"\x05edits\x18\a \x03(\v2\x1a.rookery.node.v1.FoundEditR\x05edits\x12?\n" +
+	"\rolder_changes\x18\x0e \x03(\v2\x1a.rookery.node.v1.FoundEditR\folderChanges\x12\x16\n" +
 	"\x06shards\x18\b \x03(\rR\x06shards\x12\x1c\n" +
 	"\tforbidden\x18\t \x01(\bR\tforbidden\x126\n" +
 	"\achanges\x18\f \x03(\v2\x1c.rookery.store.v1.GroupEventR\achanges\x126\n" +
 	"\x06former\x18\r \x03(\v2\x1e.rookery.store.v1.FormerMemberR\x06former\"9\n" +
 	"\tFoundEdit\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\tR\x06author\x12\x14\n" +
-	"\x05order\x18\x02 \x01(\x04R\x05order\"\x9a\x01\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\"\xbb\x01\n" +
 	"\rRemoveMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x123\n" +
 	"\x05found\x18\x02 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05found\x12\x16\n" +
 	"\x06notice\x18\x03 \x01(\fR\x06notice\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x1c\n" +
-	"\tcontinues\x18\x05 \x01(\bR\tcontinues\"p\n" +
+	"\tcontinues\x18\x05 \x01(\bR\tcontinues\x12\x1f\n" +
+	"\volder_after\x18\x06 \x01(\x04R\n" +
+	"olderAfter\"\x91\x01\n" +
 	"\n" +
 	"DropEvents\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\rR\x05queue\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\fR\x02id\x12\x16\n" +
 	"\x06author\x18\x04 \x01(\tR\x06author\x12\x0e\n" +
-	"\x02to\x18\x05 \x01(\tR\x02toB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\x02to\x18\x05 \x01(\tR\x02to\x12\x1f\n" +
+	"\volder_after\x18\x06 \x01(\x04R\n" +
+	"olderAfterB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_removal_proto_rawDescOnce sync.Once
@@ -526,14 +559,15 @@ var file_rookery_node_v1_removal_proto_goTypes = []any{
 var file_rookery_node_v1_removal_proto_depIdxs = []int32{
 	1, // 0: rookery.node.v1.FindMessage.so_far:type_name -> rookery.node.v1.FoundMessage
 	2, // 1: rookery.node.v1.FoundMessage.edits:type_name -> rookery.node.v1.FoundEdit
-	5, // 2: rookery.node.v1.FoundMessage.changes:type_name -> rookery.store.v1.GroupEvent
-	6, // 3: rookery.node.v1.FoundMessage.former:type_name -> rookery.store.v1.FormerMember
-	1, // 4: rookery.node.v1.RemoveMessage.found:type_name -> rookery.node.v1.FoundMessage
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	2, // 2: rookery.node.v1.FoundMessage.older_changes:type_name -> rookery.node.v1.FoundEdit
+	5, // 3: rookery.node.v1.FoundMessage.changes:type_name -> rookery.store.v1.GroupEvent
+	6, // 4: rookery.node.v1.FoundMessage.former:type_name -> rookery.store.v1.FormerMember
+	1, // 5: rookery.node.v1.RemoveMessage.found:type_name -> rookery.node.v1.FoundMessage
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_removal_proto_init() }

@@ -114,6 +114,18 @@ func (m *FoundMessage) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.OlderChanges) > 0 {
+		for iNdEx := len(m.OlderChanges) - 1; iNdEx >= 0; iNdEx-- {
+			size, err := m.OlderChanges[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
+			if err != nil {
+				return 0, err
+			}
+			i -= size
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+			i--
+			dAtA[i] = 0x72
+		}
+	}
 	if len(m.Former) > 0 {
 		for iNdEx := len(m.Former) - 1; iNdEx >= 0; iNdEx-- {
 			if vtmsg, ok := interface{}(m.Former[iNdEx]).(interface {
@@ -339,6 +351,11 @@ func (m *RemoveMessage) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.OlderAfter != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.OlderAfter))
+		i--
+		dAtA[i] = 0x30
+	}
 	if m.Continues {
 		i--
 		if m.Continues {
@@ -412,6 +429,11 @@ func (m *DropEvents) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.OlderAfter != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.OlderAfter))
+		i--
+		dAtA[i] = 0x30
 	}
 	if len(m.To) > 0 {
 		i -= len(m.To)
@@ -544,6 +566,12 @@ func (m *FoundMessage) SizeVT() (n int) {
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
+	if len(m.OlderChanges) > 0 {
+		for _, e := range m.OlderChanges {
+			l = e.SizeVT()
+			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -590,6 +618,9 @@ func (m *RemoveMessage) SizeVT() (n int) {
 	if m.Continues {
 		n += 2
 	}
+	if m.OlderAfter != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.OlderAfter))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -617,6 +648,9 @@ func (m *DropEvents) SizeVT() (n int) {
 	l = len(m.To)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.OlderAfter != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.OlderAfter))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1218,6 +1252,40 @@ func (m *FoundMessage) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			iNdEx = postIndex
+		case 14:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OlderChanges", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.OlderChanges = append(m.OlderChanges, &FoundEdit{})
+			if err := m.OlderChanges[len(m.OlderChanges)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -1527,6 +1595,25 @@ func (m *RemoveMessage) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Continues = bool(v != 0)
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OlderAfter", wireType)
+			}
+			m.OlderAfter = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.OlderAfter |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -1714,6 +1801,25 @@ func (m *DropEvents) UnmarshalVT(dAtA []byte) error {
 			}
 			m.To = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OlderAfter", wireType)
+			}
+			m.OlderAfter = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.OlderAfter |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

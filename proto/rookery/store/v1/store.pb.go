@@ -960,6 +960,7 @@ type Step struct {
 	//	*Step_PushClaim
 	//	*Step_FormerNotice
 	//	*Step_Media
+	//	*Step_DropOlderChanges
 	Body isStep_Body `protobuf_oneof:"body"`
 	// request, from feature level Recovery on, is answered by Done once the copy of a removal is applied.
 	Request uint64 `protobuf:"varint,30,opt,name=request,proto3" json:"request,omitempty"`
@@ -1160,6 +1161,15 @@ func (x *Step) GetMedia() *MediaStep {
 	return nil
 }
 
+func (x *Step) GetDropOlderChanges() *DropOlderChanges {
+	if x != nil {
+		if x, ok := x.Body.(*Step_DropOlderChanges); ok {
+			return x.DropOlderChanges
+		}
+	}
+	return nil
+}
+
 func (x *Step) GetRequest() uint64 {
 	if x != nil {
 		return x.Request
@@ -1254,6 +1264,10 @@ type Step_Media struct {
 	Media *MediaStep `protobuf:"bytes,27,opt,name=media,proto3,oneof"`
 }
 
+type Step_DropOlderChanges struct {
+	DropOlderChanges *DropOlderChanges `protobuf:"bytes,28,opt,name=drop_older_changes,json=dropOlderChanges,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
@@ -1285,6 +1299,8 @@ func (*Step_PushClaim) isStep_Body() {}
 func (*Step_FormerNotice) isStep_Body() {}
 
 func (*Step_Media) isStep_Body() {}
+
+func (*Step_DropOlderChanges) isStep_Body() {}
 
 // Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
@@ -1504,6 +1520,8 @@ type Message struct {
 	Payloads []*DevicePayload `protobuf:"bytes,10,rep,name=payloads,proto3" json:"payloads,omitempty"`
 	// From feature level Jobs on, and only in a group's log: a rookery.client.v1.Send.Push.
 	Push uint32 `protobuf:"varint,11,opt,name=push,proto3" json:"push,omitempty"`
+	// From feature level Recovery on: it is a released client's encrypted edit, reaction, deletion or timer.
+	OlderChange bool `protobuf:"varint,27,opt,name=older_change,json=olderChange,proto3" json:"older_change,omitempty"`
 	// From feature level Recovery on, and only in a group's log: the order of the message that this one deletes.
 	Deletes uint64 `protobuf:"varint,20,opt,name=deletes,proto3" json:"deletes,omitempty"`
 	// From feature level Recovery on; see Send and Deliver in rookery.client.v1.
@@ -1626,6 +1644,13 @@ func (x *Message) GetPush() uint32 {
 		return x.Push
 	}
 	return 0
+}
+
+func (x *Message) GetOlderChange() bool {
+	if x != nil {
+		return x.OlderChange
+	}
+	return false
 }
 
 func (x *Message) GetDeletes() uint64 {
@@ -4700,6 +4725,59 @@ func (x *MembershipChange) GetUntil() uint64 {
 	return 0
 }
 
+// DropOlderChanges tells an author to delete its copies that have Message.older_change, after an order.
+type DropOlderChanges struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
+	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DropOlderChanges) Reset() {
+	*x = DropOlderChanges{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DropOlderChanges) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DropOlderChanges) ProtoMessage() {}
+
+func (x *DropOlderChanges) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DropOlderChanges.ProtoReflect.Descriptor instead.
+func (*DropOlderChanges) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *DropOlderChanges) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
+func (x *DropOlderChanges) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
 // AccountDeleted tells a group to remove a member.
 type AccountDeleted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4711,7 +4789,7 @@ type AccountDeleted struct {
 
 func (x *AccountDeleted) Reset() {
 	*x = AccountDeleted{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4723,7 +4801,7 @@ func (x *AccountDeleted) String() string {
 func (*AccountDeleted) ProtoMessage() {}
 
 func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4736,7 +4814,7 @@ func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
 func (*AccountDeleted) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AccountDeleted) GetUser() string {
@@ -4771,7 +4849,7 @@ type DevicesChanged struct {
 
 func (x *DevicesChanged) Reset() {
 	*x = DevicesChanged{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4783,7 +4861,7 @@ func (x *DevicesChanged) String() string {
 func (*DevicesChanged) ProtoMessage() {}
 
 func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4796,7 +4874,7 @@ func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DevicesChanged.ProtoReflect.Descriptor instead.
 func (*DevicesChanged) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DevicesChanged) GetUser() string {
@@ -4852,7 +4930,7 @@ type GroupKeyRow struct {
 
 func (x *GroupKeyRow) Reset() {
 	*x = GroupKeyRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4864,7 +4942,7 @@ func (x *GroupKeyRow) String() string {
 func (*GroupKeyRow) ProtoMessage() {}
 
 func (x *GroupKeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4877,7 +4955,7 @@ func (x *GroupKeyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupKeyRow.ProtoReflect.Descriptor instead.
 func (*GroupKeyRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *GroupKeyRow) GetGroup() string {
@@ -4902,7 +4980,7 @@ type GroupTyping struct {
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4914,7 +4992,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4927,7 +5005,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -4979,7 +5057,7 @@ type Spelling struct {
 
 func (x *Spelling) Reset() {
 	*x = Spelling{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4991,7 +5069,7 @@ func (x *Spelling) String() string {
 func (*Spelling) ProtoMessage() {}
 
 func (x *Spelling) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5004,7 +5082,7 @@ func (x *Spelling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spelling.ProtoReflect.Descriptor instead.
 func (*Spelling) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Spelling) GetUser() string {
@@ -5041,7 +5119,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5053,7 +5131,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5066,7 +5144,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CreateAccount) GetRequest() uint64 {
@@ -5105,7 +5183,7 @@ type NameStatus struct {
 
 func (x *NameStatus) Reset() {
 	*x = NameStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5117,7 +5195,7 @@ func (x *NameStatus) String() string {
 func (*NameStatus) ProtoMessage() {}
 
 func (x *NameStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5130,7 +5208,7 @@ func (x *NameStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameStatus.ProtoReflect.Descriptor instead.
 func (*NameStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{57}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *NameStatus) GetUser() string {
@@ -5172,7 +5250,7 @@ type BlockRow struct {
 
 func (x *BlockRow) Reset() {
 	*x = BlockRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5184,7 +5262,7 @@ func (x *BlockRow) String() string {
 func (*BlockRow) ProtoMessage() {}
 
 func (x *BlockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5197,7 +5275,7 @@ func (x *BlockRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRow.ProtoReflect.Descriptor instead.
 func (*BlockRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{58}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *BlockRow) GetGeneration() uint32 {
@@ -5226,7 +5304,7 @@ type PushClaim struct {
 
 func (x *PushClaim) Reset() {
 	*x = PushClaim{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5316,7 @@ func (x *PushClaim) String() string {
 func (*PushClaim) ProtoMessage() {}
 
 func (x *PushClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5329,7 @@ func (x *PushClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClaim.ProtoReflect.Descriptor instead.
 func (*PushClaim) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{59}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PushClaim) GetUser() string {
@@ -5316,7 +5394,7 @@ type LogExpiryRow_Span struct {
 
 func (x *LogExpiryRow_Span) Reset() {
 	*x = LogExpiryRow_Span{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5328,7 +5406,7 @@ func (x *LogExpiryRow_Span) String() string {
 func (*LogExpiryRow_Span) ProtoMessage() {}
 
 func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5423,7 +5501,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\x99\t\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xed\t\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -5446,7 +5524,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"push_claim\x18\x14 \x01(\v2\x1b.rookery.store.v1.PushClaimH\x00R\tpushClaim\x12E\n" +
 	"\rformer_notice\x18\x17 \x01(\v2\x1e.rookery.store.v1.FormerNoticeH\x00R\fformerNotice\x123\n" +
-	"\x05media\x18\x1b \x01(\v2\x1b.rookery.store.v1.MediaStepH\x00R\x05media\x12\x18\n" +
+	"\x05media\x18\x1b \x01(\v2\x1b.rookery.store.v1.MediaStepH\x00R\x05media\x12R\n" +
+	"\x12drop_older_changes\x18\x1c \x01(\v2\".rookery.store.v1.DropOlderChangesH\x00R\x10dropOlderChanges\x12\x18\n" +
 	"\arequest\x18\x1e \x01(\x04R\arequest\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpires\x12\x1d\n" +
 	"\n" +
@@ -5467,7 +5546,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\rnotify_urgent\x18\n" +
 	" \x01(\bR\fnotifyUrgent\x12%\n" +
 	"\x0enotify_mention\x18\x1c \x01(\bR\rnotifyMentionB\x06\n" +
-	"\x04body\"\xf8\x03\n" +
+	"\x04body\"\x9b\x04\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
@@ -5480,7 +5559,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\apayload\x18\t \x01(\fR\apayload\x12;\n" +
 	"\bpayloads\x18\n" +
 	" \x03(\v2\x1f.rookery.store.v1.DevicePayloadR\bpayloads\x12\x12\n" +
-	"\x04push\x18\v \x01(\rR\x04push\x12\x18\n" +
+	"\x04push\x18\v \x01(\rR\x04push\x12!\n" +
+	"\folder_change\x18\x1b \x01(\bR\volderChange\x12\x18\n" +
 	"\adeletes\x18\x14 \x01(\x04R\adeletes\x12\x14\n" +
 	"\x05media\x18\x15 \x03(\tR\x05media\x12\x1a\n" +
 	"\bmentions\x18\x16 \x03(\tR\bmentions\x12\x1d\n" +
@@ -5761,7 +5841,10 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x10MembershipChange\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x04R\x05until\">\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\"<\n" +
+	"\x10DropOlderChanges\x12\x12\n" +
+	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\">\n" +
 	"\x0eAccountDeleted\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\"\xd4\x01\n" +
@@ -5821,7 +5904,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),      // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),    // 1: rookery.store.v1.GroupSettings.Who
@@ -5878,18 +5961,19 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*FanoutAck)(nil),         // 52: rookery.store.v1.FanoutAck
 	(*GroupProgress)(nil),     // 53: rookery.store.v1.GroupProgress
 	(*MembershipChange)(nil),  // 54: rookery.store.v1.MembershipChange
-	(*AccountDeleted)(nil),    // 55: rookery.store.v1.AccountDeleted
-	(*DevicesChanged)(nil),    // 56: rookery.store.v1.DevicesChanged
-	(*GroupKeyRow)(nil),       // 57: rookery.store.v1.GroupKeyRow
-	(*GroupTyping)(nil),       // 58: rookery.store.v1.GroupTyping
-	(*Spelling)(nil),          // 59: rookery.store.v1.Spelling
-	(*CreateAccount)(nil),     // 60: rookery.store.v1.CreateAccount
-	(*NameStatus)(nil),        // 61: rookery.store.v1.NameStatus
-	(*BlockRow)(nil),          // 62: rookery.store.v1.BlockRow
-	(*PushClaim)(nil),         // 63: rookery.store.v1.PushClaim
-	(*LogExpiryRow_Span)(nil), // 64: rookery.store.v1.LogExpiryRow.Span
-	(*MediaStep)(nil),         // 65: rookery.store.v1.MediaStep
-	(*RewritePeriods)(nil),    // 66: rookery.store.v1.RewritePeriods
+	(*DropOlderChanges)(nil),  // 55: rookery.store.v1.DropOlderChanges
+	(*AccountDeleted)(nil),    // 56: rookery.store.v1.AccountDeleted
+	(*DevicesChanged)(nil),    // 57: rookery.store.v1.DevicesChanged
+	(*GroupKeyRow)(nil),       // 58: rookery.store.v1.GroupKeyRow
+	(*GroupTyping)(nil),       // 59: rookery.store.v1.GroupTyping
+	(*Spelling)(nil),          // 60: rookery.store.v1.Spelling
+	(*CreateAccount)(nil),     // 61: rookery.store.v1.CreateAccount
+	(*NameStatus)(nil),        // 62: rookery.store.v1.NameStatus
+	(*BlockRow)(nil),          // 63: rookery.store.v1.BlockRow
+	(*PushClaim)(nil),         // 64: rookery.store.v1.PushClaim
+	(*LogExpiryRow_Span)(nil), // 65: rookery.store.v1.LogExpiryRow.Span
+	(*MediaStep)(nil),         // 66: rookery.store.v1.MediaStep
+	(*RewritePeriods)(nil),    // 67: rookery.store.v1.RewritePeriods
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -5917,67 +6001,68 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	52, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
 	53, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
 	54, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	55, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	58, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	56, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	59, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
 	36, // 27: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	60, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
-	61, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	61, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	62, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
 	25, // 30: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
-	56, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
-	63, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
+	57, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
+	64, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
 	40, // 33: rookery.store.v1.Step.former_notice:type_name -> rookery.store.v1.FormerNotice
-	65, // 34: rookery.store.v1.Step.media:type_name -> rookery.store.v1.MediaStep
-	15, // 35: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	17, // 36: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	19, // 37: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	33, // 38: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	36, // 39: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
-	15, // 40: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
-	16, // 41: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	39, // 42: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
-	18, // 43: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	31, // 44: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 45: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 46: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	18, // 47: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
-	18, // 48: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
-	17, // 49: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	29, // 50: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	59, // 51: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	66, // 52: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	18, // 53: rookery.store.v1.AccountRow.skipped_devices:type_name -> rookery.store.v1.Range
-	0,  // 54: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	0,  // 55: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 56: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 57: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 58: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 59: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 60: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	34, // 61: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 62: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	34, // 63: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 64: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
-	38, // 65: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
-	41, // 66: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
-	66, // 67: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	45, // 68: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
-	35, // 69: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
-	39, // 70: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
-	14, // 71: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
-	64, // 72: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	24, // 73: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	35, // 74: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 75: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	48, // 76: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 77: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 78: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 79: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	43, // 80: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	81, // [81:81] is the sub-list for method output_type
-	81, // [81:81] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	66, // 34: rookery.store.v1.Step.media:type_name -> rookery.store.v1.MediaStep
+	55, // 35: rookery.store.v1.Step.drop_older_changes:type_name -> rookery.store.v1.DropOlderChanges
+	15, // 36: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 37: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 38: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	33, // 39: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	36, // 40: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	15, // 41: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
+	16, // 42: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	39, // 43: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
+	18, // 44: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	31, // 45: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 46: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 47: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	18, // 48: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
+	18, // 49: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
+	17, // 50: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	29, // 51: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	60, // 52: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	67, // 53: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	18, // 54: rookery.store.v1.AccountRow.skipped_devices:type_name -> rookery.store.v1.Range
+	0,  // 55: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	0,  // 56: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 57: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 58: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 59: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 60: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 61: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	34, // 62: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 63: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	34, // 64: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 65: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
+	38, // 66: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	41, // 67: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	67, // 68: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	45, // 69: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	35, // 70: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
+	39, // 71: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
+	14, // 72: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
+	65, // 73: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	24, // 74: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	35, // 75: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 76: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	48, // 77: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 78: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 79: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 80: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	43, // 81: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -6014,6 +6099,7 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Step_PushClaim)(nil),
 		(*Step_FormerNotice)(nil),
 		(*Step_Media)(nil),
+		(*Step_DropOlderChanges)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),
@@ -6029,7 +6115,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   61,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

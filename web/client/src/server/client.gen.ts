@@ -108,11 +108,13 @@ export class ServerClient extends Transport {
   }
 
   /** Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member. */
-  removeMessage(id: string, conversation: string, message: string, options?: CallOptions): Promise<void> {
+  removeMessage(id: string, conversation: string, message: string, params?: m.RemoveMessageParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
       path: "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
+      params,
       ids: { id, conversation, message },
+      query: ["olderChanges"],
     }, options);
   }
 

@@ -529,6 +529,11 @@ export interface ReadHistoryParams {
   around?: string;
 }
 
+export interface RemoveMessageParams {
+  /** Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it. */
+  olderChanges?: boolean;
+}
+
 export interface LinkDeviceParams {
   deviceName?: string;
   backlog?: boolean;

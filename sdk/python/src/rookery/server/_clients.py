@@ -164,11 +164,18 @@ class ServerClient(BlockingTransport):
         id: str,
         conversation: str,
         message: str,
+        *,
+        older_changes: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member."""
+        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member.
+
+        Args:
+            older_changes: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
+        """
         self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
             path={"id": id, "conversation": conversation, "message": message},
+            query={"olderChanges": older_changes},
         ))
 
     def link_device(
@@ -831,11 +838,18 @@ class AsyncServerClient(AsyncTransport):
         id: str,
         conversation: str,
         message: str,
+        *,
+        older_changes: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member."""
+        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member.
+
+        Args:
+            older_changes: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
+        """
         await self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
             path={"id": id, "conversation": conversation, "message": message},
+            query={"olderChanges": older_changes},
         ))
 
     async def link_device(
