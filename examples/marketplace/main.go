@@ -49,12 +49,18 @@ func run(listen, address, binary string) (err error) {
 	if err != nil {
 		return err
 	}
-	s := &shop{api: api}
+	s := &shop{api: api, abandoned: make(chan string, 1000)}
 	if err := s.seed(ctx); err != nil {
 		return err
 	}
+	script, err := copyScript(ctx, api.url)
+	if err != nil {
+		return err
+	}
+	go s.unlinkAbandoned(ctx)
 
 	mux := http.NewServeMux()
+	mux.Handle("GET /rookery-chat.js", script)
 	s.routes(mux)
 	mux.Handle("POST /webhook", assistant{api, secret})
 	// The page reaches the node on its own origin, with its device's token. The proxy adds no key.

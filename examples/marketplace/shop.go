@@ -32,8 +32,9 @@ var orders = []order{{"1042", "Steel road bike, 56 cm", 420, false}, {"1043", "O
 
 type shop struct {
 	api       rookery
-	sessions  sync.Map   // the user of each session token
-	accepting sync.Mutex // an order takes one offer
+	sessions  sync.Map    // the user of each session token
+	accepting sync.Mutex  // an order takes one offer
+	abandoned chan string // the paths of devices to unlink
 }
 
 // seed makes the users, and a chat for each order. Every call is safe to repeat.
@@ -69,6 +70,7 @@ func (s *shop) routes(mux *http.ServeMux) {
 		})
 	}
 	handle("POST /api/login/{user}", s.login)
+	handle("POST /api/logout", s.logout)
 	handle("POST /api/chat-token", s.link, buyer, seller)
 	handle("GET /api/orders", s.list, buyer, seller, support)
 	handle("POST /api/orders/{order}/accept/{id}", s.accept, seller)

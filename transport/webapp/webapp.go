@@ -91,6 +91,9 @@ func New(cfg Config, next http.Handler) (http.Handler, error) {
 		if strings.HasPrefix(name, "assets/") { // the build puts a hash of the content in these names
 			f.cacheControl = "public, max-age=31536000, immutable"
 		}
+		if name == "rookery-chat.js" { // it works with any release, and a page needs it to log out during an outage
+			f.cacheControl = "max-age=0, stale-while-revalidate=2592000"
+		}
 		h.files["/"+name] = f
 		if name == "index.html" {
 			h.files["/"] = f

@@ -19,7 +19,7 @@ export default defineConfig({
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     // The wait for the catalogue would otherwise split the first load into some twenty files. The service worker and the element's loader must stay apart.
-    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "app", tags: ["$initial"], test: (id) => !id.includes("/worker/src/") && !id.endsWith("/element/loader.ts") }] } } },
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "app", tags: ["$initial"], test: (id) => !id.includes("/worker/src/") && !/\/element\/(loader|erase)\.ts$/.test(id) }] } } },
   },
   server: { host: "127.0.0.1", proxy },
   preview: { host: "127.0.0.1", proxy },

@@ -11,9 +11,9 @@ import ts from "typescript";
 import { build, type Rolldown } from "vite";
 import { binary, freeAddress, startNode } from "./node.js";
 
-function example(language: string): string {
+function example(language: string, nth = 1): string {
   const guide = readFileSync(new URL("../../docs/element.md", import.meta.url), "utf8");
-  return guide.split("```" + language + "\n")[1]?.split("```")[0] ?? assert.fail(`the guide has no example in ${language}`);
+  return guide.split("```" + language + "\n")[nth]?.split("```")[0] ?? assert.fail(`the guide has no example in ${language}`);
 }
 
 /** Only React's development build has strict mode. */
@@ -63,10 +63,17 @@ export async function startSite() {
     for (const name of ["rookery-error", "rookery-failed"]) addEventListener(name, (event) => codes.push(event.detail.code), true);
   </script>`;
   const script = `<script src="${node.url}/rookery-chat.js"></script>`;
+  const copy = await (await fetch(`${node.url}/rookery-chat.js`)).text();
+  const withCopy = head + example("html", 2).replace("https://chat.example.org", node.url);
   const routes: Record<string, (user: string) => string | Promise<string>> = {
     "/": () => head + script,
     "/bare": () => head,
     "/guide": () => head + example("html").replace("https://chat.example.org", node.url),
+    "/copy": () => withCopy,
+    "/rookery-chat.js": () => copy,
+    "/old-copy": () => withCopy.replace("/rookery-chat.js", "/old.js"),
+    // The first loader that sites could copy. Never update it.
+    "/old.js": () => readFileSync(new URL("testdata/first-loader.txt", import.meta.url), "utf8"),
     "/react": () => `${head}${script}<script type="module" src="react.js"></script>`,
     "/react.js": reactApp,
     "/chat-token": async (user) => {

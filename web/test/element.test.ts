@@ -159,6 +159,74 @@ scenario("drafts and queued messages outlast a reload, an unlink and a failed ge
   assert.equal((await api("GET", "/users/erin")).devices.length, 2);
 });
 
+/** The names of the origin's databases, keys and caches that contain a text. */
+const traces = (page: Page, text: string) => page.evaluate(async (part) => {
+  const databases = (await indexedDB.databases()).map(({ name }) => String(name));
+  return [...databases, ...Object.keys(localStorage), ...Object.keys(sessionStorage), ...(await caches.keys())].filter((name) => name.includes(part)).sort();
+}, text);
+
+/** Runs the guide's logout, and returns what it tells the backend. */
+async function logOut(page: Page, user: string): Promise<unknown> {
+  const [request] = await Promise.all([page.waitForRequest("**/logout"), page.evaluate(`logOut("${user}")`)]);
+  return request.postDataJSON();
+}
+
+scenario("logout: a page that loads during an outage erases one user, in every tab", "nia", async (page) => {
+  await api("PUT", "/users/nia2", {});
+  await open(page, { user: "nia", conversation: "bob", lang: "de" });
+  await page.evaluate(`Promise.all([chat.send("private"), add({ user: "nia2" }).send("kept", "bob")])`);
+  await page.evaluate(`sessionStorage["${site.node.url}/ nia rookery.account.recoveryKey"] = localStorage.cart = 1; indexedDB.open("cart"); caches.open("cart")`);
+  await site.node.kill();
+  try {
+    const others = await traces(page, " nia2 ");
+    const tab = await page.context().newPage();
+    await tab.goto(`${site.url}/copy`);
+    assert.deepEqual(await logOut(tab, "nia"), { linkedDevice: 1 });
+    await page.getByRole("alert").getByText("abgemeldet").waitFor();
+    assert.equal(await page.locator("iframe").count(), 1);
+    assert.deepEqual(await traces(tab, " nia "), []);
+    assert.deepEqual(await page.evaluate("Object.keys(sessionStorage)"), []);
+    const left = await traces(page, " nia2 ");
+    assert.deepEqual(others.filter((name) => !left.includes(name)), []);
+
+    // This page has no copy, and gets the script from the browser's cache.
+    await open(tab, { user: "nia2" });
+    await assert.rejects(tab.evaluate("chat.logout()"), /Cannot reach/);
+    assert.deepEqual(await tab.evaluate("chat.logout({ force: true })"), { linkedDevice: 1 });
+    assert.deepEqual(await traces(tab, ""), ["cart", "cart", "cart"]);
+  } finally {
+    await site.node.start();
+  }
+});
+
+scenario("logout: neither files that hang nor a database that stays open keep the data", "ole", async (page) => {
+  await open(page, { user: "ole" });
+  await page.evaluate(`chat.send("private", "bob")`);
+  await page.route("**/assets/*.js", () => undefined);
+  await page.clock.install();
+  await open(page, { user: "ole" });
+  await page.evaluate(`new Promise((done) => (indexedDB.open("${site.node.url}/ ole rookery-history").onsuccess = (event) => done(window.held = event.target.result)))`);
+  const messages = () => page.evaluate(`new Promise((done) => (held.transaction("messages").objectStore("messages").count().onsuccess = (event) => done(event.target.result)))`);
+  assert.equal(await messages(), 1);
+  await page.evaluate("void chat.logout({ force: true }).then((result) => (window.result = result))");
+  await page.clock.fastForward(5000);
+  assert.deepEqual(await holds(page, "window.result"), { linkedDevice: 1 });
+  assert.equal(await messages(), 0);
+  await page.evaluate("held.close()");
+  await until("the deletion", async () => (await traces(page, " ole ")).length === 0);
+});
+
+scenario("logout: an old copy of the script chats, unlinks, and starts again at the next login", "pia", async (page, chat) => {
+  await open(page, { user: "pia", conversation: "bob" }, `${site.url}/old-copy`);
+  await say(chat, "hello");
+  await page.evaluate("chat.logout()");
+  assert.deepEqual((await api("GET", "/users/pia")).devices, []);
+  assert.deepEqual(await traces(page, " pia "), []);
+  assert.deepEqual(await logOut(page, "pia"), {});
+  await page.evaluate(`chat.user = "pia"; chat.send("again").then(() => chat.remove())`);
+  assert.deepEqual(await logOut(page, "pia"), { linkedDevice: 2 });
+});
+
 scenario("a token that the server refuses is renewed without a new device", "fay", async (page) => {
   await page.goto(site.url);
   await page.evaluate(`add({ user: "fay", getToken: async (request) => ({ ...(await getToken(request)), token: "expired" }) }).send("hi", "bob")`);
@@ -212,6 +280,11 @@ scenario("mistakes get errors that name their cause", "jo", async (page, chat) =
   await page.getByRole("alert").getByText(`--cors-origin ${otherOrigin}`).waitFor();
   const refusal = (call: string) => page.evaluate(`${call}.catch((error) => error instanceof Error && error.code)`);
   assert.equal(await refusal(`chat.send("hi", "bob")`), "cors");
+
+  await open(page, { user: "jo" }, `${site.url}/bare`);
+  await page.addScriptTag({ url: "/rookery-chat.js" });
+  await page.getByRole("alert").getByText("data-server").waitFor();
+  assert.equal(await refusal("add({}).logout({ force: true })"), "failed_precondition");
 
   await open(page, { user: "jo", conversation: "a/b" });
   await page.getByRole("alert").getByText("conversation must be an id").waitFor();

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { startBrowser, watchForProblems } from "./browser.js";
-import { binary, freeAddress } from "./node.js";
+import { binary, freeAddress, until } from "./node.js";
 
 test("a buyer, a seller, a bot and support meet about an order", async (t) => {
   const listen = await freeAddress();
@@ -59,7 +59,9 @@ test("a buyer, a seller, a bot and support meet about an order", async (t) => {
   assert.equal(shown.length, 5);
 
   await maya.getByRole("button", { name: "Sign out" }).click();
+  const linked = maya.waitForResponse("**/api/chat-token");
   await maya.getByRole("button", { name: "Maya" }).click();
+  const { token } = await (await linked).json();
   await spam.waitFor();
   assert.deepEqual(await chat(maya).locator("article :is(.text, .offer)").allTextContents(), shown);
 
@@ -71,6 +73,16 @@ test("a buyer, a seller, a bot and support meet about an order", async (t) => {
   await spam.waitFor({ state: "detached" });
   await other.getByText("<b>outside</b>").waitFor({ state: "detached" });
   assert.equal(removals, 1);
+
+  // A page that cannot reach the node still erases the chat, and the backend unlinks its device.
+  const status = async () => (await fetch(`${url}/chat/v1/devices`, { headers: { Authorization: `Bearer ${token}` } })).status;
+  assert.equal(await status(), 200);
+  await maya.route("**/chat/**", (route) => route.abort());
+  await signIn(maya, "Maya");
+  await maya.getByText("Cannot reach").waitFor();
+  await Promise.all([maya.waitForEvent("load"), maya.getByRole("button", { name: "Sign out" }).click()]);
+  assert.doesNotMatch(await maya.evaluate(async () => JSON.stringify([await indexedDB.databases(), Object.keys(localStorage), await caches.keys()])), /maya/);
+  await until("the unlink", async () => (await status()) === 401);
 
   // Nothing that a buyer holds opens the server API or the support view.
   const login = await (await fetch(`${url}/api/login/maya`, { method: "POST" })).json();

@@ -52,7 +52,13 @@ $("offer").onsubmit = async (event) => {
 };
 $("refresh").onclick = () => loadOrders().then(() => open());
 $("leave").onclick = async () => {
-  if (chat.hasAttribute("user")) await chat.logout();
+  let device;
+  try {
+    // During an outage no order has opened, so the element has no user yet.
+    if (me.user && me.user !== "sam") device = (await Object.assign(chat, { user: me.user }).logout({ force: true })).linkedDevice;
+  } finally {
+    await call("POST", `/api/logout?device=${device ?? ""}`);
+  }
   location.reload();
 };
 

@@ -34,6 +34,7 @@ export const appUrl = folder.href.slice(0, -1);
 
 /** Names a database, key, lock or channel. Browsers share those among all paths of a host, and another path may be another server. */
 export function scoped(name: string): string {
+  // Copies of the element's loader erase by this prefix, so it must never change.
   if (host) return `${folder.href} ${host.user} ${name}`;
   return folder.pathname === "/" ? name : folder.pathname + name;
 }

@@ -31,6 +31,8 @@ export interface Request<T> extends RequestOptions {
   /** Whether the request may go to a second node although the first may have applied it. */
   repeatable: boolean;
   timeoutMs?: number;
+  /** Keeps the response out of a browser's HTTP cache, which no logout can erase. */
+  noStore?: boolean;
   /** Reads a successful response. `progressed` restarts the timeout. */
   read: (response: Response, progressed: () => void) => Promise<T>;
 }
@@ -118,7 +120,7 @@ export class Http {
   }
 }
 
-async function fetchFrom<T>(base: string, { method, path, headers, body, signal, timeoutMs = defaultTimeout, read }: Request<T>): Promise<T> {
+async function fetchFrom<T>(base: string, { method, path, headers, body, signal, noStore, timeoutMs = defaultTimeout, read }: Request<T>): Promise<T> {
   signal?.throwIfAborted();
   const controller = new AbortController();
   const timer = new Timer();
@@ -127,7 +129,7 @@ async function fetchFrom<T>(base: string, { method, path, headers, body, signal,
   signal?.addEventListener("abort", abort);
   progressed();
   try {
-    const response = await fetch(base + path, { method, headers, body, signal: controller.signal, cache: method === "HEAD" ? "no-store" : "default" });
+    const response = await fetch(base + path, { method, headers, body, signal: controller.signal, cache: noStore || method === "HEAD" ? "no-store" : "default" });
     if (!response.ok) throw await refusalOf(response);
     return await read(response, progressed);
   } catch (cause) {

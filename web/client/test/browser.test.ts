@@ -98,12 +98,12 @@ for (const host of ["127.0.0.1", "plain.test"]) {
   });
 }
 
-test("a photo is turned upright, reduced, and loses its metadata", async (t) => {
+test("a photo is turned upright, reduced, loses its metadata, and stays out of the HTTP cache", async (t) => {
   await nodeSdk.register({ url: node.url, user: "photographer", password });
   const context = await browser.newContext();
   t.after(() => context.close());
   const page = await openTab(context, "127.0.0.1", "photographer");
-  const result = await page.evaluate(async () => {
+  const result = await page.evaluate(async (url) => {
     const canvas = new OffscreenCanvas(3000, 1500);
     canvas.getContext("2d")?.fillRect(0, 0, 10, 10);
     const jpeg = await canvas.convertToBlob({ type: "image/jpeg" });
@@ -112,10 +112,11 @@ test("a photo is turned upright, reduced, and loses its metadata", async (t) => 
     const content = await client.media.upload(new File([jpeg.slice(0, 2), segment, jpeg.slice(2)], "photo.dat"));
     const { media } = (await client.queue("photographer", content)).content as typeof content;
     const file = await client.media.download(media);
+    const cached = (await fetch(`${url}/v1/media/${media.id}`)).ok; // without a token, only the browser's cache gives the file
     const broken = await client.media.upload(jpeg.slice(0, 50)).catch((e) => e.code);
-    return [content.type, media.name, media.width, media.height, Boolean(media.thumbnail), file.type, (await file.text()).includes("where I live"), broken];
-  });
-  assert.deepEqual(result, ["image", "photo.jpg", 1080, 2160, true, "image/jpeg", false, "bad_image"]);
+    return [content.type, media.name, media.width, media.height, Boolean(media.thumbnail), file.type, (await file.text()).includes("where I live"), broken, cached];
+  }, node.url);
+  assert.deepEqual(result, ["image", "photo.jpg", 1080, 2160, true, "image/jpeg", false, "bad_image", false]);
 });
 
 test("the connected tab encrypts in a worker for all tabs, and the next one continues with its keys", async (t) => {

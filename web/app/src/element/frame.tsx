@@ -45,7 +45,8 @@ export function embed(start: () => Promise<void>): VNode {
       await send(conversation, checked, undefined, id);
       return id;
     },
-    logout: (force) => entered.then(() => leave(force), forgetAccount),
+    logout: () => entered.then(leave, () => undefined),
+    logoutNotice: { lang: document.documentElement.lang, text: loggedOut.stopped, retry: t("Try again") },
   });
   return <Screen restart={owner.restart} />;
 }
@@ -126,11 +127,9 @@ function stop(owner: Host, error: unknown): void {
   owner.report(error);
 }
 
-async function leave(force: boolean): Promise<void> {
+async function leave(): Promise<void> {
   leaving = true;
-  await logout(force).finally(() => (leaving = false));
-  closeDialogs();
-  screen.value = loggedOut;
+  await logout().finally(() => (leaving = false));
 }
 
 function contentOf(content: string | Custom): Content {

@@ -1,26 +1,45 @@
 // Defines <rookery-chat>. It runs the web app in a frame of the page's own origin, which gives each element its own
-// module state, dialogs, styles and viewport, and lets it call the page's functions. It may import only types.
-import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, Renderers } from "./contract";
+// module state, dialogs, styles and viewport, and lets it call the page's functions. It may share only types with the app.
+import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, LoggedOut, Notice, Renderers } from "./contract";
+import { erase, eraseKeys } from "./erase";
 
 const tag = "rookery-chat";
 const script = (document.currentScript ?? document.querySelector(`script[src*="${tag}.js"]`)) as HTMLScriptElement;
-const url = new URL(".", script.src).href;
+const url = new URL(".", new URL(script.dataset["server"]?.replace(/\/*$/, "/") ?? script.src, document.baseURI)).href;
 const idPattern = /^[\w+.@-]{1,64}$/;
 const loadTimeoutMs = 60_000;
 const hintAfterMs = 5000;
+const unlinkTimeoutMs = 5000;
+const eraseTimeoutMs = 10_000;
+
+/** Carries the id of a user who logs out to the site's other tabs. */
+const logouts = new BroadcastChannel(`${url} logout`);
+/** No frame starts while this tab erases. */
+let erasing: Promise<unknown> = Promise.resolve();
 
 // Unlike a style element, this needs no exception in the page's content security policy.
 const styles = new CSSStyleSheet();
 styles.replaceSync(":host{display:block;height:32rem;overflow:hidden}:host([hidden]){display:none}iframe{display:block;width:100%;height:100%;border:0}p{margin:1em}");
 
-function failure(code: string, message: string): Error {
+type Failure = Error & { code: string };
+
+function failure(code: string, message: string): Failure {
   return Object.assign(new Error(message), { code });
 }
 
 /** An error from the frame is no instance of the page's Error. */
-function ownError(thrown: unknown): Error {
+function ownError(thrown: unknown): Failure {
   const { code, message } = Object(thrown) as Record<string, unknown>;
   return failure(typeof code === "string" ? code : "internal", typeof message === "string" ? message : String(thrown));
+}
+
+function within<T>(ms: number, work: Promise<T>): Promise<T> {
+  return Promise.race([work, new Promise<never>((_, reject) => setTimeout(reject, ms, new Error(`no answer within ${ms / 1000} s`)))]);
+}
+
+/** Starts the name of all that the app stores for a user; see `scoped`. */
+function prefixOf(user: string): string {
+  return `${url} ${user} `;
 }
 
 function checkId(name: string, id: unknown): void {
@@ -41,8 +60,10 @@ async function fetchApp(): Promise<Document> {
     if (reachable) throw failure("cors", `${url} does not allow this page. Start the server with --cors-origin ${origin}`);
     throw failure("network", `Cannot reach ${url}. Check the connection, and connect-src in this page's content security policy.`);
   });
-  if (!response.ok) throw failure("network", `${page} has HTTP status ${response.status}.`);
-  return new DOMParser().parseFromString(await response.text(), "text/html");
+  if (!response.ok && response.status !== 404) throw failure("network", `${page} has HTTP status ${response.status}.`);
+  const app = new DOMParser().parseFromString(await response.text(), "text/html");
+  if (!app.querySelector("meta[name=generator][content=rookery]")) throw failure("network", `${url} does not serve the chat. A copy of ${tag}.js needs the node's address in data-server.`);
+  return app;
 }
 
 function createFrame(app: Document, host: Host): HostedFrame {
@@ -68,15 +89,35 @@ interface Run {
 
 class RookeryChat extends HTMLElement implements ChatElement {
   static observedAttributes = ["user", "conversation", "encrypt", "lang", "stylesheet"];
+  static readonly #inPage = new Set<RookeryChat>();
+
+  static {
+    logouts.onmessage = ({ data: user }: MessageEvent<string>) => {
+      RookeryChat.#stopAll(user);
+      eraseKeys(sessionStorage, prefixOf(user)); // each tab has its own
+    };
+  }
+
+  /** Removes the user's frames, which would go on showing and storing messages. */
+  static #stopAll(user: string, caller?: RookeryChat): void {
+    for (const element of [...RookeryChat.#inPage]) {
+      if (element.user !== user || element.#loggedOut) continue;
+      const error = failure("unauthenticated", "This device was logged out.");
+      element.#show(error, element.#run?.app?.logoutNotice);
+      if (element !== caller) element.#report(error);
+    }
+  }
 
   readonly #root = this.attachShadow({ mode: "open" });
   #getToken: GetToken | undefined;
   #renderers: Renderers | undefined;
   #run: Run | undefined;
-  #error: Error | undefined;
+  #error: Failure | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** The page's unfinished calls. A removed frame settles no promise, so the element must. */
   readonly #calls = new Set<{ begin?: (app: Embedded) => void; reject: (error: Error) => void }>();
+
+  get #loggedOut(): boolean { return this.#error?.code === "unauthenticated"; }
 
   get user(): string { return this.getAttribute("user") ?? ""; }
   set user(id: string | null | undefined) { this.setAttribute("user", id ?? ""); }
@@ -111,11 +152,30 @@ class RookeryChat extends HTMLElement implements ChatElement {
     return this.#call((app) => app.send(content, conversation));
   }
 
-  logout(options?: { force?: boolean }): Promise<void> {
-    return this.#call((app) => app.logout(options?.force === true));
+  async logout(options?: { force?: boolean }): Promise<LoggedOut> {
+    const { user } = this;
+    if (!user) throw failure("failed_precondition", "the element must have the user who logs out");
+    checkId("user", user);
+    const force = options?.force === true;
+    const unlinked = this.#call((app) => app.logout());
+    try {
+      await (force ? within(unlinkTimeoutMs, unlinked) : unlinked);
+    } catch (error) {
+      if (!force && !this.#loggedOut) throw error;
+    }
+    logouts.postMessage(user);
+    const erased = erasing.then(() => within(eraseTimeoutMs, erase(prefixOf(user))));
+    erasing = erased.catch(() => undefined);
+    RookeryChat.#stopAll(user, this);
+    try {
+      return { linkedDevice: await erased };
+    } catch (error) {
+      throw failure("store", `Cannot erase the chat from this browser: ${ownError(error).message}. Close this site's other tabs, and try again.`);
+    }
   }
 
   connectedCallback(): void {
+    RookeryChat.#inPage.add(this);
     this.#root.adoptedStyleSheets = [styles];
     // A property that was set before the element was defined hides its setter.
     for (const name of ["user", "conversation", "stylesheet", "encrypt", "getToken", "renderers"] as const) {
@@ -128,12 +188,13 @@ class RookeryChat extends HTMLElement implements ChatElement {
   }
 
   disconnectedCallback(): void {
+    RookeryChat.#inPage.delete(this);
     this.#stop();
   }
 
   attributeChangedCallback(name: string, old: string | null, value: string | null): void {
     if (old === value) return;
-    if (this.#error || (name !== "conversation" && name !== "stylesheet")) this.#stop();
+    if ((this.#error && !this.#loggedOut) || (name !== "conversation" && name !== "stylesheet")) this.#stop();
     this.#updateSoon();
   }
 
@@ -176,10 +237,10 @@ class RookeryChat extends HTMLElement implements ChatElement {
     };
     const run: Run = (this.#run = { host });
     this.#timer = setTimeout(host.fail, loadTimeoutMs, failure("network", `The chat did not load from ${url} within a minute.`));
-    fetchApp().then((app) => this.#run === run && this.#root.replaceChildren(createFrame(app, host))).catch(host.fail);
+    erasing.then(fetchApp).then((app) => this.#run === run && this.#root.replaceChildren(createFrame(app, host))).catch(host.fail);
   }
 
-  #stop(error?: Error): void {
+  #stop(error?: Failure): void {
     clearTimeout(this.#timer);
     this.#run = undefined;
     this.#error = error;
@@ -195,11 +256,16 @@ class RookeryChat extends HTMLElement implements ChatElement {
 
   #fail(thrown: unknown): void {
     const error = ownError(thrown);
-    this.#stop(error);
-    const notice = Object.assign(document.createElement("p"), { role: "alert", lang: "en" });
-    notice.append(error.message, " ", Object.assign(document.createElement("button"), { textContent: "Try again", onclick: () => this.#restart() }));
-    this.#root.append(notice);
+    this.#show(error);
     this.#report(error);
+  }
+
+  /** Replaces the frame with a notice. */
+  #show(error: Failure, { lang, text, retry }: Notice = { lang: "en", text: error.message, retry: "Try again" }): void {
+    this.#stop(error);
+    const notice = Object.assign(document.createElement("p"), { role: "alert", dir: "auto", lang });
+    notice.append(text, " ", Object.assign(document.createElement("button"), { textContent: retry, onclick: () => this.#restart() }));
+    this.#root.append(notice);
   }
 
   #report(error: Error): void {

@@ -164,11 +164,11 @@ async function eraseLocalData(): Promise<void> {
   }
 }
 
-/** Unlinks this device, and returns to the login. Without `force`, it rejects and keeps everything if the server cannot be told. */
-export async function logout(force = false): Promise<void> {
+/** Unlinks this device, and returns to the login. It rejects and keeps everything if the server cannot be told. */
+export async function logout(): Promise<void> {
   leaving = true;
   try {
-    await client().logout({ force });
+    await client().logout();
   } catch (error) {
     leaving = false;
     throw error;

@@ -1,4 +1,5 @@
 import { effect, signal } from "@preact/signals";
+import { host } from "../site";
 
 const key = "rookery.theme";
 
@@ -7,5 +8,5 @@ export const theme = signal(localStorage.getItem(key) ?? "system");
 
 effect(() => {
   document.documentElement.dataset["theme"] = theme.value;
-  localStorage.setItem(key, theme.value);
+  if (!host) localStorage.setItem(key, theme.value); // an element follows its page
 });

@@ -1,0 +1,1 @@
+export{t as MuteDialog}from"./Mute-Dy9E1yRF.js";

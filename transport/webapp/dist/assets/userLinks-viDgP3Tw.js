@@ -1,1 +1,0 @@
-export{n as UserLink}from"./userLinks-q2fRz8ii.js";

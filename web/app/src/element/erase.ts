@@ -1,0 +1,56 @@
+// Erases one user's data without the app, whose files may be out of reach. It is part of the loader.
+// It goes by the prefix that `scoped` gives every name, so that an old loader also erases what a newer app has stored.
+
+/** How long to wait for the deletion of a database that is already empty. */
+const deletionWaitMs = 1000;
+
+function resultOf<T>(request: IDBRequest<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error ?? new Error("the request failed"));
+  });
+}
+
+export function eraseKeys(storage: Storage, prefix: string): void {
+  for (const key of Object.keys(storage)) if (key.startsWith(prefix)) storage.removeItem(key);
+}
+
+/** Returns the device's number, if this was the SDK's store and had one. */
+async function emptyAndClose(db: IDBDatabase): Promise<number | undefined> {
+  const tables = [...db.objectStoreNames];
+  const tx = tables.length > 0 ? db.transaction(tables, "readwrite", { durability: "strict" }) : undefined;
+  db.close(); // which lets the transaction finish
+  if (!tx) return undefined;
+  const login = tables.includes("records") ? tx.objectStore("records").get("login") : undefined;
+  for (const table of tables) tx.objectStore(table).clear();
+  await new Promise((resolve, reject) => {
+    tx.oncomplete = resolve;
+    tx.onabort = () => reject(tx.error ?? new Error("the transaction was aborted"));
+  });
+  return typeof login?.result === "string" ? (JSON.parse(login.result) as { device: number }).device : undefined;
+}
+
+/** A tab that keeps a database open delays its deletion, but cannot keep it from being emptied. */
+async function eraseDatabase(name: string): Promise<number | undefined> {
+  const emptied = resultOf(indexedDB.open(name)).then(emptyAndClose);
+  const deleted = resultOf(indexedDB.deleteDatabase(name));
+  const waited = emptied.then(() => new Promise((resolve) => setTimeout(resolve, deletionWaitMs)));
+  await Promise.race([deleted, waited]);
+  return emptied;
+}
+
+async function eraseCaches(prefix: string): Promise<void> {
+  // A page without https has no caches, and a private window may refuse them.
+  const names = "caches" in globalThis ? await caches.keys().catch(() => []) : [];
+  for (const name of names) if (name.startsWith(prefix)) await caches.delete(name);
+}
+
+/** Erases all whose name has the prefix, and returns the number of the device whose tokens were among it. */
+export async function erase(prefix: string): Promise<number | undefined> {
+  for (const storage of [localStorage, sessionStorage]) eraseKeys(storage, prefix);
+  const names = (await indexedDB.databases()).flatMap(({ name }) => (name?.startsWith(prefix) ? name : []));
+  const devices = await Promise.all(names.map(eraseDatabase));
+  await eraseCaches(prefix);
+  eraseKeys(localStorage, prefix); // another tab may have written before it stopped
+  return devices.find(Boolean);
+}
