@@ -40,7 +40,7 @@ func disappears(m *nodepb.Send) bool {
 // cipherOf derives a key from the original payload, which a repeated send has and the store has
 // not. A kept rewrite outlives its message, and must not reveal one that was deleted.
 func (s Secret) cipherOf(id, original []byte) cipher.AEAD {
-	key := hmac.New(sha256.New, slices.Concat(s[:], id))
+	key := hmac.New(sha256.New, slices.Concat(id, s[:]))
 	key.Write(original)
 	block, err := aes.NewCipher(key.Sum(nil))
 	invariant.Check(err == nil, "review: %v", err)
@@ -58,9 +58,11 @@ func (s Secret) open(id, original []byte, r *storepb.Rewrite) []byte {
 	if r == nil {
 		return nil
 	}
-	payload, err := s.cipherOf(id, original).Open([]byte{}, nil, r.GetSealed(), nil)
-	if err != nil {
-		return nil
+	// A row of the first format has only the id as its key, which HMAC pads with zeros.
+	for _, secret := range []Secret{s, {}} {
+		if payload, err := secret.cipherOf(id, original).Open([]byte{}, nil, r.GetSealed(), nil); err == nil {
+			return payload
+		}
 	}
-	return payload
+	return nil
 }
