@@ -13,7 +13,13 @@ import (
 // at which the fixture was written. It has no hook, so a rewritten payload can come only from a row.
 func TestReleasedReportsAndRewritesOpen(t *testing.T) {
 	t.Parallel()
-	s, _ := startWhenWritten(t, "formats/testdata/format4-level8-moderation-0ab14f5.tar.gz", "--strangers-per-day=1", "--strangers-per-day-new=1")
+	for _, name := range []string{"moderation-0ab14f5", "takedowns-b99494a"} {
+		t.Run(name, func(t *testing.T) { checkModerationFixture(t, "formats/testdata/format4-level8-"+name+".tar.gz") })
+	}
+}
+
+func checkModerationFixture(t *testing.T, archive string) {
+	s, _ := startWhenWritten(t, archive, "--strangers-per-day=1", "--strangers-per-day-new=1")
 	expect := func(got any, want ...string) {
 		t.Helper()
 		for _, w := range want {

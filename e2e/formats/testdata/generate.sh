@@ -89,6 +89,16 @@ desert() { # the prefix of three new users; sets posts to the path of nine posts
 	call "$author" DELETE "/groups/$channel/members/$1-former"
 	posts=/server/users/$1-author/conversations/$channel/messages/01935b3e-6f2c-7a4e-9d1b-00000000000
 }
+retract() { # the prefix of two new users
+	local user editor
+	for user in editor viewer; do register "$1-$user"; done
+	editor=$(link "$1-editor" phone)
+	link "$1-viewer" phone >/dev/null
+	call "$apikey" DELETE "/server/media/$(upload "$editor" gone.json "\"$1\"")"
+	send "$editor" "$1-viewer" 1 edited
+	call "$editor" POST /messages "{\"id\":\"01935b3e-6f2c-7a4e-9d1b-000000000002\",\"to\":{\"user\":\"$1-viewer\"},\"kind\":\"CONTROL\",
+		\"payloads\":[{\"user\":\"$1-viewer\",\"device\":1,\"payload\":\"4u4B\"}]}" >/dev/null
+}
 settle() { sleep 2; } # for receipts, which follow the response, and for a checkpoint
 
 start 200ms
@@ -205,6 +215,9 @@ if ((level >= 8)); then
 	call "$apikey" DELETE "${posts}[1-8]"
 fi
 
+# Level 8: a takedown, and an older SDK's encrypted edit.
+if ((level >= 8)); then retract badger; fi
+
 # Level 7: the record of the last backup.
 "$binary" ctl --admin "$work/admin.sock" backup --to "$work/backup" >/dev/null 2>&1
 settle
@@ -239,6 +252,7 @@ if ((level >= 8)); then
 	send "$sybil" "$secret" 1 "encrypted in the log"
 	call "$trent" PUT /vault "{\"header\":\"$(printf %s "in the log" | base64)\"}" >/dev/null
 	moderate log
+	retract log
 	desert log
 fi
 settle
