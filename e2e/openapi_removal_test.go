@@ -108,6 +108,7 @@ func (w *walk) removal(t *testing.T) {
 	w.ask(t, 404, "DELETE /v1"+path(group)+"/"+id+"?editBy=alice", alice, "")
 	w.ask(t, 204, "DELETE /v1"+path(group)+"/"+id+"?editBy=bob", alice, "")
 	w.olderChanges(t, key, alice, tablet, bob, group)
+	w.olderChangesOfTwoOwners(t, key, alice, bob, group, link)
 
 	if found, _ := markersIn(w.server.dataDir()); len(found) == 0 {
 		t.Fatal("the search does not find the text before it is erased")
@@ -137,17 +138,43 @@ func (w *walk) olderChanges(t *testing.T, key, alice, tablet, bob, group string)
 		for _, all := range []bool{false, true} {
 			w.ask(t, 204, fmt.Sprint(call, all), key, "")
 			wanted[edit] = !all
-			for _, device := range []string{bob, tablet} {
-				eventually(t, "the mailbox has what stays", func() error {
-					out := fmt.Sprint(w.ask(t, 200, "GET /v1/messages", device, ""))
-					for id, want := range wanted {
-						if strings.Contains(out, id) != want {
-							return fmt.Errorf("%s%v: %s should be there: %v, in %s", call, all, id, want, out)
-						}
-					}
-					return nil
-				})
-			}
+			w.awaitMailbox(t, bob, wanted)
+			w.awaitMailbox(t, tablet, wanted)
 		}
 	}
+}
+
+// olderChangesOfTwoOwners: the option spares the next owner of the author's name.
+func (w *walk) olderChangesOfTwoOwners(t *testing.T, key, alice, bob, group string, link func(string) string) {
+	for conversation, fields := range map[string]string{
+		"olga": `"to":{"user":"bob"},"payloads":[{"user":"bob","device":1,"payload":"4u4B"}]`,
+		group:  `"to":{"group":"` + group + `"},"payload":"4u4B"`,
+	} {
+		var ids []string
+		for range 2 {
+			olga := link("olga")
+			w.ask(t, 204, "PUT /v1/groups/"+group+"/members/olga", alice, "{}")
+			for _, kind := range []string{"ENCRYPTED", "CONTROL"} {
+				ids = append(ids, newID())
+				w.ask(t, 200, "POST /v1/messages", olga, fmt.Sprintf(`{"id":%q,"kind":%q,%s}`, ids[len(ids)-1], kind, fields))
+			}
+			w.ask(t, 204, "DELETE /v1/server/users/olga", key, "")
+		}
+		w.ask(t, 204, "DELETE /v1/server/users/bob/conversations/"+conversation+"/messages/"+ids[0]+"?olderChanges=true", key, "")
+		w.awaitMailbox(t, bob, map[string]bool{ids[1]: false, ids[3]: true})
+	}
+}
+
+// awaitMailbox waits until a device's mailbox has or lacks each id.
+func (w *walk) awaitMailbox(t *testing.T, token string, wanted map[string]bool) {
+	t.Helper()
+	eventually(t, "the mailbox has what stays", func() error {
+		out := fmt.Sprint(w.ask(t, 200, "GET /v1/messages", token, ""))
+		for id, want := range wanted {
+			if strings.Contains(out, id) != want {
+				return fmt.Errorf("%s should be there: %v, in %s", id, want, out)
+			}
+		}
+		return nil
+	})
 }

@@ -46,7 +46,7 @@ func failedJobs(own actor.Rows, ask *nodepb.Ask) actor.Output {
 
 func drops(m *nodepb.DropEvents, e *storepb.WebhookEvent) bool {
 	message := e.GetMessage()
-	older := m.GetOlderAfter() != 0 && message.GetOlderChange() && message.GetOrder() > m.GetOlderAfter()
+	older := message.GetOlderChange() && within(m.GetOlder(), message.GetOrder())
 	return cmp.Or(e.GetGroup(), e.GetUser()) == m.GetTo() && message.GetFrom() == m.GetAuthor() && (older || bytes.Equal(dedup.Subject(message), m.GetId()))
 }
 
@@ -61,7 +61,7 @@ func dropEvents(own actor.Rows, ask *nodepb.Ask) actor.Output {
 		err = own.Scan(byte(mailbox.Job), prefix, from, func(suffix, value []byte) error {
 			number := binary.BigEndian.Uint64(suffix[len(prefix):])
 			j, e := &storepb.Job{}, &storepb.WebhookEvent{}
-			if (m.GetOlderAfter() != 0 || bytes.Contains(value, m.GetId())) && j.UnmarshalVT(value) == nil && e.UnmarshalVT(j.GetBody()) == nil && drops(m, e) {
+			if (m.GetOlder() != nil || bytes.Contains(value, m.GetId())) && j.UnmarshalVT(value) == nil && e.UnmarshalVT(j.GetBody()) == nil && drops(m, e) {
 				st.effect(actor.DropJob{Queue: job.Queue(m.GetQueue()), Number: number, Job: j})
 			}
 			if size += len(value); size >= limits.PageBytes {

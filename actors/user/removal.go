@@ -83,6 +83,7 @@ func (f removals) find(peer, author string, id []byte) (found *nodepb.FoundMessa
 func (f removals) answerFind(ask *nodepb.Ask) {
 	m := ask.GetFindMessage()
 	found, _ := f.find(m.GetPeer(), m.GetAuthor(), m.GetId())
+	found.FormerOrder = f.u.convs.get(m.GetPeer()).formerOrder()
 	found.CopiesFull = f.u.index.copies.entries >= limits.RemovalShares*f.u.settings.MailboxEntries
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_FoundMessage{FoundMessage: found}})
 }
@@ -125,7 +126,7 @@ func (f removals) remove(ask *nodepb.Ask) {
 	case !repeat && !u.Empty(): // a restore may have lost the account
 		f.accept(c, send, notice, found, unseen)
 	}
-	f.removeOlder(c.peer, m.GetOlderAfter())
+	f.removeOlder(c.peer, m.GetOlder())
 	if c.peer == u.id || formerAuthor {
 		u.done(ask)
 		return
@@ -140,15 +141,19 @@ func (f removals) remove(ask *nodepb.Ask) {
 }
 
 // removeOlder deletes an author's older changes here, and their copies ahead of the notice's.
-func (f removals) removeOlder(author string, after uint64) {
-	if after != 0 {
-		f.dropOlder(itemInbound, author, after)
-		f.u.relay(&storepb.Step{To: author, Body: &storepb.Step_DropOlderChanges{DropOlderChanges: &storepb.DropOlderChanges{Peer: f.u.id, After: after}}})
+func (f removals) removeOlder(author string, orders *storepb.Range) {
+	if orders != nil {
+		f.dropOlder(itemInbound, author, orders)
+		f.u.relay(&storepb.Step{To: author, Body: &storepb.Step_DropOlderChanges{DropOlderChanges: &storepb.DropOlderChanges{Peer: f.u.id, Orders: orders}}})
 	}
 }
 
-func (f removals) dropOlder(kind itemKind, peer string, after uint64) {
-	f.u.index.dropWhere(func(it item) bool { return it.older && it.kind == kind && it.peer == peer && it.order > after })
+func (f removals) dropOlder(kind itemKind, peer string, orders *storepb.Range) {
+	f.u.index.dropWhere(func(it item) bool { return it.older && it.kind == kind && it.peer == peer && within(orders, it.order) })
+}
+
+func within(r *storepb.Range, order uint64) bool {
+	return r.GetFirst() <= order && order <= r.GetLast()
 }
 
 // removalKey is the id under which a removal counts as a send of the server API, whose window then remembers it.

@@ -245,7 +245,7 @@ func (u *State) takeRelayed(m *storepb.Step) {
 		u.index.nextTimeSeen(b.Copy.GetTime())
 		u.index.append(&storepb.Entry{Skip: b.Copy.GetDevice(), Expires: m.GetExpires(), Body: &storepb.Entry_Message{Message: b.Copy}}, 0, nil)
 	case *storepb.Step_DropOlderChanges:
-		removalsOf(u).dropOlder(itemCopy, b.DropOlderChanges.GetPeer(), b.DropOlderChanges.GetAfter())
+		removalsOf(u).dropOlder(itemCopy, b.DropOlderChanges.GetPeer(), b.DropOlderChanges.GetOrders())
 	case *storepb.Step_FormerNotice:
 		removalsOf(u).takeFormer(b.FormerNotice)
 	case *storepb.Step_Watermark:

@@ -41,13 +41,13 @@ func (d *Directory) FailedJobs(ctx context.Context, action nodepb.FailedJobs_Act
 }
 
 // DropEvents deletes the stored webhook events with a message or its edits. to is its recipient or group.
-func (d *Directory) DropEvents(ctx context.Context, to, author string, id []byte, olderAfter uint64) *nodepb.Fault {
+func (d *Directory) DropEvents(ctx context.Context, to, author string, id []byte, older *storepb.Range) *nodepb.Fault {
 	if d == nil {
 		return nil
 	}
 	for _, queue := range []job.Queue{job.Webhooks, job.Failed} { // in the direction in which events move
 		for after, more := uint64(0), true; more; more = after != 0 {
-			m := &nodepb.DropEvents{Queue: uint32(queue), After: after, Id: id, Author: author, To: to, OlderAfter: olderAfter}
+			m := &nodepb.DropEvents{Queue: uint32(queue), After: after, Id: id, Author: author, To: to, Older: older}
 			answer, f := d.ask(ctx, &nodepb.Ask{User: d.directoryOf(d.cfg.ShardOf(to)), Body: &nodepb.Ask_DropEvents{DropEvents: m}})
 			if f != nil {
 				return f

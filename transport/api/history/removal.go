@@ -39,8 +39,8 @@ type removal struct {
 	by      string
 	editBy  string // if set, id is that of this member's encrypted edit
 
-	older      bool   // also remove what may be a released client's encrypted edit of the message
-	olderAfter uint64 // the message's order then
+	older       bool           // also remove what may be a released client's encrypted edit of the message
+	olderOrders *storepb.Range // where to look for those
 }
 
 // newRemoval reads the path, and also returns the conversation.
@@ -92,7 +92,7 @@ func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 
 func (r removal) request(found *nodepb.FoundMessage) *nodepb.RemoveMessage {
 	notice := uuid.New()
-	return &nodepb.RemoveMessage{Id: r.id, Found: found, Notice: notice[:], By: r.by, OlderAfter: r.olderAfter}
+	return &nodepb.RemoveMessage{Id: r.id, Found: found, Notice: notice[:], By: r.by, Older: r.olderOrders}
 }
 
 // commit sends a RemoveMessage, and then deletes the webhook events that its actor has raised.
@@ -101,7 +101,7 @@ func (r removal) commit(q *nodepb.Ask, author string) *nodepb.Fault {
 	if _, f := r.Confirm(q); f != nil {
 		return f
 	}
-	if r.Directory.DropEvents(r.R.Context(), to, author, r.id, r.olderAfter) != nil {
+	if r.Directory.DropEvents(r.R.Context(), to, author, r.id, r.olderOrders) != nil {
 		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the message is removed, but a webhook event may still hold it; try again")
 	}
 	return nil
@@ -142,7 +142,7 @@ func (r removal) removeSent(author, recipient string) *nodepb.Fault {
 		if f != nil {
 			return f
 		}
-		r.olderAfter = cmp.Or(received.GetOrder(), found.GetOrder())
+		r.olderOrders = authorsOrdersInChat(cmp.Or(received.GetOrder(), found.GetOrder()), received.GetFormerOrder())
 	}
 	return r.commit(&nodepb.Ask{User: recipient, Asker: author, Body: &nodepb.Ask_RemoveMessage{RemoveMessage: r.request(found)}}, author)
 }
@@ -161,8 +161,10 @@ func (r removal) inGroup(group string) *nodepb.Fault {
 		return f
 	}
 	if r.older {
-		r.olderAfter = found.GetOrder()
-		found.Edits = append(found.Edits, slices.DeleteFunc(found.GetOlderChanges(), func(e *nodepb.FoundEdit) bool { return e.GetOrder() < r.olderAfter })...)
+		r.olderOrders = authorsOrdersInGroup(found)
+		found.Edits = append(found.Edits, slices.DeleteFunc(found.GetOlderChanges(), func(e *nodepb.FoundEdit) bool {
+			return e.GetOrder() < r.olderOrders.GetFirst() || e.GetOrder() > r.olderOrders.GetLast()
+		})...)
 	}
 	edits := slices.DeleteFunc(found.GetEdits(), func(e *nodepb.FoundEdit) bool { return e.GetAuthor() != found.GetAuthor() })
 	former := formerMembers(found)
@@ -183,7 +185,6 @@ func formerMembers(found *nodepb.FoundMessage) (list []*storepb.FormerMember) {
 		created uint64
 	}
 	joined, left := map[account]bool{}, map[account]bool{}
-	slices.SortFunc(found.GetChanges(), func(a, b *storepb.GroupEvent) int { return cmp.Compare(a.GetOrder(), b.GetOrder()) })
 	for _, e := range found.GetChanges() {
 		for _, m := range e.GetMembers() {
 			switch who := (account{m.GetUser(), m.GetAccount()}); {
@@ -215,6 +216,7 @@ func (r removal) search(group string) (found *nodepb.FoundMessage, f *nodepb.Fau
 		changes, found.Changes = append(changes, found.GetChanges()...), nil
 		r.ResetDeadline(limits.AnswerTimeout)
 	}
+	slices.SortFunc(changes, func(a, b *storepb.GroupEvent) int { return cmp.Compare(a.GetOrder(), b.GetOrder()) })
 	switch found.Edits, found.OlderChanges, found.Changes = edits, older, changes; {
 	case found.GetOrder() != 0:
 		return found, nil

@@ -107,6 +107,8 @@ type FoundMessage struct {
 	Encrypted bool `protobuf:"varint,10,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	// copies_full is set by a user whose mailbox has no space for the copy of a notice.
 	CopiesFull bool `protobuf:"varint,11,opt,name=copies_full,json=copiesFull,proto3" json:"copies_full,omitempty"`
+	// former_order is set by a user: the last order that it has from former owners of the peer's name.
+	FormerOrder uint64 `protobuf:"varint,15,opt,name=former_order,json=formerOrder,proto3" json:"former_order,omitempty"`
 	// The rest is for a group, which searches its log backwards.
 	// last is the order at which the search began, and next where it goes on, or 0.
 	Last  uint64       `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`
@@ -196,6 +198,13 @@ func (x *FoundMessage) GetCopiesFull() bool {
 		return x.CopiesFull
 	}
 	return false
+}
+
+func (x *FoundMessage) GetFormerOrder() uint64 {
+	if x != nil {
+		return x.FormerOrder
+	}
+	return 0
 }
 
 func (x *FoundMessage) GetLast() uint64 {
@@ -319,9 +328,9 @@ type RemoveMessage struct {
 	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
 	// continues marks the further parts of a removal that is too large for one entry.
 	Continues bool `protobuf:"varint,5,opt,name=continues,proto3" json:"continues,omitempty"`
-	// older_after, if set, also takes the author's messages with Message.older_change after this order.
+	// older, if set, also takes the author's messages with Message.older_change among these orders.
 	// A group gets those among the edits.
-	OlderAfter    uint64 `protobuf:"varint,6,opt,name=older_after,json=olderAfter,proto3" json:"older_after,omitempty"`
+	Older         *v1.Range `protobuf:"bytes,6,opt,name=older,proto3" json:"older,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -391,11 +400,11 @@ func (x *RemoveMessage) GetContinues() bool {
 	return false
 }
 
-func (x *RemoveMessage) GetOlderAfter() uint64 {
+func (x *RemoveMessage) GetOlder() *v1.Range {
 	if x != nil {
-		return x.OlderAfter
+		return x.Older
 	}
-	return 0
+	return nil
 }
 
 // DropEvents deletes the webhook events with a message or its edits from one page of a shard's
@@ -408,8 +417,8 @@ type DropEvents struct {
 	Author string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
 	// to is the recipient or the group.
 	To string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
-	// older_after, see RemoveMessage.
-	OlderAfter    uint64 `protobuf:"varint,6,opt,name=older_after,json=olderAfter,proto3" json:"older_after,omitempty"`
+	// older, see RemoveMessage.
+	Older         *v1.Range `protobuf:"bytes,6,opt,name=older,proto3" json:"older,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -479,11 +488,11 @@ func (x *DropEvents) GetTo() string {
 	return ""
 }
 
-func (x *DropEvents) GetOlderAfter() uint64 {
+func (x *DropEvents) GetOlder() *v1.Range {
 	if x != nil {
-		return x.OlderAfter
+		return x.Older
 	}
-	return 0
+	return nil
 }
 
 var File_rookery_node_v1_removal_proto protoreflect.FileDescriptor
@@ -495,7 +504,7 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\tR\x04peer\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\tR\x06author\x124\n" +
-	"\x06so_far\x18\x04 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05soFar\"\xea\x03\n" +
+	"\x06so_far\x18\x04 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05soFar\"\x8d\x04\n" +
 	"\fFoundMessage\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\tR\x06author\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
@@ -504,7 +513,8 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"\tencrypted\x18\n" +
 	" \x01(\bR\tencrypted\x12\x1f\n" +
 	"\vcopies_full\x18\v \x01(\bR\n" +
-	"copiesFull\x12\x12\n" +
+	"copiesFull\x12!\n" +
+	"\fformer_order\x18\x0f \x01(\x04R\vformerOrder\x12\x12\n" +
 	"\x04last\x18\x05 \x01(\x04R\x04last\x12\x12\n" +
 	"\x04next\x18\x06 \x01(\x04R\x04next\x120\n" +
 	"\x05edits\x18\a \x03(\v2\x1a.rookery.node.v1.FoundEditR\x05edits\x12?\n" +
@@ -515,24 +525,22 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"\x06former\x18\r \x03(\v2\x1e.rookery.store.v1.FormerMemberR\x06former\"9\n" +
 	"\tFoundEdit\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\tR\x06author\x12\x14\n" +
-	"\x05order\x18\x02 \x01(\x04R\x05order\"\xbb\x01\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\"\xc9\x01\n" +
 	"\rRemoveMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x123\n" +
 	"\x05found\x18\x02 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05found\x12\x16\n" +
 	"\x06notice\x18\x03 \x01(\fR\x06notice\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x1c\n" +
-	"\tcontinues\x18\x05 \x01(\bR\tcontinues\x12\x1f\n" +
-	"\volder_after\x18\x06 \x01(\x04R\n" +
-	"olderAfter\"\x91\x01\n" +
+	"\tcontinues\x18\x05 \x01(\bR\tcontinues\x12-\n" +
+	"\x05older\x18\x06 \x01(\v2\x17.rookery.store.v1.RangeR\x05older\"\x9f\x01\n" +
 	"\n" +
 	"DropEvents\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\rR\x05queue\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\fR\x02id\x12\x16\n" +
 	"\x06author\x18\x04 \x01(\tR\x06author\x12\x0e\n" +
-	"\x02to\x18\x05 \x01(\tR\x02to\x12\x1f\n" +
-	"\volder_after\x18\x06 \x01(\x04R\n" +
-	"olderAfterB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\x02to\x18\x05 \x01(\tR\x02to\x12-\n" +
+	"\x05older\x18\x06 \x01(\v2\x17.rookery.store.v1.RangeR\x05olderB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_removal_proto_rawDescOnce sync.Once
@@ -555,6 +563,7 @@ var file_rookery_node_v1_removal_proto_goTypes = []any{
 	(*DropEvents)(nil),      // 4: rookery.node.v1.DropEvents
 	(*v1.GroupEvent)(nil),   // 5: rookery.store.v1.GroupEvent
 	(*v1.FormerMember)(nil), // 6: rookery.store.v1.FormerMember
+	(*v1.Range)(nil),        // 7: rookery.store.v1.Range
 }
 var file_rookery_node_v1_removal_proto_depIdxs = []int32{
 	1, // 0: rookery.node.v1.FindMessage.so_far:type_name -> rookery.node.v1.FoundMessage
@@ -563,11 +572,13 @@ var file_rookery_node_v1_removal_proto_depIdxs = []int32{
 	5, // 3: rookery.node.v1.FoundMessage.changes:type_name -> rookery.store.v1.GroupEvent
 	6, // 4: rookery.node.v1.FoundMessage.former:type_name -> rookery.store.v1.FormerMember
 	1, // 5: rookery.node.v1.RemoveMessage.found:type_name -> rookery.node.v1.FoundMessage
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	7, // 6: rookery.node.v1.RemoveMessage.older:type_name -> rookery.store.v1.Range
+	7, // 7: rookery.node.v1.DropEvents.older:type_name -> rookery.store.v1.Range
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_removal_proto_init() }

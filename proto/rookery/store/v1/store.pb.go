@@ -4725,11 +4725,11 @@ func (x *MembershipChange) GetUntil() uint64 {
 	return 0
 }
 
-// DropOlderChanges tells an author to delete its copies that have Message.older_change, after an order.
+// DropOlderChanges tells an author to delete its copies that have Message.older_change.
 type DropOlderChanges struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
-	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Orders        *Range                 `protobuf:"bytes,3,opt,name=orders,proto3" json:"orders,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4771,11 +4771,11 @@ func (x *DropOlderChanges) GetPeer() string {
 	return ""
 }
 
-func (x *DropOlderChanges) GetAfter() uint64 {
+func (x *DropOlderChanges) GetOrders() *Range {
 	if x != nil {
-		return x.After
+		return x.Orders
 	}
-	return 0
+	return nil
 }
 
 // AccountDeleted tells a group to remove a member.
@@ -5841,10 +5841,10 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x10MembershipChange\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x04R\x05until\"<\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\"W\n" +
 	"\x10DropOlderChanges\x12\x12\n" +
-	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
-	"\x05after\x18\x02 \x01(\x04R\x05after\">\n" +
+	"\x04peer\x18\x01 \x01(\tR\x04peer\x12/\n" +
+	"\x06orders\x18\x03 \x01(\v2\x17.rookery.store.v1.RangeR\x06orders\">\n" +
 	"\x0eAccountDeleted\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\"\xd4\x01\n" +
@@ -6057,12 +6057,13 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	18, // 78: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
 	14, // 79: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
 	24, // 80: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	43, // 81: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	82, // [82:82] is the sub-list for method output_type
-	82, // [82:82] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	18, // 81: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
+	43, // 82: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	83, // [83:83] is the sub-list for method output_type
+	83, // [83:83] is the sub-list for method input_type
+	83, // [83:83] is the sub-list for extension type_name
+	83, // [83:83] is the sub-list for extension extendee
+	0,  // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
