@@ -60,7 +60,7 @@ func TestTakedownsOutliveARestore(t *testing.T) {
 	alice.expect(kept, []byte("kept"))
 	s.awaitMediaFiles(1)
 	carried, err := s.operator([]string{"media", "taken-down"})
-	if err != nil || strings.Contains(carried, first[2:20]) || strings.Contains(carried, "bob") {
+	if err != nil || !strings.Contains(carried, `"era"`) || strings.Contains(carried, first[2:20]) || strings.Contains(carried, "bob") {
 		t.Fatalf("the list is %s, %v", carried, err)
 	}
 	s.stop()

@@ -72,7 +72,7 @@ func (j *journal) answer(ask *nodepb.Ask) actor.Effect {
 	switch {
 	case f != nil:
 	case m.GetList() != nil:
-		return actor.ReadRows{Query: pageQuery{ask.GetRequest(), m.GetList()}, OffLoop: true}
+		return actor.ReadRows{Query: pageQuery{ask.GetRequest(), m.GetList(), j.ctx.Era}, OffLoop: true}
 	case m.GetReport() != nil:
 		added := &storepb.JournalRecord{Key: m.GetReport().GetKey()}
 		added.Number, f = j.addReport(m.GetReport())

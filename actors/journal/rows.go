@@ -112,10 +112,11 @@ func (s *rows) find(key string) *storepb.JournalRecord {
 type pageQuery struct {
 	request uint64
 	list    *nodepb.JournalRequest_List
+	era     actor.Era
 }
 
 func (q pageQuery) Run(stored actor.Rows) (proto.Message, error) {
-	page, bytes := &nodepb.JournalPage{}, 0
+	page, bytes := &nodepb.JournalPage{Era: uint32(q.era)}, 0
 	from := recordKey(q.list.GetBefore()-1, q.list.GetResolved()) // 0 wraps to the highest number
 	err := stored.Scan(byte(from.kind), nil, []byte(from.suffix), func(_, value []byte) error {
 		if page.More = len(page.GetRecords()) >= int(q.list.GetLimit()) || bytes >= limits.PageBytes; page.GetMore() {

@@ -49,7 +49,7 @@ type Cluster interface {
 type Media interface {
 	Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser
 	Deleted(ctx context.Context, name string) bool
-	ReadTakedowns(ctx context.Context, marks takedown.Marks, after uint64) (last uint64, err error)
+	ReadTakedowns(ctx context.Context, list *takedown.List, after uint64) (last uint64, err error)
 	CallBackup(ctx context.Context, node string) (io.ReadCloser, error)
 }
 

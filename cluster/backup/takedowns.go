@@ -20,8 +20,9 @@ const (
 	// listPrefix begins the name of a list of takedowns. The dot hides it from scripts that list backups.
 	listPrefix = ".rookery-takedowns-"
 	// A node looks for new takedowns every listPoll. It writes an unchanged list again after
-	// listRefresh, which renews its time and replaces a lost file.
-	listPoll, listRefresh = time.Second, time.Hour
+	// listRefresh, which renews its time and replaces a lost file. A directory gets it after
+	// directoryRefresh, because a write also succeeds while its disk is not mounted.
+	listPoll, listRefresh, directoryRefresh = time.Second, time.Hour, 10 * time.Second
 )
 
 // ErrUnlisted means that the caller may not look for lists in a folder.
@@ -99,7 +100,7 @@ func (s *Service) updateList(ctx context.Context, list *takedown.List, after uin
 	if v.Level < feature.Recovery {
 		return 0, nil
 	}
-	return s.cfg.Media.ReadTakedowns(ctx, list.Marks, after)
+	return s.cfg.Media.ReadTakedowns(ctx, list, after)
 }
 
 // copyTakedowns keeps the list beside the scheduled backups. Every node does, because each may have
@@ -122,12 +123,20 @@ func (s *Service) copyTakedowns(plan *Schedule) {
 			continue
 		}
 		if err := SaveTakedowns(s.ctx, plan.Folder, s.cfg.Node, list); err == nil {
-			due = time.Now().Add(listRefresh)
+			due = time.Now().Add(refreshAfter(plan.Folder, list))
 			s.listError.Store(nil)
 		} else if cause := brief(fmt.Errorf("%s: %w", plan.To, err)); s.ctx.Err() == nil && s.listError.Swap(&cause) == nil {
 			s.cfg.Log.Error("cannot store the list of takedowns", "err", cause)
 		}
 	}
+}
+
+// refreshAfter writes a long list less often.
+func refreshAfter(folder Folder, list takedown.List) time.Duration {
+	if _, ok := folder.(Directory); ok {
+		return max(directoryRefresh, time.Duration(len(list.Marks))*time.Millisecond)
+	}
+	return listRefresh
 }
 
 // TakedownError says why the list beside the scheduled backups is out of date, or is empty.

@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/internal/takedown"
 )
 
-func (c *fakeCluster) ReadTakedowns(context.Context, takedown.Marks, uint64) (uint64, error) {
+func (c *fakeCluster) ReadTakedowns(context.Context, *takedown.List, uint64) (uint64, error) {
 	return 0, nil
 }
 

@@ -96,16 +96,17 @@ func (r records) takedowns(ctx context.Context, q *nodepb.JournalRequest) (*node
 	return answer.GetJournal(), f
 }
 
-// ReadTakedowns adds the records after a number to marks, and returns the number of the last.
-func (s *Service) ReadTakedowns(ctx context.Context, marks takedown.Marks, after uint64) (last uint64, err error) {
+// ReadTakedowns adds the records after a number to a list, and returns the number of the last.
+func (s *Service) ReadTakedowns(ctx context.Context, list *takedown.List, after uint64) (last uint64, err error) {
 	for before, limit := uint64(0), uint32(1); ; limit = limits.JournalPage { // mostly nothing is new
 		page, f := s.records.takedowns(ctx, &nodepb.JournalRequest{List: &nodepb.JournalRequest_List{Before: before, Limit: limit}})
 		if f != nil {
 			return 0, fmt.Errorf("read the takedowns: %s", f.GetMessage())
 		}
+		list.Era = page.GetEra()
 		for _, r := range page.GetRecords() {
 			before, last = r.GetNumber(), max(last, r.GetNumber())
-			if err := marks.AddRecord(r); err != nil {
+			if err := list.Marks.AddRecord(r); err != nil {
 				return 0, err
 			}
 		}

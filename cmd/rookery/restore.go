@@ -111,7 +111,7 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	} else if err != nil {
 		fmt.Fprintf(std.out, "WARNING: files that were taken down may come back: %v\n", err)
 	}
-	build.Takedowns.Lists = append(build.Takedowns.Lists, lists...)
+	build.Takedowns.Found = lists
 	read := func(to backup.Sink) error {
 		s, err := backup.Read(stream, to, std.out)
 		if err != nil {
@@ -122,7 +122,7 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 			fmt.Fprintf(std.out, "It lacks %d media files that could not be read when it was taken.\n", s.MissingFiles)
 		}
 		if *check {
-			build.Takedowns.Report(std.out, s.Cluster)
+			build.Takedowns.Report(std.out, s.Header)
 		}
 		return nil
 	}

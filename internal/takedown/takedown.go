@@ -74,6 +74,8 @@ type List struct {
 	Cluster string    `json:"cluster"`
 	AsOf    time.Time `json:"asOf"`
 	Marks   Marks     `json:"marks"`
+	// Era tells when the cluster was restored, if it was.
+	Era uint32 `json:"era,omitempty"`
 	// Checksum is set by Encode.
 	Checksum string `json:"checksum"`
 }

@@ -100,7 +100,7 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		if err := read(t); err != nil {
 			return err
 		}
-		takedowns := era.Takedowns{Cluster: t.source, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
+		takedowns := era.Takedowns{Cluster: t.source.Cluster, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
 		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Takedowns: takedowns, Yield: t.yield}); err != nil {
 			return err
 		}
@@ -124,8 +124,8 @@ type target struct {
 	shards uint32
 	spool  *files.Spool // of the current file
 
-	source          string // the old cluster
-	leftOut, shared int    // files of which all ids were taken down, and only some
+	source          backup.Header
+	leftOut, shared int // files of which all ids were taken down, and only some
 
 	// With another number of shards, the rows first go into a store in scratch, and final
 	// holds the directory's own. datadir.Build deletes scratch.
@@ -137,7 +137,7 @@ type target struct {
 func (t *target) shardOf(id string) uint32 { return placement.ShardOf(id, t.shards) }
 
 func (t *target) Begin(h backup.Header) error {
-	t.shards, t.source = h.Shards, h.Cluster
+	t.shards, t.source = h.Shards, h
 	if t.wanted == 0 || t.wanted == h.Shards {
 		return nil
 	}

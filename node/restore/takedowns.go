@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
@@ -17,7 +19,8 @@ import (
 
 // Takedowns are what a restore leaves out, besides what the backup itself lists.
 type Takedowns struct {
-	Lists []takedown.List
+	Found []takedown.List // beside the backup
+	given []takedown.List
 	ids   []string // each stands for all ids of the same bytes
 }
 
@@ -30,7 +33,7 @@ func (t *Takedowns) ReadFile(path string) error {
 	if bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")) {
 		list, err := takedown.Decode(data)
 		if err == nil {
-			t.Lists = append(t.Lists, list)
+			t.given = append(t.given, list)
 		}
 		return err
 	}
@@ -51,30 +54,50 @@ func (t *Takedowns) ReadFile(path string) error {
 	return nil
 }
 
-func (t *Takedowns) marks(cluster string) takedown.Marks {
+// ranBeside reports whether a list is of another cluster that was restored before the backup was
+// taken. That is no successor, but may be a copy with the same accounts and files, as for a test.
+func ranBeside(list takedown.List, source backup.Header) bool {
+	taken, _ := actor.EraAt(source.Started)
+	return list.Cluster != source.Cluster && list.Era != 0 && actor.Era(list.Era) < taken
+}
+
+func (t *Takedowns) lists(source backup.Header) []takedown.List {
+	return append(slices.DeleteFunc(slices.Clone(t.Found), func(l takedown.List) bool { return ranBeside(l, source) }), t.given...)
+}
+
+func (t *Takedowns) marks(source backup.Header) takedown.Marks {
 	marks := takedown.Marks{}
-	for _, list := range t.Lists {
+	for _, list := range t.lists(source) {
 		marks.Add(list.Marks)
 	}
 	for _, id := range t.ids {
-		marks[takedown.Bytes(cluster, id)] = takedown.Always // the new cluster's uploads have another hash
+		marks[takedown.Bytes(source.Cluster, id)] = takedown.Always // the new cluster's uploads have another hash
 	}
 	return marks
 }
 
 // Report says up to when the takedowns of a cluster are known. Another may be restored from it.
-func (t *Takedowns) Report(out io.Writer, cluster string) {
-	known := map[string]time.Time{}
-	for _, list := range t.Lists {
+func (t *Takedowns) Report(out io.Writer, source backup.Header) {
+	known := map[string]time.Time{source.Cluster: {}}
+	for _, list := range t.Found {
+		known[list.Cluster] = time.Time{}
+	}
+	for _, list := range t.lists(source) {
 		if list.AsOf.After(known[list.Cluster]) {
 			known[list.Cluster] = list.AsOf
 		}
 	}
-	if known[cluster].IsZero() {
-		fmt.Fprintf(out, "Found no list of takedowns of cluster %s. If it took files down later, they come back, unless --taken-down names them.\n", cluster)
-	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
-		fmt.Fprintf(out, "A list has the takedowns of cluster %s up to %s.\n", id, known[id].Format(time.RFC3339))
+		switch at := known[id]; {
+		case at.IsZero() && id == source.Cluster:
+			fmt.Fprintf(out, "Found no list of takedowns of cluster %s. If it took files down later, they come back, unless another list or --taken-down names them.\n", id)
+		case at.IsZero():
+			fmt.Fprintf(out, "Ignored the takedowns of cluster %s, which was restored before this backup was taken. --taken-down applies its list.\n", id)
+		case id == source.Cluster:
+			fmt.Fprintf(out, "A list has the takedowns of cluster %s up to %s.\n", id, at.Format(time.RFC3339))
+		default:
+			fmt.Fprintf(out, "A list has the takedowns of another cluster, %s, up to %s. If that was a test copy, move its lists away and restore again.\n", id, at.Format(time.RFC3339))
+		}
 	}
 }
 

@@ -98,9 +98,11 @@ func (x *JournalRequest) GetResolve() *v1.JournalRecord {
 
 // JournalPage lists records, newest first.
 type JournalPage struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Records       []*v1.JournalRecord    `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
-	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Records []*v1.JournalRecord    `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	More    bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	// era of the cluster, in the answer to List.
+	Era           uint32 `protobuf:"varint,3,opt,name=era,proto3" json:"era,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -147,6 +149,13 @@ func (x *JournalPage) GetMore() bool {
 		return x.More
 	}
 	return false
+}
+
+func (x *JournalPage) GetEra() uint32 {
+	if x != nil {
+		return x.Era
+	}
+	return 0
 }
 
 type JournalRequest_List struct {
@@ -223,10 +232,11 @@ const file_rookery_node_v1_journal_proto_rawDesc = "" +
 	"\x04List\x12\x16\n" +
 	"\x06before\x18\x01 \x01(\x04R\x06before\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1a\n" +
-	"\bresolved\x18\x03 \x01(\bR\bresolved\"\\\n" +
+	"\bresolved\x18\x03 \x01(\bR\bresolved\"n\n" +
 	"\vJournalPage\x129\n" +
 	"\arecords\x18\x01 \x03(\v2\x1f.rookery.store.v1.JournalRecordR\arecords\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04moreB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x10\n" +
+	"\x03era\x18\x03 \x01(\rR\x03eraB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_journal_proto_rawDescOnce sync.Once
