@@ -216,6 +216,21 @@ scenario("logout: neither files that hang nor a database that stays open keep th
   await until("the deletion", async () => (await traces(page, " ole ")).length === 0);
 });
 
+scenario("logout: a tab that closes or crashes meanwhile leaves nothing", "quin", async (page) => {
+  await page.goto(`${site.url}/bare`);
+  for (const crash of [false, true]) {
+    const tab = await page.context().newPage();
+    if (crash) await tab.addInitScript(`addEventListener("pagehide", (event) => event.stopImmediatePropagation())`);
+    await open(tab, { user: "quin" });
+    await tab.evaluate(`chat.send("private", "bob")`);
+    await tab.route("**/v1/devices/*", () => undefined);
+    await Promise.all([tab.waitForRequest("**/v1/devices/*"), tab.evaluate("void chat.logout({ force: true }); indexedDB.databases()")]);
+    assert.equal(await tab.locator("iframe").isVisible(), false);
+    await tab.goto(`${site.url}/${crash ? "copy" : "bare"}`);
+    await until("the erasure", async () => (await traces(page, crash ? "quin" : " quin rookery-history")).length === 0);
+  }
+});
+
 scenario("logout: an old copy of the script chats, unlinks, and starts again at the next login", "pia", async (page, chat) => {
   await open(page, { user: "pia", conversation: "bob" }, `${site.url}/old-copy`);
   await say(chat, "hello");

@@ -80,7 +80,12 @@ test("a buyer, a seller, a bot and support meet about an order", async (t) => {
   await maya.route("**/chat/**", (route) => route.abort());
   await signIn(maya, "Maya");
   await maya.getByText("Cannot reach").waitFor();
-  await Promise.all([maya.waitForEvent("load"), maya.getByRole("button", { name: "Sign out" }).click()]);
+  const second = await maya.context().newPage();
+  await second.goto(url);
+  await second.getByRole("button", { name: "Sign out" }).waitFor();
+  await second.getByRole("button", { name: "Maya" }).click();
+  await chat(second).locator("article").first().waitFor();
+  await Promise.all([maya.waitForEvent("load"), second.waitForEvent("load"), maya.getByRole("button", { name: "Sign out" }).click()]);
   assert.doesNotMatch(await maya.evaluate(async () => JSON.stringify([await indexedDB.databases(), Object.keys(localStorage), await caches.keys()])), /maya/);
   await until("the unlink", async () => (await status()) === 401);
 

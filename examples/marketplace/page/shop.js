@@ -51,21 +51,32 @@ $("offer").onsubmit = async (event) => {
   await chat.send({ type: "offer", data: { price }, text: `Offer: €${price}` });
 };
 $("refresh").onclick = () => loadOrders().then(() => open());
+
+// A chat stays in the browser after its tab has closed, so the first screen offers to sign out too.
+const signedIn = () => ["maya", "tom"].filter((user) => localStorage.getItem(user));
+$("leave").hidden = signedIn().length === 0;
 $("leave").onclick = async () => {
   let device;
   try {
-    // During an outage no order has opened, so the element has no user yet.
-    if (me.user && me.user !== "sam") device = (await Object.assign(chat, { user: me.user }).logout({ force: true })).linkedDevice;
+    for (const user of signedIn().filter((user) => !me.user || user === me.user)) {
+      // During an outage no order has opened, so the element has no user yet.
+      device = (await Object.assign(chat, { user }).logout({ force: true })).linkedDevice;
+      localStorage.removeItem(user);
+    }
   } finally {
     await call("POST", `/api/logout?device=${device ?? ""}`);
   }
   location.reload();
 };
+addEventListener("storage", ({ key, newValue }) => {
+  if (key === me.user && !newValue) $("leave").click(); // the user has signed out in another tab
+});
 
 for (const button of $("login").querySelectorAll("button")) {
   button.onclick = async () => {
     $("login").hidden = true;
     $("leave").hidden = false;
+    if (button.value !== "sam") localStorage.setItem(button.value, "signed in");
     Object.assign(me, await call("POST", `/api/login/${button.value}`));
     await loadOrders();
     await open(orders[0]?.group);

@@ -11,6 +11,10 @@ function resultOf<T>(request: IDBRequest<T>): Promise<T> {
   });
 }
 
+async function databasesOf(prefix: string): Promise<string[]> {
+  return (await indexedDB.databases()).flatMap(({ name }) => (name?.startsWith(prefix) ? name : []));
+}
+
 export function eraseKeys(storage: Storage, prefix: string): void {
   for (const key of Object.keys(storage)) if (key.startsWith(prefix)) storage.removeItem(key);
 }
@@ -48,9 +52,18 @@ async function eraseCaches(prefix: string): Promise<void> {
 /** Erases all whose name has the prefix, and returns the number of the device whose tokens were among it. */
 export async function erase(prefix: string): Promise<number | undefined> {
   for (const storage of [localStorage, sessionStorage]) eraseKeys(storage, prefix);
-  const names = (await indexedDB.databases()).flatMap(({ name }) => (name?.startsWith(prefix) ? name : []));
+  const names = await databasesOf(prefix);
   const devices = await Promise.all(names.map(eraseDatabase));
   await eraseCaches(prefix);
   eraseKeys(localStorage, prefix); // another tab may have written before it stopped
   return devices.find(Boolean);
+}
+
+/** Erases the tokens and messages if the page closes before the signal. A closing page cannot await, so this reads the names now. */
+export async function eraseOnExit(prefix: string, signal: AbortSignal): Promise<void> {
+  const names = await databasesOf(prefix);
+  addEventListener("pagehide", () => {
+    for (const name of names) indexedDB.deleteDatabase(name);
+    for (const storage of [localStorage, sessionStorage]) eraseKeys(storage, prefix);
+  }, { signal });
 }

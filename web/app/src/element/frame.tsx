@@ -7,7 +7,7 @@ import { host, site } from "../site";
 import { chatOf, refreshGroup } from "../state/chats";
 import { closeChat } from "../state/navigation";
 import { send } from "../state/sending";
-import { client, connection, forgetAccount, logout, mayBeLifted, storageFull } from "../state/session";
+import { client, connection, forgetAccount, logout, mayBeLifted, storageFull, store } from "../state/session";
 import { describeError } from "../text/errors";
 import { t } from "../text/language";
 import { closeDialog, confirm } from "../ui/Dialog";
@@ -23,6 +23,7 @@ import "./element.css";
 
 const screen = signal<"loading" | "chats" | { stopped: string }>("loading");
 const loggedOut = { stopped: t("This device was logged out.") };
+const storeTimeoutMs = 30_000;
 let leaving = false;
 let shownConversation = "";
 
@@ -94,6 +95,9 @@ function update({ element, conversation }: Host): void {
 async function enter(owner: Host, start: () => Promise<void>): Promise<void> {
   // No service worker keeps this code for a user who goes offline.
   const fileDialog = import("../chat/dialogs/SendFiles").catch(() => undefined);
+  // A tab that hangs holds up the deletion of a former login's database, and with it this one.
+  const blocked = setTimeout(owner.fail, storeTimeoutMs, { code: "store", message: "The browser's storage does not answer. Close this site's other tabs." });
+  await store.list("login").finally(() => clearTimeout(blocked));
   followConnection(owner, await openDevice(owner));
   await start();
   forwardEvents(owner);

@@ -1,7 +1,7 @@
 // Defines <rookery-chat>. It runs the web app in a frame of the page's own origin, which gives each element its own
 // module state, dialogs, styles and viewport, and lets it call the page's functions. It may share only types with the app.
 import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, LoggedOut, Notice, Renderers } from "./contract";
-import { erase, eraseKeys } from "./erase";
+import { erase, eraseKeys, eraseOnExit } from "./erase";
 
 const tag = "rookery-chat";
 const script = (document.currentScript ?? document.querySelector(`script[src*="${tag}.js"]`)) as HTMLScriptElement;
@@ -14,6 +14,9 @@ const eraseTimeoutMs = 10_000;
 
 /** Carries the id of a user who logs out to the site's other tabs. */
 const logouts = new BroadcastChannel(`${url} logout`);
+/** Begins the key, in localStorage, of a logout that has not finished. No user's prefix has a colon. */
+const leavingPrefix = `${url} leaving:`;
+const leavingHere = new Set<string>();
 /** No frame starts while this tab erases. */
 let erasing: Promise<unknown> = Promise.resolve();
 
@@ -42,6 +45,15 @@ function prefixOf(user: string): string {
   return `${url} ${user} `;
 }
 
+/** A full or forbidden storage must not prevent a logout. */
+function ifStorageWorks(work: () => void): void {
+  try {
+    work();
+  } catch (error) {
+    console.warn(`<${tag}>: ${String(error)}`);
+  }
+}
+
 function checkId(name: string, id: unknown): void {
   if (typeof id !== "string" || !idPattern.test(id)) throw failure("invalid_argument", `${name} must be an id of 1 to 64 letters, digits or _+.@-`);
 }
@@ -58,7 +70,7 @@ async function fetchApp(): Promise<Document> {
     // A browser does not say why a request failed, but only CORS explains that this one works.
     const reachable = await fetch(page, { mode: "no-cors" }).catch(() => undefined);
     if (reachable) throw failure("cors", `${url} does not allow this page. Start the server with --cors-origin ${origin}`);
-    throw failure("network", `Cannot reach ${url}. Check the connection, and connect-src in this page's content security policy.`);
+    throw failure("network", `Cannot reach ${url}. Check the connection.`);
   });
   if (!response.ok && response.status !== 404) throw failure("network", `${page} has HTTP status ${response.status}.`);
   const app = new DOMParser().parseFromString(await response.text(), "text/html");
@@ -96,12 +108,37 @@ class RookeryChat extends HTMLElement implements ChatElement {
       RookeryChat.#stopAll(user);
       eraseKeys(sessionStorage, prefixOf(user)); // each tab has its own
     };
+    queueMicrotask(() => RookeryChat.#finishLogouts());
+  }
+
+  /** Erases the data of users whose tab or browser ended during their logout. */
+  static #finishLogouts(): void {
+    ifStorageWorks(() => {
+      for (const key of Object.keys(localStorage)) {
+        const user = key.slice(leavingPrefix.length);
+        if (key.startsWith(leavingPrefix) && !leavingHere.has(user)) RookeryChat.#erase(user).catch(console.error);
+      }
+    });
+  }
+
+  /** Stops the user's elements in all tabs, and returns the device that stays linked. */
+  static #erase(user: string, caller?: RookeryChat): Promise<number | undefined> {
+    logouts.postMessage(user);
+    leavingHere.add(user);
+    const erased = erasing.then(async () => {
+      const device = await within(eraseTimeoutMs, erase(prefixOf(user)));
+      localStorage.removeItem(leavingPrefix + user);
+      return device;
+    }).finally(() => leavingHere.delete(user));
+    erasing = erased.catch(() => undefined);
+    RookeryChat.#stopAll(user, caller, !caller); // after an interrupted logout, a new element may belong to the next login
+    return erased;
   }
 
   /** Removes the user's frames, which would go on showing and storing messages. */
-  static #stopAll(user: string, caller?: RookeryChat): void {
+  static #stopAll(user: string, caller?: RookeryChat, onlyRunning = false): void {
     for (const element of [...RookeryChat.#inPage]) {
-      if (element.user !== user || element.#loggedOut) continue;
+      if (element.user !== user || element.#loggedOut || (onlyRunning && !element.#run)) continue;
       const error = failure("unauthenticated", "This device was logged out.");
       element.#show(error, element.#run?.app?.logoutNotice);
       if (element !== caller) element.#report(error);
@@ -156,21 +193,26 @@ class RookeryChat extends HTMLElement implements ChatElement {
     const { user } = this;
     if (!user) throw failure("failed_precondition", "the element must have the user who logs out");
     checkId("user", user);
-    const force = options?.force === true;
     const unlinked = this.#call((app) => app.logout());
-    try {
-      await (force ? within(unlinkTimeoutMs, unlinked) : unlinked);
-    } catch (error) {
-      if (!force && !this.#loggedOut) throw error;
+    if (options?.force !== true) {
+      await unlinked.catch((error: unknown) => {
+        if (!this.#loggedOut) throw error;
+      });
     }
-    logouts.postMessage(user);
-    const erased = erasing.then(() => within(eraseTimeoutMs, erase(prefixOf(user))));
-    erasing = erased.catch(() => undefined);
-    RookeryChat.#stopAll(user, this);
+    // The app may still be saving its vault, but the user can walk away from here on.
+    for (const element of RookeryChat.#inPage) if (element.user === user) element.#root.querySelector("iframe")?.style.setProperty("visibility", "hidden");
+    leavingHere.add(user);
+    ifStorageWorks(() => localStorage.setItem(leavingPrefix + user, ""));
+    const finished = new AbortController();
+    addEventListener("pagehide", () => logouts.postMessage(user), { signal: finished.signal });
+    eraseOnExit(prefixOf(user), finished.signal).catch(() => undefined); // the erasure below reports the cause
     try {
-      return { linkedDevice: await erased };
+      await within(unlinkTimeoutMs, unlinked).catch(() => undefined);
+      return { linkedDevice: await RookeryChat.#erase(user, this) };
     } catch (error) {
       throw failure("store", `Cannot erase the chat from this browser: ${ownError(error).message}. Close this site's other tabs, and try again.`);
+    } finally {
+      finished.abort();
     }
   }
 
@@ -221,6 +263,7 @@ class RookeryChat extends HTMLElement implements ChatElement {
   }
 
   #start(): void {
+    RookeryChat.#finishLogouts();
     const { user, conversation, encrypt } = this;
     const host: Host = {
       element: this, url, user, conversation, encrypt,

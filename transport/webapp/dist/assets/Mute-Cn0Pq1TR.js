@@ -1,1 +1,0 @@
-export{t as MuteDialog}from"./Mute-Dy9E1yRF.js";

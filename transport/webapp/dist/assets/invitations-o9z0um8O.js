@@ -1,0 +1,1 @@
+export{n as JoinDialog}from"./invitations-By1G0_qt.js";
