@@ -98,7 +98,7 @@ test: ## what to run to trust a change (Go alone)
 
 .PHONY: race
 race: ## the same under the race detector (needs a C compiler)
-	go test -race $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
+	go test -race -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
 
 .PHONY: fmt
 fmt: ## format every Go file
