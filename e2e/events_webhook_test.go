@@ -42,12 +42,16 @@ func newEventReceiver(t *testing.T, budget int) *eventReceiver {
 	r := &eventReceiver{t: t, budget: budget}
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
+	r.flags = []string{"--shards", "4", "--webhook-url", server.URL, "--webhook-secret-file", eventSecretFile(t)}
+	return r
+}
+
+func eventSecretFile(t *testing.T) string {
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(eventSecret+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.flags = []string{"--shards", "4", "--webhook-url", server.URL, "--webhook-secret-file", secret}
-	return r
+	return secret
 }
 
 func (r *eventReceiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {

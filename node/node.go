@@ -191,6 +191,9 @@ func (n *Node) openTransport() error {
 func (n *Node) openSessions() error {
 	metrics := n.sessionMetrics()
 	n.rules = rules.New(n.requests, func() rules.Config { return n.live.Load().Rules }, n.agent.Level, n.registry)
+	if n.hook != nil {
+		n.rules.UseHook()
+	}
 	var gateways []*session.Gateway
 	for _, l := range n.loops {
 		g, err := session.New(n.cfg.Session.Named(n.dir.Node()), sockets{l.conns, n.streams, n.clock}, l.port, n, time.Now, l.logger("session"), metrics)

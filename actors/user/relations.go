@@ -50,8 +50,21 @@ func (f relations) get(ask *nodepb.Ask) {
 		if ask.GetGetRelation().GetGroups() {
 			r.Groups = membershipsOf(u).ids()
 		}
+		if ask.GetGetRelation().GetOlderDevices() {
+			r.OlderDevices = f.olderDevices()
+		}
 	}
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Relation{Relation: r}})
+}
+
+// olderDevices lists the devices that have published the SDKs' suite without a version; see docs/encryption.md.
+func (f relations) olderDevices() (older []uint32) {
+	for _, d := range f.u.devices.list {
+		if id := keyDirectoryOf(f.u).identities.get(devicePrefix(d.number())); id.GetSuite() == "rookery.olm.v1" && id.GetRegistrationId() == 0 {
+			older = append(older, d.number())
+		}
+	}
+	return older
 }
 
 func (f relations) digest(peer string, generation uint32) uint64 {

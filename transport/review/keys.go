@@ -18,6 +18,19 @@ func MarkAsKey(m *nodepb.Send) { m.Mentions = []string{keyMark} }
 
 func isMarked(m *nodepb.Send) bool { return slices.Contains(m.GetMentions(), keyMark) }
 
+// Older lists the recipient's devices that ignore the mark, and so would show a text that is hidden
+// in a key. It is empty between members of one group, whose keys nothing may hold back.
+type Older []uint32
+
+// Withhold gives these devices a filler in place of their payloads.
+func (o Older) Withhold(m *nodepb.Send) {
+	for _, p := range m.GetPayloads() {
+		if p.GetUser() == m.GetTo() && slices.Contains(o, p.GetDevice()) {
+			p.Payload = []byte(filler)
+		}
+	}
+}
+
 // The beginnings of encrypted payloads; see client/internal/e2ee/envelope.go.
 const (
 	envelope     = "\xE2\xEE"
@@ -70,8 +83,9 @@ func Exempt(from string, m *nodepb.Send) bool {
 	return MayBeKey(from, m) && (len(m.GetPayload()) > 0 || m.GetTo() == from || isMarked(m))
 }
 
-// AsKey returns the verdict that lets a message pass only as a key. A group's members need no mark,
-// because they get the payload that MayBeKey saw. A user's own devices may show anything.
-func AsKey(from string, m *nodepb.Send) Verdict {
-	return Verdict{mark: m.GetTo() != from && !frames.IsGroup(m.GetTo())}
+// AsKey returns the verdict that lets a message pass only as a key, and not to the devices in except.
+// A group's members need no mark, because they get the payload that MayBeKey saw. A user's own devices
+// may show anything.
+func AsKey(from string, m *nodepb.Send, except Older) Verdict {
+	return Verdict{mark: m.GetTo() != from && !frames.IsGroup(m.GetTo()), except: except}
 }

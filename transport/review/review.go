@@ -18,8 +18,8 @@ import (
 // Hook judges messages. It is safe for concurrent use.
 type Hook interface {
 	// Ask does not block. It calls done once, within Timeout and on any goroutine, and reads m until
-	// then. A message without a recipient is a status post.
-	Ask(user string, device uint32, m *nodepb.Send, done func(Verdict))
+	// then. A message without a recipient is a status post. A key reaches the older devices only if the hook allows it.
+	Ask(user string, device uint32, m *nodepb.Send, older Older, done func(Verdict))
 	Timeout() time.Duration
 }
 
@@ -29,6 +29,7 @@ type Verdict struct {
 	Payload []byte        // if not nil, it replaces all payloads
 
 	mark     bool   // see AsKey
+	except   Older  // likewise
 	original []byte // see Apply
 }
 
@@ -50,6 +51,7 @@ func (v *Verdict) Apply(level feature.Level, secret Secret, m *nodepb.Send) {
 		}
 	case v.mark && level >= feature.Recovery:
 		MarkAsKey(m)
+		v.except.Withhold(m)
 	}
 }
 

@@ -41,6 +41,7 @@ type Checker struct {
 	config   func() Config
 	level    func() feature.Level
 	refusals *prometheus.CounterVec
+	hook     bool // see UseHook
 
 	// acquainted keeps the limit on strangers off the path of most messages. It is not used under
 	// StartChats, whose permissions can end.
@@ -56,6 +57,14 @@ func New(actors Actors, config func() Config, level func() feature.Level, r prom
 	}, []string{"reason"})
 	refusals.WithLabelValues(fault.ReasonStrangers)
 	return &Checker{actors: actors, config: config, level: level, refusals: refusals}
+}
+
+// UseHook makes Check find the older devices for the before-send hook, also without a rule. It must precede all other calls.
+func (k *Checker) UseHook() { k.hook = true }
+
+// hooksKeys reports whether the hook needs Result.Older for a pair's keys.
+func (k *Checker) hooksKeys(p Pair) bool {
+	return k != nil && k.hook && p.User != p.Peer && !frames.IsGroup(p.Peer) && k.level() >= feature.Recovery
 }
 
 // Applies reports whether an action needs Check. It does not wait, so a loop may call it.
@@ -88,13 +97,17 @@ func (k *Checker) remember(p Pair) {
 
 // AppliesToSend is Applies for a message.
 func (k *Checker) AppliesToSend(m *nodepb.Send, p Pair) bool {
-	return k.Has(Encrypt) && isEncrypted(m) || k.Applies(Write, p)
+	return k.Has(Encrypt) && isEncrypted(m) || k.Applies(Write, p) || review.MayBeKey(p.User, m) && k.hooksKeys(p)
 }
 
 // Result is the outcome of a check.
 type Result struct {
 	Refusal *nodepb.Fault
-	asKey   bool
+	// Older are the devices for which the hook must be asked about a key.
+	Older review.Older
+
+	asKey  bool
+	except review.Older // the devices that the rules keep a key from
 }
 
 // ForSend returns the refusal of a message. It makes one that passes only as a key silent, so that
@@ -103,6 +116,7 @@ func (r Result) ForSend(m *nodepb.Send) *nodepb.Fault {
 	if r.asKey {
 		m.Push = uint32(clientpb.Send_NONE)
 		review.MarkAsKey(m)
+		r.except.Withhold(m)
 	}
 	return r.Refusal
 }
@@ -112,7 +126,8 @@ func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
 	if a == encrypt {
 		return Result{Refusal: k.refusal(Encrypt)}
 	}
-	if !k.Applies(a, p) {
+	ruled, hooked := k.Applies(a, p), a == sdkKey && k.hooksKeys(p)
+	if !ruled && !hooked {
 		return Result{}
 	}
 	if f := k.level().Require(feature.Recovery, "the setting users-cannot"); f != nil {
@@ -121,9 +136,12 @@ func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
 	ctx, cancel := context.WithTimeout(ctx, limits.RuleTimeout)
 	defer cancel()
 	r := &relation{k: k, Pair: p}
-	if f := r.read(ctx, a); f != nil {
-		return Result{Refusal: f}
+	result := Result{Refusal: r.read(ctx, a, ruled)}
+	if ruled && result.Refusal == nil {
+		result.asKey, result.Refusal = r.decide(ctx, a)
 	}
-	asKey, f := r.decide(ctx, a)
-	return Result{f, asKey}
+	if result.Refusal == nil && (result.asKey || hooked) {
+		return r.protectOlder(ctx, result)
+	}
+	return result
 }

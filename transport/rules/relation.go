@@ -28,13 +28,16 @@ func (r *relation) ask(ctx context.Context, q *nodepb.Ask) (*nodepb.Answer, *nod
 }
 
 // read asks the peer first, because the user's answer depends on who owns the peer's name now.
-func (r *relation) read(ctx context.Context, a Action) *nodepb.Fault {
-	get := &nodepb.Ask_GetRelation{GetRelation: &nodepb.GetRelation{Groups: a == See || a == GetKeys || a == control || a == sdkKey}}
-	answer, f := r.ask(ctx, &nodepb.Ask{User: r.Peer, Asker: r.User, Generation: r.Generation, Body: get})
-	if r.theirs = answer.GetRelation(); r.theirs.GetAccount() == 0 {
+// Without a rule, only protectOlder needs the user's.
+func (r *relation) read(ctx context.Context, a Action, ruled bool) *nodepb.Fault {
+	get := func(older bool) *nodepb.Ask_GetRelation {
+		return &nodepb.Ask_GetRelation{GetRelation: &nodepb.GetRelation{Groups: a == See || a == GetKeys || a == control || a == sdkKey, OlderDevices: older}}
+	}
+	answer, f := r.ask(ctx, &nodepb.Ask{User: r.Peer, Asker: r.User, Generation: r.Generation, Body: get(a == sdkKey)})
+	if r.theirs = answer.GetRelation(); r.theirs.GetAccount() == 0 || !ruled && len(r.theirs.GetOlderDevices()) == 0 {
 		return f
 	}
-	answer, f = r.ask(ctx, &nodepb.Ask{User: r.User, Asker: r.Peer, Generation: r.theirs.GetGeneration(), Body: get})
+	answer, f = r.ask(ctx, &nodepb.Ask{User: r.User, Asker: r.Peer, Generation: r.theirs.GetGeneration(), Body: get(false)})
 	r.own = answer.GetRelation()
 	return f
 }
@@ -75,6 +78,28 @@ func (r *relation) decide(ctx context.Context, a Action) (asKey bool, f *nodepb.
 		return false, r.k.Refuse(StartChats)
 	}
 	return a == sdkKey, r.count(ctx, a, r.k.config())
+}
+
+// protectOlder completes the result for a key. An older device may show it as a message, so for that
+// device it must pass as one, unless the two users share a group.
+func (r *relation) protectOlder(ctx context.Context, result Result) Result {
+	older := r.theirs.GetOlderDevices()
+	if len(older) == 0 {
+		return result
+	}
+	shared, f := r.shareGroup(ctx, func(g, _ *nodepb.GroupView) bool { return !g.GetChannel() })
+	if !shared && f == nil && result.asKey {
+		_, f = r.decide(ctx, Write)
+	}
+	switch {
+	case f.GetRetryable():
+		result.Refusal = f
+	case f != nil:
+		result.except = older
+	case !shared:
+		result.Older = older
+	}
+	return result
 }
 
 func (r *relation) lookUp(ctx context.Context) *nodepb.Fault {

@@ -64,9 +64,9 @@ func (s *Sender) BeforeSend(cfg BeforeSendConfig, reg prometheus.Registerer) *Be
 func (h *BeforeSend) Timeout() time.Duration { return cmp.Or(h.cfg.Timeout, limits.BeforeSendTimeout) }
 
 // Ask implements review.Hook.
-func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, done func(review.Verdict)) {
-	if review.Exempt(user, m) {
-		done(review.AsKey(user, m))
+func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, older review.Older, done func(review.Verdict)) {
+	if len(older) == 0 && review.Exempt(user, m) {
+		done(review.AsKey(user, m, nil))
 		return
 	}
 	size := limits.BeforeSendCall + m.SizeVT()
@@ -76,7 +76,7 @@ func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, done func(r
 	if !refused && !full {
 		h.charge(user, size)
 		h.calls.Go(func() {
-			v := h.judge(user, device, m)
+			v := h.judge(user, device, m, older)
 			h.mu.Lock()
 			h.charge(user, -size)
 			h.mu.Unlock()
@@ -108,19 +108,21 @@ type answer struct {
 	Reason  string `json:"reason"`
 }
 
-func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send) (v review.Verdict) {
+func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send, older review.Older) (v review.Verdict) {
 	begin := time.Now()
 	a, err := h.call(sending(user, device, m, begin))
 	h.seconds.Observe(time.Since(begin).Seconds())
 	result := "allowed"
 	switch {
 	case a.Allow != nil && !*a.Allow && review.MayBeKey(user, m):
-		result, v = "refused", review.AsKey(user, m)
+		result, v = "refused", review.AsKey(user, m, older)
 	case a.Allow != nil && !*a.Allow: // a refusal counts even if another field is malformed
 		reason := strings.ToValidUTF8(a.Reason[:min(len(a.Reason), limits.BeforeSendReason)], "")
 		result, v.Refusal = "refused", fault.New(fault.PermissionDenied, fault.ReasonSendRefused, "%s", cmp.Or(reason, "this message is not allowed"))
 	case err != nil:
 		return h.failed("failed", err)
+	case review.Exempt(user, m): // it is the same key for the recipient's other devices
+		v = review.AsKey(user, m, nil)
 	case a.Payload == nil || review.Encrypted(m) || bytes.Equal(a.Payload, m.GetPayload()):
 	case len(a.Payload) > limits.Payload || len(a.Payload) == 0 && m.GetTo() == "":
 		return h.failed("failed", fmt.Errorf("the answer has a payload of %d bytes", len(a.Payload)))

@@ -68,9 +68,9 @@ func (a *API) submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault)
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	verdict := c.CheckSend(m)
+	verdict, older := c.CheckSend(m)
 	if verdict == nil && c.Reviewed() {
-		if verdict, f = c.Review(m); f == nil {
+		if verdict, f = c.Review(m, older); f == nil {
 			devices, f = c.Linked()
 		}
 		if f != nil {

@@ -42,12 +42,15 @@ func (c *Call) Check(a rules.Action, peer string) *nodepb.Fault {
 	return c.Rules.Check(c.Context(), a, c.pair(peer)).Refusal
 }
 
-// CheckSend returns the verdict for a message that the rules refuse, or nil. It follows Linked.
-func (c *Call) CheckSend(m *nodepb.Send) *review.Verdict {
-	if p := c.pair(m.GetTo()); !c.ByBackend() && c.Rules.AppliesToSend(m, p) {
-		if f := c.Rules.Check(c.Context(), c.Rules.OfSend(m), p).ForSend(m); f != nil {
-			return &review.Verdict{Refusal: f}
-		}
+// CheckSend returns the verdict for a message that the rules refuse, or else what Review needs. It follows Linked.
+func (c *Call) CheckSend(m *nodepb.Send) (*review.Verdict, review.Older) {
+	p := c.pair(m.GetTo())
+	if c.ByBackend() || !c.Rules.AppliesToSend(m, p) {
+		return nil, nil
 	}
-	return nil
+	result := c.Rules.Check(c.Context(), c.Rules.OfSend(m), p)
+	if f := result.ForSend(m); f != nil {
+		return &review.Verdict{Refusal: f}, nil
+	}
+	return nil, result.Older
 }

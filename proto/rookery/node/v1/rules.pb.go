@@ -27,7 +27,9 @@ const (
 type GetRelation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// groups asks for the ids of the user's groups.
-	Groups        bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
+	Groups bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
+	// older_devices asks for that field of the answer.
+	OlderDevices  bool `protobuf:"varint,2,opt,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -69,6 +71,13 @@ func (x *GetRelation) GetGroups() bool {
 	return false
 }
 
+func (x *GetRelation) GetOlderDevices() bool {
+	if x != nil {
+		return x.OlderDevices
+	}
+	return false
+}
+
 // Relation is empty if the user has no account.
 type Relation struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -81,8 +90,10 @@ type Relation struct {
 	Listed          bool `protobuf:"varint,5,opt,name=listed,proto3" json:"listed,omitempty"`
 	ListedByBackend bool `protobuf:"varint,6,opt,name=listed_by_backend,json=listedByBackend,proto3" json:"listed_by_backend,omitempty"`
 	// counted: the asker is among the strangers that the user has approached lately.
-	Counted       bool     `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`
-	Groups        []string `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`
+	Counted bool     `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`
+	Groups  []string `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`
+	// older_devices encrypt with a released SDK, which ignores the mark of a key.
+	OlderDevices  []uint32 `protobuf:"varint,9,rep,packed,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -169,6 +180,13 @@ func (x *Relation) GetCounted() bool {
 func (x *Relation) GetGroups() []string {
 	if x != nil {
 		return x.Groups
+	}
+	return nil
+}
+
+func (x *Relation) GetOlderDevices() []uint32 {
+	if x != nil {
+		return x.OlderDevices
 	}
 	return nil
 }
@@ -265,9 +283,10 @@ var File_rookery_node_v1_rules_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/node/v1/rules.proto\x12\x0frookery.node.v1\"%\n" +
+	"\x1brookery/node/v1/rules.proto\x12\x0frookery.node.v1\"J\n" +
 	"\vGetRelation\x12\x16\n" +
-	"\x06groups\x18\x01 \x01(\bR\x06groups\"\xf4\x01\n" +
+	"\x06groups\x18\x01 \x01(\bR\x06groups\x12#\n" +
+	"\rolder_devices\x18\x02 \x01(\bR\folderDevices\"\x99\x02\n" +
 	"\bRelation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -279,7 +298,8 @@ const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\x06listed\x18\x05 \x01(\bR\x06listed\x12*\n" +
 	"\x11listed_by_backend\x18\x06 \x01(\bR\x0flistedByBackend\x12\x18\n" +
 	"\acounted\x18\a \x01(\bR\acounted\x12\x16\n" +
-	"\x06groups\x18\b \x03(\tR\x06groups\"\xa9\x01\n" +
+	"\x06groups\x18\b \x03(\tR\x06groups\x12#\n" +
+	"\rolder_devices\x18\t \x03(\rR\folderDevices\"\xa9\x01\n" +
 	"\rCountStranger\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1e\n" +
 	"\n" +
