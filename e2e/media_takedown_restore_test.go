@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -50,6 +51,7 @@ func TestTakedownsOutliveARestore(t *testing.T) {
 	alice.uploadText("first") // after its takedown, so it stays
 	s.ctl(at("new", "backup", "--to")...)
 	s.kill()
+	oldDisk := s.dataDir()
 
 	const leftOut = "Left out 4 media files that were taken down, and some ids of 1 more."
 	s = rebuilt(t, leftOut, at("old", "restore", "--shards", "3", "--from")...)
@@ -68,6 +70,8 @@ func TestTakedownsOutliveARestore(t *testing.T) {
 	offline(t, 0, "Left out 0 media", at("new", "restore", "--data", t.TempDir(), "--from")...)
 	offline(t, 0, "Found no list", "restore", "--from", elsewhere, "--check")
 	offline(t, 0, leftOut, "restore", "--from", elsewhere, "--data", t.TempDir(), "--taken-down", s3.keyFile(carried))
+	offline(t, 0, leftOut, "restore", "--from", elsewhere, "--data", t.TempDir(), "--taken-down", oldDisk)
+	offline(t, 2, "not the data directory", "restore", "--from", elsewhere, "--check", "--taken-down", elsewhere)
 	offline(t, 0, "Left out 1 media", "recover", "--yes", "--from", s.dataDir(), "--data", t.TempDir(), "--taken-down", s3.keyFile(kept))
 	offline(t, 2, "line 1 must be a media id", "recover", "--from", s.dataDir(), "--taken-down", s3.keyFile("m_short"))
 }
@@ -92,7 +96,9 @@ func TestTakedownReachesScheduledBackups(t *testing.T) {
 	if err := cmp.Or(os.Rename(to, to+".away"), os.WriteFile(to, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	s.ctl("media", "delete", id)
+	if out, err := s.operator([]string{"media", "delete", id}); err != nil || !strings.Contains(out, "WARNING: node 1: it cannot store") {
+		t.Errorf("the takedown says %q, %v", out, err)
+	}
 	await("cannot store the list of takedowns", true)
 	if err := cmp.Or(os.Symlink(to+".away", to+".link"), os.Rename(to+".link", to)); err != nil {
 		t.Fatal(err)
@@ -106,4 +112,63 @@ func TestTakedownReachesScheduledBackups(t *testing.T) {
 	}
 	offline(t, 1, ".rookery-takedowns-other: it is damaged", "restore", "--from", saved, "--data", t.TempDir())
 	offline(t, 0, "Left out 1 media", "restore", "--from", saved, "--data", t.TempDir(), "--skip-damaged-lists")
+}
+
+// Every node may be lost the moment that a takedown has returned, whichever node took the call.
+func TestTakedownIsListedWhenItReturns(t *testing.T) {
+	t.Parallel()
+	to := t.TempDir()
+	c := &cluster{t: t}
+	data, gateway := c.add("--shards", "1", "--backup-to", to), c.add("--roles", "gateway")
+	tokens, key, saved := data.people(1, "alice", "bob"), data.apiKey(), filepath.Join(to, "monday")
+	alice := data.mediaClient(tokens["alice/1"])
+	ids := []string{alice.uploadText("first"), alice.uploadText("second")}
+	data.mediaClient(tokens["bob/1"]).uploadText("third")
+	data.ctl("backup", "--to", saved)
+	eventually(t, "the gateway knows the key", func() error {
+		if status, out := gateway.rest("GET /v1/server/users/bob", key, ""); status != 200 {
+			return fmt.Errorf("%d %v", status, out)
+		}
+		return nil
+	})
+	for i, call := range []struct {
+		through *server
+		path    string
+		marks   int
+	}{{data, "media/" + ids[0], 2}, {gateway, "media/" + ids[1], 4}, {gateway, "users/bob?media=true", 5}} {
+		call.through.mediaClient(key).exchange(204, "DELETE", "/v1/server/"+call.path, "")
+		names, err := filepath.Glob(filepath.Join(to, ".rookery-takedowns-*"))
+		if err != nil || len(names) != 1 {
+			t.Fatalf("after takedown %d, the lists are %v, %v", i+1, names, err)
+		}
+		var list struct{ Marks map[string]any }
+		if text, err := os.ReadFile(names[0]); err != nil || json.Unmarshal(text, &list) != nil || len(list.Marks) != call.marks {
+			t.Fatalf("after takedown %d, the list is %s, %v", i+1, text, err)
+		}
+	}
+	data.kill()
+	offline(t, 0, "Left out 3 media", "restore", "--from", saved, "--data", t.TempDir())
+}
+
+// A restored cluster takes down bytes that it got anew. The old cluster's backup has them as another
+// file, and an unrelated cluster's backup keeps its own.
+func TestSuccessorsTakedownReachesOlderBackups(t *testing.T) {
+	t.Parallel()
+	to := t.TempDir()
+	var token, id string
+	for _, name := range []string{"unrelated", "old"} {
+		s := startServer(t, "--shards", "1")
+		token = s.people(1, "alice")["alice/1"]
+		id = s.mediaClient(token).uploadText("illegal")
+		s.ctl("backup", "--to", filepath.Join(to, name))
+		s.stop()
+	}
+	s := rebuilt(t, "Left out 0 media", "restore", "--from", filepath.Join(to, "old"))
+	alice := s.mediaClient(token)
+	alice.exchange(204, "DELETE", "/v1/media/"+id, "")
+	s.awaitMediaFiles(0)
+	s.ctl("media", "delete", alice.uploadText("illegal"))
+	s.ctl("backup", "--to", filepath.Join(to, "new"))
+	offline(t, 0, "Left out 1 media", "restore", "--from", filepath.Join(to, "old"), "--data", t.TempDir())
+	offline(t, 0, "Left out 0 media", "restore", "--from", filepath.Join(to, "unrelated"), "--data", t.TempDir())
 }

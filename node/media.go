@@ -71,9 +71,10 @@ func (n *Node) openMedia() error {
 	}
 	n.media = media.Start(media.Config{
 		Node: n.dir.Node(), Dir: dir, Bucket: n.bucket, Ask: n.requests.Ask, Records: n.visitMedia, View: n.agent.View, ShardOf: n.routing.shardOf, Tunnel: n.agent.Tunnel,
-		Backup:       notForGateways(n.serveBackupRows),
-		ResumeWithin: min(limits.MediaResumeWithin, n.cfg.TimeToLive),
-		SweepEvery:   min(c.SweepEvery, n.cfg.TimeToLive), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
+		Backup:         notForGateways(n.serveBackupRows),
+		StoreTakedowns: func(ctx context.Context) { n.backups.StoreTakedowns(ctx) },
+		ResumeWithin:   min(limits.MediaResumeWithin, n.cfg.TimeToLive),
+		SweepEvery:     min(c.SweepEvery, n.cfg.TimeToLive), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
 	})
 	n.openBackups(plan)
 	n.agent.SetMedia(n.media)

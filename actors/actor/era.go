@@ -28,6 +28,9 @@ func EraAt(t time.Time) (Era, bool) {
 	return Era(seconds), seconds >= int64(FirstEra) && seconds <= int64(lastEra)
 }
 
+// Start is the reverse of EraAt.
+func (e Era) Start() time.Time { return time.Unix(eraEpoch+int64(e), 0) }
+
 // Floor is below every seq and order of the era, and above those of earlier ones.
 func (e Era) Floor() uint64 { return uint64(e) << eraShift }
 

@@ -17,6 +17,7 @@ import (
 // Takedowns are the uploads that must not return.
 type Takedowns struct {
 	Cluster string // that the rows are of
+	Lineage string // of that cluster
 	Marks   takedown.Marks
 	// Removed, if set, is told of each file that has lost ids, and whether those were all.
 	Removed func(name string, all bool) error
@@ -51,7 +52,7 @@ func (c *converter) takeDown(n uint32, file string) error {
 		return nil
 	}
 	out, name, all, err := media.RemoveIDs(c.ctx, file, c.rowsOf(file), func(name, id string, row *storepb.MediaRow) bool {
-		return t.Marks.Cover(t.Cluster, name, id, row)
+		return t.Marks.Cover(t.Cluster, t.Lineage, name, id, row)
 	})
 	if err == nil && len(out.Mutations) > 0 && t.Removed != nil {
 		err = t.Removed(name, all)

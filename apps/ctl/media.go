@@ -31,8 +31,29 @@ func showMedia(out io.Writer, s status.Cluster) {
 
 const thumbnailsStay = "A message keeps its file's thumbnail and caption until you remove the message too (docs/moderation.md)."
 
-const backupsStay = "Earlier backups keep the bytes. A restore leaves them out once the list of takedowns is beside the backup:\n" +
-	"within seconds in backup-to, and elsewhere after the next rookery ctl backup (docs/backup.md)."
+// showWhatStays follows a takedown. It warns, also with --json, if a restore could undo it.
+func (c *call) showWhatStays(ctx context.Context) {
+	note := "Earlier backups keep the bytes. A restore leaves them out if the list of takedowns is beside the backup (docs/backup.md).\n"
+	s, err := c.fetchStatus(ctx)
+	failed := false
+	for _, m := range s.Members {
+		if i := slices.IndexFunc(m.Problems, func(p status.Problem) bool { return p.Kind == "takedowns" }); i >= 0 {
+			failed = true
+			fmt.Fprintf(c.prompt, "WARNING: node %d: %s. %s\n", m.Number, shown(m.Problems[i].Cause), shown(m.Problems[i].Next))
+		}
+	}
+	switch {
+	case err != nil || failed:
+		note += "Check with rookery ctl status that the nodes have stored it."
+	case s.Backup == nil:
+		note += "No node that responds has backup-to, so run rookery ctl backup now: it stores the list."
+	default:
+		note += "It is stored in backup-to. For backups elsewhere, run rookery ctl backup there."
+	}
+	if !c.json {
+		fmt.Fprintf(c.out, "%s\n%s\n", thumbnailsStay, note)
+	}
+}
 
 // printTakedowns runs `rookery ctl media taken-down`.
 func (c *call) printTakedowns(ctx context.Context) error {
@@ -57,12 +78,11 @@ func (c *call) deleteMedia(ctx context.Context, id string) error {
 	if err := c.send(ctx, http.MethodDelete, "/v1/media/"+id, nil, nil); err != nil {
 		return err
 	}
+	defer c.showWhatStays(ctx)
 	if c.json {
 		return c.print(map[string]string{"media": id, "done": "delete"})
 	}
 	fmt.Fprintf(c.out, "file %s was taken down; a cache may serve its signed links for up to two hours\n", id)
-	fmt.Fprintln(c.out, thumbnailsStay)
-	fmt.Fprintln(c.out, backupsStay)
 	return nil
 }
 

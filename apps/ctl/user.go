@@ -78,10 +78,13 @@ func (c *call) user(ctx context.Context, words []string) error {
 		if err := c.checkTakedowns(ctx); err != nil {
 			return err
 		}
-		change.path, change.result, c.http.Timeout = "?media=true", "was deleted, with its uploads\n"+thumbnailsStay+"\n"+backupsStay, c.wait
+		change.path, change.result, c.http.Timeout = "?media=true", "was deleted, with its uploads", c.wait
 	}
 	if err := c.askUsers(ctx, change.method, path+change.path, body, nil); err != nil {
 		return err
+	}
+	if c.media {
+		defer c.showWhatStays(ctx)
 	}
 	if c.json {
 		return c.print(map[string]string{"user": id, "done": verb})

@@ -82,12 +82,13 @@ type Service struct {
 	reading sync.RWMutex // read-locked while snapshots are open
 	report  atomic.Pointer[controlpb.BackupReport]
 
-	listError atomic.Pointer[string] // see TakedownError
+	listError   atomic.Pointer[string] // see TakedownError
+	listWaiters chan chan struct{}     // see StoreTakedowns
 }
 
 // Start starts a Service, which the caller must close before the store.
 func Start(cfg Config) *Service {
-	s := &Service{cfg: cfg, success: prometheus.NewGauge(prometheus.GaugeOpts{
+	s := &Service{cfg: cfg, listWaiters: make(chan chan struct{}), success: prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "rookery_backup_last_success_timestamp_seconds", Help: "When the cluster's last complete backup began; 0 if there was none.",
 	})}
 	cfg.Registry.MustRegister(s.success, prometheus.NewGaugeFunc(prometheus.GaugeOpts{

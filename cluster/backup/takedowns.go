@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,14 +17,8 @@ import (
 	"github.com/rookery-im/rookery/internal/takedown"
 )
 
-const (
-	// listPrefix begins the name of a list of takedowns. The dot hides it from scripts that list backups.
-	listPrefix = ".rookery-takedowns-"
-	// A node looks for new takedowns every listPoll. It writes an unchanged list again after
-	// listRefresh, which renews its time and replaces a lost file. A directory gets it after
-	// directoryRefresh, because a write also succeeds while its disk is not mounted.
-	listPoll, listRefresh, directoryRefresh = time.Second, time.Hour, 10 * time.Second
-)
+// listPrefix begins the name of a list of takedowns. The dot hides it from scripts that list backups.
+const listPrefix = ".rookery-takedowns-"
 
 // ErrUnlisted means that the caller may not look for lists in a folder.
 var ErrUnlisted = errors.New("no permission to look for lists of takedowns beside the backup")
@@ -64,23 +59,40 @@ func SaveTakedowns(ctx context.Context, folder Folder, writer string, list taked
 	return folder.Put(ctx, name, data)
 }
 
+// Found is what lies beside a backup.
+type Found struct {
+	Lists []takedown.List
+	names []string
+}
+
 // FindTakedowns returns the intact lists in a folder, and an error that names the others.
-func FindTakedowns(ctx context.Context, folder Folder) (lists []takedown.List, err error) {
-	names, err := folder.List(ctx, maxNames)
+func FindTakedowns(ctx context.Context, folder Folder) (found Found, err error) {
+	found.names, err = folder.List(ctx, maxNames)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, media.ErrRefused) {
-		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
+		return Found{}, fmt.Errorf("%w: %w", ErrUnlisted, err)
 	}
-	for _, name := range names {
+	for _, name := range found.names {
 		if !strings.HasPrefix(name, listPrefix) {
 			continue
 		}
 		if list, listErr := getList(ctx, folder, strings.TrimSuffix(name, "@")); listErr != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", name, listErr))
 		} else {
-			lists = append(lists, list)
+			found.Lists = append(found.Lists, list)
 		}
 	}
-	return lists, err
+	return found, err
+}
+
+// RanAfter reports whether a cluster has written a list or begun a scheduled backup after a time.
+// A date in the future comes from a wrong clock, and proves nothing.
+func (f Found) RanAfter(cluster string, t time.Time) bool {
+	later := func(at time.Time) bool { return at.After(t) && at.Before(time.Now()) }
+	return slices.ContainsFunc(f.Lists, func(l takedown.List) bool { return l.Cluster == cluster && later(l.AsOf) }) ||
+		slices.ContainsFunc(f.names, func(name string) bool {
+			b, ours := series{cluster: cluster}.parse(name)
+			return ours && later(b.started)
+		})
 }
 
 // Takedowns returns the cluster's list.
@@ -101,48 +113,4 @@ func (s *Service) updateList(ctx context.Context, list *takedown.List, after uin
 		return 0, nil
 	}
 	return s.cfg.Media.ReadTakedowns(ctx, list, after)
-}
-
-// copyTakedowns keeps the list beside the scheduled backups. Every node does, because each may have
-// a directory of its own.
-func (s *Service) copyTakedowns(plan *Schedule) {
-	list := takedown.List{Marks: takedown.Marks{}}
-	var known uint64
-	var due time.Time
-	for {
-		select {
-		case <-s.ctx.Done():
-			return
-		case <-time.After(listPoll):
-		}
-		last, err := s.updateList(s.ctx, &list, known)
-		if err == nil && last != known {
-			known, due = last, time.Time{}
-		}
-		if err != nil || time.Now().Before(due) { // the status already shows a shard without a leader
-			continue
-		}
-		if err := SaveTakedowns(s.ctx, plan.Folder, s.cfg.Node, list); err == nil {
-			due = time.Now().Add(refreshAfter(plan.Folder, list))
-			s.listError.Store(nil)
-		} else if cause := brief(fmt.Errorf("%s: %w", plan.To, err)); s.ctx.Err() == nil && s.listError.Swap(&cause) == nil {
-			s.cfg.Log.Error("cannot store the list of takedowns", "err", cause)
-		}
-	}
-}
-
-// refreshAfter writes a long list less often.
-func refreshAfter(folder Folder, list takedown.List) time.Duration {
-	if _, ok := folder.(Directory); ok {
-		return max(directoryRefresh, time.Duration(len(list.Marks))*time.Millisecond)
-	}
-	return listRefresh
-}
-
-// TakedownError says why the list beside the scheduled backups is out of date, or is empty.
-func (s *Service) TakedownError() string {
-	if cause := s.listError.Load(); cause != nil {
-		return *cause
-	}
-	return ""
 }

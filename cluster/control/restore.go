@@ -1,9 +1,12 @@
 package control
 
 import (
+	"bytes"
 	"errors"
 	"log/slog"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -13,6 +16,19 @@ import (
 // cluster's row. The key lacks the key space.
 func Restorable(key []byte) bool {
 	return len(key) > 1 && !slices.Contains([]byte{kindMember, kindPlacement, kindViewVersion}, key[1])
+}
+
+// LineageOfRow returns View.Lineage for the cluster's row, and nothing for any other. The key lacks the key space.
+func LineageOfRow(key, value []byte) (string, error) {
+	if !bytes.Equal(key, []byte{0, kindCluster}) {
+		return "", nil
+	}
+	row, v := &controlpb.Cluster{}, &View{}
+	if err := proto.Unmarshal(value, row); err != nil {
+		return "", err
+	}
+	err := v.setVAPIDKey(row.GetVapidKey())
+	return v.Lineage(), err
 }
 
 // KeyRows gives the view's keys and settings as rows, for a cluster that has lost its meta group.

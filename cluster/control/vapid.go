@@ -3,6 +3,7 @@ package control
 import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
+	"encoding/hex"
 	"fmt"
 
 	"google.golang.org/protobuf/proto"
@@ -38,6 +39,10 @@ func (v *View) VAPIDKey() *ecdsa.PrivateKey {
 	}
 	return v.vapid
 }
+
+// Lineage names a cluster together with all that it was restored from or into, since those have its
+// VAPID key. It is empty below feature level Jobs.
+func (v *View) Lineage() string { return hex.EncodeToString(v.VAPIDPublicKey()) }
 
 func (v *View) setVAPIDKey(key []byte) (err error) {
 	if len(key) == 0 {

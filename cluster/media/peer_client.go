@@ -79,11 +79,16 @@ func (p *peers) call(ctx context.Context, node, method, path string, body io.Rea
 	return nil, fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(text)))
 }
 
+func (p *peers) failedLately(node string) bool {
+	at, ok := p.failedAt.Load(node)
+	return ok && time.Since(at.(time.Time)) < avoidFor
+}
+
 // reachableFirst moves the nodes that have lately failed to the end.
 func (p *peers) reachableFirst(nodes []string) []string {
 	var reachable, failed []string
 	for _, node := range nodes {
-		if at, ok := p.failedAt.Load(node); ok && time.Since(at.(time.Time)) < avoidFor {
+		if p.failedLately(node) {
 			failed = append(failed, node)
 		} else {
 			reachable = append(reachable, node)

@@ -29,6 +29,7 @@ const offerBytes = 64 * offerBatch
 //	POST /offers                 of these names, list those that you do not keep, and fetch them
 //	POST /uploads?request=       do this request about a resumable upload that you keep
 //	POST /backup                 see Config.Backup
+//	POST /takedowns              see Config.StoreTakedowns
 type peers struct {
 	replicas  *replicas
 	server    *http.Server
@@ -51,6 +52,9 @@ func startPeers(r *replicas, uploads http.Handler) *peers {
 	mux.Handle("POST /uploads", uploads)
 	if r.cfg.Backup != nil {
 		mux.Handle("POST /backup", r.cfg.Backup)
+	}
+	if r.cfg.StoreTakedowns != nil {
+		mux.HandleFunc("POST /takedowns", func(_ http.ResponseWriter, req *http.Request) { r.cfg.StoreTakedowns(req.Context()) })
 	}
 	p.server = &http.Server{Handler: mux, ReadHeaderTimeout: limits.MediaStall, ErrorLog: slog.NewLogLogger(r.cfg.Log.Handler(), slog.LevelDebug)}
 	r.running.Go(func() { _ = p.server.Serve(p) }) // it ends only at close

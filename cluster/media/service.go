@@ -22,7 +22,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Config configures a Service. Every field but Bucket, Backup and Registry must be set, and any goroutine may
+// Config configures a Service. Every field but Bucket, Backup, StoreTakedowns and Registry must be set, and any goroutine may
 // call the functions.
 type Config struct {
 	// Node is this node's id.
@@ -43,6 +43,9 @@ type Config struct {
 
 	// Backup, if set, answers CallBackup, which shares the tunnels.
 	Backup http.HandlerFunc
+	// StoreTakedowns, if set, writes the list of takedowns beside this node's scheduled backups. A
+	// takedown calls it on every data node.
+	StoreTakedowns func(context.Context)
 
 	// ResumeWithin is how long a resumable upload is kept after its last change.
 	ResumeWithin time.Duration

@@ -3,8 +3,12 @@ package media
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"slices"
+	"sync"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -22,7 +26,7 @@ func (s *Service) TakeDown(ctx context.Context, id string) *nodepb.Fault {
 	}
 	name := view.GetFile().GetName()
 	// A backup may also hold the bytes as an earlier file, which was deleted before this upload.
-	marks := takedown.Marks{takedown.File(name): takedown.Always, takedown.Bytes(s.cfg.View().Cluster, id): view.GetRow().GetCreated()}
+	marks := takedown.Marks{takedown.File(name): takedown.Always, takedown.Bytes(s.cfg.View().Lineage(), id): view.GetRow().GetCreated()}
 	if f := s.records.remember(ctx, marks); f != nil {
 		return f
 	}
@@ -38,7 +42,38 @@ func (s *Service) TakeDown(ctx context.Context, id string) *nodepb.Fault {
 	if file, err := s.records.describe(ctx, name); err == nil && file == nil { // otherwise a sweep decides
 		s.replicas.forget(name)
 	}
+	s.storeLists(ctx)
 	return nil
+}
+
+// storeLists waits until the data nodes have written the list of takedowns. It follows the removal, and
+// cannot fail it. A node that misses the call, or cannot write, keeps trying by itself.
+func (s *Service) storeLists(ctx context.Context) {
+	peers := s.replicas.peers
+	var nodes []string
+	for _, m := range s.cfg.View().Members {
+		if m.Has(control.RoleData) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	if reachable := slices.DeleteFunc(slices.Clone(nodes), peers.failedLately); len(reachable) > 0 {
+		nodes = reachable // or a node that is down would delay every takedown
+	}
+	ctx, cancel := context.WithTimeout(ctx, limits.TakedownListWait+time.Second)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, node := range nodes {
+		calls.Go(func() {
+			if node != s.cfg.Node {
+				if body, err := peers.call(ctx, node, http.MethodPost, "/takedowns", nil, 0); err == nil {
+					_ = body.Close() // it is empty
+				}
+			} else if s.cfg.StoreTakedowns != nil {
+				s.cfg.StoreTakedowns(ctx)
+			}
+		})
+	}
+	calls.Wait()
 }
 
 // anyID returns an id's records, also if the id is pending or has ended.
@@ -69,8 +104,12 @@ func (s *Service) BanAndDeleteUploads(ctx context.Context, user string) *nodepb.
 		find := &nodepb.UploadsRequest_Find{All: true, After: after, Limit: limits.MediaPage}
 		page, f := s.records.uploads(ctx, user, &nodepb.UploadsRequest{Account: account, Body: &nodepb.UploadsRequest_Find_{Find: find}})
 		ids := page.GetIds()
-		if f != nil || len(ids) == 0 {
+		if f != nil {
 			return f
+		}
+		if len(ids) == 0 {
+			s.storeLists(ctx)
+			return nil
 		}
 		if f := eachID(ids, func(id string) *nodepb.Fault {
 			view, f := s.records.anyID(ctx, id)

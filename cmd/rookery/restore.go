@@ -27,7 +27,8 @@ Usage:
   --data DIR               a new or empty directory
   --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
   --redeliver              give devices all waiting messages again; needed after they have used an older backup
-  --taken-down FILE        also leave out these files: the output of ctl media taken-down, or one media id on each line
+  --taken-down PATH        also leave out the files that this names: a stopped node's data directory, the output
+                           of ctl media taken-down, or a file with one media id on each line
   --skip-damaged-lists     go on if a list of takedowns beside the backup cannot be read
   --check                  only read the whole backup and verify it
 ` + backup.OptionsUsage
@@ -42,7 +43,7 @@ Usage:
   --from DIR           the data directory of a stopped node, which is only read; repeat it for each survivor
   --data DIR           a new or empty directory
   --shards N           the new cluster's number of shards, 1 to 4096; by default the old cluster's
-  --taken-down FILE    also leave out these files: the output of ctl media taken-down, or one media id on each line
+  --taken-down PATH    also leave out the files that this names, as for rookery restore
 `
 
 // parseRestoreFlags adds --data, --shards and --taken-down to the flags, and parses them.
@@ -105,13 +106,13 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", *from, err)
 	}
-	lists, err := backup.FindTakedowns(ctx, backup.Parent(folder))
+	found, err := backup.FindTakedowns(ctx, backup.Parent(folder))
 	if err != nil && !*skipLists && !errors.Is(err, backup.ErrUnlisted) {
 		return fmt.Errorf("read the lists of takedowns beside %s: %w\n--skip-damaged-lists goes on without those; files that only they name then come back", *from, err)
 	} else if err != nil {
 		fmt.Fprintf(std.out, "WARNING: files that were taken down may come back: %v\n", err)
 	}
-	build.Takedowns.Found = lists
+	build.Takedowns.Found = found
 	read := func(to backup.Sink) error {
 		s, err := backup.Read(stream, to, std.out)
 		if err != nil {

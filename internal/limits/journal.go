@@ -26,4 +26,5 @@ const (
 const (
 	TakedownMarks     = 1_000_000
 	TakedownListBytes = 64 << 20
+	TakedownListWait  = 2 * time.Second // of a takedown, for a node to store the list
 )

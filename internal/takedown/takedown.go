@@ -31,15 +31,16 @@ func hash(kind, a string, b any) string {
 // File stands for a stored file. Its name outlasts a restore, and a later upload gets another.
 func File(name string) string { return hash("file", name, "") }
 
-// Bytes stands for all files of a cluster with the same bytes as a valid media id.
-func Bytes(cluster, id string) string { return hash("bytes", cluster, ident.ActorOfMedia(id)) }
+// Bytes stands for all files with the same bytes as a valid media id. The scope is a cluster's id, or
+// its lineage.
+func Bytes(scope, id string) string { return hash("bytes", scope, ident.ActorOfMedia(id)) }
 
 // Account stands for the ids that an account has uploaded.
 func Account(user string, account uint64) string { return hash("account", user, account) }
 
 // Cover reports whether an id of the named file was taken down.
-func (m Marks) Cover(cluster, name, id string, row *storepb.MediaRow) bool {
-	until := max(m[File(name)], m[Bytes(cluster, id)], m[Account(row.GetOwner(), row.GetAccount())])
+func (m Marks) Cover(cluster, lineage, name, id string, row *storepb.MediaRow) bool {
+	until := max(m[File(name)], m[Bytes(cluster, id)], m[Bytes(lineage, id)], m[Account(row.GetOwner(), row.GetAccount())])
 	return until != 0 && row.GetCreated() <= until
 }
 

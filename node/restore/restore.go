@@ -100,7 +100,7 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		if err := read(t); err != nil {
 			return err
 		}
-		takedowns := era.Takedowns{Cluster: t.source.Cluster, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
+		takedowns := era.Takedowns{Cluster: t.source.Cluster, Lineage: t.lineage, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
 		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Takedowns: takedowns, Yield: t.yield}); err != nil {
 			return err
 		}
@@ -125,7 +125,8 @@ type target struct {
 	spool  *files.Spool // of the current file
 
 	source          backup.Header
-	leftOut, shared int // files of which all ids were taken down, and only some
+	lineage         string // of the source
+	leftOut, shared int    // files of which all ids were taken down, and only some
 
 	// With another number of shards, the rows first go into a store in scratch, and final
 	// holds the directory's own. datadir.Build deletes scratch.
@@ -166,6 +167,12 @@ func (t *target) Row(group uint32, key, value []byte) error {
 	full := append(mailbox.Space{Shard: group}.Prefix(), key...)
 	if mailbox.Part(full) == 0 || group > t.shards || len(full) > maxKey || len(value) > maxValue {
 		return fmt.Errorf("%w: group %d has an invalid row", backup.ErrDamaged, group)
+	}
+	if group == placement.Control && t.lineage == "" {
+		var err error
+		if t.lineage, err = control.LineageOfRow(key, value); err != nil {
+			return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
+		}
 	}
 	if group != placement.Control || control.Restorable(key) {
 		t.store.Put(full, value)

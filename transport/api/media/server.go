@@ -96,6 +96,7 @@ func (a *API) deleteAnyMedia(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 		if f = m.Level().Require(feature.Recovery, "taking a file down"); f == nil {
 			f = a.cfg.Service.TakeDown(m.R.Context(), m.id)
 		}
+		m.ResetDeadline(limits.AnswerTimeout)
 		return rest.Reply{Status: http.StatusNoContent}, f
 	}
 	view, f := a.cfg.Service.Get(m.Context(), m.id)
