@@ -32,6 +32,8 @@ type entry struct {
 	Reported bool `json:",omitempty"`
 	// Backdated means that a much later message of the conversation had arrived before it.
 	Backdated bool `json:",omitempty"`
+	// Decrypted is set while it waits for the directory after its message key was used.
+	Decrypted *savedDecryption `json:",omitempty"`
 
 	since     time.Time     // when this run of the program began to wait for it
 	hold      time.Duration // for how long it then holds up its conversation
@@ -40,8 +42,24 @@ type entry struct {
 	changed   bool          // it differs from its record
 }
 
+// savedDecryption is what a decrypted entry needs to be attempted again. Decrypting it a second time could fail,
+// because the sender's later messages advance the ratchet meanwhile.
+type savedDecryption struct {
+	Header                     header
+	Payload, Signer, Certified []byte
+	NewSession                 bool `json:",omitempty"`
+}
+
+func (e *entry) keepDecrypted(d decrypted) {
+	e.Decrypted, e.changed = &savedDecryption{d.header, d.payload, d.signer, d.certified, d.newSession}, true
+}
+
+func (o *savedDecryption) load() decrypted {
+	return decrypted{header: o.Header, payload: o.Payload, signer: o.Signer, certified: o.Certified, newSession: o.NewSession, commit: func() {}}
+}
+
 func (e *entry) finish(item *Item) {
-	e.Done, e.Item, e.changed = true, item, true
+	e.Done, e.Item, e.Decrypted, e.changed = true, item, nil, true
 	e.checking, e.requestAt = false, time.Time{}
 }
 

@@ -92,6 +92,8 @@ func (ib *inbox) attempt(e *entry) {
 	var d decrypted
 	var err error
 	switch {
+	case e.Decrypted != nil:
+		d = e.Decrypted.load()
 	case kind == typeFiller:
 		e.finish(nil)
 		return
@@ -126,13 +128,16 @@ func (ib *inbox) attempt(e *entry) {
 	}
 
 	protection, known := ib.directory.judge(in.From, d.signer, e.Tick)
-	if !known || protection == Encrypted && !ib.rolesKnown(d) {
-		e.checking = true
-		return
-	}
 	// A stranger's sessions are not kept, so they cannot displace those of the real device.
-	if protection == Encrypted || !d.newSession {
+	kept := protection == Encrypted || !d.newSession
+	if kept {
 		d.commit()
+	}
+	if e.checking = !known || protection == Encrypted && !ib.rolesKnown(d); e.checking {
+		if kept && e.Decrypted == nil {
+			e.keepDecrypted(d)
+		}
+		return
 	}
 	if d.blocked = blocked; blocked && !d.header.Control && d.header.To.Group == "" {
 		e.finish(nil)

@@ -125,3 +125,52 @@ func TestAFormerMemberObeysNoUnannouncedAdmin(t *testing.T) {
 		t.Errorf("carol got %s", toJSON(carol.items))
 	}
 }
+
+// A deletion waits for the group's roles. The sender's later messages use up the keys meanwhile, and the
+// sender may never be back to repair it.
+func TestADeletionOutlastsLaterMessages(t *testing.T) {
+	for _, c := range []struct{ newKey, former, restart bool }{{}, {newKey: true}, {former: true}, {restart: true}, {former: true, restart: true}} {
+		w := newWorld(t)
+		alice, bob := w.link("alice"), w.link("bob")
+		w.link("carol")
+		w.setMembers("g_1", "alice", "bob", "carol")
+		id, to := alice.postInGroup(1, "secret", ""), "g_1"
+		bob.expect("encrypted secret")
+		if c.former {
+			to = "bob"
+			bob.leave()
+		}
+		bob.offline = true
+		alice.postInGroup(KindControl, deletion, id)
+		if c.newKey {
+			alice.restart()
+		}
+		for range 2 {
+			alice.send(to, "bye")
+		}
+		alice.offline = true
+
+		bob.restart()
+		for _, in := range bob.mailbox { // all before the server's first answer
+			bob.Receive(in)
+		}
+		if bob.mailbox = nil; c.restart {
+			bob.env.effects.Calls = nil
+			bob.flush()
+			bob.restart()
+		}
+		bob.offline = false
+		w.run()
+		count := func(payload string) (n int) {
+			for _, item := range bob.items {
+				if item.Entry != nil && string(item.Entry.Payload) == payload && item.Protection == Encrypted {
+					n++
+				}
+			}
+			return n
+		}
+		if count(deletion) != 1 || count("bye") != 2 || !c.former && string(bob.items[0].Entry.Payload) != deletion {
+			t.Errorf("%+v: bob got %d deletions and %d texts, and first %s", c, count(deletion), count("bye"), bob.items[0].Entry.Payload)
+		}
+	}
+}
