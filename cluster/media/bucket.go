@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
@@ -191,6 +192,9 @@ func (b *Bucket) get(ctx context.Context, cluster, name string, offset int64) (b
 		body, err = b.getOnce(ctx, b.folder(cluster)+name, offset)
 		return err
 	})
+	if isAbsent(err) {
+		return nil, fmt.Errorf("%w: %w", fs.ErrNotExist, err)
+	}
 	return body, err
 }
 

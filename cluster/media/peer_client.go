@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
 	"slices"
@@ -75,6 +76,9 @@ func (p *peers) call(ctx context.Context, node, method, path string, body io.Rea
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024))
 	if resp.StatusCode == http.StatusInsufficientStorage {
 		return nil, files.ErrNoSpace
+	}
+	if resp.StatusCode == http.StatusNotFound && method == http.MethodGet {
+		return nil, fmt.Errorf("%s: %w", resp.Status, fs.ErrNotExist)
 	}
 	return nil, fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(text)))
 }

@@ -196,6 +196,9 @@ func (s *Service) Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeek
 	return files.NewReader(file, s.replicas.sources(ctx, file.GetName())...)
 }
 
+// Lost reports whether reading a file has failed for good, and not because a node or S3 is down.
+func (*Service) Lost(err error) bool { return errors.Is(err, files.ErrLost) }
+
 // Renew restarts the time to live of a valid id. A holder, which is a user or a group, keeps
 // the id alive for as long as it is that holder's picture.
 func (s *Service) Renew(ctx context.Context, id, holder string) (*nodepb.MediaView, *nodepb.Fault) {

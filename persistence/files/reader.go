@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"sync"
 	"time"
 
@@ -17,6 +18,8 @@ var (
 	ErrDamaged = errors.New("the file is damaged")
 	// ErrNoCopy means that no source could supply a block.
 	ErrNoCopy = errors.New("no intact copy of the file can be reached")
+	// ErrLost comes with ErrNoCopy if every source has responded, so that waiting will not help.
+	ErrLost = errors.New("every copy is missing or damaged")
 )
 
 var blocks = sync.Pool{New: func() any { return new([BlockSize]byte) }}
@@ -97,19 +100,22 @@ func (r *Reader) Read(p []byte) (int, error) {
 // bad block may still be the only one with the next.
 func (r *Reader) load(index, wanted int64) error {
 	r.block = nil
-	errs := []error{ErrNoCopy}
+	errs, lost := []error{ErrNoCopy}, true
 	for range r.sources {
 		source := r.sources[r.current]
 		err := r.loadFrom(source, index, wanted)
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, err)
+		errs, lost = append(errs, err), lost && (errors.Is(err, ErrDamaged) || errors.Is(err, fs.ErrNotExist))
 		r.closeStream()
 		if source.Failed != nil {
 			source.Failed(err)
 		}
 		r.current = (r.current + 1) % len(r.sources)
+	}
+	if lost {
+		errs = append(errs, ErrLost)
 	}
 	return errors.Join(errs...)
 }

@@ -24,11 +24,12 @@ type object = map[string]any
 
 // contents reads what goes into one export.
 type contents struct {
-	call      *rest.Call
-	files     Files
-	chats     *nodepb.ChatList // the first part
-	out       *archive
-	histories int
+	call       *rest.Call
+	files      Files
+	chats      *nodepb.ChatList // the first part
+	out        *archive
+	histories  int
+	incomplete []string // the entries of files that are lost or damaged
 }
 
 func (x *contents) write() {
@@ -43,7 +44,7 @@ func (x *contents) write() {
 		x.listChats("") // the account must still be the same
 	}
 	x.out.create("export.json")
-	x.out.add(object{"user": x.call.Caller.User, "exportedAt": x.call.Now().UTC(), "history": x.call.History()})
+	x.out.add(object{"user": x.call.Caller.User, "exportedAt": x.call.Now().UTC(), "history": x.call.History(), "incompleteFiles": append([]string{}, x.incomplete...)})
 }
 
 // proceed reports whether to make another request, and gives that a deadline of its own.
@@ -186,15 +187,21 @@ func (x *contents) upload(id string) {
 	}
 	row := view.GetRow()
 	name := "files/" + id + "-" + safeName(cmp.Or(row.GetName(), row.GetType()))
-	x.out.create("files/" + id + ".json")
-	x.out.add(object{
+	about := object{
 		"id": id, "path": name, "name": row.GetName(), "type": row.GetType(), "contentType": row.GetContentType(),
 		"sha256": hex.EncodeToString(view.GetFile().GetSha256()), "uploadedAt": rest.FromMillis(row.GetCreated()),
-	})
+	}
 	if x.out.create(name); x.out.ok(nil) {
 		content := x.files.Open(x.call.R.Context(), view.GetFile())
 		defer content.Close()
-		_, err := io.CopyN(x.out.entry, content, int64(view.GetFile().GetSize()))
-		x.out.check(err)
+		// One lost file must not keep the user from all the rest.
+		if _, err := io.CopyN(x.out.entry, content, int64(view.GetFile().GetSize())); x.files.Lost(err) {
+			x.call.Log.Warn("an export lacks a file", "err", err)
+			about["incomplete"], x.incomplete = true, append(x.incomplete, name)
+		} else {
+			x.out.check(err)
+		}
 	}
+	x.out.create("files/" + id + ".json")
+	x.out.add(about)
 }

@@ -27,6 +27,7 @@ type Files interface {
 	Find(ctx context.Context, owner string, account uint64, q *nodepb.UploadsRequest_Find) (found []*nodepb.MediaView, next string, f *nodepb.Fault)
 	Get(ctx context.Context, id string) (*nodepb.MediaView, *nodepb.Fault)
 	Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser
+	Lost(readError error) bool
 }
 
 // API serves exports.
