@@ -109,6 +109,7 @@ func (w *walk) removal(t *testing.T) {
 	w.ask(t, 204, "DELETE /v1"+path(group)+"/"+id+"?editBy=bob", alice, "")
 	w.olderChanges(t, key, alice, tablet, bob, group)
 	w.olderChangesOfTwoOwners(t, key, alice, bob, group, link)
+	w.removalInDeletedGroup(t, key, alice, bob, link)
 
 	if found, _ := markersIn(w.server.dataDir()); len(found) == 0 {
 		t.Fatal("the search does not find the text before it is erased")
@@ -177,4 +178,46 @@ func (w *walk) awaitMailbox(t *testing.T, token string, wanted map[string]bool) 
 		}
 		return nil
 	})
+}
+
+// removalInDeletedGroup: deleting a group does not put a waiting message beyond the backend's reach.
+func (w *walk) removalInDeletedGroup(t *testing.T, key, alice, bob string, link func(string) string) {
+	members := []string{bob, link("cat"), link("dan"), link("fay")} // some in each shard
+	group := w.createGroup(t, alice, `{"members":["bob","cat","dan","fay"]}`)
+	send := func(text, fields string) string {
+		id := newID()
+		w.ask(t, 200, "POST /v1/messages", alice, fmt.Sprintf(`{"id":%q,"to":{"group":%q},"payload":%q%s}`, id, group, base64.StdEncoding.EncodeToString([]byte(text)), fields))
+		return id
+	}
+	const secret, control = markerAcked + markerAcked, `,"kind":"CONTROL"`
+	wanted := map[string]bool{send("\xE2\xEEearlier", control): true}
+	for range 5 { // more than one page of a branch
+		send(strings.Repeat("x", 60_000), "")
+	}
+	target := send(secret, "")
+	wanted[target], wanted[send("later", "")] = false, true
+	wanted[send(`{"edit":{"text":"`+secret+`"}}`, control+`,"replyTo":"`+target+`"`)], wanted[send("\xE2\xEE"+secret, control)] = false, false
+	w.ask(t, 200, "GET /v1/messages", bob, "") // his mailbox now refers to the entries
+	w.ask(t, 204, "DELETE /v1/groups/"+group, alice, "")
+
+	call := "/conversations/" + group + "/messages/" + target
+	w.ask(t, 404, "DELETE /v1"+call, alice, "")
+	eventually(t, "the group's deletion has reached all shards", func() error {
+		if status, out := w.try(t, w.client(), "DELETE /v1/server/users/bob"+call+"?olderChanges=true", key, ""); status != 204 {
+			return fmt.Errorf("%d %v", status, out)
+		}
+		return nil
+	})
+	w.ask(t, 404, "DELETE /v1/server/users/bob"+call, key, "")
+	for _, member := range members {
+		var all string
+		for page := map[string]any{"next": "0"}; page["end"] != true; all += fmt.Sprint(page) {
+			page = w.ask(t, 200, fmt.Sprint("GET /v1/messages?after=", page["next"]), member, "")
+		}
+		for id, want := range wanted {
+			if strings.Contains(all, "id:"+id) != want {
+				t.Errorf("%s should be in the mailbox: %v", id, want)
+			}
+		}
+	}
 }

@@ -115,6 +115,8 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 	switch m := in.(type) {
 	case Progress:
 		b.takeProgress(o, m)
+	case EraseWaiting:
+		b.eraseWaiting(o, m.Ask)
 	case actor.Relayed:
 		if typing := m.Step.GetGroupTyping(); typing != nil {
 			o.effect(actor.Broadcast{To: b.current, Input: Typing{Group: b.group, Typing: typing}})

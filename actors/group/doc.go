@@ -34,7 +34,7 @@
 // member's status, and the group's question for it (see status.go and leavers.go).
 //
 // With history on, the group also keeps each entry in package history (past.go). A removal is an
-// entry that deletes earlier ones from every copy of the log (removal.go).
+// entry that deletes earlier ones from every copy of the log (removal.go, removal_deleted.go).
 //
 // # Channels
 //

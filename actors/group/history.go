@@ -19,12 +19,13 @@ func (t *step) history(me *storepb.GroupMemberRow, request uint64, m *nodepb.Gro
 		return fault.New(fault.InvalidArgument, "", "after: it is beyond the last entry of the group")
 	}
 	after := max(m.GetAfter(), me.GetJoined()-1, t.log.head-1)
-	if t.channel == nil { // a channel delivers from its log, and clearing ends no delivery
-		after = max(after, me.GetCleared())
+	var timers []*storepb.GroupTimer
+	if t.channel == nil { // a channel delivers from its log, and neither clearing nor a timer ends a delivery
+		after, timers = max(after, me.GetCleared()), slices.Clone(t.row.GetTimers())
 	}
 	t.output.effect(actor.ReadRows{Query: historyQuery{
 		request: request, after: after, upTo: t.log.last, group: t.id, kept: t.kept.View(t.id, &t.output.ctx),
-		limit: min(int(m.GetLimit()), limits.PageEntries), expiry: t.output.ctx.Expiry, hidden: me.GetHidden(),
+		limit: min(int(m.GetLimit()), limits.PageEntries), expiry: t.output.ctx.Expiry, hidden: me.GetHidden(), timers: timers,
 	}})
 	return nil
 }
@@ -37,6 +38,7 @@ type historyQuery struct {
 	limit       int
 	expiry      uint64
 	hidden      []uint64
+	timers      []*storepb.GroupTimer
 	group       string
 	kept        history.View // shows the hidden messages too
 }
@@ -51,7 +53,7 @@ func (q historyQuery) Run(rows actor.Rows) (proto.Message, error) {
 			return actor.SkipRest
 		}
 		count++
-		if e.GetExpires() > q.expiry && !slices.Contains(q.hidden, e.GetSeq()) {
+		if earliest(e.GetExpires(), Disappears(q.timers, messageOf(e))) > q.expiry && !slices.Contains(q.hidden, e.GetSeq()) {
 			page.Entries = append(page.Entries, &storepb.Entry{Body: e.GetBody()})
 		}
 		return nil

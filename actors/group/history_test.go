@@ -39,3 +39,31 @@ func TestLogLeavesOutEditsOfAHiddenMessage(t *testing.T) {
 		t.Errorf("got the orders %v, want %v", got, want)
 	}
 }
+
+// A group's log leaves out a message that has disappeared, also if its sender gave it no ttl.
+func TestLogLeavesOutWhatHasDisappeared(t *testing.T) {
+	h := &channelHost{t: t, rows: map[string][]byte{}}
+	h.ctx = actor.Context{Now: 1e12, Expiry: 1e12, Level: feature.Recovery, Rows: h}
+	h.load(nil)
+	h.hold = true // its effects are for branches
+	apply := func() {
+		for i := range h.pending {
+			h.pending[i].Effects = nil
+		}
+		h.commit()
+		h.hold = true
+	}
+	h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{Create: &nodepb.CreateGroup{}}})
+	for i, payload := range []string{"before", `{"timer":{"seconds":2}}`, "disappears"} {
+		kind := map[bool]clientpb.Kind{false: clientpb.Kind_TEXT, true: clientpb.Kind_CONTROL}[i == 1]
+		h.step(&nodepb.Send{Origin: &nodepb.Origin{User: "alice", Device: 1}, Account: 1, Id: idOf(uint64(i + 2)), Kind: uint32(kind), Payload: []byte(payload)})
+	}
+	for _, want := range []int{3, 3, 2} {
+		apply()
+		h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_History{History: &nodepb.GroupHistory{After: 1, Limit: 10}}})
+		if got := h.answerOf(h.pending[0].Effects[0].(actor.ReadRows).Query).GetPage().GetEntries(); len(got) != want {
+			t.Errorf("after %d ms the log has %v", h.ctx.Now-1e12, got)
+		}
+		h.ctx.Now, h.ctx.Expiry = h.ctx.Now+1000, h.ctx.Expiry+1000
+	}
+}

@@ -39,6 +39,9 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	if r.GetGet().GetOrDeleted() && t.row.GetDeleted() {
 		return &nodepb.Answer{Body: &nodepb.Answer_Group{Group: &nodepb.GroupView{Deleted: true}}}, nil
 	}
+	if r.GetFindMessage() != nil && ask.GetAsker() == "" && t.row.GetDeleted() {
+		return findInDeleted(t.group)
+	}
 	if !t.exists() {
 		return nil, fault.New(fault.NotFound, "", "group: there is no such group")
 	}

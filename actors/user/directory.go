@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
@@ -57,6 +58,9 @@ func (d *directory) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 		return failedJobs(ctx.Rows.Local(""), ask)
 	case *nodepb.Ask_DropEvents:
 		return dropEvents(ctx.Rows.Local(""), ask)
+	case *nodepb.Ask_EraseWaiting: // a branch has the same id in every shard, so no request is routed to it
+		out.Effects = append(out.Effects, actor.Notify{To: group.BranchID(m.EraseWaiting.GetGroup()), Input: group.EraseWaiting{Ask: ask}})
+		return out
 	case *nodepb.Ask_NameIndex:
 		if m.NameIndex.GetComplete() && !d.indexed {
 			row, err := mailbox.RowOf(d.id, indexedRow, nil, &emptypb.Empty{})

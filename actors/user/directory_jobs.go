@@ -47,7 +47,7 @@ func failedJobs(own actor.Rows, ask *nodepb.Ask) actor.Output {
 func drops(m *nodepb.DropEvents, e *storepb.WebhookEvent) bool {
 	message := e.GetMessage()
 	older := message.GetOlderChange() && within(m.GetOlder(), message.GetOrder())
-	return cmp.Or(e.GetGroup(), e.GetUser()) == m.GetTo() && message.GetFrom() == m.GetAuthor() && (older || bytes.Equal(dedup.Subject(message), m.GetId()))
+	return cmp.Or(e.GetGroup(), e.GetUser()) == m.GetTo() && (m.GetAuthor() == "" || message.GetFrom() == m.GetAuthor()) && (older || bytes.Equal(dedup.Subject(message), m.GetId()))
 }
 
 // dropEvents deletes the webhook events of a removed message from one page of a queue.

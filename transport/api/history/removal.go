@@ -97,12 +97,15 @@ func (r removal) request(found *nodepb.FoundMessage) *nodepb.RemoveMessage {
 
 // commit sends a RemoveMessage, and then deletes the webhook events that its actor has raised.
 func (r removal) commit(q *nodepb.Ask, author string) *nodepb.Fault {
-	to := q.GetUser()
 	if _, f := r.Confirm(q); f != nil {
 		return f
 	}
+	return r.dropEvents(q.GetUser(), author)
+}
+
+func (r removal) dropEvents(to, author string) *nodepb.Fault {
 	if r.Directory.DropEvents(r.R.Context(), to, author, r.id, r.olderOrders) != nil {
-		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the message is removed, but a webhook event may still hold it; try again")
+		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the removal is not finished, because the shard with its webhook events does not respond; try again")
 	}
 	return nil
 }
@@ -159,6 +162,9 @@ func (r removal) inGroup(group string) *nodepb.Fault {
 	found, f := r.search(group)
 	if f != nil {
 		return f
+	}
+	if found.GetGroupDeleted() {
+		return r.inDeletedGroup(group)
 	}
 	if r.older {
 		r.olderOrders = authorsOrdersInGroup(found)
@@ -218,7 +224,7 @@ func (r removal) search(group string) (found *nodepb.FoundMessage, f *nodepb.Fau
 	}
 	slices.SortFunc(changes, func(a, b *storepb.GroupEvent) int { return cmp.Compare(a.GetOrder(), b.GetOrder()) })
 	switch found.Edits, found.OlderChanges, found.Changes = edits, older, changes; {
-	case found.GetOrder() != 0:
+	case found.GetOrder() != 0 || found.GetGroupDeleted():
 		return found, nil
 	case found.GetForbidden():
 		return nil, fault.NotRemovable()

@@ -1142,6 +1142,7 @@ type Ask struct {
 	//	*Ask_RemoveMessage
 	//	*Ask_CheckHolds
 	//	*Ask_DropEvents
+	//	*Ask_EraseWaiting
 	//	*Ask_FailedJobs
 	//	*Ask_Journal
 	//	*Ask_GetVault
@@ -1750,6 +1751,15 @@ func (x *Ask) GetDropEvents() *DropEvents {
 	return nil
 }
 
+func (x *Ask) GetEraseWaiting() *EraseWaiting {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_EraseWaiting); ok {
+			return x.EraseWaiting
+		}
+	}
+	return nil
+}
+
 func (x *Ask) GetFailedJobs() *FailedJobs {
 	if x != nil {
 		if x, ok := x.Body.(*Ask_FailedJobs); ok {
@@ -2088,6 +2098,10 @@ type Ask_DropEvents struct {
 	DropEvents *DropEvents `protobuf:"bytes,152,opt,name=drop_events,json=dropEvents,proto3,oneof"` // to a directory
 }
 
+type Ask_EraseWaiting struct {
+	EraseWaiting *EraseWaiting `protobuf:"bytes,153,opt,name=erase_waiting,json=eraseWaiting,proto3,oneof"` // to a directory
+}
+
 type Ask_FailedJobs struct {
 	FailedJobs *FailedJobs `protobuf:"bytes,98,opt,name=failed_jobs,json=failedJobs,proto3,oneof"` // to a directory
 }
@@ -2246,6 +2260,8 @@ func (*Ask_RemoveMessage) isAsk_Body() {}
 func (*Ask_CheckHolds) isAsk_Body() {}
 
 func (*Ask_DropEvents) isAsk_Body() {}
+
+func (*Ask_EraseWaiting) isAsk_Body() {}
 
 func (*Ask_FailedJobs) isAsk_Body() {}
 
@@ -8149,7 +8165,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xb3#\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xfa#\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -8235,7 +8251,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\vcheck_holds\x18\xe6\x01 \x01(\v2\x1b.rookery.node.v1.CheckHoldsH\x00R\n" +
 	"checkHolds\x12?\n" +
 	"\vdrop_events\x18\x98\x01 \x01(\v2\x1b.rookery.node.v1.DropEventsH\x00R\n" +
-	"dropEvents\x12>\n" +
+	"dropEvents\x12E\n" +
+	"\rerase_waiting\x18\x99\x01 \x01(\v2\x1d.rookery.node.v1.EraseWaitingH\x00R\feraseWaiting\x12>\n" +
 	"\vfailed_jobs\x18b \x01(\v2\x1b.rookery.node.v1.FailedJobsH\x00R\n" +
 	"failedJobs\x12<\n" +
 	"\ajournal\x18\xdc\x01 \x01(\v2\x1f.rookery.node.v1.JournalRequestH\x00R\ajournal\x129\n" +
@@ -8814,49 +8831,50 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*RemoveMessage)(nil),     // 120: rookery.node.v1.RemoveMessage
 	(*CheckHolds)(nil),        // 121: rookery.node.v1.CheckHolds
 	(*DropEvents)(nil),        // 122: rookery.node.v1.DropEvents
-	(*FailedJobs)(nil),        // 123: rookery.node.v1.FailedJobs
-	(*JournalRequest)(nil),    // 124: rookery.node.v1.JournalRequest
-	(*GetVault)(nil),          // 125: rookery.node.v1.GetVault
-	(*PutVault)(nil),          // 126: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),       // 127: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),        // 128: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),        // 129: rookery.node.v1.HasAccount
-	(*v1.MediaStep)(nil),      // 130: rookery.store.v1.MediaStep
-	(*ListChats)(nil),         // 131: rookery.node.v1.ListChats
-	(*ExportRows)(nil),        // 132: rookery.node.v1.ExportRows
-	(v1.Profile_Privacy)(0),   // 133: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 134: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 135: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 136: rookery.node.v1.UploadsView
-	(*ContactList)(nil),       // 137: rookery.node.v1.ContactList
-	(*StatusList)(nil),        // 138: rookery.node.v1.StatusList
-	(*PushView)(nil),          // 139: rookery.node.v1.PushView
-	(*ConversationList)(nil),  // 140: rookery.node.v1.ConversationList
-	(*HistoryPage)(nil),       // 141: rookery.node.v1.HistoryPage
-	(*v1.TimersRow)(nil),      // 142: rookery.store.v1.TimersRow
-	(*FailedJobList)(nil),     // 143: rookery.node.v1.FailedJobList
-	(*FoundMessage)(nil),      // 144: rookery.node.v1.FoundMessage
-	(*Keys)(nil),              // 145: rookery.node.v1.Keys
-	(*Vault)(nil),             // 146: rookery.node.v1.Vault
-	(*v1.GroupKeyRow)(nil),    // 147: rookery.store.v1.GroupKeyRow
-	(*JournalPage)(nil),       // 148: rookery.node.v1.JournalPage
-	(*BanList)(nil),           // 149: rookery.node.v1.BanList
-	(*InviteList)(nil),        // 150: rookery.node.v1.InviteList
-	(*InvitePreview)(nil),     // 151: rookery.node.v1.InvitePreview
-	(*Relation)(nil),          // 152: rookery.node.v1.Relation
-	(*ChatList)(nil),          // 153: rookery.node.v1.ChatList
-	(*ExportedRows)(nil),      // 154: rookery.node.v1.ExportedRows
-	(*v1.DeviceRow)(nil),      // 155: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 156: rookery.store.v1.Profile
-	(*ListBans)(nil),          // 157: rookery.node.v1.ListBans
-	(*LiftBan)(nil),           // 158: rookery.node.v1.LiftBan
-	(*ListInvites)(nil),       // 159: rookery.node.v1.ListInvites
-	(*PreviewInvite)(nil),     // 160: rookery.node.v1.PreviewInvite
-	(*v1.GroupSettings)(nil),  // 161: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 162: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 163: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 164: rookery.store.v1.GroupMember.Role
-	(*v1.GroupTimer)(nil),     // 165: rookery.store.v1.GroupTimer
+	(*EraseWaiting)(nil),      // 123: rookery.node.v1.EraseWaiting
+	(*FailedJobs)(nil),        // 124: rookery.node.v1.FailedJobs
+	(*JournalRequest)(nil),    // 125: rookery.node.v1.JournalRequest
+	(*GetVault)(nil),          // 126: rookery.node.v1.GetVault
+	(*PutVault)(nil),          // 127: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),       // 128: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),        // 129: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),        // 130: rookery.node.v1.HasAccount
+	(*v1.MediaStep)(nil),      // 131: rookery.store.v1.MediaStep
+	(*ListChats)(nil),         // 132: rookery.node.v1.ListChats
+	(*ExportRows)(nil),        // 133: rookery.node.v1.ExportRows
+	(v1.Profile_Privacy)(0),   // 134: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 135: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 136: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 137: rookery.node.v1.UploadsView
+	(*ContactList)(nil),       // 138: rookery.node.v1.ContactList
+	(*StatusList)(nil),        // 139: rookery.node.v1.StatusList
+	(*PushView)(nil),          // 140: rookery.node.v1.PushView
+	(*ConversationList)(nil),  // 141: rookery.node.v1.ConversationList
+	(*HistoryPage)(nil),       // 142: rookery.node.v1.HistoryPage
+	(*v1.TimersRow)(nil),      // 143: rookery.store.v1.TimersRow
+	(*FailedJobList)(nil),     // 144: rookery.node.v1.FailedJobList
+	(*FoundMessage)(nil),      // 145: rookery.node.v1.FoundMessage
+	(*Keys)(nil),              // 146: rookery.node.v1.Keys
+	(*Vault)(nil),             // 147: rookery.node.v1.Vault
+	(*v1.GroupKeyRow)(nil),    // 148: rookery.store.v1.GroupKeyRow
+	(*JournalPage)(nil),       // 149: rookery.node.v1.JournalPage
+	(*BanList)(nil),           // 150: rookery.node.v1.BanList
+	(*InviteList)(nil),        // 151: rookery.node.v1.InviteList
+	(*InvitePreview)(nil),     // 152: rookery.node.v1.InvitePreview
+	(*Relation)(nil),          // 153: rookery.node.v1.Relation
+	(*ChatList)(nil),          // 154: rookery.node.v1.ChatList
+	(*ExportedRows)(nil),      // 155: rookery.node.v1.ExportedRows
+	(*v1.DeviceRow)(nil),      // 156: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 157: rookery.store.v1.Profile
+	(*ListBans)(nil),          // 158: rookery.node.v1.ListBans
+	(*LiftBan)(nil),           // 159: rookery.node.v1.LiftBan
+	(*ListInvites)(nil),       // 160: rookery.node.v1.ListInvites
+	(*PreviewInvite)(nil),     // 161: rookery.node.v1.PreviewInvite
+	(*v1.GroupSettings)(nil),  // 162: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 163: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 164: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 165: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),     // 166: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -8929,121 +8947,122 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	120, // 67: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
 	121, // 68: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
 	122, // 69: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
-	123, // 70: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
-	124, // 71: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
-	125, // 72: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	126, // 73: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	127, // 74: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	128, // 75: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	129, // 76: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
-	58,  // 77: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
-	130, // 78: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
-	131, // 79: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
-	132, // 80: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
-	133, // 81: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	133, // 82: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 83: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 84: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 85: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	134, // 86: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 87: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 88: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 89: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	134, // 90: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	90,  // 91: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
-	36,  // 92: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 93: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 94: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 95: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 96: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 97: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 98: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 99: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 100: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 101: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 102: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 103: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 104: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 105: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 106: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 107: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 108: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	71,  // 109: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	72,  // 110: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	73,  // 111: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	70,  // 112: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	79,  // 113: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	82,  // 114: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	85,  // 115: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	88,  // 116: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	89,  // 117: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	135, // 118: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	136, // 119: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	137, // 120: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	138, // 121: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	139, // 122: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	140, // 123: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	141, // 124: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
-	142, // 125: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
-	143, // 126: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
-	144, // 127: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
-	145, // 128: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	146, // 129: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	147, // 130: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
-	148, // 131: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
-	149, // 132: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
-	150, // 133: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
-	151, // 134: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
-	152, // 135: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
-	153, // 136: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
-	154, // 137: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
-	155, // 138: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	156, // 139: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 140: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	59,  // 141: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	60,  // 142: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	61,  // 143: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	62,  // 144: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	63,  // 145: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	64,  // 146: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	65,  // 147: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	66,  // 148: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	67,  // 149: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	68,  // 150: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	69,  // 151: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	119, // 152: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
-	120, // 153: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	114, // 154: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
-	117, // 155: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
-	115, // 156: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
-	157, // 157: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
-	158, // 158: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
-	159, // 159: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
-	160, // 160: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
-	161, // 161: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	162, // 162: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	163, // 163: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	163, // 164: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	164, // 165: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	161, // 166: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	164, // 167: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	165, // 168: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
-	162, // 169: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 170: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 171: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	134, // 172: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	134, // 173: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 174: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	84,  // 175: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	86,  // 176: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	156, // 177: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
-	155, // 178: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	84,  // 179: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	180, // [180:180] is the sub-list for method output_type
-	180, // [180:180] is the sub-list for method input_type
-	180, // [180:180] is the sub-list for extension type_name
-	180, // [180:180] is the sub-list for extension extendee
-	0,   // [0:180] is the sub-list for field type_name
+	123, // 70: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
+	124, // 71: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
+	125, // 72: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
+	126, // 73: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	127, // 74: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	128, // 75: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	129, // 76: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	130, // 77: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	58,  // 78: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
+	131, // 79: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
+	132, // 80: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
+	133, // 81: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
+	134, // 82: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	134, // 83: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 84: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 85: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 86: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	135, // 87: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 88: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 89: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 90: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	135, // 91: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	90,  // 92: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
+	36,  // 93: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 94: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 95: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 96: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 97: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 98: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 99: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 100: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 101: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 102: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 103: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 104: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 105: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 106: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 107: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 108: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 109: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	71,  // 110: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	72,  // 111: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	73,  // 112: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	70,  // 113: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	79,  // 114: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	82,  // 115: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	85,  // 116: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	88,  // 117: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	89,  // 118: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	136, // 119: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	137, // 120: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	138, // 121: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	139, // 122: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	140, // 123: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	141, // 124: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	142, // 125: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
+	143, // 126: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
+	144, // 127: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
+	145, // 128: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
+	146, // 129: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	147, // 130: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	148, // 131: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
+	149, // 132: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
+	150, // 133: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
+	151, // 134: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
+	152, // 135: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
+	153, // 136: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
+	154, // 137: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
+	155, // 138: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
+	156, // 139: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	157, // 140: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 141: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	59,  // 142: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	60,  // 143: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	61,  // 144: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	62,  // 145: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	63,  // 146: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	64,  // 147: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	65,  // 148: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	66,  // 149: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	67,  // 150: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	68,  // 151: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	69,  // 152: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	119, // 153: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
+	120, // 154: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	114, // 155: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
+	117, // 156: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
+	115, // 157: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
+	158, // 158: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
+	159, // 159: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
+	160, // 160: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
+	161, // 161: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
+	162, // 162: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	163, // 163: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	164, // 164: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	164, // 165: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	165, // 166: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	162, // 167: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	165, // 168: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	166, // 169: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	163, // 170: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 171: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 172: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	135, // 173: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	135, // 174: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 175: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	84,  // 176: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	86,  // 177: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	157, // 178: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
+	156, // 179: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	84,  // 180: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	181, // [181:181] is the sub-list for method output_type
+	181, // [181:181] is the sub-list for method input_type
+	181, // [181:181] is the sub-list for extension type_name
+	181, // [181:181] is the sub-list for extension extendee
+	0,   // [0:181] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -9123,6 +9142,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_RemoveMessage)(nil),
 		(*Ask_CheckHolds)(nil),
 		(*Ask_DropEvents)(nil),
+		(*Ask_EraseWaiting)(nil),
 		(*Ask_FailedJobs)(nil),
 		(*Ask_Journal)(nil),
 		(*Ask_GetVault)(nil),

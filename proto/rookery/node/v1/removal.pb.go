@@ -123,7 +123,9 @@ type FoundMessage struct {
 	// changes are the additions and removals of members that the search has passed, in any order.
 	Changes []*v1.GroupEvent `protobuf:"bytes,12,rep,name=changes,proto3" json:"changes,omitempty"`
 	// former is what the API makes of all changes.
-	Former        []*v1.FormerMember `protobuf:"bytes,13,rep,name=former,proto3" json:"former,omitempty"`
+	Former []*v1.FormerMember `protobuf:"bytes,13,rep,name=former,proto3" json:"former,omitempty"`
+	// group_deleted tells a backend that only the branches can still have the message.
+	GroupDeleted  bool `protobuf:"varint,16,opt,name=group_deleted,json=groupDeleted,proto3" json:"group_deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -261,6 +263,13 @@ func (x *FoundMessage) GetFormer() []*v1.FormerMember {
 		return x.Former
 	}
 	return nil
+}
+
+func (x *FoundMessage) GetGroupDeleted() bool {
+	if x != nil {
+		return x.GroupDeleted
+	}
+	return false
 }
 
 type FoundEdit struct {
@@ -407,14 +416,94 @@ func (x *RemoveMessage) GetOlder() *v1.Range {
 	return nil
 }
 
+// EraseWaiting deletes a message and its edits from one page of a deleted group's branch, in the
+// directory's shard. Answered by FoundMessage, with the author and order of what it has deleted, and next.
+type EraseWaiting struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Id    []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	After uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`
+	// older, if set, also takes the author's messages with Message.older_change among these orders.
+	Older         *v1.Range `protobuf:"bytes,4,opt,name=older,proto3" json:"older,omitempty"`
+	Author        string    `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EraseWaiting) Reset() {
+	*x = EraseWaiting{}
+	mi := &file_rookery_node_v1_removal_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EraseWaiting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EraseWaiting) ProtoMessage() {}
+
+func (x *EraseWaiting) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_removal_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EraseWaiting.ProtoReflect.Descriptor instead.
+func (*EraseWaiting) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_removal_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *EraseWaiting) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *EraseWaiting) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *EraseWaiting) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *EraseWaiting) GetOlder() *v1.Range {
+	if x != nil {
+		return x.Older
+	}
+	return nil
+}
+
+func (x *EraseWaiting) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
 // DropEvents deletes the webhook events with a message or its edits from one page of a shard's
 // queue. Answered by FailedJobList, of which only next is set.
 type DropEvents struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Queue  uint32                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	After  uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
-	Id     []byte                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
-	Author string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Queue uint32                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	After uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Id    []byte                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// author is empty for any.
+	Author string `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
 	// to is the recipient or the group.
 	To string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
 	// older, see RemoveMessage.
@@ -425,7 +514,7 @@ type DropEvents struct {
 
 func (x *DropEvents) Reset() {
 	*x = DropEvents{}
-	mi := &file_rookery_node_v1_removal_proto_msgTypes[4]
+	mi := &file_rookery_node_v1_removal_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -437,7 +526,7 @@ func (x *DropEvents) String() string {
 func (*DropEvents) ProtoMessage() {}
 
 func (x *DropEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_removal_proto_msgTypes[4]
+	mi := &file_rookery_node_v1_removal_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -450,7 +539,7 @@ func (x *DropEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropEvents.ProtoReflect.Descriptor instead.
 func (*DropEvents) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_removal_proto_rawDescGZIP(), []int{4}
+	return file_rookery_node_v1_removal_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DropEvents) GetQueue() uint32 {
@@ -504,7 +593,7 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\tR\x04peer\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\tR\x06author\x124\n" +
-	"\x06so_far\x18\x04 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05soFar\"\x8d\x04\n" +
+	"\x06so_far\x18\x04 \x01(\v2\x1d.rookery.node.v1.FoundMessageR\x05soFar\"\xb2\x04\n" +
 	"\fFoundMessage\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\tR\x06author\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
@@ -522,7 +611,8 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"\x06shards\x18\b \x03(\rR\x06shards\x12\x1c\n" +
 	"\tforbidden\x18\t \x01(\bR\tforbidden\x126\n" +
 	"\achanges\x18\f \x03(\v2\x1c.rookery.store.v1.GroupEventR\achanges\x126\n" +
-	"\x06former\x18\r \x03(\v2\x1e.rookery.store.v1.FormerMemberR\x06former\"9\n" +
+	"\x06former\x18\r \x03(\v2\x1e.rookery.store.v1.FormerMemberR\x06former\x12#\n" +
+	"\rgroup_deleted\x18\x10 \x01(\bR\fgroupDeleted\"9\n" +
 	"\tFoundEdit\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\tR\x06author\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\"\xc9\x01\n" +
@@ -532,7 +622,13 @@ const file_rookery_node_v1_removal_proto_rawDesc = "" +
 	"\x06notice\x18\x03 \x01(\fR\x06notice\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x1c\n" +
 	"\tcontinues\x18\x05 \x01(\bR\tcontinues\x12-\n" +
-	"\x05older\x18\x06 \x01(\v2\x17.rookery.store.v1.RangeR\x05older\"\x9f\x01\n" +
+	"\x05older\x18\x06 \x01(\v2\x17.rookery.store.v1.RangeR\x05older\"\x91\x01\n" +
+	"\fEraseWaiting\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\x04R\x05after\x12-\n" +
+	"\x05older\x18\x04 \x01(\v2\x17.rookery.store.v1.RangeR\x05older\x12\x16\n" +
+	"\x06author\x18\x05 \x01(\tR\x06author\"\x9f\x01\n" +
 	"\n" +
 	"DropEvents\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\rR\x05queue\x12\x14\n" +
@@ -554,31 +650,33 @@ func file_rookery_node_v1_removal_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_removal_proto_rawDescData
 }
 
-var file_rookery_node_v1_removal_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_rookery_node_v1_removal_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_rookery_node_v1_removal_proto_goTypes = []any{
 	(*FindMessage)(nil),     // 0: rookery.node.v1.FindMessage
 	(*FoundMessage)(nil),    // 1: rookery.node.v1.FoundMessage
 	(*FoundEdit)(nil),       // 2: rookery.node.v1.FoundEdit
 	(*RemoveMessage)(nil),   // 3: rookery.node.v1.RemoveMessage
-	(*DropEvents)(nil),      // 4: rookery.node.v1.DropEvents
-	(*v1.GroupEvent)(nil),   // 5: rookery.store.v1.GroupEvent
-	(*v1.FormerMember)(nil), // 6: rookery.store.v1.FormerMember
-	(*v1.Range)(nil),        // 7: rookery.store.v1.Range
+	(*EraseWaiting)(nil),    // 4: rookery.node.v1.EraseWaiting
+	(*DropEvents)(nil),      // 5: rookery.node.v1.DropEvents
+	(*v1.GroupEvent)(nil),   // 6: rookery.store.v1.GroupEvent
+	(*v1.FormerMember)(nil), // 7: rookery.store.v1.FormerMember
+	(*v1.Range)(nil),        // 8: rookery.store.v1.Range
 }
 var file_rookery_node_v1_removal_proto_depIdxs = []int32{
 	1, // 0: rookery.node.v1.FindMessage.so_far:type_name -> rookery.node.v1.FoundMessage
 	2, // 1: rookery.node.v1.FoundMessage.edits:type_name -> rookery.node.v1.FoundEdit
 	2, // 2: rookery.node.v1.FoundMessage.older_changes:type_name -> rookery.node.v1.FoundEdit
-	5, // 3: rookery.node.v1.FoundMessage.changes:type_name -> rookery.store.v1.GroupEvent
-	6, // 4: rookery.node.v1.FoundMessage.former:type_name -> rookery.store.v1.FormerMember
+	6, // 3: rookery.node.v1.FoundMessage.changes:type_name -> rookery.store.v1.GroupEvent
+	7, // 4: rookery.node.v1.FoundMessage.former:type_name -> rookery.store.v1.FormerMember
 	1, // 5: rookery.node.v1.RemoveMessage.found:type_name -> rookery.node.v1.FoundMessage
-	7, // 6: rookery.node.v1.RemoveMessage.older:type_name -> rookery.store.v1.Range
-	7, // 7: rookery.node.v1.DropEvents.older:type_name -> rookery.store.v1.Range
-	8, // [8:8] is the sub-list for method output_type
-	8, // [8:8] is the sub-list for method input_type
-	8, // [8:8] is the sub-list for extension type_name
-	8, // [8:8] is the sub-list for extension extendee
-	0, // [0:8] is the sub-list for field type_name
+	8, // 6: rookery.node.v1.RemoveMessage.older:type_name -> rookery.store.v1.Range
+	8, // 7: rookery.node.v1.EraseWaiting.older:type_name -> rookery.store.v1.Range
+	8, // 8: rookery.node.v1.DropEvents.older:type_name -> rookery.store.v1.Range
+	9, // [9:9] is the sub-list for method output_type
+	9, // [9:9] is the sub-list for method input_type
+	9, // [9:9] is the sub-list for extension type_name
+	9, // [9:9] is the sub-list for extension extendee
+	0, // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_removal_proto_init() }
@@ -592,7 +690,7 @@ func file_rookery_node_v1_removal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_removal_proto_rawDesc), len(file_rookery_node_v1_removal_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

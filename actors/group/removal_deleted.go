@@ -1,0 +1,52 @@
+package group
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// A deleted group has forgotten its log and its members, while its branches keep the entries that wait
+// for a device. So a backend's removal asks every shard. Mailboxes then skip their references, as to expired entries.
+
+// findInDeleted sends the API to the branches, once no transfer can bring them the message again.
+func findInDeleted(g *group) (*nodepb.Answer, *nodepb.Fault) {
+	if len(g.fanout.cursors) > 0 {
+		return nil, fault.New(fault.Unavailable, "", "conversation: the group is being deleted; try again")
+	}
+	return &nodepb.Answer{Body: &nodepb.Answer_FoundMessage{FoundMessage: &nodepb.FoundMessage{GroupDeleted: true}}}, nil
+}
+
+// EraseWaiting is the input that passes a nodepb.EraseWaiting to a branch.
+type EraseWaiting struct{ Ask *nodepb.Ask }
+
+// Traits implements actor.Input. If it is lost, the request times out.
+func (EraseWaiting) Traits() nodepb.Traits { return nodepb.Traits{Brief: true} }
+
+func (b *branch) eraseWaiting(o *output, ask *nodepb.Ask) {
+	q, found, gone := ask.GetEraseWaiting(), &nodepb.FoundMessage{}, &storepb.Progress{Head: b.log.head}
+	budget := Budget{Entries: trimBatch, Bytes: limits.PageBytes}
+	o.out.Err = b.log.read(o.ctx.Rows, q.GetAfter(), func(e *storepb.Entry) error {
+		m := e.GetMessage()
+		older := m.GetOlderChange() && m.GetFrom() == q.GetAuthor() && q.GetOlder().GetFirst() <= e.GetSeq() && e.GetSeq() <= q.GetOlder().GetLast()
+		if older || bytes.Equal(dedup.Subject(m), q.GetId()) {
+			gone.Deleted = append(gone.Deleted, e.GetSeq())
+			found.Author, found.Order = cmp.Or(found.GetAuthor(), m.GetFrom()), cmp.Or(found.GetOrder(), e.GetSeq())
+		}
+		if budget.Entries, budget.Bytes = budget.Entries-1, budget.Bytes-e.SizeVT(); budget.spent() {
+			found.Next = e.GetSeq()
+			return actor.SkipRest
+		}
+		return nil
+	})
+	if len(gone.GetDeleted()) > 0 {
+		o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Progress{Progress: gone}})
+	}
+	o.effect(actor.ToConn{Msg: &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_FoundMessage{FoundMessage: found}}})
+}
