@@ -169,6 +169,33 @@ func TestSuccessorsTakedownReachesOlderBackups(t *testing.T) {
 	s.awaitMediaFiles(0)
 	s.ctl("media", "delete", alice.uploadText("illegal"))
 	s.ctl("backup", "--to", filepath.Join(to, "new"))
-	offline(t, 0, "Left out 1 media", "restore", "--from", filepath.Join(to, "old"), "--data", t.TempDir())
-	offline(t, 0, "Left out 0 media", "restore", "--from", filepath.Join(to, "unrelated"), "--data", t.TempDir())
+	var status struct{ Cluster string }
+	if err := s.ask("/v1/status", &status); err != nil {
+		t.Fatal(err)
+	}
+	old, data := []string{"restore", "--from", filepath.Join(to, "old")}, t.TempDir()
+	offline(t, 0, "WARNING: a restore would stop", append(old, "--check")...)
+	offline(t, 1, "--apply-list "+status.Cluster[:8], append(old, "--data", data)...)
+	offline(t, 0, "Left out 1 media", append(old, "--data", data, "--apply-list", status.Cluster[:8])...)
+	offline(t, 0, "Left out 0 media", append(old, "--data", t.TempDir(), "--ignore-list", status.Cluster)...)
+	offline(t, 0, "Left out 0 media", "restore", "--from", filepath.Join(to, "unrelated"), "--data", t.TempDir(), "--apply-list", status.Cluster)
+}
+
+// A node that was down lacks a takedown, so a restore warns until it has a majority of the replicas.
+func TestTakedownsFromDataDirectories(t *testing.T) {
+	t.Parallel()
+	c, saved := startCluster(t, 3, "--shards", "1"), t.TempDir()
+	first, stale, gateway := c.nodes[0], c.nodes[2], c.add("--roles", "gateway")
+	id := first.mediaClient(first.people(1, "alice")["alice/1"]).uploadText("illegal")
+	first.ctl("backup", "--to", saved)
+	stale.stop()
+	first.ctl("media", "delete", id)
+	for _, s := range []*server{gateway, first, c.nodes[1]} {
+		s.kill()
+	}
+	restore := []string{"restore", "--from", saved, "--taken-down", stale.dataDir()}
+	offline(t, 2, "as a gateway's directory", append(restore, "--check", "--taken-down", gateway.dataDir())...)
+	offline(t, 0, "Add those of nodes", append(restore, "--check")...)
+	offline(t, 0, "have all takedowns of cluster", append(restore, "--check", "--taken-down", first.dataDir())...)
+	offline(t, 0, "Left out 1 media", append(restore, "--data", t.TempDir(), "--taken-down", first.dataDir())...)
 }

@@ -29,7 +29,7 @@ func EraAt(t time.Time) (Era, bool) {
 }
 
 // Start is the reverse of EraAt.
-func (e Era) Start() time.Time { return time.Unix(eraEpoch+int64(e), 0) }
+func (e Era) Start() time.Time { return time.Unix(eraEpoch+int64(e), 0).UTC() }
 
 // Floor is below every seq and order of the era, and above those of earlier ones.
 func (e Era) Floor() uint64 { return uint64(e) << eraShift }

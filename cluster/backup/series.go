@@ -41,14 +41,6 @@ func (s series) name(started time.Time, id string) string {
 	return fmt.Sprintf("%s-%.8s-%s", started.UTC().Format(folderTime), s.cluster, id)
 }
 
-// parse reads a name that Folder.List has returned, and reports whether it is one of the series.
-func (s series) parse(listed string) (b stored, ours bool) {
-	name, isFolder := strings.CutSuffix(listed, "/")
-	b = stored{name: name, id: name[strings.LastIndexByte(name, '-')+1:]}
-	b.started, _ = time.Parse(folderTime, name[:min(len(name), len(folderTime))]) // or else the names differ
-	return b, isFolder && ident.IsRandomPart(b.id) && name == s.name(b.started, b.id)
-}
-
 // list returns the series, newest first. It leaves out the folders that are damaged or cannot be
 // read, so that they are neither counted nor deleted.
 func (s series) list(ctx context.Context) ([]stored, error) {
@@ -56,8 +48,10 @@ func (s series) list(ctx context.Context) ([]stored, error) {
 	slices.Sort(names)
 	var all []stored
 	for _, name := range slices.Backward(names) {
-		b, named := s.parse(name)
-		if !named || s.hidden[b.name] {
+		name, isFolder := strings.CutSuffix(name, "/")
+		b := stored{name: name, id: name[strings.LastIndexByte(name, '-')+1:]}
+		b.started, _ = time.Parse(folderTime, name[:min(len(name), len(folderTime))]) // or else the names differ
+		if !isFolder || s.hidden[name] || !ident.IsRandomPart(b.id) || name != s.name(b.started, b.id) {
 			continue
 		}
 		if ours, err := s.read(ctx, &b); err != nil && !errors.Is(err, fs.ErrPermission) {

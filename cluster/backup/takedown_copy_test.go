@@ -51,8 +51,8 @@ func startCopier(t *testing.T, journal *listScene, to Folder) *Service {
 
 func expectMarks(t *testing.T, in Folder, want int) {
 	t.Helper()
-	if found, err := FindTakedowns(t.Context(), in); err != nil || len(found.Lists) != 1 || len(found.Lists[0].Marks) != want {
-		t.Fatalf("want a list with %d marks: %v, %v", want, found.Lists, err)
+	if lists, err := FindTakedowns(t.Context(), in); err != nil || len(lists) != 1 || len(lists[0].Marks) != want {
+		t.Fatalf("want a list with %d marks: %v, %v", want, lists, err)
 	}
 }
 

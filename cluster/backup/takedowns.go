@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -59,40 +58,23 @@ func SaveTakedowns(ctx context.Context, folder Folder, writer string, list taked
 	return folder.Put(ctx, name, data)
 }
 
-// Found is what lies beside a backup.
-type Found struct {
-	Lists []takedown.List
-	names []string
-}
-
 // FindTakedowns returns the intact lists in a folder, and an error that names the others.
-func FindTakedowns(ctx context.Context, folder Folder) (found Found, err error) {
-	found.names, err = folder.List(ctx, maxNames)
+func FindTakedowns(ctx context.Context, folder Folder) (lists []takedown.List, err error) {
+	names, err := folder.List(ctx, maxNames)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, media.ErrRefused) {
-		return Found{}, fmt.Errorf("%w: %w", ErrUnlisted, err)
+		return nil, fmt.Errorf("%w: %w", ErrUnlisted, err)
 	}
-	for _, name := range found.names {
+	for _, name := range names {
 		if !strings.HasPrefix(name, listPrefix) {
 			continue
 		}
 		if list, listErr := getList(ctx, folder, strings.TrimSuffix(name, "@")); listErr != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", name, listErr))
 		} else {
-			found.Lists = append(found.Lists, list)
+			lists = append(lists, list)
 		}
 	}
-	return found, err
-}
-
-// RanAfter reports whether a cluster has written a list or begun a scheduled backup after a time.
-// A date in the future comes from a wrong clock, and proves nothing.
-func (f Found) RanAfter(cluster string, t time.Time) bool {
-	later := func(at time.Time) bool { return at.After(t) && at.Before(time.Now()) }
-	return slices.ContainsFunc(f.Lists, func(l takedown.List) bool { return l.Cluster == cluster && later(l.AsOf) }) ||
-		slices.ContainsFunc(f.names, func(name string) bool {
-			b, ours := series{cluster: cluster}.parse(name)
-			return ours && later(b.started)
-		})
+	return lists, err
 }
 
 // Takedowns returns the cluster's list.

@@ -29,6 +29,8 @@ Usage:
   --redeliver              give devices all waiting messages again; needed after they have used an older backup
   --taken-down PATH        also leave out the files that this names: a stopped node's data directory, the output
                            of ctl media taken-down, or a file with one media id on each line
+  --apply-list CLUSTER     apply the takedowns of another restored cluster, whose list is beside the backup
+  --ignore-list CLUSTER    ignore them, as for a test copy
   --skip-damaged-lists     go on if a list of takedowns beside the backup cannot be read
   --check                  only read the whole backup and verify it
 ` + backup.OptionsUsage
@@ -47,7 +49,7 @@ Usage:
 `
 
 // parseRestoreFlags adds --data, --shards and --taken-down to the flags, and parses them.
-func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer) (data string, o restore.Options, err error) {
+func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer, o *restore.Options) (data string, err error) {
 	f.SetOutput(io.Discard)
 	f.Func("shards", "", func(text string) error {
 		n, err := strconv.ParseUint(plaintext.Unquote(text), 10, 32)
@@ -70,13 +72,13 @@ func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writ
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(out, usage)
-		return "", o, err
+		return "", err
 	case err != nil:
-		return "", o, &usageError{err}
+		return "", &usageError{err}
 	case f.NArg() > 0:
-		return "", o, &usageError{fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)}
+		return "", &usageError{fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)}
 	}
-	return data, o, nil
+	return data, nil
 }
 
 // restoreBackup is `rookery restore`.
@@ -86,7 +88,10 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	redeliver, skipLists := f.Bool("redeliver", false, ""), f.Bool("skip-damaged-lists", false, "")
 	var options backup.Options
 	options.Flags(f)
-	data, build, err := parseRestoreFlags(f, args, restoreUsage, std.out)
+	var build restore.Options
+	f.Func("apply-list", "", func(id string) error { return build.Takedowns.Decide(plaintext.Unquote(id), true) })
+	f.Func("ignore-list", "", func(id string) error { return build.Takedowns.Decide(plaintext.Unquote(id), false) })
+	data, err := parseRestoreFlags(f, args, restoreUsage, std.out, &build)
 	if err != nil {
 		return err
 	}
@@ -112,7 +117,7 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	} else if err != nil {
 		fmt.Fprintf(std.out, "WARNING: files that were taken down may come back: %v\n", err)
 	}
-	build.Takedowns.Found = found
+	build.Takedowns.Searched, build.Takedowns.Found = true, found
 	read := func(to backup.Sink) error {
 		s, err := backup.Read(stream, to, std.out)
 		if err != nil {
@@ -124,6 +129,9 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 		}
 		if *check {
 			build.Takedowns.Report(std.out, s.Header)
+			if err := build.Takedowns.Check(s.Header); err != nil {
+				fmt.Fprintf(std.out, "WARNING: a restore would stop, because %v\n", err)
+			}
 		}
 		return nil
 	}
@@ -144,7 +152,8 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 		from = append(from, path)
 		return err
 	})
-	data, build, err := parseRestoreFlags(f, args, recoverUsage, std.out)
+	var build restore.Options
+	data, err := parseRestoreFlags(f, args, recoverUsage, std.out, &build)
 	if err != nil {
 		return err
 	}

@@ -51,6 +51,16 @@ func (m Marks) Add(other Marks) {
 	}
 }
 
+// Include reports whether m covers all that other does.
+func (m Marks) Include(other Marks) bool {
+	for h, until := range other {
+		if m[h] < until {
+			return false
+		}
+	}
+	return true
+}
+
 // Records returns the marks as entries of [ident.TakedownJournal].
 func (m Marks) Records() (records []*storepb.JournalRecord) {
 	for _, h := range slices.Sorted(maps.Keys(m)) {

@@ -86,7 +86,7 @@ type Options struct {
 // Build is the function Build with these options.
 func (o Options) Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
 	err = datadir.Build(path, func(dir *datadir.Dir) (err error) {
-		t := &target{ctx: ctx, wanted: o.Shards, scratch: filepath.Join(dir.Path(), "old-shards")}
+		t := &target{ctx: ctx, wanted: o.Shards, check: o.Takedowns.Check, scratch: filepath.Join(dir.Path(), "old-shards")}
 		if t.storage, err = openStorage(dir, 0, true); err != nil {
 			return err
 		}
@@ -109,7 +109,11 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		}
 		if o.Out != nil {
 			o.Takedowns.Report(o.Out, t.source)
-			fmt.Fprintf(o.Out, "Left out %d media files that were taken down, and some ids of %d more.\n", t.leftOut, t.shared)
+			fmt.Fprintf(o.Out, "Left out %d media files that were taken down", t.leftOut)
+			if t.shared > 0 {
+				fmt.Fprintf(o.Out, ", and some ids of %d more", t.shared)
+			}
+			fmt.Fprintln(o.Out, ".")
 		}
 		cluster = dir.Cluster()
 		return errors.Join(t.flush(), shard.InitLog(t.log, dir.Node(), t.shards))
@@ -125,8 +129,9 @@ type target struct {
 	spool  *files.Spool // of the current file
 
 	source          backup.Header
-	lineage         string // of the source
-	leftOut, shared int    // files of which all ids were taken down, and only some
+	check           func(backup.Header) error // ends the restore before it copies anything
+	lineage         string                    // of the source
+	leftOut, shared int                       // files of which all ids were taken down, and only some
 
 	// With another number of shards, the rows first go into a store in scratch, and final
 	// holds the directory's own. datadir.Build deletes scratch.
@@ -138,6 +143,9 @@ type target struct {
 func (t *target) shardOf(id string) uint32 { return placement.ShardOf(id, t.shards) }
 
 func (t *target) Begin(h backup.Header) error {
+	if err := t.check(h); err != nil {
+		return err
+	}
 	t.shards, t.source = h.Shards, h
 	if t.wanted == 0 || t.wanted == h.Shards {
 		return nil

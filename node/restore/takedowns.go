@@ -12,10 +12,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/actors/host"
-	"github.com/rookery-im/rookery/actors/journal"
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
@@ -24,19 +21,19 @@ import (
 
 // Takedowns are what a restore leaves out, besides what the backup itself lists.
 type Takedowns struct {
-	Found backup.Found // beside the backup
-	given []takedown.List
-	ids   []string // each stands for all ids of the same bytes
+	Searched bool            // a backup's folder was searched for lists
+	Found    []takedown.List // there
+
+	given   []takedown.List
+	ids     []string          // each stands for all ids of the same bytes
+	disks   map[string]*disks // by cluster
+	decided map[string]bool   // see Decide
 }
 
 // ReadFile adds a list, a file with one media id on each line, or the list in a stopped node's data directory.
 func (t *Takedowns) ReadFile(path string) error {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		list, err := takedownsOfNode(path)
-		if err == nil {
-			t.given = append(t.given, list)
-		}
-		return err
+		return t.readNode(path)
 	}
 	data, err := plaintext.ReadFile(path, limits.TakedownListBytes)
 	if err != nil {
@@ -66,76 +63,91 @@ func (t *Takedowns) ReadFile(path string) error {
 	return nil
 }
 
-// takedownsOfNode reads the journal of takedowns from a data directory, including the end of its log.
-func takedownsOfNode(path string) (list takedown.List, err error) {
-	s := &Survivors{replicas: map[uint32]replica{}}
-	defer func() { err = errors.Join(err, s.Close()) }()
-	if err := s.add(path); err != nil {
-		return list, err
+// Decide says whether the lists of another cluster apply. It takes the beginning of that cluster's id.
+func (t *Takedowns) Decide(cluster string, apply bool) error {
+	if len(cluster) < shortID {
+		return fmt.Errorf("give a cluster's id, or its first %d characters", shortID)
 	}
-	number := placement.ShardOf(ident.TakedownJournal, s.view.Shards)
-	r, ok := s.replicas[number]
-	if !ok {
-		return list, fmt.Errorf("this node has no replica of shard %d, which holds the takedowns; give another node's directory", number)
+	if t.decided == nil {
+		t.decided = map[string]bool{}
 	}
-	if err := r.replay(); err != nil {
-		return list, err
+	cluster = strings.ToLower(cluster[:shortID])
+	if was, ok := t.decided[cluster]; ok && was != apply {
+		return errors.New("a cluster's list cannot be both applied and ignored")
 	}
-	list = takedown.List{Cluster: s.view.Cluster, Marks: takedown.Marks{}}
-	if list.AsOf, err = s.nodes[0].dir.LastTime(); err != nil {
-		return list, err
-	}
-	return list, journal.EachRecord(host.StoredRows(r.store, r.space()).Local(ident.TakedownJournal), list.Marks.AddRecord)
+	t.decided[cluster] = apply
+	return nil
 }
 
-// clockMargin allows for the clocks of two clusters.
-const clockMargin = time.Minute
+// shortID is the length of a cluster's id in the names of lists and scheduled backups.
+const shortID = 8
 
-// ranBeside reports whether a list is of another cluster that was restored while the source still ran.
-// That is no successor, but may be a copy with the same accounts and files, as for a test.
-func (t *Takedowns) ranBeside(list takedown.List, source backup.Header) bool {
-	restored := actor.Era(list.Era).Start()
-	return list.Cluster != source.Cluster && list.Era != 0 &&
-		(restored.Unix() < source.Started.Unix() || t.Found.RanAfter(source.Cluster, restored.Add(clockMargin)))
+// sort divides the lists. Another restored cluster may have succeeded the source, or be a test copy with
+// the same files, and no time tells which. So its list is undecided if it has a mark that the others lack.
+func (t *Takedowns) sort(source backup.Header) (applied, undecided []takedown.List) {
+	applied = slices.Clone(t.given)
+	for _, list := range t.Found {
+		switch apply, decided := t.decided[list.Cluster[:min(len(list.Cluster), shortID)]]; {
+		case apply, !decided && (list.Cluster == source.Cluster || list.Era == 0):
+			applied = append(applied, list)
+		case !decided:
+			undecided = append(undecided, list)
+		}
+	}
+	known := marksOf(applied)
+	return applied, slices.DeleteFunc(undecided, func(l takedown.List) bool { return known.Include(l.Marks) })
 }
 
-func (t *Takedowns) lists(source backup.Header) []takedown.List {
-	return append(slices.DeleteFunc(slices.Clone(t.Found.Lists), func(l takedown.List) bool { return t.ranBeside(l, source) }), t.given...)
+func marksOf(lists []takedown.List) takedown.Marks {
+	marks := takedown.Marks{}
+	for _, list := range lists {
+		marks.Add(list.Marks)
+	}
+	return marks
+}
+
+// Check returns an error if the operator must decide about a list.
+func (t *Takedowns) Check(source backup.Header) error {
+	_, undecided := t.sort(source)
+	if len(undecided) == 0 {
+		return nil
+	}
+	var text strings.Builder
+	slices.SortFunc(undecided, func(a, b takedown.List) int { return strings.Compare(a.Cluster, b.Cluster) })
+	for _, l := range slices.CompactFunc(undecided, func(a, b takedown.List) bool { return a.Cluster == b.Cluster }) {
+		fmt.Fprintf(&text, "\nCluster %s was restored at %s. Add one of:\n"+
+			"  --apply-list %.8[1]s    if it has served your users: the files that it took down stay out\n"+
+			"  --ignore-list %.8[1]s   if it was a test copy, or is unrelated", l.Cluster, actor.Era(l.Era).Start().Format(time.RFC3339))
+	}
+	return fmt.Errorf("a list beside the backup has takedowns that the backup's cluster has not made.%s", &text)
 }
 
 func (t *Takedowns) marks(source backup.Header) takedown.Marks {
-	marks := takedown.Marks{}
-	for _, list := range t.lists(source) {
-		marks.Add(list.Marks)
-	}
+	applied, _ := t.sort(source)
+	marks := marksOf(applied)
 	for _, id := range t.ids {
 		marks[takedown.Bytes(source.Cluster, id)] = takedown.Always // the new cluster's uploads have another hash
 	}
 	return marks
 }
 
-// Report says up to when the takedowns of a cluster are known. Another may be restored from it.
+// Report says up to when the takedowns of each cluster are known.
 func (t *Takedowns) Report(out io.Writer, source backup.Header) {
-	known := map[string]time.Time{source.Cluster: {}}
-	for _, list := range t.Found.Lists {
-		known[list.Cluster] = time.Time{}
-	}
-	for _, list := range t.lists(source) {
+	known := map[string]time.Time{}
+	applied, _ := t.sort(source)
+	for _, list := range applied {
 		if list.AsOf.After(known[list.Cluster]) {
 			known[list.Cluster] = list.AsOf
 		}
 	}
+	if _, ok := known[source.Cluster]; !ok && t.Searched && t.disks[source.Cluster] == nil {
+		fmt.Fprintf(out, "Found no list of takedowns of cluster %s. If it took files down later, they come back, unless another list or --taken-down names them.\n", source.Cluster)
+	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
-		switch at := known[id]; {
-		case at.IsZero() && id == source.Cluster:
-			fmt.Fprintf(out, "Found no list of takedowns of cluster %s. If it took files down later, they come back, unless another list or --taken-down names them.\n", id)
-		case at.IsZero():
-			fmt.Fprintf(out, "Ignored the takedowns of cluster %s, which ran at the same time as the backup's. --taken-down applies its list.\n", id)
-		case id == source.Cluster:
-			fmt.Fprintf(out, "A list has the takedowns of cluster %s up to %s.\n", id, at.Format(time.RFC3339))
-		default:
-			fmt.Fprintf(out, "A list has the takedowns of another cluster, %s, up to %s. If that was a test copy, move its lists away and restore again.\n", id, at.Format(time.RFC3339))
-		}
+		fmt.Fprintf(out, "A list has the takedowns of cluster %s up to %s.\n", id, known[id].Format(time.RFC3339))
+	}
+	for _, id := range slices.Sorted(maps.Keys(t.disks)) {
+		t.disks[id].report(out)
 	}
 }
 

@@ -3,31 +3,33 @@ package restore
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
-	"time"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/internal/takedown"
 )
 
-// What an operator tries on a test copy must not remove files from production's backups, earlier or later.
-func TestACopysTakedownsAreIgnored(t *testing.T) {
-	source := backup.Header{Cluster: "production", Started: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
-	list := func(cluster string, restored time.Duration) takedown.List {
-		era, _ := actor.EraAt(source.Started.Add(restored))
-		return takedown.List{Cluster: cluster, Era: uint32(era), Marks: takedown.Marks{cluster: takedown.Always}}
+// A test copy's takedowns must not remove production's files, and a successor's must not be undone.
+// Only the operator knows which a cluster was.
+func TestOperatorDecidesAboutOtherClusters(t *testing.T) {
+	source := backup.Header{Cluster: "production"}
+	list := func(cluster string, era uint32, mark string) takedown.List {
+		return takedown.List{Cluster: cluster, Era: era, Marks: takedown.Marks{mark: takedown.Always}}
 	}
-	own := list("production", -time.Hour)
-	own.AsOf = source.Started.Add(time.Hour)
-	all := Takedowns{
-		Found: backup.Found{Lists: []takedown.List{
-			own, list("copy", -time.Minute), list("later copy", time.Minute),
-			list("successor", time.Hour-time.Second), // whose clock is a little behind
-		}},
-		given: []takedown.List{list("given", -time.Minute)},
+	all := Takedowns{Found: []takedown.List{
+		list("founder", 0, "founder"), list("ancestor", 1, "own"), list("production", 2, "own"), list("test copy", 3, "tried"), list("successor", 4, "later"),
+	}}
+	if err := all.Check(source); err == nil || strings.Count(err.Error(), "--apply-list") != 2 || !strings.Contains(err.Error(), "--ignore-list test cop ") {
+		t.Errorf("without a decision: %v", err)
 	}
-	if got := slices.Sorted(maps.Keys(all.marks(source))); !slices.Equal(got, []string{"given", "production", "successor"}) {
-		t.Errorf("the lists of %v apply", got)
+	if all.Decide("test copy", false) != nil || all.Check(source) == nil || all.Decide("SUCCESSO", true) != nil || all.Check(source) != nil {
+		t.Errorf("with both decisions: %v", all.Check(source))
+	}
+	if got := slices.Sorted(maps.Keys(all.marks(source))); !slices.Equal(got, []string{"founder", "later", "own"}) {
+		t.Errorf("the marks %v apply", got)
+	}
+	if all.Decide("short", true) == nil || all.Decide("test copy", true) == nil {
+		t.Error("a short id or a contradiction was taken")
 	}
 }
