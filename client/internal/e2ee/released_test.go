@@ -45,3 +45,22 @@ func TestReleasedDeletionRecordsOpen(t *testing.T) {
 	bob.postInGroup(1, "stays", "")
 	carol.expect("encrypted stays")
 }
+
+// The fixture has Alice's deletion in g_1, which Bob has decrypted and keeps until he knows the roles. He has
+// no key for it now. Its signer is unknown here, so it comes out as unverified.
+func TestReleasedWaitingEntryOpens(t *testing.T) {
+	var records map[string]json.RawMessage
+	data, err := os.ReadFile("testdata/waiting-1db0be1.json")
+	if err := errors.Join(err, json.Unmarshal(data, &records)); err != nil {
+		t.Fatal(err)
+	}
+	w := newWorld(t)
+	w.link("alice")
+	bob := w.link("bob")
+	for key, value := range records {
+		bob.records[key] = value
+	}
+	bob.restart()
+	w.run()
+	bob.expect("unverified " + deletion)
+}
