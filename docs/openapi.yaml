@@ -4227,6 +4227,10 @@ components:
           type: array
           description: Only from `POST /v1/identities`. The users who have no device now, and once had one with keys.
           items: { $ref: "#/components/schemas/UserId" }
+        hidden:
+          type: array
+          description: Only from `POST /v1/identities`. The users whose keys the server's rules hide from the caller. They are in the other two lists too.
+          items: { $ref: "#/components/schemas/UserId" }
         devices:
           type: array
           items:

@@ -256,6 +256,7 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	olga.tells("otto", "to-the-older", otto)
 	otto.tells("olga", "from-the-older", olga)
 	olderSDKUnderRules(t, s, older, current)
+	olderSDKAfterHiddenKeys(t, s, older, current)
 }
 
 // readsInAnyOrder is for messages of different conversations.

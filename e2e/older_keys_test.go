@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -23,7 +24,7 @@ func newOlderReader(t *testing.T, flags ...string) olderReader {
 	r.add("ann", "ben", "cat")
 	for i, version := range []int{0, 2} {
 		r.add("ola")
-		r.may("ola", "PUT /prekeys", fmt.Sprintf(`{"suite":"rookery.olm.v1","identity":"aGk=","registrationId":%d}`, version))
+		r.may("ola", "PUT /prekeys", fmt.Sprintf(`{"suite":"rookery.olm.v1","identity":"aGk=","certificate":"aGk=","registrationId":%d}`, version))
 		r.devices[i] = r.tokens["ola"]
 	}
 	return r
@@ -49,14 +50,16 @@ func (r olderReader) getsKey(from string, olderToo bool) {
 }
 
 // A released SDK would show a text that is hidden in a key. So it gets a key only from a user who may
-// write to it, or from a member of one of its groups.
+// write to it, or with whom it has shared a group.
 func TestRulesKeepKeysFromOlderSDKs(t *testing.T) {
 	t.Parallel()
 	r := newOlderReader(t, "--users-cannot", "start-chats")
 	r.may("backend", "PUT /server/users/ola/contacts/ann", "") // in one direction
 	r.group(`{"owner":"ann","type":"CHANNEL","members":["ola"]}`)
 	r.getsKey("ann", false)
-	r.group(`{"owner":"ann","members":["ola"]}`)
+	group := r.group(`{"owner":"ann","members":["ola"]}`)
+	r.getsKey("ann", true)
+	r.may("ann", "DELETE "+group+"/members/ola", "") // repairs are still due
 	r.getsKey("ann", true)
 
 	r.server.set("users-cannot", "create-groups")
@@ -84,4 +87,65 @@ func TestHookKeepsKeysFromOlderSDKs(t *testing.T) {
 	r.writes("", "ann", "ben", `"kind":"CONTROL","push":"NONE","payload":"4u4E","payloads":[{"user":"ben","device":1,"payload":"4u4C"}]`)
 	r.group(`{"owner":"ann","members":["ola"]}`)
 	r.getsKey("ann", true)
+}
+
+// A released SDK sends a group's first key after the message, and the reader may have left by then.
+func TestKeysOutlastTheirGroup(t *testing.T) {
+	t.Parallel()
+	r := newOlderReader(t, "--users-cannot", "start-chats,look-up")
+	r.gets("look_up", "ann", "GET /users/ola/identities", "")
+	r.may("ann", "DELETE "+r.group(`{"owner":"ann","members":["ola"]}`), "")
+	for _, user := range []string{"ann", "ola"} {
+		eventually(t, "the deletion has arrived", func() error {
+			if page := fmt.Sprint(r.may(user, "GET /messages", "")); !strings.Contains(page, "deleted") {
+				return errors.New(page)
+			}
+			return nil
+		})
+	}
+	r.server.stop() // so that only the store knows
+	r.server.restart()
+	r.may("ann", "GET /users/ola/identities", "")
+	r.gets("look_up", "ann", "GET /users/ola", "")
+	r.getsKey("ann", true)
+	r.writes("start_chats", "ben", "ola", keyForOla)
+}
+
+// A released SDK takes a user whom the rules hide for one without keys. Its plaintext must not pass
+// once it may write.
+func olderSDKAfterHiddenKeys(t *testing.T, s *server, older, current string) {
+	var talkers []*talker
+	for i, program := range []string{older, current} {
+		register(t, s, fmt.Sprint("hidden", i), "correct horse")
+		talkers = append(talkers, newTalker(t, s, fmt.Sprint("hidden", i), program))
+	}
+	key := s.apiKey()
+	if result := talkers[0].do("try", "hidden1", "refused"); !strings.Contains(result, "start chats") {
+		t.Fatalf("the first message gets %q", result)
+	}
+	s.expectStatus(204, "PUT /v1/server/users/hidden0/contacts/hidden1", key, "")
+	talkers[0].tells("hidden1", "allowed", talkers[1])
+}
+
+// Only a device with a released SDK's keys must encrypt, and only while the rules hide keys.
+func TestHiddenKeysCauseNoPlaintext(t *testing.T) {
+	t.Parallel()
+	r := newOlderReader(t, "--users-cannot", "start-chats,look-up")
+	r.may("ann", "PUT /prekeys", `{"suite":"rookery.olm.v1","identity":"aGk=","certificate":"aGk=","registrationId":2}`)
+	for _, peer := range []string{"ann", "ben"} {
+		r.may("backend", "PUT /server/users/ola/contacts/"+peer, "")
+	}
+	r.has(r.may("ola", "POST /identities", `{"users":["ann","cat","nobody"]}`), "hidden:[cat nobody]")
+	check := func(device int, send, post string) {
+		t.Helper()
+		r.tokens["ola"] = r.devices[device-1]
+		r.writes(send, "ola", "ann", plainFields)
+		r.writes("", "ola", "ben", plainFields)
+		r.gets(post, "ola", "POST /statuses", "{"+plainFields+"}")
+		r.may("ola", "POST /statuses", `{"kind":"ENCRYPTED","payload":"4u4I"}`)
+	}
+	check(1, "devices_mismatch", "look_up")
+	check(2, "", "")
+	r.server.set("users-cannot", "start-chats")
+	check(1, "", "")
 }

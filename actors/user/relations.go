@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -50,21 +53,45 @@ func (f relations) get(ask *nodepb.Ask) {
 		if ask.GetGetRelation().GetGroups() {
 			r.Groups = membershipsOf(u).ids()
 		}
-		if ask.GetGetRelation().GetOlderDevices() {
-			r.OlderDevices = f.olderDevices()
+		if ask.GetGetRelation().GetFormerGroups() {
+			r.Groups = slices.Compact(slices.Sorted(slices.Values(append(f.everJoined(), r.GetGroups()...))))
+		}
+		if ask.GetGetRelation().GetKeys() && u.account.GetHasKeys() {
+			f.describeKeys(r)
 		}
 	}
 	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Relation{Relation: r}})
 }
 
-// olderDevices lists the devices that have published the SDKs' suite without a version; see docs/encryption.md.
-func (f relations) olderDevices() (older []uint32) {
-	for _, d := range f.u.devices.list {
-		if id := keyDirectoryOf(f.u).identities.get(devicePrefix(d.number())); id.GetSuite() == "rookery.olm.v1" && id.GetRegistrationId() == 0 {
-			older = append(older, d.number())
+// everJoined lists the groups whose entries have reached the mailbox. Their watermarks outlast the membership.
+func (f relations) everJoined() (ids []string) {
+	for id, c := range f.u.convs.byPeer { // the store may lack the newest
+		if group.IsGroup(id) && c.lastOrder > 0 {
+			ids = append(ids, id)
 		}
 	}
-	return older
+	if rows := &f.u.rows; rows.readable() {
+		rows.err = rows.store.Scan(byte(mailbox.Watermark), append([]byte{byte(ident.GroupIDLen)}, ident.GroupPrefix...), nil, func(suffix, _ []byte) error {
+			if len(ids) >= limits.FormerGroups {
+				return actor.SkipRest
+			}
+			id, _, err := mailbox.SplitPeer(suffix)
+			ids = append(ids, id)
+			return err
+		})
+	}
+	return ids
+}
+
+// describeKeys looks at the devices with the SDKs' suite. A released SDK publishes no version; see docs/encryption.md.
+func (f relations) describeKeys(r *nodepb.Relation) {
+	for _, d := range f.u.devices.list {
+		if id := keyDirectoryOf(f.u).identities.get(devicePrefix(d.number())); id.GetSuite() == "rookery.olm.v1" {
+			if r.Encrypts = r.GetEncrypts() || len(id.GetCertificate()) > 0; id.GetRegistrationId() == 0 {
+				r.OlderDevices = append(r.OlderDevices, d.number())
+			}
+		}
+	}
 }
 
 func (f relations) digest(peer string, generation uint32) uint64 {

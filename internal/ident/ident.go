@@ -18,6 +18,9 @@ import (
 // GroupPrefix begins every group id and no user id.
 const GroupPrefix = "g_"
 
+// GroupIDLen is the length of every id that the server gives a group.
+const GroupIDLen = len(GroupPrefix) + 26
+
 // MessageIDLen is the length of a stored message id, and MessageIDText that of
 // its text.
 const (

@@ -9,5 +9,6 @@ const (
 
 	RuleChecks     = 4096            // frames that wait for the rules on one loop
 	RuleChecksEach = 512             // of one session
+	FormerGroups   = 8192            // of one user, that are searched for one that it has shared with another
 	RuleTimeout    = 2 * time.Second // for one check
 )

@@ -59,7 +59,7 @@ func TestKeysBetweenStrangersAreMarked(t *testing.T) {
 		k := New(strangers{c.groups}, func() Config { return c.config }, func() feature.Level { return feature.Recovery }, prometheus.NewRegistry())
 		m := &nodepb.Send{To: "bob", Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}
 		m.Payload, m.Payloads = []byte(c.payload), []*nodepb.TargetPayload{{Payload: []byte("\xE2\xEE\x02")}}
-		refusal := k.Check(t.Context(), k.OfSend(m), Pair{User: "ann", Peer: "bob"}).ForSend(m)
+		refusal := k.Check(t.Context(), k.OfSend(m), Pair{User: "ann", Peer: "bob"}).ForSend(1, m)
 		if got := refusal.GetReason() + strings.Join(m.GetMentions(), " "); got != c.want || review.Exempt("ann", m) != (got == "*key") {
 			t.Errorf("%+v, %q: got %q, want %q", c.config, c.payload, got, c.want)
 		}

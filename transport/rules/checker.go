@@ -2,6 +2,7 @@ package rules
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -67,6 +68,10 @@ func (k *Checker) hooksKeys(p Pair) bool {
 	return k != nil && k.hook && p.User != p.Peer && !frames.IsGroup(p.Peer) && k.level() >= feature.Recovery
 }
 
+// hidesKeys reports whether strangers' keys are hidden. A released SDK takes such a user for one without
+// keys, and remembers that for up to a minute after it is allowed to write.
+func (k *Checker) hidesKeys() bool { return k.Has(LookUp) && k.Has(StartChats) }
+
 // Applies reports whether an action needs Check. It does not wait, so a loop may call it.
 func (k *Checker) Applies(a Action, p Pair) bool {
 	switch {
@@ -75,7 +80,7 @@ func (k *Checker) Applies(a Action, p Pair) bool {
 	case a == See:
 		return k.Has(LookUp)
 	case a == GetKeys: // whoever may write to a stranger needs its keys, or the SDKs would send plaintext
-		return k.Has(LookUp) && k.Has(StartChats)
+		return k.hidesKeys()
 	case k.Has(StartChats):
 		return true
 	case a == GetPost || !k.config().limited() || k.level() < feature.Recovery:
@@ -108,11 +113,16 @@ type Result struct {
 
 	asKey  bool
 	except review.Older // the devices that the rules keep a key from
+	// mustEncrypt are the user's devices whose plaintext for the peer can only come from hidden keys.
+	mustEncrypt []uint32
 }
 
 // ForSend returns the refusal of a message. It makes one that passes only as a key silent, so that
 // the recipient's actor does not count it as the start of a chat, and marks it.
-func (r Result) ForSend(m *nodepb.Send) *nodepb.Fault {
+func (r Result) ForSend(device uint32, m *nodepb.Send) *nodepb.Fault {
+	if slices.Contains(r.mustEncrypt, device) && !isEncrypted(m) { // the SDK asks for the keys again, and encrypts
+		return fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "payload: the recipient has keys, so this device must encrypt")
+	}
 	if r.asKey {
 		m.Push = uint32(clientpb.Send_NONE)
 		review.MarkAsKey(m)
@@ -140,8 +150,26 @@ func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
 	if ruled && result.Refusal == nil {
 		result.asKey, result.Refusal = r.decide(ctx, a)
 	}
+	if result.Refusal == nil && a == Write && r.theirs.GetEncrypts() {
+		result.mustEncrypt = r.own.GetOlderDevices()
+	}
 	if result.Refusal == nil && (result.asKey || hooked) {
 		return r.protectOlder(ctx, result)
 	}
 	return result
+}
+
+// CheckPlainPost refuses a plaintext status post of a released SDK that has keys, while its audience's may be hidden.
+func (k *Checker) CheckPlainPost(ctx context.Context, user string, device, generation uint32) *nodepb.Fault {
+	if !k.hidesKeys() || k.level() < feature.Recovery {
+		return nil
+	}
+	r := &relation{k: k, Pair: Pair{User: user, Generation: generation, Peer: user}}
+	own, f := r.askPeer(ctx, &nodepb.GetRelation{Keys: true})
+	if !slices.Contains(own.GetOlderDevices(), device) {
+		return f
+	}
+	f = k.refusal(LookUp)
+	f.Message += ", so this older SDK cannot tell whether to encrypt the post; update it"
+	return f
 }

@@ -29,17 +29,22 @@ func (r *relation) ask(ctx context.Context, q *nodepb.Ask) (*nodepb.Answer, *nod
 
 // read asks the peer first, because the user's answer depends on who owns the peer's name now.
 // Without a rule, only protectOlder needs the user's.
-func (r *relation) read(ctx context.Context, a Action, ruled bool) *nodepb.Fault {
-	get := func(older bool) *nodepb.Ask_GetRelation {
-		return &nodepb.Ask_GetRelation{GetRelation: &nodepb.GetRelation{Groups: a == See || a == GetKeys || a == control || a == sdkKey, OlderDevices: older}}
+func (r *relation) read(ctx context.Context, a Action, ruled bool) (f *nodepb.Fault) {
+	get := &nodepb.GetRelation{Groups: a == See || a == GetKeys || a == control || a == sdkKey, Keys: a == sdkKey || a == Write && r.k.hidesKeys()}
+	if r.theirs, f = r.askPeer(ctx, get); r.theirs.GetAccount() != 0 && (ruled || len(r.theirs.GetOlderDevices()) > 0) {
+		r.own, f = r.askUser(ctx, get)
 	}
-	answer, f := r.ask(ctx, &nodepb.Ask{User: r.Peer, Asker: r.User, Generation: r.Generation, Body: get(a == sdkKey)})
-	if r.theirs = answer.GetRelation(); r.theirs.GetAccount() == 0 || !ruled && len(r.theirs.GetOlderDevices()) == 0 {
-		return f
-	}
-	answer, f = r.ask(ctx, &nodepb.Ask{User: r.User, Asker: r.Peer, Generation: r.theirs.GetGeneration(), Body: get(false)})
-	r.own = answer.GetRelation()
 	return f
+}
+
+func (r *relation) askPeer(ctx context.Context, get *nodepb.GetRelation) (*nodepb.Relation, *nodepb.Fault) {
+	answer, f := r.ask(ctx, &nodepb.Ask{User: r.Peer, Asker: r.User, Generation: r.Generation, Body: &nodepb.Ask_GetRelation{GetRelation: get}})
+	return answer.GetRelation(), f
+}
+
+func (r *relation) askUser(ctx context.Context, get *nodepb.GetRelation) (*nodepb.Relation, *nodepb.Fault) {
+	answer, f := r.ask(ctx, &nodepb.Ask{User: r.User, Asker: r.Peer, Generation: r.theirs.GetGeneration(), Body: &nodepb.Ask_GetRelation{GetRelation: get}})
+	return answer.GetRelation(), f
 }
 
 // mayWrite reports whether the user who gave an answer may write to the other under StartChats.
@@ -54,7 +59,7 @@ func (r *relation) decide(ctx context.Context, a Action) (asKey bool, f *nodepb.
 	closed := r.k.Has(StartChats)
 	switch {
 	case a == See || a == GetKeys:
-		return false, r.lookUp(ctx)
+		return false, r.lookUp(ctx, a)
 	case a == GetPost && mayWrite(r.theirs):
 		return false, nil
 	case a == GetPost:
@@ -68,9 +73,12 @@ func (r *relation) decide(ctx context.Context, a Action) (asKey bool, f *nodepb.
 		return false, nil
 	case a == sdkKey && r.haveMet(): // keys and repairs are still due after one of the two has left the group
 		return true, nil
-	case a == sdkKey || a == control:
-		// Released SDKs encrypt in a group without marking it, so their keys pass in any group.
-		if shared, f := r.shareGroup(ctx, func(g, _ *nodepb.GroupView) bool { return g.GetEncrypted() || a == sdkKey && !g.GetChannel() }); shared || f != nil {
+	case a == sdkKey:
+		if shared, f := r.haveSharedGroup(ctx); shared || f != nil {
+			return shared, f
+		}
+	case a == control:
+		if shared, f := r.shareGroup(ctx, func(g, _ *nodepb.GroupView) bool { return g.GetEncrypted() }); shared || f != nil {
 			return shared, f
 		}
 	}
@@ -81,13 +89,13 @@ func (r *relation) decide(ctx context.Context, a Action) (asKey bool, f *nodepb.
 }
 
 // protectOlder completes the result for a key. An older device may show it as a message, so for that
-// device it must pass as one, unless the two users share a group.
+// device it must pass as one, unless the two users have shared a group.
 func (r *relation) protectOlder(ctx context.Context, result Result) Result {
 	older := r.theirs.GetOlderDevices()
 	if len(older) == 0 {
 		return result
 	}
-	shared, f := r.shareGroup(ctx, func(g, _ *nodepb.GroupView) bool { return !g.GetChannel() })
+	shared, f := r.haveSharedGroup(ctx)
 	if !shared && f == nil && result.asKey {
 		_, f = r.decide(ctx, Write)
 	}
@@ -102,13 +110,16 @@ func (r *relation) protectOlder(ctx context.Context, result Result) Result {
 	return result
 }
 
-func (r *relation) lookUp(ctx context.Context) *nodepb.Fault {
+func (r *relation) lookUp(ctx context.Context, a Action) *nodepb.Fault {
 	if r.haveMet() {
 		return nil
 	}
 	shared, f := r.shareGroup(ctx, func(own, theirs *nodepb.GroupView) bool { // subscribers do not see each other
 		return !own.GetChannel() || own.GetRole() != storepb.GroupMember_MEMBER || theirs.GetRole() != storepb.GroupMember_MEMBER
 	})
+	if !shared && f == nil && a == GetKeys {
+		shared, f = r.haveSharedGroup(ctx)
+	}
 	if shared || f != nil {
 		return f
 	}
@@ -139,6 +150,31 @@ func (r *relation) shareGroup(ctx context.Context, suits func(own, theirs *nodep
 		}
 	}
 	return false, unknown
+}
+
+// haveSharedGroup reports whether both are or were in one group that is no channel. Keys and repairs are
+// still due after one has left, and released SDKs encrypt in a group without marking it.
+func (r *relation) haveSharedGroup(ctx context.Context) (shared bool, unknown *nodepb.Fault) {
+	if shared, f := r.shareGroup(ctx, func(g, _ *nodepb.GroupView) bool { return !g.GetChannel() }); shared || f != nil || r.own == nil {
+		return shared, f
+	}
+	get := &nodepb.GetRelation{Groups: true, FormerGroups: true}
+	own, f := r.askUser(ctx, get)
+	if f != nil || len(own.GetGroups()) == 0 {
+		return false, f
+	}
+	theirs, f := r.askPeer(ctx, get)
+	for _, group := range own.GetGroups() {
+		if _, both := slices.BinarySearch(theirs.GetGroups(), group); !both {
+			continue
+		}
+		request := &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Get{Get: &nodepb.GetGroup{OrDeleted: true}}}
+		answer, f := r.ask(ctx, &nodepb.Ask{User: group, Server: true, Body: &nodepb.Ask_Group{Group: request}})
+		if view := answer.GetGroup(); view != nil && !view.GetChannel() || f.GetRetryable() {
+			return f == nil, f
+		}
+	}
+	return false, f
 }
 
 func (r *relation) count(ctx context.Context, a Action, c Config) *nodepb.Fault {

@@ -65,7 +65,7 @@ func (r *reviews) ask(s *session, c *sequence, p *pending) {
 	c.inReview++
 	m, k := p.send, r.g.rules.checker
 	if k.AppliesToSend(m, s.pair(p.peer)) {
-		r.g.rules.check(s, k.OfSend(m), p.peer, func(result rules.Result) { r.askHook(x, m, result.Older, result.ForSend(m)) })
+		r.g.rules.check(s, k.OfSend(m), p.peer, func(result rules.Result) { r.askHook(x, m, result.Older, result.ForSend(s.device, m)) })
 	} else {
 		r.askHook(x, m, nil, nil)
 	}

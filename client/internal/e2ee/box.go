@@ -205,8 +205,8 @@ func (m *Machine) EncryptStatus(audience []string, kind int32, payload []byte) S
 	if wait {
 		return Sealed{Wait: true}
 	}
-	// The limit of lookups refuses only contacts without an account. A server that lies about that gets no plaintext.
-	answered := slices.DeleteFunc(slices.Clone(users), m.directory.overLimit)
+	// The limit of lookups and the rules refuse only contacts who cannot get the post. A server that lies about that gets no plaintext.
+	answered := slices.DeleteFunc(slices.Clone(users), m.directory.withheld)
 	if sealed, failed := m.directory.lookupFailed(answered...); failed || !encrypt && len(answered) == len(users) {
 		return sealed
 	}

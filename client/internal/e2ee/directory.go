@@ -209,8 +209,8 @@ func (dr *directory) lookUp(users []string) {
 	}
 	asked := dr.env.tick()
 	var answer struct {
-		Devices []listedDevice
-		HadKeys []string
+		Devices         []listedDevice
+		HadKeys, Hidden []string
 	}
 	dr.env.call("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
 		if f != nil && (f.Code == "invalid_argument" || f.Code == "rate_limited") && len(users) > 1 { // one bad id or stranger must not fail the others
@@ -225,7 +225,10 @@ func (dr *directory) lookUp(users []string) {
 		for _, user := range users {
 			l := dr.lookups[user]
 			l.busy, l.asked, l.answeredAt, l.failure = false, asked, dr.env.now(), f
-			if f == nil { // a failure leaves what is pinned as it is
+			if slices.Contains(answer.Hidden, user) { // as if it had been asked for alone
+				l.failure = &failure{Code: "permission_denied", Reason: "look_up", Detail: "users of this server cannot look people up"}
+			}
+			if l.failure == nil { // a failure leaves what is pinned as it is
 				l.hadKeys = slices.Contains(answer.HadKeys, user)
 				dr.updatePeer(user, byUser[user])
 			}
@@ -346,10 +349,10 @@ func (dr *directory) encrypts(user string) bool {
 	return p.Key != nil || dr.lookup(user).hadKeys || p.hasIdentity()
 }
 
-// overLimit reports whether the daily limit of lookups has refused a user who is not known to have keys.
-func (dr *directory) overLimit(user string) bool {
+// withheld reports whether the rules hide a user, or the daily limit of lookups has refused one who is not known to have keys.
+func (dr *directory) withheld(user string) bool {
 	f := dr.lookup(user).failure
-	return f != nil && f.Code == "rate_limited" && !dr.encrypts(user)
+	return f != nil && (f.Reason == "look_up" || f.Code == "rate_limited" && !dr.encrypts(user))
 }
 
 // lookupFailed returns a refusal if the directory did not list the devices of one of the users.

@@ -37,3 +37,19 @@ func TestForbiddenEncryptionNeedsAgreement(t *testing.T) {
 	alice.expectRefused(ReasonForbidden)
 	w.expectHidden("secret")
 }
+
+// A user whom the rules hide is not logged out. A send names the rule, and a status post is encrypted all the same.
+func TestAHiddenUser(t *testing.T) {
+	w := newWorld(t)
+	alice, bob := w.link("alice"), w.link("bob")
+	w.hidden = []string{"bob"}
+	if s := w.until(func() Sealed { return alice.EncryptStatus([]string{"bob"}, 1, []byte("secret")) }); !s.Encrypted {
+		t.Errorf("the post is %+v, refused with %+v", s, s.Refusal)
+	}
+	alice.send("bob", "refused")
+	alice.expectRefused("look_up")
+	w.hidden = nil
+	w.pass(failureRecheck)
+	alice.send("bob", "allowed")
+	bob.expect("encrypted allowed")
+}

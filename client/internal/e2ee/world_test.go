@@ -25,6 +25,7 @@ type world struct {
 	flagged map[string]bool   // the groups whose field "encrypted" is set
 	hadKeys map[string]bool
 	roles   map[string]string // by user, in all groups
+	hidden  []string          // by the rules, from everyone
 	former  []string          // who has left since any message
 	vaults  map[string]bool
 	blocks  map[[2]string]bool    // who has blocked whom
@@ -307,7 +308,7 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 		return 400, map[string]string{"code": "failed_precondition", "detail": "refused"}
 	}
 	var devices []listedDevice
-	var hadKeys []string
+	var hadKeys, hidden []string
 	own := &caller.listed
 	path, _, _ := strings.Cut(c.Path, "?")
 	switch parts := strings.Split(path, "/"); {
@@ -334,6 +335,8 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 	case path == "/v1/vault":
 		return map[bool]int{true: 200, false: 404}[w.vaults[own.User]], nil
 	case path == "/v1/identities":
+		hidden = slices.DeleteFunc(slices.Clone(request.Users), func(user string) bool { return !slices.Contains(w.hidden, user) })
+		request.Users = slices.DeleteFunc(request.Users, func(user string) bool { return slices.Contains(hidden, user) })
 		hadKeys = slices.DeleteFunc(slices.Clone(request.Users), func(user string) bool {
 			return !w.hadKeys[user] || slices.ContainsFunc(w.devices, func(d *device) bool { return d.listed.User == user })
 		})
@@ -373,7 +376,7 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 	if w.list != nil {
 		devices = w.list(devices)
 	}
-	return 200, map[string]any{"devices": devices, "hadKeys": hadKeys}
+	return 200, map[string]any{"devices": devices, "hadKeys": append(hadKeys, hidden...), "hidden": hidden}
 }
 
 func (d *device) claim() listedDevice {

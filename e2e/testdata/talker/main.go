@@ -59,6 +59,9 @@ func run(ctx context.Context, c *client.Client, words []string) (string, error) 
 		}
 		_, err := c.Send(ctx, draft)
 		return "", err
+	case "try":
+		_, err := c.Send(ctx, client.Text(words[1], words[2]))
+		return fmt.Sprint(err), nil
 	case "create":
 		g, _, err := c.CreateGroup(ctx, client.GroupDraft{Name: "club", Members: words[1:]})
 		return g.ID, err

@@ -57,7 +57,12 @@ func postStatus(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	if f := c.RefuseIf(post.GetRow().GetKind() == uint32(clientpb.Kind_ENCRYPTED) || rules.IsEnvelope(post.GetPayload()), rules.Encrypt); f != nil {
+	if post.GetRow().GetKind() == uint32(clientpb.Kind_ENCRYPTED) || rules.IsEnvelope(post.GetPayload()) {
+		f = c.Refuse(rules.Encrypt)
+	} else {
+		f = c.CheckPlainPost()
+	}
+	if f != nil {
 		return rest.Reply{}, f
 	}
 	if post.Row.Only, f = owners(c, only); f != nil {

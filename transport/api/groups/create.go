@@ -159,7 +159,7 @@ func groupID(user string, account uint64, key string) string {
 		key = rand.Text()
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%d\x00%s", user, account, key))
-	return ident.GroupPrefix + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:26])
+	return ident.GroupPrefix + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:ident.GroupIDLen-len(ident.GroupPrefix)])
 }
 
 // reserveAll returns the users who may be added, with their accounts, and those who may not.

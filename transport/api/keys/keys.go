@@ -197,6 +197,9 @@ func keysOfUsers(claim bool) rest.Handler {
 			// Hidden users are listed so that the SDKs try no plaintext.
 			all, loggedOut := hadKeys(users, answers)
 			body["onceHadKeys"], body["hadKeys"] = append(all, hidden...), append(loggedOut, hidden...)
+			if len(hidden) > 0 {
+				body["hidden"] = hidden
+			}
 		}
 		return rest.Object(http.StatusOK, body)
 	}

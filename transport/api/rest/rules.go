@@ -49,8 +49,19 @@ func (c *Call) CheckSend(m *nodepb.Send) (*review.Verdict, review.Older) {
 		return nil, nil
 	}
 	result := c.Rules.Check(c.Context(), c.Rules.OfSend(m), p)
-	if f := result.ForSend(m); f != nil {
+	if f := result.ForSend(c.Caller.Device, m); f != nil {
 		return &review.Verdict{Refusal: f}, nil
 	}
 	return nil, result.Older
+}
+
+// CheckPlainPost returns why the caller may not post a status in plaintext, or nil.
+func (c *Call) CheckPlainPost() *nodepb.Fault {
+	if c.ByBackend() || !c.Rules.Has(rules.LookUp) {
+		return nil
+	}
+	if _, f := c.Linked(); f != nil {
+		return f
+	}
+	return c.Rules.CheckPlainPost(c.Context(), c.Caller.User, c.Caller.Device, c.Generation)
 }

@@ -28,8 +28,10 @@ type GetRelation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// groups asks for the ids of the user's groups.
 	Groups bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
-	// older_devices asks for that field of the answer.
-	OlderDevices  bool `protobuf:"varint,2,opt,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
+	// keys asks for older_devices and encrypts.
+	Keys bool `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
+	// former_groups adds to groups those that the user has left.
+	FormerGroups  bool `protobuf:"varint,3,opt,name=former_groups,json=formerGroups,proto3" json:"former_groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -71,9 +73,16 @@ func (x *GetRelation) GetGroups() bool {
 	return false
 }
 
-func (x *GetRelation) GetOlderDevices() bool {
+func (x *GetRelation) GetKeys() bool {
 	if x != nil {
-		return x.OlderDevices
+		return x.Keys
+	}
+	return false
+}
+
+func (x *GetRelation) GetFormerGroups() bool {
+	if x != nil {
+		return x.FormerGroups
 	}
 	return false
 }
@@ -93,7 +102,9 @@ type Relation struct {
 	Counted bool     `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`
 	Groups  []string `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`
 	// older_devices encrypt with a released SDK, which ignores the mark of a key.
-	OlderDevices  []uint32 `protobuf:"varint,9,rep,packed,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
+	OlderDevices []uint32 `protobuf:"varint,9,rep,packed,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
+	// encrypts: a device has the SDKs' keys, with a certificate.
+	Encrypts      bool `protobuf:"varint,10,opt,name=encrypts,proto3" json:"encrypts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -191,6 +202,13 @@ func (x *Relation) GetOlderDevices() []uint32 {
 	return nil
 }
 
+func (x *Relation) GetEncrypts() bool {
+	if x != nil {
+		return x.Encrypts
+	}
+	return false
+}
+
 // CountStranger counts a peer towards the user's daily limit, once. Answered by Done.
 type CountStranger struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -283,10 +301,11 @@ var File_rookery_node_v1_rules_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/node/v1/rules.proto\x12\x0frookery.node.v1\"J\n" +
+	"\x1brookery/node/v1/rules.proto\x12\x0frookery.node.v1\"^\n" +
 	"\vGetRelation\x12\x16\n" +
-	"\x06groups\x18\x01 \x01(\bR\x06groups\x12#\n" +
-	"\rolder_devices\x18\x02 \x01(\bR\folderDevices\"\x99\x02\n" +
+	"\x06groups\x18\x01 \x01(\bR\x06groups\x12\x12\n" +
+	"\x04keys\x18\x02 \x01(\bR\x04keys\x12#\n" +
+	"\rformer_groups\x18\x03 \x01(\bR\fformerGroups\"\xb5\x02\n" +
 	"\bRelation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -299,7 +318,9 @@ const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\x11listed_by_backend\x18\x06 \x01(\bR\x0flistedByBackend\x12\x18\n" +
 	"\acounted\x18\a \x01(\bR\acounted\x12\x16\n" +
 	"\x06groups\x18\b \x03(\tR\x06groups\x12#\n" +
-	"\rolder_devices\x18\t \x03(\rR\folderDevices\"\xa9\x01\n" +
+	"\rolder_devices\x18\t \x03(\rR\folderDevices\x12\x1a\n" +
+	"\bencrypts\x18\n" +
+	" \x01(\bR\bencrypts\"\xa9\x01\n" +
 	"\rCountStranger\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1e\n" +
 	"\n" +

@@ -48,9 +48,19 @@ func (m *GetRelation) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.OlderDevices {
+	if m.FormerGroups {
 		i--
-		if m.OlderDevices {
+		if m.FormerGroups {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x18
+	}
+	if m.Keys {
+		i--
+		if m.Keys {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -100,6 +110,16 @@ func (m *Relation) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Encrypts {
+		i--
+		if m.Encrypts {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x50
 	}
 	if len(m.OlderDevices) > 0 {
 		var pksize2 int
@@ -277,7 +297,10 @@ func (m *GetRelation) SizeVT() (n int) {
 	if m.Groups {
 		n += 2
 	}
-	if m.OlderDevices {
+	if m.Keys {
+		n += 2
+	}
+	if m.FormerGroups {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -323,6 +346,9 @@ func (m *Relation) SizeVT() (n int) {
 			l += protohelpers.SizeOfVarint(uint64(e))
 		}
 		n += 1 + protohelpers.SizeOfVarint(uint64(l)) + l
+	}
+	if m.Encrypts {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -408,7 +434,7 @@ func (m *GetRelation) UnmarshalVT(dAtA []byte) error {
 			m.Groups = bool(v != 0)
 		case 2:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field OlderDevices", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Keys", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -425,7 +451,27 @@ func (m *GetRelation) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.OlderDevices = bool(v != 0)
+			m.Keys = bool(v != 0)
+		case 3:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FormerGroups", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.FormerGroups = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -723,6 +769,26 @@ func (m *Relation) UnmarshalVT(dAtA []byte) error {
 			} else {
 				return fmt.Errorf("proto: wrong wireType = %d for field OlderDevices", wireType)
 			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Encrypts", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Encrypts = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

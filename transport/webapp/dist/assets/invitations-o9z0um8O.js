@@ -1,1 +1,0 @@
-export{n as JoinDialog}from"./invitations-By1G0_qt.js";

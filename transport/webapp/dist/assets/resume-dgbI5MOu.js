@@ -1,1 +1,0 @@
-import{t}from"./account-BQqqjjFE.js";import{Tn as e,Y as r}from"./app-CW2Ya58s.js";import{n,t as i}from"./provider-CWsRHRLj.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
