@@ -42,8 +42,9 @@ func (w *Writer) Append(conversation string, item Item) {
 		return
 	}
 	t.Answered = t.GetAnswered() || m.GetFrom() == w.view.owner && !isControl(m)
+	largest := w.largest(t.GetAnswered())
 	if w.saveThread(t); t.GetBytes() > size {
-		w.displace(t, t.GetBytes()-size)
+		w.displace(t, t.GetBytes()-size, largest)
 	}
 }
 

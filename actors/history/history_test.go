@@ -207,6 +207,33 @@ func TestQuotaFindsQuietChats(t *testing.T) {
 	}
 }
 
+// The quota also holds if each chat has one large message, whatever their sizes, and among many small chats.
+func TestQuotaBoundsManyChats(t *testing.T) {
+	for name, size := range map[string]func(chat int) int{
+		"equal":   func(int) int { return 60_000 },
+		"growing": func(chat int) int { return 20_000 + 200*chat },
+		"falling": func(chat int) int { return 60_000 - 200*chat },
+		"sparse":  func(chat int) int { return map[bool]int{true: 60_000, false: 10}[chat%20 == 19] },
+	} {
+		w := newWorld(t)
+		w.quota = 256 << 10
+		kept := 0
+		for chat := range 200 {
+			peer := strconv.Itoa(chat)
+			w.add(peer, w.message(peer, strings.Repeat("x", size(chat))))
+			if w.commit(); len(w.all(peer)) != 1 {
+				t.Fatalf("%s: message %d has displaced itself", name, chat)
+			}
+		}
+		for chat := range 200 {
+			kept += len(w.all(strconv.Itoa(chat))) * size(chat)
+		}
+		if kept > 2*int(w.quota) || kept < int(w.quota)/4 {
+			t.Errorf("%s: %d bytes are kept", name, kept)
+		}
+	}
+}
+
 // An edit or a reaction that is resent beyond the idempotency window does not replace a newer one.
 func TestLateResendOfAControl(t *testing.T) {
 	for _, control := range []func(string) string{edit, react} {

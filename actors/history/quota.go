@@ -24,6 +24,14 @@ func (w *Writer) usage(answered bool) *storepb.HistoryUsage {
 	return *u
 }
 
+// largest returns the largest known thread of a sum.
+func (w *Writer) largest(answered bool) string {
+	if answered {
+		return w.log.head.GetAnswered().GetLargest()
+	}
+	return w.log.head.GetUnanswered().GetLargest()
+}
+
 // count brings the head up to date with a thread's size.
 func (w *Writer) count(t *thread) {
 	blocks := t.GetBytes() / blockBytes
@@ -42,35 +50,50 @@ func (w *Writer) count(t *thread) {
 
 // displace deletes, at the quota, the oldest records of the thread that has grown or of a larger one.
 // It frees only as much as was added, so a lower quota stops the growth and wipes nothing.
-func (w *Writer) displace(grown *thread, added uint64) {
+// wasLargest is the largest thread that was known before.
+func (w *Writer) displace(grown *thread, added uint64, wasLargest string) {
 	u := w.usage(grown.GetAnswered())
 	if w.quota == 0 || u.GetBlocks()*blockBytes <= w.quota {
 		return
 	}
+	var compared []string
 	if w.log.head.GetLastThread() > 1 {
-		w.seekLargest(u, grown.GetAnswered())
+		compared = w.seekLargest(u, grown.GetAnswered())
 	}
 	name := grown.name
 	if u.GetLargestBlocks() > grown.GetBytes()/blockBytes {
 		name = u.GetLargest()
 	}
+	var freed uint64
+	free := func(t *thread, spare func(*Record) bool) {
+		size := t.GetBytes()
+		w.out.Displaced += w.trim(t, limits.HistoryExpireRecords, func(rec *Record) bool { return freed+size-t.GetBytes() < added && !spare(rec) })
+		freed += size - t.GetBytes()
+	}
 	t := w.thread(name)
-	size := t.GetBytes()
-	w.out.Displaced += w.trim(t, limits.HistoryExpireRecords, func(rec *Record) bool {
-		return size-t.GetBytes() < added && t.GetBytes() >= uint64(rec.size)+blockBytes
-	})
+	free(t, func(rec *Record) bool { return t.GetBytes() < uint64(rec.size)+blockBytes })
+	// Even the largest thread is down to its last message, so others must give up theirs.
+	for _, other := range append(compared, wasLargest) {
+		if freed < added && other != grown.name && other != "" {
+			if t := w.thread(other); t.GetAnswered() == grown.GetAnswered() {
+				free(t, func(*Record) bool { return t.GetBytes() < blockBytes })
+			}
+		}
+	}
 }
 
 // seekLargest compares the next few threads with the largest known, because count sees only those
-// that change.
-func (w *Writer) seekLargest(u *storepb.HistoryUsage, answered bool) {
+// that change. It returns those that count towards the sum.
+func (w *Writer) seekLargest(u *storepb.HistoryUsage, answered bool) (compared []string) {
 	w.changeHead()
 	left := seekThreads
 	w.scan(dataRow, w.view.keys.conversation(""), []byte(u.GetCompared()+"\x00"), func(name, value []byte) bool {
 		var t storepb.HistoryThread
 		u.Compared = string(name)
-		if w.ok(t.UnmarshalVT(value)) && t.GetAnswered() == answered && t.GetBytes()/blockBytes > u.GetLargestBlocks() {
-			u.Largest, u.LargestBlocks = u.GetCompared(), t.GetBytes()/blockBytes
+		if w.ok(t.UnmarshalVT(value)) && t.GetAnswered() == answered && t.GetBytes() >= blockBytes {
+			if compared = append(compared, u.GetCompared()); t.GetBytes()/blockBytes > u.GetLargestBlocks() {
+				u.Largest, u.LargestBlocks = u.GetCompared(), t.GetBytes()/blockBytes
+			}
 		}
 		left--
 		return left > 0
@@ -78,4 +101,5 @@ func (w *Writer) seekLargest(u *storepb.HistoryUsage, answered bool) {
 	if left > 0 {
 		u.Compared = ""
 	}
+	return compared
 }
