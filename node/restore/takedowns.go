@@ -65,8 +65,8 @@ func (t *Takedowns) ReadFile(path string) error {
 
 // Decide says whether the lists of another cluster apply. It takes the beginning of that cluster's id.
 func (t *Takedowns) Decide(cluster string, apply bool) error {
-	if len(cluster) < shortID {
-		return fmt.Errorf("give a cluster's id, or its first %d characters", shortID)
+	if len(cluster) < shortID || strings.ContainsAny(cluster, ",;") {
+		return fmt.Errorf("give one cluster's id, or its first %d characters; repeat the flag for another", shortID)
 	}
 	if t.decided == nil {
 		t.decided = map[string]bool{}
@@ -108,6 +108,11 @@ func marksOf(lists []takedown.List) takedown.Marks {
 
 // Check returns an error if the operator must decide about a list.
 func (t *Takedowns) Check(source backup.Header) error {
+	for id, apply := range t.decided {
+		if apply && !slices.ContainsFunc(t.Found, func(l takedown.List) bool { return strings.HasPrefix(l.Cluster, id) }) {
+			return fmt.Errorf("--apply-list: no list of cluster %s is beside the backup; give one from elsewhere with --taken-down", id)
+		}
+	}
 	_, undecided := t.sort(source)
 	if len(undecided) == 0 {
 		return nil

@@ -32,4 +32,7 @@ func TestOperatorDecidesAboutOtherClusters(t *testing.T) {
 	if all.Decide("short", true) == nil || all.Decide("test copy", true) == nil {
 		t.Error("a short id or a contradiction was taken")
 	}
+	if all.Decide("successor,founder", true) == nil || all.Decide("deadbeef", true) != nil || all.Check(source) == nil {
+		t.Error("two ids in one, or an unknown one, were taken")
+	}
 }
