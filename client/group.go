@@ -212,5 +212,6 @@ func (c *Client) UpdateGroup(ctx context.Context, group string, update GroupUpda
 
 // DeleteGroup deletes a group for all members. It is for the owner.
 func (c *Client) DeleteGroup(ctx context.Context, group string) error {
+	c.finishDeletions(ctx)
 	return c.groupCall(ctx, "delete group", http.MethodDelete, group, "", nil, nil)
 }

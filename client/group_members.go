@@ -84,7 +84,18 @@ func (c *Client) LeaveGroup(ctx context.Context, group string) error {
 	if err != nil {
 		return wrap("leave group", err)
 	}
+	c.finishDeletions(ctx)
 	return c.memberCall(ctx, "leave group", http.MethodDelete, group, user, nil)
+}
+
+// deletionsWait bounds finishDeletions.
+const deletionsWait = 2 * time.Second
+
+// finishDeletions lets an encrypted deletion reach the server's history and the former members, which only a member can ask for.
+func (c *Client) finishDeletions(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, deletionsWait)
+	defer cancel()
+	_ = c.FlushKeys(ctx) // leaving must not depend on other conversations
 }
 
 // CreateInvite makes an invitation to a group. Its holder also needs the group's id. A

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/rookery-im/rookery/client"
@@ -49,5 +50,26 @@ func TestRemovalReachesAStrangerWhoLeft(t *testing.T) {
 	e, text := bob.next()
 	if m, ok := e.(*client.Message); !ok || m.ReplyTo != sent.ID {
 		t.Fatalf("bob got %s: %+v", text, e)
+	}
+}
+
+// Only a member may ask who has left, so leaving or deleting the group waits for that answer.
+func TestDeletionOutlastsTheSendersMembership(t *testing.T) {
+	t.Parallel()
+	n, ctx := newNode(t), t.Context()
+	alice, bob := openSecure(t, n.person("alice")), openSecure(t, n.person("bob"))
+	for i := range 8 { // it is a race
+		g, _, err := alice.CreateGroup(ctx, client.GroupDraft{Members: []string{"bob"}})
+		must(t, err)
+		sent, err := alice.Send(alice.context(), client.GroupText(g.ID, "secret"))
+		must(t, err)
+		bob.expect("encrypted secret")
+		must(t, alice.RemoveMember(ctx, g.ID, "bob"))
+		deletion, err := client.DeleteDraft(client.InGroup(g.ID), sent.ID)
+		must(t, err)
+		_, err = alice.Send(alice.context(), deletion)
+		must(t, err)
+		must(t, []func(context.Context, string) error{alice.LeaveGroup, alice.DeleteGroup}[i%2](ctx, g.ID))
+		bob.expect(`encrypted {"delete":{}}`)
 	}
 }

@@ -55,6 +55,17 @@ func (gs *groups) listed(group string) bool {
 	return false
 }
 
+// known is listed, and pins the admins if the answer is from before the group was encrypted.
+func (ad *admins) known(group string) bool {
+	if !ad.groups.listed(group) {
+		return false
+	}
+	if _, pinned := ad.record(group); !pinned {
+		ad.learn(group)
+	}
+	return true
+}
+
 func (ad *admins) record(group string) (r adminsRecord, pinned bool) {
 	r = adminsRecord{}
 	return r, ad.env.store.get(prefixAdmins+group, &r)
@@ -79,7 +90,7 @@ func (ad *admins) groupEvent(group string, c MemberChange) {
 	r, pinned := ad.record(group)
 	former := ad.demotions(group)
 	gone := slices.DeleteFunc(slices.Clone(c.Removed), func(user string) bool { _, known := r[user]; return !known && former[user].At == 0 })
-	ad.demote(group, append(gone, c.Demoted...), 0)
+	ad.demote(group, append(gone, c.Demoted...), 0, ad.env.tick())
 	if !pinned || len(c.Added)+len(c.Removed) == 0 || len(gone) > 0 {
 		ad.lookUp(group)
 	}
@@ -116,7 +127,7 @@ func (ad *admins) learn(group string) {
 		if !ad.backlog.drained {
 			grace = successorWait
 		}
-		ad.demote(group, slices.DeleteFunc(slices.Collect(maps.Keys(r)), func(user string) bool { return slices.Contains(state.admins, user) }), grace)
+		ad.demote(group, slices.DeleteFunc(slices.Collect(maps.Keys(r)), func(user string) bool { return slices.Contains(state.admins, user) }), grace, 0)
 	}
 }
 
@@ -154,12 +165,14 @@ func (ad *admins) keyChanged(user string) {
 	}
 }
 
-// mayDelete reports whether a user may delete another's message. The server must list the role too.
+// mayDelete reports whether a user may delete another's message. The server must list the role
+// too, unless it lists none to this user, who has left the group or seen it deleted.
 func (ad *admins) mayDelete(group, user, target string) bool {
-	return ad.reaches(group, user, target) && slices.Contains(ad.groups.state(group).admins, user)
+	state := ad.groups.state(group)
+	return ad.reaches(group, user, target) && (state.failure != nil || slices.Contains(state.admins, user))
 }
 
-// reaches is mayDelete for a former member, to whom the server lists no roles.
+// reaches reports whether this device takes a user for an admin with power over a message.
 func (ad *admins) reaches(group, user, target string) bool {
 	r, _ := ad.record(group)
 	since, known := r[user]

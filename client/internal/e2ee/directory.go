@@ -226,7 +226,7 @@ func (dr *directory) lookUp(users []string) {
 			l := dr.lookups[user]
 			l.busy, l.asked, l.answeredAt, l.failure = false, asked, dr.env.now(), f
 			if slices.Contains(answer.Hidden, user) { // as if it had been asked for alone
-				l.failure = &failure{Code: "permission_denied", Reason: "look_up", Detail: "users of this server cannot look people up"}
+				l.failure = &failure{Code: "permission_denied", Reason: reasonHidden, Detail: "users of this server cannot look people up"}
 			}
 			if l.failure == nil { // a failure leaves what is pinned as it is
 				l.hadKeys = slices.Contains(answer.HadKeys, user)
@@ -349,10 +349,15 @@ func (dr *directory) encrypts(user string) bool {
 	return p.Key != nil || dr.lookup(user).hadKeys || p.hasIdentity()
 }
 
+// reasonHidden is the server's reason for not listing a user whom its rules hide.
+const reasonHidden = "look_up"
+
+func (f *failure) hidden() bool { return f != nil && f.Reason == reasonHidden }
+
 // withheld reports whether the rules hide a user, or the daily limit of lookups has refused one who is not known to have keys.
 func (dr *directory) withheld(user string) bool {
 	f := dr.lookup(user).failure
-	return f != nil && (f.Reason == "look_up" || f.Code == "rate_limited" && !dr.encrypts(user))
+	return f != nil && (f.hidden() || f.Code == "rate_limited" && !dr.encrypts(user))
 }
 
 // lookupFailed returns a refusal if the directory did not list the devices of one of the users.

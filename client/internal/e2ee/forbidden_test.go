@@ -49,7 +49,6 @@ func TestAHiddenUser(t *testing.T) {
 	alice.send("bob", "refused")
 	alice.expectRefused("look_up")
 	w.hidden = nil
-	w.pass(failureRecheck)
 	alice.send("bob", "allowed")
 	bob.expect("encrypted allowed")
 }

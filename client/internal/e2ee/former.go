@@ -47,9 +47,9 @@ func (gs *groups) tellFormer(key string) {
 // rolesKnown reports whether a deletion in a group can be judged, and asks the server if not.
 func (ib *inbox) rolesKnown(d decrypted) bool {
 	if m := d.formerDeletion(); m != nil && ib.groups.record(m.Group).Encrypted {
-		return ib.groups.listed(m.Group)
+		return ib.admins.known(m.Group)
 	}
-	return !d.deletesInGroup() || ib.groups.listed(d.header.To.Group)
+	return !d.deletesInGroup() || ib.admins.known(d.header.To.Group)
 }
 
 // formerDeletion returns the message that a direct control deletes, or nil.

@@ -27,6 +27,7 @@ type groupRecord struct {
 
 type groupState struct {
 	lookup
+	joined uint64 // the tick of the event that added this user, in this run
 	// The server's answer.
 	channel, flagged bool
 	epoch            uint64
@@ -109,6 +110,24 @@ func (gs *groups) encrypted() []string {
 		groups = append(groups, strings.TrimPrefix(key, prefixGroup))
 	}
 	return groups
+}
+
+// joined asks whether a group is encrypted. No event says so, and its first message may be a forgery in plaintext.
+func (gs *groups) joined(group string) {
+	if !gs.record(group).Encrypted && gs.account.hasDirectory() {
+		gs.state(group).joined = gs.env.tick()
+		gs.mayBeFlagged(group)
+	}
+}
+
+// mayBeFlagged reports whether the answer for joined is missing, and asks for it.
+func (gs *groups) mayBeFlagged(group string) bool {
+	state := gs.states[group]
+	if state == nil || state.asked >= state.joined {
+		return false
+	}
+	gs.listMembers(group, state)
+	return true
 }
 
 func (gs *groups) invalidate(group string) {

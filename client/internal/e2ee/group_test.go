@@ -28,6 +28,7 @@ func TestAGroupIsEncryptedOnceAllHaveKeysAndStaysSo(t *testing.T) {
 	w.expectHidden("secret")
 
 	w.setMembers("g_channel", "alice", "bob")
+	alice.restart() // she has looked it up at her joining
 	if sealed := alice.Lookup(Conversation{Group: "g_channel"}); !sealed.Wait {
 		t.Fatalf("the type of the group is not looked up: %+v", sealed)
 	}

@@ -94,3 +94,22 @@ func TestALongDraftNoticesItToo(t *testing.T) {
 		}
 	}
 }
+
+// Plaintext is a downgrade from a flagged group's first message on, and stays plain in another group.
+func TestANewcomerNoticesADowngrade(t *testing.T) {
+	for flagged, want := range map[bool]string{true: "downgraded forged", false: "plain forged"} {
+		w := newWorld(t)
+		bob, group := w.link("bob"), Conversation{Group: "g_1"}
+		w.groups["g_1"], w.flagged["g_1"] = []string{"alice", "bob"}, flagged
+		for _, in := range []Incoming{
+			{GroupEvent: true, Conversation: group, Members: MemberChange{Added: []string{"bob"}}},
+			{ID: uuid.NewString(), From: Address{User: "alice"}, Conversation: group, Kind: 1, Payload: []byte("forged")},
+		} {
+			if !bob.Receive(in) && !in.GroupEvent {
+				t.Fatal("the plaintext has not waited for the server's answer")
+			}
+		}
+		w.run()
+		bob.expect(want)
+	}
+}

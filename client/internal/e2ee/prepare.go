@@ -67,6 +67,9 @@ func (sn *sender) prepareAllowed(t target, s stage) Sealed {
 	switch {
 	case !sn.directory.encrypts(user):
 		sealed, _ := sn.directory.lookupFailed(user)
+		if sn.directory.lookup(user).failure.hidden() { // the backend may allow the next message at any moment
+			sn.directory.invalidate(user)
+		}
 		return sealed
 	case t.onlyIDs:
 	case sn.account.Seed == nil:

@@ -82,8 +82,7 @@ func (ro *rosters) forgetMembers(group string, users []string) {
 	if len(users) == 0 {
 		return
 	}
-	if slices.Contains(users, ro.env.self.User) {
-		ro.admins.demoteUnannounced(group)
+	if ro.admins.demoteUnannounced(group, users); slices.Contains(users, ro.env.self.User) {
 		ro.env.store.delete(prefixRoster + group)
 		return
 	}

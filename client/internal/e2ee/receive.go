@@ -16,6 +16,9 @@ func (ib *inbox) receive(in Incoming) bool {
 	if in.GroupEvent {
 		ib.rosters.groupEvent(in.Conversation.Group, in.Members)
 		ib.admins.groupEvent(in.Conversation.Group, in.Members)
+		if in.Members.Created || slices.Contains(in.Members.Added, ib.env.self.User) {
+			ib.groups.joined(in.Conversation.Group)
+		}
 	}
 	kind, _, _ := parseEnvelope(in.Payload)
 	sealed := ib.isSealed(in)
@@ -33,17 +36,21 @@ func (ib *inbox) receive(in Incoming) bool {
 			ib.directory.fresh(in.From.User, forever)
 		}
 	}
-	if !sealed && protection == Plain && !slices.ContainsFunc(ib.waiting, func(e *entry) bool { return !e.Shown && e.In.Conversation == in.Conversation }) {
+	unknown := !sealed && !in.GroupEvent && protection == Plain && ib.groups.mayBeFlagged(in.Conversation.Group)
+	if !sealed && !unknown && protection == Plain && !slices.ContainsFunc(ib.waiting, func(e *entry) bool { return !e.Shown && e.In.Conversation == in.Conversation }) {
 		return false
 	}
 
 	e := &entry{In: in, Tick: ib.env.tick(), Arrived: ib.env.now(), since: ib.env.now(), changed: true}
 	ib.waiting = append(ib.waiting, e)
-	if sealed {
+	switch {
+	case sealed:
 		e.Backdated = ib.env.noteTime(in)
 		e.loadNumbers(&ib.env.store)
 		ib.attempt(e)
-	} else {
+	case unknown:
+		e.checking = true
+	default:
 		e.finish(&Item{Entry: &in, Protection: protection})
 	}
 	ib.release()
@@ -84,6 +91,10 @@ func (ib *inbox) attempt(e *entry) {
 	in := e.In
 	e.checking = false
 	direct := in.Conversation.Group == ""
+	if !direct && !ib.isSealed(in) {
+		ib.judgePlain(e)
+		return
+	}
 	kind, repair, body := parseEnvelope(in.Payload)
 	blocked := kind == typeBlocked && direct
 	if blocked {
@@ -144,6 +155,20 @@ func (ib *inbox) attempt(e *entry) {
 		return
 	}
 	ib.accept(e, d, protection)
+}
+
+// judgePlain finishes a group's plaintext, once it is known whether the group is encrypted.
+func (ib *inbox) judgePlain(e *entry) {
+	switch in := e.In; {
+	case ib.groups.mayBeFlagged(in.Conversation.Group):
+		e.checking = true
+	case !ib.isEncrypted(in.Conversation):
+		e.finish(&Item{Entry: &in, Protection: Plain})
+	case in.RemovedBy != "": // as in receive
+		e.finish(nil)
+	default:
+		e.finish(&Item{Entry: &in, Protection: Downgraded})
+	}
 }
 
 // seenFrom returns the conversation of a message as its recipient names it.
@@ -214,7 +239,7 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 		ib.env.noteUnnamedEdit(conversation, h.From.User, h.ID, d.edited())
 	}
 	in.Kind, in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = h.Kind, h.ReplyTo, d.payload, h.Mentions, ""
-	if protection == Encrypted && d.deletesInGroup() && ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) {
+	if protection == Encrypted && d.deletesInGroup() && (ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) || ib.admins.reachedBefore(h, first)) {
 		in.RemovedBy = h.From.User
 	} else if ib.directory.changesEarlierKey(d) {
 		protection = Unverified

@@ -174,3 +174,45 @@ func TestADeletionOutlastsLaterMessages(t *testing.T) {
 		}
 	}
 }
+
+// An offline reader obeys a deletion that an admin made in its role, whatever has happened since. It obeys no later one.
+func TestADeletionOutlastsItsAdminAndItsGroup(t *testing.T) {
+	for _, after := range []string{"reader removed", "admin demoted", "admin left"} {
+		for _, atOnce := range []bool{false, true} { // the whole backlog comes before the server's first answer
+			w := newWorld(t)
+			alice, bob, carol := w.link("alice"), w.link("bob"), w.link("carol")
+			w.roles = map[string]string{"alice": "ADMIN"}
+			w.setMembers("g_1", "alice", "bob", "carol")
+			first, second := carol.postInGroup(1, "first", ""), carol.postInGroup(1, "second", "")
+			bob.items, bob.offline = nil, true
+			alice.postInGroup(KindControl, deletion, first)
+			switch after {
+			case "reader removed":
+				bob.leave()
+				w.former = nil // he was a member at the deletion
+			case "admin left":
+				bob.mailbox = append(bob.mailbox, Incoming{GroupEvent: true, Conversation: Conversation{Group: "g_1"}, Members: MemberChange{Removed: []string{"alice"}}})
+				w.groups["g_1"] = []string{"bob", "carol"}
+			default:
+				delete(w.roles, "alice")
+				bob.mailbox = append(bob.mailbox, Incoming{GroupEvent: true, Conversation: Conversation{Group: "g_1"}, Members: MemberChange{Demoted: []string{"alice"}}})
+				alice.postInGroup(KindControl, deletion, second)
+			}
+			bob.restart()
+			for ; atOnce && len(bob.mailbox) > 0; bob.mailbox = bob.mailbox[1:] {
+				bob.Receive(bob.mailbox[0])
+			}
+			bob.offline = false
+			w.run()
+			var removed []string
+			for _, item := range bob.items {
+				if item.Entry != nil && item.Entry.RemovedBy == "alice" {
+					removed = append(removed, item.Entry.ReplyTo)
+				}
+			}
+			if !slices.Equal(removed, []string{first}) {
+				t.Errorf("%s, at once %v: bob removes %v, want only %s", after, atOnce, removed, first)
+			}
+		}
+	}
+}

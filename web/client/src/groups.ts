@@ -8,6 +8,8 @@ import type { Login } from "./login.js";
 import type { MemberChange } from "./machine.js";
 import type { Group, GroupEvent, GroupSettings, IncomingEvent, Member, Role } from "./types.js";
 
+const deletionsWait = 2000;
+
 export interface GroupDraft extends Partial<GroupSettings> {
   /** The creator becomes the owner, and need not be listed. */
   members?: string[];
@@ -97,7 +99,13 @@ export class Groups {
     return updated;
   }
 
+  /** Lets an encrypted deletion reach the former members, whom only a member can ask for. */
+  async #finishDeletions(): Promise<void> {
+    if (this.#cipher.enabled) await this.#cipher.run({ op: "flushKeys" }, AbortSignal.timeout(deletionsWait)).catch(() => undefined);
+  }
+
   async delete(group: string): Promise<void> {
+    await this.#finishDeletions();
     await this.#login.json("DELETE", path(group));
   }
 
@@ -117,6 +125,7 @@ export class Groups {
   }
 
   async remove(group: string, user: string): Promise<void> {
+    if (user === this.#login.user) await this.#finishDeletions();
     await this.#changeMembers(group, "DELETE", `/members/${userSegment(user)}`, undefined, { removed: [user] });
   }
 

@@ -1,1 +1,0 @@
-import{t}from"./account-Idn5z23q.js";import{Tn as e,Y as r}from"./app-CRXhtrVs.js";import{n,t as i}from"./provider-1ovxQw1T.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

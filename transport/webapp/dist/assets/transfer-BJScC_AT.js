@@ -1,0 +1,1 @@
+export{t as importHistory}from"./transfer-C1r0uIB9.js";
