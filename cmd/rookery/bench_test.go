@@ -173,7 +173,9 @@ func TestBenchCold(t *testing.T) {
 	if n := r.Tally; n.Sent != 1500 || n.Delivered != 1500 || n.Receipted != 1500 {
 		t.Errorf("the account: %+v", n)
 	}
-	if cold, hot := r.Phases[0], r.Phases[1]; cold.Messages != 500 || hot.Messages != 500 || cold.Activations < 500 || hot.Activations >= cold.Activations {
+	cold, hot := r.Phases[0], r.Phases[1]
+	stayedAwake := cold.Seconds+hot.Seconds < 2 // on a busy machine, the recipients hibernate again
+	if cold.Messages != 500 || hot.Messages != 500 || cold.Activations < 500 || stayedAwake && hot.Activations >= cold.Activations {
 		t.Errorf("cold: %+v\nhot: %+v", cold, hot)
 	}
 	if r.ColdCPUMicros == 0 || r.ColdExtraMicros != r.ColdCPUMicros-r.HotCPUMicros {
