@@ -188,7 +188,7 @@ func TestPurgeResumes(t *testing.T) {
 	var cursor []byte
 	for run := 0; ; run++ {
 		s.interrupt = func() error { return errCut }
-		if err := s.Purge(t.Context()); err == nil && run >= 3 {
+		if err := s.Purge(t.Context()); err == nil && run > 0 { // Badger's compactors decide how many tables there are
 			break
 		} else if !errors.Is(err, errCut) || run > 10 {
 			t.Fatalf("run %d: %v", run, err)
