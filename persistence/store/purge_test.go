@@ -217,7 +217,9 @@ func tear(t *testing.T, dir string) {
 	for at, page := range j.Pages {
 		j.Pages[at] = page[:len(page)/2]
 	}
-	must(t, j.write(dir))
+	if err := j.write(dir); !errors.Is(err, os.ErrNotExist) { // a compaction may have taken the table
+		must(t, err)
+	}
 }
 
 // Neither blanking nor rewriting gives a damaged block a valid checksum.

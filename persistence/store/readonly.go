@@ -28,7 +28,7 @@ func openReadOnly(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("store: copy the newest rows to a temporary folder (TMPDIR chooses its place): %w", err)
 	}
-	s, err := openBadger(cfg)
+	s, err := openBadger(cfg, memTables)
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(cfg.Dir))
 	}

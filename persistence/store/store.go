@@ -113,11 +113,32 @@ func openStore(cfg Config) (*Store, error) {
 	if err := verifyAll(cfg); err != nil {
 		return nil, err
 	}
-	return openBadger(cfg)
+	logs, err := logNumbers(cfg.Dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("store: open: %w", err)
+	}
+	if len(logs) <= memTables+1 { // the flusher takes one at once
+		return openBadger(cfg, memTables)
+	}
+	// A crash during a write stall left more logs than Badger queues. Its Open would wait for a
+	// flush, the flush for a compaction, and the compaction for the guard, which waits for Open.
+	// So a store with a longer queue flushes them first.
+	s, err := openBadger(cfg, len(logs))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Close(); err != nil {
+		return nil, err
+	}
+	if err := verifyAll(cfg); err != nil {
+		return nil, err
+	}
+	return openBadger(cfg, memTables)
 }
 
-func openBadger(cfg Config) (*Store, error) {
-	options, whilePaused, guard := cfg.badger(), new(atomic.Pointer[func()]), newGuard(cfg)
+// openBadger opens a database that queues so many memtables for their flush.
+func openBadger(cfg Config, queue int) (*Store, error) {
+	options, whilePaused, guard := cfg.badger().WithNumMemtables(queue), new(atomic.Pointer[func()]), newGuard(cfg)
 	options.Logger, options.ReadOnly = badgerLog{cfg.Logger, cfg.Metrics, whilePaused, guard}, cfg.ReadOnly
 	db, err := badger.OpenManaged(options)
 	if err != nil {
