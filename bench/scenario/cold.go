@@ -65,7 +65,7 @@ func (c *Cold) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		return nil, err
 	}
 	for _, name := range []string{"cold", "hot"} {
-		p, err := w.round(ctx, name, 0, n, load.Drive{Rate: c.Rate, Limit: 1}, load.ReceiptWaits*env.AckDelay)
+		p, err := w.round(ctx, roundSpec{name: name, drive: load.Drive{Rate: c.Rate, Limit: 1}, messages: n, online: 1, ackDelay: load.ReceiptWaits * env.AckDelay})
 		if err != nil {
 			return nil, err
 		}
@@ -116,21 +116,36 @@ func (w *World) cool(ctx context.Context) error {
 // roundTail is how long a round goes on after its last ack is due, for the work that the ack causes.
 const roundTail = 250 * time.Millisecond
 
-// round measures a drive with a Limit, which sends that many messages in all. It includes the acks
-// that follow within ackDelay of the last answer or delivery.
-func (w *World) round(ctx context.Context, name string, cohort, messages int, d load.Drive, ackDelay time.Duration) (report.Phase, error) {
+// roundSpec is a drive with a Limit, and what it causes.
+type roundSpec struct {
+	name     string
+	cohort   int
+	drive    load.Drive
+	messages int           // in all
+	online   int           // connected recipients of each message
+	ackDelay time.Duration // how long after the last answer or delivery the last ack is due
+}
+
+func lastArrival(s load.Status) int64 { return max(s.LastAnswered, s.LastDelivered) }
+
+// over reports whether every answer and delivery has come since was, and the acks have had their time.
+func (r roundSpec) over(was, s load.Status) bool {
+	accepted := Accepted.of(was, s)
+	return accepted+s.Tally.Refused-was.Tally.Refused >= uint64(r.messages) &&
+		Delivered.of(was, s) >= accepted*uint64(r.online) &&
+		s.Now-lastArrival(s) > int64(r.ackDelay+roundTail)
+}
+
+// round measures a round, with its acks.
+func (w *World) round(ctx context.Context, r roundSpec) (report.Phase, error) {
 	was, err := w.fleet.Status(ctx)
 	if err != nil {
 		return report.Phase{}, err
 	}
-	last := func(s load.Status) int64 { return max(s.LastAnswered, s.LastDelivered) }
 	p, err := w.Do(ctx, Task{
-		Name: name, Start: w.drive(cohort, d),
-		Done: func(s load.Status) bool {
-			answers := s.Tally.Accepted + s.Tally.Refused - was.Tally.Accepted - was.Tally.Refused
-			return answers >= uint64(messages) && s.Now-last(s) > int64(ackDelay+roundTail)
-		},
-		Took: func(s load.Status) (int64, int64) { return s.Driven, last(s) },
+		Name: r.name, Start: w.drive(r.cohort, r.drive),
+		Done: func(s load.Status) bool { return r.over(was, s) },
+		Took: func(s load.Status) (int64, int64) { return s.Driven, lastArrival(s) },
 	})
 	return p, errors.Join(err, w.halt(ctx))
 }

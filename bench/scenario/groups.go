@@ -174,7 +174,10 @@ func (g *Groups) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 func (g *Groups) perMember(v float64) float64 { return v / float64(g.Members-1) }
 
 func (g *Groups) hibernating(ctx context.Context, w *World, r *report.Result) error {
-	p, err := w.round(ctx, "hibernating", hibernatingCohort, g.Hibernating, load.Drive{Rate: slowRate, Limit: 1}, w.env.AckDelay)
+	p, err := w.round(ctx, roundSpec{
+		name: "hibernating", cohort: hibernatingCohort, drive: load.Drive{Rate: slowRate, Limit: 1},
+		messages: g.Hibernating, online: g.Members - 1, ackDelay: w.env.AckDelay,
+	})
 	if err != nil {
 		return err
 	}
@@ -212,7 +215,7 @@ func (g *Groups) active(ctx context.Context, w *World, r *report.Result) error {
 // sees their deliveries.
 func (g *Groups) offline(ctx context.Context, w *World, r *report.Result) error {
 	n := int(math.Ceil(g.Rate * g.During.Seconds()))
-	p, err := w.round(ctx, "offline", offlineCohort, n, load.Drive{Rate: g.Rate, Limit: n}, 0)
+	p, err := w.round(ctx, roundSpec{name: "offline", cohort: offlineCohort, drive: load.Drive{Rate: g.Rate, Limit: n}, messages: n})
 	if err != nil {
 		return err
 	}
