@@ -115,7 +115,7 @@ func TestKeysOutlastTheirGroup(t *testing.T) {
 // once it may write.
 func olderSDKAfterHiddenKeys(t *testing.T, s *server, older, current string) {
 	var talkers []*talker
-	for i, program := range []string{older, current} {
+	for i, program := range []string{older, current, current} {
 		register(t, s, fmt.Sprint("hidden", i), "correct horse")
 		talkers = append(talkers, newTalker(t, s, fmt.Sprint("hidden", i), program))
 	}
@@ -125,6 +125,15 @@ func olderSDKAfterHiddenKeys(t *testing.T, s *server, older, current string) {
 	}
 	s.expectStatus(204, "PUT /v1/server/users/hidden0/contacts/hidden1", key, "")
 	talkers[0].tells("hidden1", "allowed", talkers[1])
+
+	// In a group, the SDK does not look at the members again within a minute.
+	talkers[0].do("try", "hidden2", "refused")
+	group := fmt.Sprint(s.expectStatus(201, "POST /v1/server/groups", key, `{"owner":"hidden0","members":["hidden2"]}`)["group"])
+	if result := talkers[0].do("try", group, "secret"); result == "<nil>" {
+		talkers[2].reads("secret")
+	} else if !strings.Contains(result, "keep disagreeing") {
+		t.Fatalf("the group's message gets %q", result)
+	}
 }
 
 // Only a device with a released SDK's keys must encrypt, and only while the rules hide keys.
@@ -136,11 +145,16 @@ func TestHiddenKeysCauseNoPlaintext(t *testing.T) {
 		r.may("backend", "PUT /server/users/ola/contacts/"+peer, "")
 	}
 	r.has(r.may("ola", "POST /identities", `{"users":["ann","cat","nobody"]}`), "hidden:[cat nobody]")
+	withKeys, withKeyless := r.group(`{"owner":"ola","members":["ann"]}`), r.group(`{"owner":"ola","members":["ann","ben"]}`)
+	channel := r.group(`{"owner":"ola","type":"CHANNEL","members":["ann"]}`)
 	check := func(device int, send, post string) {
 		t.Helper()
 		r.tokens["ola"] = r.devices[device-1]
 		r.writes(send, "ola", "ann", plainFields)
 		r.writes("", "ola", "ben", plainFields)
+		for _, c := range [][3]string{{send, withKeys, plainFields}, {"", withKeys, `"kind":"ENCRYPTED","payload":"4u4D"`}, {"", withKeyless, plainFields}, {"", channel, plainFields}} {
+			r.gets(c[0], "ola", "POST /messages", fmt.Sprintf(`{"id":%q,"to":{"group":%q},%s}`, newID(), strings.TrimPrefix(c[1], "/groups/"), c[2]))
+		}
 		r.gets(post, "ola", "POST /statuses", "{"+plainFields+"}")
 		r.may("ola", "POST /statuses", `{"kind":"ENCRYPTED","payload":"4u4I"}`)
 	}

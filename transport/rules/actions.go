@@ -25,6 +25,8 @@ const (
 	encrypt // sends ciphertext although Encrypt is in force
 	control // sends a CONTROL message that may be a key of another protocol
 	sdkKey  // sends what has the form of an SDK's key or repair
+
+	plainInGroup // sends plaintext to a group while the rules hide keys
 )
 
 // OfTyping returns the action of typing or a draft.
@@ -42,6 +44,8 @@ func (k *Checker) OfSend(m *nodepb.Send) Action {
 	switch {
 	case k.Has(Encrypt) && isEncrypted(m):
 		return encrypt
+	case k.isPlainInGroup(m):
+		return plainInGroup
 	case m.GetKind() != uint32(clientpb.Kind_CONTROL) || m.Timer != nil || len(m.GetReplyTo())+len(m.GetMedia())+len(m.GetMentions()) > 0,
 		setsTimer(m.GetPayload()) || slices.ContainsFunc(m.GetPayloads(), timer),
 		review.IsUsersControl(m):

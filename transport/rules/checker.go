@@ -68,10 +68,6 @@ func (k *Checker) hooksKeys(p Pair) bool {
 	return k != nil && k.hook && p.User != p.Peer && !frames.IsGroup(p.Peer) && k.level() >= feature.Recovery
 }
 
-// hidesKeys reports whether strangers' keys are hidden. A released SDK takes such a user for one without
-// keys, and remembers that for up to a minute after it is allowed to write.
-func (k *Checker) hidesKeys() bool { return k.Has(LookUp) && k.Has(StartChats) }
-
 // Applies reports whether an action needs Check. It does not wait, so a loop may call it.
 func (k *Checker) Applies(a Action, p Pair) bool {
 	switch {
@@ -102,7 +98,7 @@ func (k *Checker) remember(p Pair) {
 
 // AppliesToSend is Applies for a message.
 func (k *Checker) AppliesToSend(m *nodepb.Send, p Pair) bool {
-	return k.Has(Encrypt) && isEncrypted(m) || k.Applies(Write, p) || review.MayBeKey(p.User, m) && k.hooksKeys(p)
+	return k.Has(Encrypt) && isEncrypted(m) || k.Applies(Write, p) || k.isPlainInGroup(m) || review.MayBeKey(p.User, m) && k.hooksKeys(p)
 }
 
 // Result is the outcome of a check.
@@ -120,8 +116,8 @@ type Result struct {
 // ForSend returns the refusal of a message. It makes one that passes only as a key silent, so that
 // the recipient's actor does not count it as the start of a chat, and marks it.
 func (r Result) ForSend(device uint32, m *nodepb.Send) *nodepb.Fault {
-	if slices.Contains(r.mustEncrypt, device) && !isEncrypted(m) { // the SDK asks for the keys again, and encrypts
-		return fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "payload: the recipient has keys, so this device must encrypt")
+	if slices.Contains(r.mustEncrypt, device) && !isEncrypted(m) {
+		return fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "payload: every recipient has keys, so this device must encrypt; send it again in a minute")
 	}
 	if r.asKey {
 		m.Push = uint32(clientpb.Send_NONE)
@@ -135,6 +131,9 @@ func (r Result) ForSend(device uint32, m *nodepb.Send) *nodepb.Fault {
 func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
 	if a == encrypt {
 		return Result{Refusal: k.refusal(Encrypt)}
+	}
+	if a == plainInGroup {
+		return k.checkPlainInGroup(ctx, p)
 	}
 	ruled, hooked := k.Applies(a, p), a == sdkKey && k.hooksKeys(p)
 	if !ruled && !hooked {
@@ -157,19 +156,4 @@ func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
 		return r.protectOlder(ctx, result)
 	}
 	return result
-}
-
-// CheckPlainPost refuses a plaintext status post of a released SDK that has keys, while its audience's may be hidden.
-func (k *Checker) CheckPlainPost(ctx context.Context, user string, device, generation uint32) *nodepb.Fault {
-	if !k.hidesKeys() || k.level() < feature.Recovery {
-		return nil
-	}
-	r := &relation{k: k, Pair: Pair{User: user, Generation: generation, Peer: user}}
-	own, f := r.askPeer(ctx, &nodepb.GetRelation{Keys: true})
-	if !slices.Contains(own.GetOlderDevices(), device) {
-		return f
-	}
-	f = k.refusal(LookUp)
-	f.Message += ", so this older SDK cannot tell whether to encrypt the post; update it"
-	return f
 }

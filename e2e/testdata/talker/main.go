@@ -52,16 +52,16 @@ func run(ctx context.Context, c *client.Client, words []string) (string, error) 
 	case "publish":
 		_, err := c.EncryptionStatus(ctx)
 		return "", err
-	case "say":
+	case "say", "try":
 		draft := client.Text(words[1], words[2])
 		if strings.HasPrefix(words[1], "g_") {
 			draft = client.GroupText(words[1], words[2])
 		}
 		_, err := c.Send(ctx, draft)
+		if words[0] == "try" {
+			return fmt.Sprint(err), nil
+		}
 		return "", err
-	case "try":
-		_, err := c.Send(ctx, client.Text(words[1], words[2]))
-		return fmt.Sprint(err), nil
 	case "create":
 		g, _, err := c.CreateGroup(ctx, client.GroupDraft{Name: "club", Members: words[1:]})
 		return g.ID, err
