@@ -190,7 +190,7 @@ func (n *Node) openTransport() error {
 
 func (n *Node) openSessions() error {
 	metrics := n.sessionMetrics()
-	n.rules = rules.New(n.requests, func() rules.Config { return n.live.Load().Rules }, n.agent.Level, n.registry)
+	n.rules = rules.New(n.requests, misledClients{n}, func() rules.Config { return n.live.Load().Rules }, n.agent.Level, n.registry)
 	if n.hook != nil {
 		n.rules.UseHook()
 	}

@@ -11,7 +11,7 @@ import (
 func TestEveryTableIsExported(t *testing.T) {
 	known := []mailbox.Kind{
 		membershipRow,                       // the groups describe themselves
-		skippedRow, lookupRow, strangersRow, // counters and digests
+		skippedRow, lookupRow, strangersRow, hiddenKeysRow, // counters and digests
 		prekeyIndexRow, // it tells who has asked for keys
 	}
 	for _, table := range exportedTables(0) {

@@ -20,6 +20,8 @@ const strangersRow mailbox.Kind = '5'
 
 const keysCount = "k"
 
+const sdkSuite = "rookery.olm.v1"
+
 // relations gives a gateway the facts for the operator's rules, and counts the strangers that
 // the user approaches. The gateway decides, because that takes both users and their groups.
 type relations struct {
@@ -83,15 +85,21 @@ func (f relations) everJoined() (ids []string) {
 	return ids
 }
 
-// describeKeys looks at the devices with the SDKs' suite. A released SDK publishes no version; see docs/encryption.md.
+// describeKeys looks at the devices with the SDKs' suite.
 func (f relations) describeKeys(r *nodepb.Relation) {
 	for _, d := range f.u.devices.list {
-		if id := keyDirectoryOf(f.u).identities.get(devicePrefix(d.number())); id.GetSuite() == "rookery.olm.v1" {
-			if r.Encrypts = r.GetEncrypts() || len(id.GetCertificate()) > 0; id.GetRegistrationId() == 0 {
+		if id := keyDirectoryOf(f.u).identities.get(devicePrefix(d.number())); id.GetSuite() == sdkSuite {
+			if r.Encrypts = r.GetEncrypts() || len(id.GetCertificate()) > 0; isOlderSDK(id) {
 				r.OlderDevices = append(r.OlderDevices, d.number())
 			}
 		}
 	}
+	r.Misled = hiddenKeysOf(f.u).misled(r.GetOlderDevices())
+}
+
+// isOlderSDK reports whether the keys are those of a released SDK, which publishes no version; see docs/encryption.md.
+func isOlderSDK(id *storepb.IdentityRow) bool {
+	return id.GetSuite() == sdkSuite && id.GetRegistrationId() == 0
 }
 
 func (f relations) digest(peer string, generation uint32) uint64 {

@@ -11,4 +11,8 @@ const (
 	RuleChecksEach = 512             // of one session
 	FormerGroups   = 8192            // of one user, that are searched for one that it has shared with another
 	RuleTimeout    = 2 * time.Second // for one check
+
+	// An older SDK remembers for minutes that a user has no keys, but its clock may stop while the device sleeps.
+	MisledFor   = 72 * time.Hour
+	MisledAbout = 2 * Contacts // users, for one device; the oldest is forgotten first
 )

@@ -26,7 +26,8 @@ const (
 	control // sends a CONTROL message that may be a key of another protocol
 	sdkKey  // sends what has the form of an SDK's key or repair
 
-	plainInGroup // sends plaintext to a group while the rules hide keys
+	plainInGroup     // sends plaintext to a group while older SDKs are guarded
+	encryptedInGroup // sends ciphertext to a group then
 )
 
 // OfTyping returns the action of typing or a draft.
@@ -44,7 +45,9 @@ func (k *Checker) OfSend(m *nodepb.Send) Action {
 	switch {
 	case k.Has(Encrypt) && isEncrypted(m):
 		return encrypt
-	case k.isPlainInGroup(m):
+	case k.guardsGroup(m) && isEncrypted(m):
+		return encryptedInGroup
+	case k.guardsGroup(m):
 		return plainInGroup
 	case m.GetKind() != uint32(clientpb.Kind_CONTROL) || m.Timer != nil || len(m.GetReplyTo())+len(m.GetMedia())+len(m.GetMentions()) > 0,
 		setsTimer(m.GetPayload()) || slices.ContainsFunc(m.GetPayloads(), timer),

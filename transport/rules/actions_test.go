@@ -15,7 +15,7 @@ import (
 
 // The hook does not see what looks like a key, so the rule Encrypt must refuse all of that.
 func TestEncryptRefusesWhatTheHookSkips(t *testing.T) {
-	k := New(nil, func() Config { return Config{Cannot: []string{string(Encrypt)}} }, nil, prometheus.NewRegistry())
+	k := New(nil, nil, func() Config { return Config{Cannot: []string{string(Encrypt)}} }, nil, prometheus.NewRegistry())
 	for _, to := range []string{"ann", "bob", "g_team"} {
 		for _, payload := range []string{"", "text", "\xE2\xEE\x04", "\xE2\xEE\x05", "\xE2\xEE\x06", "\xE2\xEE\x83text", "\xE2\xEE\x85"} {
 			for _, each := range [][]*nodepb.TargetPayload{nil, {{Payload: []byte("\xE2\xEEtext")}}} {

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -39,6 +38,7 @@ const (
 // Checker decides what users may do. It is safe for concurrent use, and a nil one allows everything.
 type Checker struct {
 	actors   Actors
+	cluster  Cluster
 	config   func() Config
 	level    func() feature.Level
 	refusals *prometheus.CounterVec
@@ -52,12 +52,12 @@ type Checker struct {
 }
 
 // New returns a Checker. Any goroutine may call config and level.
-func New(actors Actors, config func() Config, level func() feature.Level, r prometheus.Registerer) *Checker {
+func New(actors Actors, cluster Cluster, config func() Config, level func() feature.Level, r prometheus.Registerer) *Checker {
 	refusals := promauto.With(r).NewCounterVec(prometheus.CounterOpts{
 		Name: "rookery_rules_refusals_total", Help: "Actions that users-cannot or the limit on strangers refused.",
 	}, []string{"reason"})
 	refusals.WithLabelValues(fault.ReasonStrangers)
-	return &Checker{actors: actors, config: config, level: level, refusals: refusals}
+	return &Checker{actors: actors, cluster: cluster, config: config, level: level, refusals: refusals}
 }
 
 // UseHook makes Check find the older devices for the before-send hook, also without a rule. It must precede all other calls.
@@ -69,7 +69,10 @@ func (k *Checker) hooksKeys(p Pair) bool {
 }
 
 // Applies reports whether an action needs Check. It does not wait, so a loop may call it.
-func (k *Checker) Applies(a Action, p Pair) bool {
+func (k *Checker) Applies(a Action, p Pair) bool { return k.rules(a, p) || k.guardsDirect(a, p) }
+
+// rules reports whether a rule or the limit may refuse an action.
+func (k *Checker) rules(a Action, p Pair) bool {
 	switch {
 	case k == nil || p.User == p.Peer || frames.IsGroup(p.Peer):
 		return false
@@ -98,7 +101,7 @@ func (k *Checker) remember(p Pair) {
 
 // AppliesToSend is Applies for a message.
 func (k *Checker) AppliesToSend(m *nodepb.Send, p Pair) bool {
-	return k.Has(Encrypt) && isEncrypted(m) || k.Applies(Write, p) || k.isPlainInGroup(m) || review.MayBeKey(p.User, m) && k.hooksKeys(p)
+	return k.Has(Encrypt) && isEncrypted(m) || k.Applies(Write, p) || k.guardsGroup(m) || review.MayBeKey(p.User, m) && k.hooksKeys(p)
 }
 
 // Result is the outcome of a check.
@@ -111,13 +114,15 @@ type Result struct {
 	except review.Older // the devices that the rules keep a key from
 	// mustEncrypt are the user's devices whose plaintext for the peer can only come from hidden keys.
 	mustEncrypt []uint32
+	// misled are the user's devices that must first look up a member of the group again.
+	misled []*nodepb.MisledDevice
 }
 
 // ForSend returns the refusal of a message. It makes one that passes only as a key silent, so that
 // the recipient's actor does not count it as the start of a chat, and marks it.
 func (r Result) ForSend(device uint32, m *nodepb.Send) *nodepb.Fault {
-	if slices.Contains(r.mustEncrypt, device) && !isEncrypted(m) {
-		return fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "payload: every recipient has keys, so this device must encrypt; send it again in a minute")
+	if f := r.forOlderSDK(device, isEncrypted(m)); f != nil {
+		return f
 	}
 	if r.asKey {
 		m.Push = uint32(clientpb.Send_NONE)
@@ -127,29 +132,38 @@ func (r Result) ForSend(device uint32, m *nodepb.Send) *nodepb.Fault {
 	return r.Refusal
 }
 
+// ForInput returns the refusal of typing or a signal.
+func (r Result) ForInput(device uint32, in nodepb.Input) *nodepb.Fault {
+	if signal, ok := in.(*nodepb.Signal); ok && r.Refusal == nil {
+		return r.forOlderSDK(device, IsEnvelope(signal.GetBytes()))
+	}
+	return r.Refusal
+}
+
 // Check decides an action, and counts a stranger towards the limit.
 func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
 	if a == encrypt {
 		return Result{Refusal: k.refusal(Encrypt)}
 	}
-	if a == plainInGroup {
-		return k.checkPlainInGroup(ctx, p)
+	if a == plainInGroup || a == encryptedInGroup {
+		return k.checkInGroup(ctx, a, p)
 	}
-	ruled, hooked := k.Applies(a, p), a == sdkKey && k.hooksKeys(p)
-	if !ruled && !hooked {
+	ruled, hooked, guarded := k.rules(a, p), a == sdkKey && k.hooksKeys(p), k.guardsDirect(a, p)
+	if !ruled && !hooked && !guarded {
 		return Result{}
 	}
 	if f := k.level().Require(feature.Recovery, "the setting users-cannot"); f != nil {
+		f.Retryable = a == GetKeys // or released SDKs take the peer for a user without keys
 		return Result{Refusal: f}
 	}
 	ctx, cancel := context.WithTimeout(ctx, limits.RuleTimeout)
 	defer cancel()
 	r := &relation{k: k, Pair: p}
-	result := Result{Refusal: r.read(ctx, a, ruled)}
+	result := Result{Refusal: r.read(ctx, a, ruled, guarded)}
 	if ruled && result.Refusal == nil {
 		result.asKey, result.Refusal = r.decide(ctx, a)
 	}
-	if result.Refusal == nil && a == Write && r.theirs.GetEncrypts() {
+	if result.Refusal == nil && guarded && r.theirs.GetEncrypts() {
 		result.mustEncrypt = r.own.GetOlderDevices()
 	}
 	if result.Refusal == nil && (result.asKey || hooked) {

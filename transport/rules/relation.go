@@ -22,16 +22,21 @@ type relation struct {
 func (r *relation) ask(ctx context.Context, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	answer, err := r.k.actors.Ask(ctx, q)
 	if err != nil {
-		return nil, fault.New(fault.Unavailable, "", "the server's rules could not be checked in time; try again")
+		return nil, uncheckedFault()
 	}
 	return answer, answer.GetFault()
 }
 
+func uncheckedFault() *nodepb.Fault {
+	return fault.New(fault.Unavailable, "", "the server's rules could not be checked in time; try again")
+}
+
 // read asks the peer first, because the user's answer depends on who owns the peer's name now.
-// Without a rule, only protectOlder needs the user's.
-func (r *relation) read(ctx context.Context, a Action, ruled bool) (f *nodepb.Fault) {
-	get := &nodepb.GetRelation{Groups: a == See || a == GetKeys || a == control || a == sdkKey, Keys: a == sdkKey || a == Write && r.k.hidesKeys()}
-	if r.theirs, f = r.askPeer(ctx, get); r.theirs.GetAccount() != 0 && (ruled || len(r.theirs.GetOlderDevices()) > 0) {
+// Without a rule, the user's is needed only for older SDKs.
+func (r *relation) read(ctx context.Context, a Action, ruled, guarded bool) (f *nodepb.Fault) {
+	get := &nodepb.GetRelation{Groups: a == See || a == GetKeys || a == control || a == sdkKey, Keys: a == sdkKey || guarded}
+	r.theirs, f = r.askPeer(ctx, get)
+	if r.theirs.GetAccount() != 0 && (ruled || len(r.theirs.GetOlderDevices()) > 0 || guarded && r.theirs.GetEncrypts()) {
 		r.own, f = r.askUser(ctx, get)
 	}
 	return f

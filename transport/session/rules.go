@@ -51,9 +51,9 @@ func (q *ruleQueue) forward(s *session, ref uint32, a rules.Action, peer string,
 		q.tell(peer, in)
 		return
 	}
-	conn := s.conn
+	conn, device := s.conn, s.device
 	q.check(s, a, peer, func(result rules.Result) {
-		if f := result.Refusal; f == nil {
+		if f := result.ForInput(device, in); f == nil {
 			q.tell(peer, in) // even if the session has ended, since it may be the end of a call
 		} else if s := q.g.table.find(conn); s != nil && s.state == attached {
 			q.g.fault(s, ref, "", f)

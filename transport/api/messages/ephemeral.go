@@ -125,14 +125,15 @@ func (a *API) tell(c *rest.Call, rate *auth.Limiter[rest.Caller], action rules.A
 		}
 	}
 	devices, f := c.Linked()
-	if f == nil {
-		f = c.Check(action, to)
-	}
 	if f != nil {
 		return rest.Reply{}, f
 	}
 	from := &nodepb.Origin{User: c.Caller.User, Device: c.Caller.Device, Generation: devices.GetGeneration()}
-	if a.Tell == nil || !a.Tell(to, from, input(from, devices.GetAccount())) {
+	in := input(from, devices.GetAccount())
+	if f := c.CheckInput(action, to, in); f != nil {
+		return rest.Reply{}, f
+	}
+	if a.Tell == nil || !a.Tell(to, from, in) {
 		return rest.Reply{}, fault.New(fault.Unavailable, "", "the node is overloaded; try again")
 	}
 	return rest.Reply{Status: http.StatusNoContent}, nil

@@ -42,6 +42,14 @@ func (c *Call) Check(a rules.Action, peer string) *nodepb.Fault {
 	return c.Rules.Check(c.Context(), a, c.pair(peer)).Refusal
 }
 
+// CheckInput is Check for typing or a signal.
+func (c *Call) CheckInput(a rules.Action, peer string, in nodepb.Input) *nodepb.Fault {
+	if c.ByBackend() {
+		return nil
+	}
+	return c.Rules.Check(c.Context(), a, c.pair(peer)).ForInput(c.Caller.Device, in)
+}
+
 // CheckSend returns the verdict for a message that the rules refuse, or else what Review needs. It follows Linked.
 func (c *Call) CheckSend(m *nodepb.Send) (*review.Verdict, review.Older) {
 	p := c.pair(m.GetTo())
@@ -57,7 +65,7 @@ func (c *Call) CheckSend(m *nodepb.Send) (*review.Verdict, review.Older) {
 
 // CheckPlainPost returns why the caller may not post a status in plaintext, or nil.
 func (c *Call) CheckPlainPost() *nodepb.Fault {
-	if c.ByBackend() || !c.Rules.Has(rules.LookUp) {
+	if c.ByBackend() || !c.Rules.GuardsOlderSDKs() {
 		return nil
 	}
 	if _, f := c.Linked(); f != nil {

@@ -546,8 +546,11 @@ type Settings struct {
 	HistoryTime uint64 `protobuf:"varint,163,opt,name=history_time,json=historyTime,proto3" json:"history_time,omitempty"`
 	// history_starting is the version that turned history on, until every data node has saved it.
 	HistoryStarting uint64 `protobuf:"varint,164,opt,name=history_starting,json=historyStarting,proto3" json:"history_starting,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// misled_until is the time in Unix milliseconds up to which an older SDK may take a user whom the
+	// rules hid for one without keys.
+	MisledUntil   uint64 `protobuf:"varint,170,opt,name=misled_until,json=misledUntil,proto3" json:"misled_until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -625,6 +628,13 @@ func (x *Settings) GetHistoryTime() uint64 {
 func (x *Settings) GetHistoryStarting() uint64 {
 	if x != nil {
 		return x.HistoryStarting
+	}
+	return 0
+}
+
+func (x *Settings) GetMisledUntil() uint64 {
+	if x != nil {
+		return x.MisledUntil
 	}
 	return 0
 }
@@ -2829,7 +2839,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xd8\x02\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xfc\x02\n" +
 	"\bSettings\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12@\n" +
 	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x12\x19\n" +
@@ -2837,7 +2847,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\rhistory_floor\x18\xa1\x01 \x01(\x04R\fhistoryFloor\x12$\n" +
 	"\rhistory_quota\x18\xa2\x01 \x01(\x03R\fhistoryQuota\x12\"\n" +
 	"\fhistory_time\x18\xa3\x01 \x01(\x04R\vhistoryTime\x12*\n" +
-	"\x10history_starting\x18\xa4\x01 \x01(\x04R\x0fhistoryStarting\x1a9\n" +
+	"\x10history_starting\x18\xa4\x01 \x01(\x04R\x0fhistoryStarting\x12\"\n" +
+	"\fmisled_until\x18\xaa\x01 \x01(\x04R\vmisledUntil\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x03\n" +

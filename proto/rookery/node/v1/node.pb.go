@@ -1133,6 +1133,8 @@ type Ask struct {
 	//	*Ask_Dismiss
 	//	*Ask_GetRelation
 	//	*Ask_CountStranger
+	//	*Ask_NoteKeyLookup
+	//	*Ask_CorrectKeyLookups
 	//	*Ask_ReadHistory
 	//	*Ask_ClearHistory
 	//	*Ask_AwaitCopies
@@ -1670,6 +1672,24 @@ func (x *Ask) GetCountStranger() *CountStranger {
 	return nil
 }
 
+func (x *Ask) GetNoteKeyLookup() *NoteKeyLookup {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_NoteKeyLookup); ok {
+			return x.NoteKeyLookup
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetCorrectKeyLookups() *CorrectKeyLookups {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_CorrectKeyLookups); ok {
+			return x.CorrectKeyLookups
+		}
+	}
+	return nil
+}
+
 func (x *Ask) GetReadHistory() *ReadHistory {
 	if x != nil {
 		if x, ok := x.Body.(*Ask_ReadHistory); ok {
@@ -2062,6 +2082,14 @@ type Ask_CountStranger struct {
 	CountStranger *CountStranger `protobuf:"bytes,211,opt,name=count_stranger,json=countStranger,proto3,oneof"`
 }
 
+type Ask_NoteKeyLookup struct {
+	NoteKeyLookup *NoteKeyLookup `protobuf:"bytes,212,opt,name=note_key_lookup,json=noteKeyLookup,proto3,oneof"`
+}
+
+type Ask_CorrectKeyLookups struct {
+	CorrectKeyLookups *CorrectKeyLookups `protobuf:"bytes,213,opt,name=correct_key_lookups,json=correctKeyLookups,proto3,oneof"`
+}
+
 type Ask_ReadHistory struct {
 	ReadHistory *ReadHistory `protobuf:"bytes,140,opt,name=read_history,json=readHistory,proto3,oneof"`
 }
@@ -2242,6 +2270,10 @@ func (*Ask_Dismiss) isAsk_Body() {}
 func (*Ask_GetRelation) isAsk_Body() {}
 
 func (*Ask_CountStranger) isAsk_Body() {}
+
+func (*Ask_NoteKeyLookup) isAsk_Body() {}
+
+func (*Ask_CorrectKeyLookups) isAsk_Body() {}
 
 func (*Ask_ReadHistory) isAsk_Body() {}
 
@@ -8165,7 +8197,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xfa#\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\x9c%\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -8238,7 +8270,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x0enote_push_host\x18` \x01(\v2\x1d.rookery.node.v1.NotePushHostH\x00R\fnotePushHost\x124\n" +
 	"\adismiss\x18a \x01(\v2\x18.rookery.node.v1.DismissH\x00R\adismiss\x12B\n" +
 	"\fget_relation\x18\xd2\x01 \x01(\v2\x1c.rookery.node.v1.GetRelationH\x00R\vgetRelation\x12H\n" +
-	"\x0ecount_stranger\x18\xd3\x01 \x01(\v2\x1e.rookery.node.v1.CountStrangerH\x00R\rcountStranger\x12B\n" +
+	"\x0ecount_stranger\x18\xd3\x01 \x01(\v2\x1e.rookery.node.v1.CountStrangerH\x00R\rcountStranger\x12I\n" +
+	"\x0fnote_key_lookup\x18\xd4\x01 \x01(\v2\x1e.rookery.node.v1.NoteKeyLookupH\x00R\rnoteKeyLookup\x12U\n" +
+	"\x13correct_key_lookups\x18\xd5\x01 \x01(\v2\".rookery.node.v1.CorrectKeyLookupsH\x00R\x11correctKeyLookups\x12B\n" +
 	"\fread_history\x18\x8c\x01 \x01(\v2\x1c.rookery.node.v1.ReadHistoryH\x00R\vreadHistory\x12E\n" +
 	"\rclear_history\x18\x8d\x01 \x01(\v2\x1d.rookery.node.v1.ClearHistoryH\x00R\fclearHistory\x12B\n" +
 	"\fawait_copies\x18\xa0\x01 \x01(\v2\x1c.rookery.node.v1.AwaitCopiesH\x00R\vawaitCopies\x12?\n" +
@@ -8822,59 +8856,61 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Dismiss)(nil),           // 111: rookery.node.v1.Dismiss
 	(*GetRelation)(nil),       // 112: rookery.node.v1.GetRelation
 	(*CountStranger)(nil),     // 113: rookery.node.v1.CountStranger
-	(*ReadHistory)(nil),       // 114: rookery.node.v1.ReadHistory
-	(*ClearHistory)(nil),      // 115: rookery.node.v1.ClearHistory
-	(*AwaitCopies)(nil),       // 116: rookery.node.v1.AwaitCopies
-	(*ReadLatest)(nil),        // 117: rookery.node.v1.ReadLatest
-	(*GetTimers)(nil),         // 118: rookery.node.v1.GetTimers
-	(*FindMessage)(nil),       // 119: rookery.node.v1.FindMessage
-	(*RemoveMessage)(nil),     // 120: rookery.node.v1.RemoveMessage
-	(*CheckHolds)(nil),        // 121: rookery.node.v1.CheckHolds
-	(*DropEvents)(nil),        // 122: rookery.node.v1.DropEvents
-	(*EraseWaiting)(nil),      // 123: rookery.node.v1.EraseWaiting
-	(*FailedJobs)(nil),        // 124: rookery.node.v1.FailedJobs
-	(*JournalRequest)(nil),    // 125: rookery.node.v1.JournalRequest
-	(*GetVault)(nil),          // 126: rookery.node.v1.GetVault
-	(*PutVault)(nil),          // 127: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),       // 128: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),        // 129: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),        // 130: rookery.node.v1.HasAccount
-	(*v1.MediaStep)(nil),      // 131: rookery.store.v1.MediaStep
-	(*ListChats)(nil),         // 132: rookery.node.v1.ListChats
-	(*ExportRows)(nil),        // 133: rookery.node.v1.ExportRows
-	(v1.Profile_Privacy)(0),   // 134: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 135: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 136: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 137: rookery.node.v1.UploadsView
-	(*ContactList)(nil),       // 138: rookery.node.v1.ContactList
-	(*StatusList)(nil),        // 139: rookery.node.v1.StatusList
-	(*PushView)(nil),          // 140: rookery.node.v1.PushView
-	(*ConversationList)(nil),  // 141: rookery.node.v1.ConversationList
-	(*HistoryPage)(nil),       // 142: rookery.node.v1.HistoryPage
-	(*v1.TimersRow)(nil),      // 143: rookery.store.v1.TimersRow
-	(*FailedJobList)(nil),     // 144: rookery.node.v1.FailedJobList
-	(*FoundMessage)(nil),      // 145: rookery.node.v1.FoundMessage
-	(*Keys)(nil),              // 146: rookery.node.v1.Keys
-	(*Vault)(nil),             // 147: rookery.node.v1.Vault
-	(*v1.GroupKeyRow)(nil),    // 148: rookery.store.v1.GroupKeyRow
-	(*JournalPage)(nil),       // 149: rookery.node.v1.JournalPage
-	(*BanList)(nil),           // 150: rookery.node.v1.BanList
-	(*InviteList)(nil),        // 151: rookery.node.v1.InviteList
-	(*InvitePreview)(nil),     // 152: rookery.node.v1.InvitePreview
-	(*Relation)(nil),          // 153: rookery.node.v1.Relation
-	(*ChatList)(nil),          // 154: rookery.node.v1.ChatList
-	(*ExportedRows)(nil),      // 155: rookery.node.v1.ExportedRows
-	(*v1.DeviceRow)(nil),      // 156: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 157: rookery.store.v1.Profile
-	(*ListBans)(nil),          // 158: rookery.node.v1.ListBans
-	(*LiftBan)(nil),           // 159: rookery.node.v1.LiftBan
-	(*ListInvites)(nil),       // 160: rookery.node.v1.ListInvites
-	(*PreviewInvite)(nil),     // 161: rookery.node.v1.PreviewInvite
-	(*v1.GroupSettings)(nil),  // 162: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 163: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 164: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 165: rookery.store.v1.GroupMember.Role
-	(*v1.GroupTimer)(nil),     // 166: rookery.store.v1.GroupTimer
+	(*NoteKeyLookup)(nil),     // 114: rookery.node.v1.NoteKeyLookup
+	(*CorrectKeyLookups)(nil), // 115: rookery.node.v1.CorrectKeyLookups
+	(*ReadHistory)(nil),       // 116: rookery.node.v1.ReadHistory
+	(*ClearHistory)(nil),      // 117: rookery.node.v1.ClearHistory
+	(*AwaitCopies)(nil),       // 118: rookery.node.v1.AwaitCopies
+	(*ReadLatest)(nil),        // 119: rookery.node.v1.ReadLatest
+	(*GetTimers)(nil),         // 120: rookery.node.v1.GetTimers
+	(*FindMessage)(nil),       // 121: rookery.node.v1.FindMessage
+	(*RemoveMessage)(nil),     // 122: rookery.node.v1.RemoveMessage
+	(*CheckHolds)(nil),        // 123: rookery.node.v1.CheckHolds
+	(*DropEvents)(nil),        // 124: rookery.node.v1.DropEvents
+	(*EraseWaiting)(nil),      // 125: rookery.node.v1.EraseWaiting
+	(*FailedJobs)(nil),        // 126: rookery.node.v1.FailedJobs
+	(*JournalRequest)(nil),    // 127: rookery.node.v1.JournalRequest
+	(*GetVault)(nil),          // 128: rookery.node.v1.GetVault
+	(*PutVault)(nil),          // 129: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),       // 130: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),        // 131: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),        // 132: rookery.node.v1.HasAccount
+	(*v1.MediaStep)(nil),      // 133: rookery.store.v1.MediaStep
+	(*ListChats)(nil),         // 134: rookery.node.v1.ListChats
+	(*ExportRows)(nil),        // 135: rookery.node.v1.ExportRows
+	(v1.Profile_Privacy)(0),   // 136: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 137: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 138: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 139: rookery.node.v1.UploadsView
+	(*ContactList)(nil),       // 140: rookery.node.v1.ContactList
+	(*StatusList)(nil),        // 141: rookery.node.v1.StatusList
+	(*PushView)(nil),          // 142: rookery.node.v1.PushView
+	(*ConversationList)(nil),  // 143: rookery.node.v1.ConversationList
+	(*HistoryPage)(nil),       // 144: rookery.node.v1.HistoryPage
+	(*v1.TimersRow)(nil),      // 145: rookery.store.v1.TimersRow
+	(*FailedJobList)(nil),     // 146: rookery.node.v1.FailedJobList
+	(*FoundMessage)(nil),      // 147: rookery.node.v1.FoundMessage
+	(*Keys)(nil),              // 148: rookery.node.v1.Keys
+	(*Vault)(nil),             // 149: rookery.node.v1.Vault
+	(*v1.GroupKeyRow)(nil),    // 150: rookery.store.v1.GroupKeyRow
+	(*JournalPage)(nil),       // 151: rookery.node.v1.JournalPage
+	(*BanList)(nil),           // 152: rookery.node.v1.BanList
+	(*InviteList)(nil),        // 153: rookery.node.v1.InviteList
+	(*InvitePreview)(nil),     // 154: rookery.node.v1.InvitePreview
+	(*Relation)(nil),          // 155: rookery.node.v1.Relation
+	(*ChatList)(nil),          // 156: rookery.node.v1.ChatList
+	(*ExportedRows)(nil),      // 157: rookery.node.v1.ExportedRows
+	(*v1.DeviceRow)(nil),      // 158: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 159: rookery.store.v1.Profile
+	(*ListBans)(nil),          // 160: rookery.node.v1.ListBans
+	(*LiftBan)(nil),           // 161: rookery.node.v1.LiftBan
+	(*ListInvites)(nil),       // 162: rookery.node.v1.ListInvites
+	(*PreviewInvite)(nil),     // 163: rookery.node.v1.PreviewInvite
+	(*v1.GroupSettings)(nil),  // 164: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 165: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 166: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 167: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),     // 168: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -8938,131 +8974,133 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	111, // 58: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
 	112, // 59: rookery.node.v1.Ask.get_relation:type_name -> rookery.node.v1.GetRelation
 	113, // 60: rookery.node.v1.Ask.count_stranger:type_name -> rookery.node.v1.CountStranger
-	114, // 61: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
-	115, // 62: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
-	116, // 63: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
-	117, // 64: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
-	118, // 65: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
-	119, // 66: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
-	120, // 67: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	121, // 68: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
-	122, // 69: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
-	123, // 70: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
-	124, // 71: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
-	125, // 72: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
-	126, // 73: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	127, // 74: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	128, // 75: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	129, // 76: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	130, // 77: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
-	58,  // 78: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
-	131, // 79: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
-	132, // 80: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
-	133, // 81: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
-	134, // 82: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	134, // 83: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 84: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 85: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 86: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	135, // 87: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 88: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 89: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 90: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	135, // 91: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	90,  // 92: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
-	36,  // 93: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 94: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 95: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 96: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 97: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 98: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 99: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 100: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 101: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 102: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 103: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 104: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 105: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 106: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 107: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 108: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 109: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	71,  // 110: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	72,  // 111: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	73,  // 112: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	70,  // 113: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	79,  // 114: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	82,  // 115: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	85,  // 116: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	88,  // 117: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	89,  // 118: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	136, // 119: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	137, // 120: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	138, // 121: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	139, // 122: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	140, // 123: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	141, // 124: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	142, // 125: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
-	143, // 126: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
-	144, // 127: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
-	145, // 128: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
-	146, // 129: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	147, // 130: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	148, // 131: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
-	149, // 132: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
-	150, // 133: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
-	151, // 134: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
-	152, // 135: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
-	153, // 136: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
-	154, // 137: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
-	155, // 138: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
-	156, // 139: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	157, // 140: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 141: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	59,  // 142: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	60,  // 143: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	61,  // 144: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	62,  // 145: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	63,  // 146: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	64,  // 147: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	65,  // 148: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	66,  // 149: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	67,  // 150: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	68,  // 151: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	69,  // 152: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	119, // 153: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
-	120, // 154: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	114, // 155: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
-	117, // 156: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
-	115, // 157: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
-	158, // 158: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
-	159, // 159: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
-	160, // 160: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
-	161, // 161: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
-	162, // 162: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	163, // 163: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	164, // 164: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	164, // 165: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	165, // 166: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	162, // 167: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	165, // 168: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	166, // 169: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
-	163, // 170: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 171: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 172: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	135, // 173: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	135, // 174: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 175: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	84,  // 176: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	86,  // 177: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	157, // 178: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
-	156, // 179: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	84,  // 180: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	181, // [181:181] is the sub-list for method output_type
-	181, // [181:181] is the sub-list for method input_type
-	181, // [181:181] is the sub-list for extension type_name
-	181, // [181:181] is the sub-list for extension extendee
-	0,   // [0:181] is the sub-list for field type_name
+	114, // 61: rookery.node.v1.Ask.note_key_lookup:type_name -> rookery.node.v1.NoteKeyLookup
+	115, // 62: rookery.node.v1.Ask.correct_key_lookups:type_name -> rookery.node.v1.CorrectKeyLookups
+	116, // 63: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
+	117, // 64: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
+	118, // 65: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
+	119, // 66: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
+	120, // 67: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
+	121, // 68: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
+	122, // 69: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	123, // 70: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
+	124, // 71: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
+	125, // 72: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
+	126, // 73: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
+	127, // 74: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
+	128, // 75: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	129, // 76: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	130, // 77: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	131, // 78: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	132, // 79: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	58,  // 80: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
+	133, // 81: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
+	134, // 82: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
+	135, // 83: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
+	136, // 84: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	136, // 85: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 86: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 87: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 88: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	137, // 89: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 90: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 91: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 92: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	137, // 93: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	90,  // 94: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
+	36,  // 95: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 96: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 97: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 98: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 99: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 100: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 101: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 102: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 103: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 104: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 105: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 106: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 107: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 108: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 109: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 110: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 111: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	71,  // 112: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	72,  // 113: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	73,  // 114: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	70,  // 115: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	79,  // 116: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	82,  // 117: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	85,  // 118: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	88,  // 119: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	89,  // 120: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	138, // 121: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	139, // 122: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	140, // 123: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	141, // 124: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	142, // 125: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	143, // 126: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	144, // 127: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
+	145, // 128: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
+	146, // 129: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
+	147, // 130: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
+	148, // 131: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	149, // 132: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	150, // 133: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
+	151, // 134: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
+	152, // 135: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
+	153, // 136: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
+	154, // 137: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
+	155, // 138: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
+	156, // 139: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
+	157, // 140: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
+	158, // 141: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	159, // 142: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 143: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	59,  // 144: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	60,  // 145: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	61,  // 146: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	62,  // 147: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	63,  // 148: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	64,  // 149: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	65,  // 150: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	66,  // 151: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	67,  // 152: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	68,  // 153: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	69,  // 154: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	121, // 155: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
+	122, // 156: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	116, // 157: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
+	119, // 158: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
+	117, // 159: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
+	160, // 160: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
+	161, // 161: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
+	162, // 162: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
+	163, // 163: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
+	164, // 164: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	165, // 165: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	166, // 166: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	166, // 167: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	167, // 168: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	164, // 169: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	167, // 170: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	168, // 171: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	165, // 172: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 173: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 174: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	137, // 175: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	137, // 176: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 177: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	84,  // 178: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	86,  // 179: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	159, // 180: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
+	158, // 181: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	84,  // 182: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	183, // [183:183] is the sub-list for method output_type
+	183, // [183:183] is the sub-list for method input_type
+	183, // [183:183] is the sub-list for extension type_name
+	183, // [183:183] is the sub-list for extension extendee
+	0,   // [0:183] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -9133,6 +9171,8 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_Dismiss)(nil),
 		(*Ask_GetRelation)(nil),
 		(*Ask_CountStranger)(nil),
+		(*Ask_NoteKeyLookup)(nil),
+		(*Ask_CorrectKeyLookups)(nil),
 		(*Ask_ReadHistory)(nil),
 		(*Ask_ClearHistory)(nil),
 		(*Ask_AwaitCopies)(nil),

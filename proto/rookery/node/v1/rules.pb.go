@@ -28,7 +28,7 @@ type GetRelation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// groups asks for the ids of the user's groups.
 	Groups bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
-	// keys asks for older_devices and encrypts.
+	// keys asks for older_devices, encrypts and misled.
 	Keys bool `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	// former_groups adds to groups those that the user has left.
 	FormerGroups  bool `protobuf:"varint,3,opt,name=former_groups,json=formerGroups,proto3" json:"former_groups,omitempty"`
@@ -104,7 +104,9 @@ type Relation struct {
 	// older_devices encrypt with a released SDK, which ignores the mark of a key.
 	OlderDevices []uint32 `protobuf:"varint,9,rep,packed,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
 	// encrypts: a device has the SDKs' keys, with a certificate.
-	Encrypts      bool `protobuf:"varint,10,opt,name=encrypts,proto3" json:"encrypts,omitempty"`
+	Encrypts bool `protobuf:"varint,10,opt,name=encrypts,proto3" json:"encrypts,omitempty"`
+	// misled has the older devices that may take a user whom the rules hid for one without keys.
+	Misled        []*MisledDevice `protobuf:"bytes,11,rep,name=misled,proto3" json:"misled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -209,6 +211,174 @@ func (x *Relation) GetEncrypts() bool {
 	return false
 }
 
+func (x *Relation) GetMisled() []*MisledDevice {
+	if x != nil {
+		return x.Misled
+	}
+	return nil
+}
+
+type MisledDevice struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Device uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	// age is how many milliseconds ago a user was last hidden from it.
+	Age           uint64 `protobuf:"varint,2,opt,name=age,proto3" json:"age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MisledDevice) Reset() {
+	*x = MisledDevice{}
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MisledDevice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MisledDevice) ProtoMessage() {}
+
+func (x *MisledDevice) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MisledDevice.ProtoReflect.Descriptor instead.
+func (*MisledDevice) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *MisledDevice) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *MisledDevice) GetAge() uint64 {
+	if x != nil {
+		return x.Age
+	}
+	return 0
+}
+
+// NoteKeyLookup records whose keys the asker's device is about to be shown, and whose not.
+// Answered by Relation, whose misled has the device if it is an older one and hidden is not empty.
+type NoteKeyLookup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shown         []string               `protobuf:"bytes,1,rep,name=shown,proto3" json:"shown,omitempty"`
+	Hidden        []string               `protobuf:"bytes,2,rep,name=hidden,proto3" json:"hidden,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NoteKeyLookup) Reset() {
+	*x = NoteKeyLookup{}
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NoteKeyLookup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NoteKeyLookup) ProtoMessage() {}
+
+func (x *NoteKeyLookup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NoteKeyLookup.ProtoReflect.Descriptor instead.
+func (*NoteKeyLookup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *NoteKeyLookup) GetShown() []string {
+	if x != nil {
+		return x.Shown
+	}
+	return nil
+}
+
+func (x *NoteKeyLookup) GetHidden() []string {
+	if x != nil {
+		return x.Hidden
+	}
+	return nil
+}
+
+// CorrectKeyLookups makes the user's older devices look up those members of a group again that
+// were hidden from them. Answered by Relation, whose misled has the devices that have yet to do so.
+type CorrectKeyLookups struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Members       []string               `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CorrectKeyLookups) Reset() {
+	*x = CorrectKeyLookups{}
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CorrectKeyLookups) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CorrectKeyLookups) ProtoMessage() {}
+
+func (x *CorrectKeyLookups) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CorrectKeyLookups.ProtoReflect.Descriptor instead.
+func (*CorrectKeyLookups) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *CorrectKeyLookups) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *CorrectKeyLookups) GetMembers() []string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
 // CountStranger counts a peer towards the user's daily limit, once. Answered by Done.
 type CountStranger struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -227,7 +397,7 @@ type CountStranger struct {
 
 func (x *CountStranger) Reset() {
 	*x = CountStranger{}
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[2]
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -239,7 +409,7 @@ func (x *CountStranger) String() string {
 func (*CountStranger) ProtoMessage() {}
 
 func (x *CountStranger) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_rules_proto_msgTypes[2]
+	mi := &file_rookery_node_v1_rules_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -252,7 +422,7 @@ func (x *CountStranger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountStranger.ProtoReflect.Descriptor instead.
 func (*CountStranger) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{2}
+	return file_rookery_node_v1_rules_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CountStranger) GetPeer() string {
@@ -305,7 +475,7 @@ const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\vGetRelation\x12\x16\n" +
 	"\x06groups\x18\x01 \x01(\bR\x06groups\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\bR\x04keys\x12#\n" +
-	"\rformer_groups\x18\x03 \x01(\bR\fformerGroups\"\xb5\x02\n" +
+	"\rformer_groups\x18\x03 \x01(\bR\fformerGroups\"\xec\x02\n" +
 	"\bRelation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -320,7 +490,17 @@ const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\x06groups\x18\b \x03(\tR\x06groups\x12#\n" +
 	"\rolder_devices\x18\t \x03(\rR\folderDevices\x12\x1a\n" +
 	"\bencrypts\x18\n" +
-	" \x01(\bR\bencrypts\"\xa9\x01\n" +
+	" \x01(\bR\bencrypts\x125\n" +
+	"\x06misled\x18\v \x03(\v2\x1d.rookery.node.v1.MisledDeviceR\x06misled\"8\n" +
+	"\fMisledDevice\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
+	"\x03age\x18\x02 \x01(\x04R\x03age\"=\n" +
+	"\rNoteKeyLookup\x12\x14\n" +
+	"\x05shown\x18\x01 \x03(\tR\x05shown\x12\x16\n" +
+	"\x06hidden\x18\x02 \x03(\tR\x06hidden\"C\n" +
+	"\x11CorrectKeyLookups\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
+	"\amembers\x18\x02 \x03(\tR\amembers\"\xa9\x01\n" +
 	"\rCountStranger\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1e\n" +
 	"\n" +
@@ -344,18 +524,22 @@ func file_rookery_node_v1_rules_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_rules_proto_rawDescData
 }
 
-var file_rookery_node_v1_rules_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_rookery_node_v1_rules_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_rookery_node_v1_rules_proto_goTypes = []any{
-	(*GetRelation)(nil),   // 0: rookery.node.v1.GetRelation
-	(*Relation)(nil),      // 1: rookery.node.v1.Relation
-	(*CountStranger)(nil), // 2: rookery.node.v1.CountStranger
+	(*GetRelation)(nil),       // 0: rookery.node.v1.GetRelation
+	(*Relation)(nil),          // 1: rookery.node.v1.Relation
+	(*MisledDevice)(nil),      // 2: rookery.node.v1.MisledDevice
+	(*NoteKeyLookup)(nil),     // 3: rookery.node.v1.NoteKeyLookup
+	(*CorrectKeyLookups)(nil), // 4: rookery.node.v1.CorrectKeyLookups
+	(*CountStranger)(nil),     // 5: rookery.node.v1.CountStranger
 }
 var file_rookery_node_v1_rules_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2, // 0: rookery.node.v1.Relation.misled:type_name -> rookery.node.v1.MisledDevice
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_rules_proto_init() }
@@ -369,7 +553,7 @@ func file_rookery_node_v1_rules_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_rules_proto_rawDesc), len(file_rookery_node_v1_rules_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -380,6 +380,69 @@ func (x *PrekeyClaim) GetTime() uint64 {
 	return 0
 }
 
+// HiddenKeysRow, from feature level Recovery on, has the users whose keys the rules hid from an
+// older device when it last asked for them.
+type HiddenKeysRow struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Digests []uint64               `protobuf:"fixed64,1,rep,packed,name=digests,proto3" json:"digests,omitempty"` // oldest first
+	// hinted are those of digests that the device has been told to look up again.
+	Hinted        []uint64 `protobuf:"fixed64,2,rep,packed,name=hinted,proto3" json:"hinted,omitempty"`
+	Time          uint64   `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"` // of the last addition, in Unix milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HiddenKeysRow) Reset() {
+	*x = HiddenKeysRow{}
+	mi := &file_rookery_store_v1_keys_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HiddenKeysRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HiddenKeysRow) ProtoMessage() {}
+
+func (x *HiddenKeysRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_keys_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HiddenKeysRow.ProtoReflect.Descriptor instead.
+func (*HiddenKeysRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_keys_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *HiddenKeysRow) GetDigests() []uint64 {
+	if x != nil {
+		return x.Digests
+	}
+	return nil
+}
+
+func (x *HiddenKeysRow) GetHinted() []uint64 {
+	if x != nil {
+		return x.Hinted
+	}
+	return nil
+}
+
+func (x *HiddenKeysRow) GetTime() uint64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
 var File_rookery_store_v1_keys_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_keys_proto_rawDesc = "" +
@@ -413,7 +476,11 @@ const file_rookery_store_v1_keys_proto_rawDesc = "" +
 	"\x06digest\x18\x05 \x01(\x06R\x06digest\"7\n" +
 	"\vPrekeyClaim\x12\x14\n" +
 	"\x05asker\x18\x01 \x01(\tR\x05asker\x12\x12\n" +
-	"\x04time\x18\x02 \x01(\x04R\x04timeB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\x04time\x18\x02 \x01(\x04R\x04time\"U\n" +
+	"\rHiddenKeysRow\x12\x18\n" +
+	"\adigests\x18\x01 \x03(\x06R\adigests\x12\x16\n" +
+	"\x06hinted\x18\x02 \x03(\x06R\x06hinted\x12\x12\n" +
+	"\x04time\x18\x03 \x01(\x04R\x04timeB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_keys_proto_rawDescOnce sync.Once
@@ -427,13 +494,14 @@ func file_rookery_store_v1_keys_proto_rawDescGZIP() []byte {
 	return file_rookery_store_v1_keys_proto_rawDescData
 }
 
-var file_rookery_store_v1_keys_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_rookery_store_v1_keys_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_rookery_store_v1_keys_proto_goTypes = []any{
-	(*IdentityRow)(nil), // 0: rookery.store.v1.IdentityRow
-	(*Prekey)(nil),      // 1: rookery.store.v1.Prekey
-	(*PrekeyIndex)(nil), // 2: rookery.store.v1.PrekeyIndex
-	(*PrekeyRef)(nil),   // 3: rookery.store.v1.PrekeyRef
-	(*PrekeyClaim)(nil), // 4: rookery.store.v1.PrekeyClaim
+	(*IdentityRow)(nil),   // 0: rookery.store.v1.IdentityRow
+	(*Prekey)(nil),        // 1: rookery.store.v1.Prekey
+	(*PrekeyIndex)(nil),   // 2: rookery.store.v1.PrekeyIndex
+	(*PrekeyRef)(nil),     // 3: rookery.store.v1.PrekeyRef
+	(*PrekeyClaim)(nil),   // 4: rookery.store.v1.PrekeyClaim
+	(*HiddenKeysRow)(nil), // 5: rookery.store.v1.HiddenKeysRow
 }
 var file_rookery_store_v1_keys_proto_depIdxs = []int32{
 	3, // 0: rookery.store.v1.PrekeyIndex.keys:type_name -> rookery.store.v1.PrekeyRef
@@ -456,7 +524,7 @@ func file_rookery_store_v1_keys_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_keys_proto_rawDesc), len(file_rookery_store_v1_keys_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

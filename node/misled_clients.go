@@ -1,0 +1,41 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// misledSlack is added to the stored time, so that it is written once in that long.
+const misledSlack = 24 * time.Hour
+
+// misledClients implements rules.Cluster with a time in the cluster's settings.
+type misledClients struct{ node *Node }
+
+func (m misledClients) until() uint64 { return m.node.live.Load().stored.GetMisledUntil() }
+
+func (m misledClients) Misled() bool {
+	until := m.until()
+	return until != 0 && m.node.clock.ExpiryMillis() < until
+}
+
+func (m misledClients) NoteMisled(ctx context.Context) error {
+	needed := m.node.clock.LatestMillis() + millis(limits.MisledFor)
+	if m.until() >= needed {
+		return nil
+	}
+	_, err := m.node.agent.ChangeSettings(ctx, func(next *controlpb.Settings) error {
+		if next.GetMisledUntil() >= needed {
+			return errNothingNew
+		}
+		next.MisledUntil = needed + millis(misledSlack)
+		return nil
+	})
+	if errors.Is(err, errNothingNew) {
+		return nil
+	}
+	return err
+}
