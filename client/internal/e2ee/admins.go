@@ -31,6 +31,7 @@ type admins struct {
 	directory *directory
 	groups    *groups
 	rosters   *rosters
+	inbox     *inbox
 
 	due []string // encrypted groups whose roles must be looked up, each at most once
 }
@@ -151,6 +152,7 @@ func (ad *admins) announced(group, by string, c control, arrived time.Time) {
 
 // keyChanged makes a user a new admin wherever it was one, because the server can reset an account key.
 func (ad *admins) keyChanged(user string) {
+	ad.dropReach(func(in Incoming) bool { return in.From.User == user })
 	for _, key := range ad.env.store.keys(prefixAdmins) {
 		group := key[len(prefixAdmins):]
 		r, _ := ad.record(group)
@@ -211,6 +213,7 @@ func (ad *admins) takePins(pins map[string][]string) {
 			r[user] = always
 		}
 		ad.save(group, r)
+		ad.dropReach(func(in Incoming) bool { return in.Conversation.Group == group })
 	}
 }
 

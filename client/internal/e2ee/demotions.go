@@ -23,14 +23,72 @@ type demotion struct {
 // graced reports whether only a list of members has shown the demotion, while a backlog had yet to bring its event.
 func (d demotion) graced() bool { return d.Event == 0 && d.Until > d.At }
 
-// reachedBefore reports whether a former admin's deletion is from before its demotion. A group's entries
-// arrive in order, so the server could achieve the same by withholding the demotion. A repair does not
-// count, because its content may have been chosen later.
-func (ad *admins) reachedBefore(h header, e *entry) bool {
-	group, user := h.To.Group, h.From.User
+// formerReach returns the reach of a former admin whose entry is from before its demotion. A group's entries
+// arrive in order, so the server could achieve the same by withholding the demotion.
+func (ad *admins) formerReach(e *entry) (since int64, ok bool) {
+	group, user := e.In.Conversation.Group, e.In.From.User
 	d := ad.demotions(group)[user]
-	before := e.Tick < d.Event || d.graced() && e.Arrived.UnixMilli() <= d.Until
-	return before && !h.Resent && writtenAt(h.ReplyTo) >= d.Since && ad.rosters.record(group).Users[user] != Unannounced
+	if before := e.Tick < d.Event || d.graced() && e.Arrived.UnixMilli() <= d.Until; !before {
+		return 0, false
+	}
+	_, named := ad.rosters.record(group).Users[user]
+	left := !named && ad.groups.members(group)[user] == 0 // see demoteUnannounced
+	return d.Since, left || !ad.rosters.isUnannounced(group, user)
+}
+
+// reachedBefore reports whether a former admin's deletion counts by the place of the entry that carried it.
+func (ad *admins) reachedBefore(h header, carrier *entry) bool {
+	since, ok := ad.formerReach(carrier)
+	return ok && !h.Resent && writtenAt(h.ReplyTo) >= since
+}
+
+// repairReaches reports whether a deletion counts by the place of the entry that it repairs. Its sender may have
+// chosen it after the demotion. So this device must have asked for it, and its target must be older than the entry.
+func (e *entry) repairReaches(target string) bool {
+	latest := e.Arrived.UnixMilli()
+	if e.In.TimeMs > 0 { // a backlog may arrive long after the demotion
+		latest = min(latest, e.In.TimeMs)
+	}
+	at := writtenAt(target)
+	return e.Reach != nil && e.Requests > 0 && *e.Reach <= at && at <= latest
+}
+
+// mayBeDeletion reports whether an entry is a group's CONTROL message that has yet to be judged.
+func (e *entry) mayBeDeletion() bool {
+	return !e.Done && e.In.Kind == KindControl && e.In.Conversation.Group != ""
+}
+
+// keepReach passes the reach of admins whose role is about to end to their waiting entries.
+func (ad *admins) keepReach(group string, users []string) {
+	r, _ := ad.record(group)
+	for _, e := range ad.inbox.waiting {
+		user := e.In.From.User
+		if !e.mayBeDeletion() || e.Reach != nil || e.In.Conversation.Group != group || !slices.Contains(users, user) {
+			continue
+		}
+		if since, known := r[user]; known && !ad.rosters.isUnannounced(group, user) {
+			e.Reach, e.changed = &since, true
+		}
+	}
+}
+
+// keepFormerReach is keepReach for a new entry, which may come between the list that ended a role and its event.
+func (ad *admins) keepFormerReach(e *entry) {
+	if !e.mayBeDeletion() {
+		return
+	}
+	if since, ok := ad.formerReach(e); ok {
+		e.Reach, e.changed = &since, true
+	}
+}
+
+// dropReach takes the reach from the chosen entries.
+func (ad *admins) dropReach(chosen func(Incoming) bool) {
+	for _, e := range ad.inbox.waiting {
+		if e.Reach != nil && chosen(e.In) {
+			e.Reach, e.changed = nil, true
+		}
+	}
 }
 
 func (ad *admins) demotions(group string) map[string]demotion {
@@ -55,6 +113,7 @@ func (ad *admins) demote(group string, users []string, grace time.Duration, even
 	if !pinned || len(users) == 0 {
 		return
 	}
+	ad.keepReach(group, users)
 	former, now := ad.demotions(group), ad.env.now().UnixMilli()
 	for _, user := range users {
 		d, recorded := former[user]

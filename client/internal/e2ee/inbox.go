@@ -32,6 +32,8 @@ type entry struct {
 	Reported bool `json:",omitempty"`
 	// Backdated means that a much later message of the conversation had arrived before it.
 	Backdated bool `json:",omitempty"`
+	// Reach is its sender's time in the adminsRecord, if that role has ended at a later place than this entry's.
+	Reach *int64 `json:",omitempty"`
 	// Decrypted is set while it waits for the directory after its message key was used.
 	Decrypted *savedDecryption `json:",omitempty"`
 

@@ -48,7 +48,7 @@ func newMachine(self Address, now func() time.Time) *Machine {
 	}
 	m.senderKeys = senderKeys{env: &m.env, directory: &m.directory, inbox: &m.inbox}
 	m.rosters = rosters{env: &m.env, admins: &m.admins, groups: &m.groups, ready: &m.ready}
-	m.admins = admins{env: &m.env, account: &m.account, backlog: &m.backlog, directory: &m.directory, groups: &m.groups, rosters: &m.rosters}
+	m.admins = admins{env: &m.env, account: &m.account, backlog: &m.backlog, directory: &m.directory, groups: &m.groups, rosters: &m.rosters, inbox: &m.inbox}
 	m.siblings = siblings{
 		env: &m.env, account: &m.account, admins: &m.admins, directory: &m.directory, groups: &m.groups, senderKeys: &m.senderKeys, rosters: &m.rosters,
 		sent: &m.sent, resender: &m.resender, ready: &m.ready,

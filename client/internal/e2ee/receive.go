@@ -48,6 +48,7 @@ func (ib *inbox) receive(in Incoming) bool {
 		e.Backdated = ib.env.noteTime(in)
 		e.loadNumbers(&ib.env.store)
 		ib.attempt(e)
+		ib.admins.keepFormerReach(e)
 	case unknown:
 		e.checking = true
 	default:
@@ -239,7 +240,8 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 		ib.env.noteUnnamedEdit(conversation, h.From.User, h.ID, d.edited())
 	}
 	in.Kind, in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = h.Kind, h.ReplyTo, d.payload, h.Mentions, ""
-	if protection == Encrypted && d.deletesInGroup() && (ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) || ib.admins.reachedBefore(h, first)) {
+	if protection == Encrypted && d.deletesInGroup() &&
+		(ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) || ib.admins.reachedBefore(h, carrier) || first.repairReaches(h.ReplyTo)) {
 		in.RemovedBy = h.From.User
 	} else if ib.directory.changesEarlierKey(d) {
 		protection = Unverified
