@@ -1,1 +1,0 @@
-import{t}from"./account-CiQhGQik.js";import{Tn as e,Y as r}from"./app-Gugw8GSK.js";import{n,t as i}from"./provider-DlHNsffk.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

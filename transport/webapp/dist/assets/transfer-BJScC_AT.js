@@ -1,1 +1,0 @@
-export{t as importHistory}from"./transfer-C1r0uIB9.js";
