@@ -49,3 +49,28 @@ func TestBranchesShareLaterMessages(t *testing.T) {
 		}
 	}
 }
+
+// A branch that was captured long before its group must not deliver what is left of a disappeared message.
+func TestBranchTakesNoEmptiedEntry(t *testing.T) {
+	const id = "g_1"
+	rows, space := rowMap{}, mailbox.Space{Shard: 1}
+	put := func(actor string, kind mailbox.Kind, suffix []byte, m proto.Message) {
+		rows[string(space.Key(actor, kind, suffix...))], _ = proto.Marshal(m)
+	}
+	put(id, 'G', nil, &storepb.GroupRow{})
+	put(id, 'M', []byte("ann"), &storepb.GroupMemberRow{Member: &storepb.GroupMember{User: "ann", Shard: 1}})
+	put(id, mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: 3})
+	put(group.BranchID(id), 'M', []byte("ann"), &storepb.BranchMemberRow{Spans: []*storepb.Range{{First: 1}}})
+	for order := uint64(1); order <= 3; order++ {
+		put(id, mailbox.Entry, mailbox.U64(order), &storepb.Entry{
+			Seq: order, Expires: 1 << 60, Emptied: order == 2, Body: &storepb.Entry_Message{Message: &storepb.Message{From: "bob", Order: order}},
+		})
+	}
+	if err := Begin(Config{Store: rows, Shards: 1, ShardOf: func(string) uint32 { return 1 }, Now: restoredAt, Yield: func() error { return nil }}); err != nil {
+		t.Fatal(err)
+	}
+	backlog, err := group.ReadBacklog(host.StoredRows(rows, space).Local(group.BranchID(id)), "ann", 0, 0, &group.Budget{Entries: 10, Bytes: 1000})
+	if got := backlog.Entries; err != nil || len(got) != 2 || got[0].GetSeq() != 1 || got[1].GetSeq() != 3 {
+		t.Errorf("ann gets %v: %v", got, err)
+	}
+}

@@ -35,6 +35,7 @@ type branch struct {
 	reportAt  uint64   // when to report progress and trim, or 0
 	repeatAt  uint64   // when to repeat reports that are not confirmed, or 0
 	stepped   bool
+	holes     holes
 }
 
 type branchMember struct {
@@ -268,7 +269,7 @@ func (b *branch) trimDone(o *output) {
 		}
 		floor = min(floor, max(done, m.row.GetSpans()[i].GetFirst()-1))
 	}
-	if b.log.trim(o, floor) {
+	if b.log.trim(o, floor) || b.holes.trim(o, b) {
 		b.reportSoon(o)
 	}
 }

@@ -36,6 +36,9 @@
 // With history on, the group also keeps each entry in package history (past.go). A removal is an
 // entry that deletes earlier ones from every copy of the log (removal.go, removal_deleted.go).
 //
+// A timer does not end a delivery. The group empties its own entry of a message that has disappeared
+// (disappearing.go), and each branch deletes its copy once no member waits for it.
+//
 // # Channels
 //
 // A channel is a group without branches. Its log holds posts and changes of its settings.

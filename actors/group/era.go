@@ -88,6 +88,9 @@ func BeginBranchEra(ctx actor.Context, id string, shard uint32, branchIn func(sh
 // catchUp copies the entries that the shard's members need from the group's log.
 func (b *branch) catchUp(o *output, shard uint32, groupRows actor.Rows) error {
 	return readLog(groupRows, b.log.last, func(e *storepb.Entry) error {
+		if e.GetEmptied() {
+			return nil
+		}
 		if len(e.GetMessage().GetFormer()) > 0 {
 			tellFormer(o, e, shard)
 		}

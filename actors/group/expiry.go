@@ -29,52 +29,56 @@ type dueSpan = storepb.LogExpiryRow_Span
 // expiry deletes the short-lived entries of a log, which trimming would keep until all earlier ones
 // have expired. One row lists the spans of orders that have such entries. A pass reads a span that
 // is due, and replaces it by spans of what stays. The last span may be open, so that most messages
-// write nothing.
+// write nothing. A group's own log also empties the entries that have disappeared, in the same passes.
 //
 // A log that began below feature level Recovery gets its row later, as one open span.
 type expiry struct {
 	row     *storepb.LogExpiryRow // nil if none is stored
 	beginAt uint64                // when to make the row
+	own     bool                  // the log is not a branch's copy, from which devices may still fetch
 
 	// What preparePass has read for the next pass: a span, up to an order.
 	span    *dueSpan
 	upTo    uint64
-	entries []lifetime
+	entries []*storepb.Entry
 	more    bool // the limits of a pass ended the read
 }
 
 // lifetime has an entry's times, in Unix milliseconds.
-type lifetime struct{ order, from, to uint64 }
+type lifetime struct{ order, from, to, disappears uint64 }
 
 func lifetimeOf(e *storepb.Entry) lifetime {
 	from := max(e.GetMessage().GetTime(), e.GetPost().GetTime(), e.GetGroupEvent().GetTime()) >> 16
-	return lifetime{e.GetSeq(), min(from, e.GetExpires()), e.GetExpires()}
+	return lifetime{e.GetSeq(), min(from, e.GetExpires()), e.GetExpires(), e.GetDisappears()}
 }
 
 func (l lifetime) deleteAt() uint64 { return l.to + millis(trimMargin) }
 
-// short reports whether an entry may expire well before an earlier one. It raises longest.
-func (x *expiry) short(l lifetime) bool {
-	x.row.Longest = max(x.row.GetLongest(), l.to-l.from)
-	return l.to-l.from+millis(time.Minute) < x.row.GetLongest()
+// due returns when a pass must take an entry, or 0. That is one that disappears, or that may expire
+// well before an earlier one. It updates longest and timed.
+func (x *expiry) due(l lifetime) (at uint64) {
+	x.row.Longest, x.row.Timed = max(x.row.GetLongest(), l.to-l.from), x.row.GetTimed() || l.disappears != 0
+	if x.own && l.disappears != 0 {
+		return max(l.from, l.disappears) + millis(trimMargin)
+	}
+	if l.to-l.from+millis(time.Minute) < x.row.GetLongest() {
+		return l.deleteAt()
+	}
+	return 0
 }
 
-// added makes the open span cover a new entry, if that is short-lived.
+// added makes the open span cover a new entry, if a pass must take that.
 func (x *expiry) added(o *output, l lifetime) {
 	if x.row == nil {
 		return
 	}
-	spans, longest := x.row.GetSpans(), x.row.GetLongest()
-	switch n := len(spans) - 1; {
-	case !x.short(l):
-		if x.row.GetLongest() == longest {
-			return
-		}
-	case n < 0 || spans[n].GetLast() != 0:
-		x.row.Spans = append(x.row.Spans, &dueSpan{First: l.order, Due: l.deleteAt()})
-	case l.deleteAt() < spans[n].GetDue():
-		spans[n].Due = l.deleteAt()
-	default:
+	spans, longest, timed := x.row.GetSpans(), x.row.GetLongest(), x.row.GetTimed()
+	switch n, due := len(spans)-1, x.due(l); {
+	case due != 0 && (n < 0 || spans[n].GetLast() != 0):
+		x.row.Spans = append(x.row.Spans, &dueSpan{First: l.order, Due: due})
+	case due != 0 && due < spans[n].GetDue():
+		spans[n].Due = due
+	case x.row.GetLongest() == longest && x.row.GetTimed() == timed:
 		return
 	}
 	o.put(expiryRow, "", x.row)
@@ -105,7 +109,7 @@ func (x *expiry) preparePass(rows actor.Rows, head, now uint64) error {
 	x.upTo = min(cmp.Or(x.span.GetLast(), stored.GetLastSeq()), stored.GetLastSeq())
 	size := 0
 	return readRange(rows, max(x.span.GetFirst(), head)-1, x.upTo, func(e *storepb.Entry) error {
-		x.entries, size = append(x.entries, lifetimeOf(e)), size+e.SizeVT()
+		x.entries, size = append(x.entries, e), size+e.SizeVT()
 		if x.more = len(x.entries) == trimBatch || size >= passBytes; x.more {
 			x.upTo = e.GetSeq()
 			return actor.SkipRest
@@ -126,18 +130,25 @@ func (x *expiry) begin(o *output, head uint64) {
 	}
 }
 
-// pass deletes the expired entries that preparePass has read, up to the order limit.
+// pass deletes or empties the due entries that preparePass has read, up to the order limit.
 func (x *expiry) pass(o *output, head, last, limit uint64) {
 	if x.span == nil {
 		return
 	}
 	var spans []*dueSpan
 	gone, soonest := &storepb.Progress{Head: head}, o.ctx.Expiry+millis(expiryStep)
-	for _, l := range x.entries {
-		switch n, due := len(spans)-1, max(l.deleteAt(), soonest); {
-		case !x.short(l):
-		case l.deleteAt() <= o.ctx.Expiry && l.order <= limit:
-			gone.Deleted = append(gone.Deleted, l.order)
+	for _, e := range x.entries {
+		l := lifetimeOf(e)
+		at := x.due(l)
+		if at != 0 && at <= o.ctx.Expiry && l.order <= limit {
+			if l.deleteAt() <= o.ctx.Expiry {
+				gone.Deleted = append(gone.Deleted, l.order)
+				continue
+			}
+			at = x.due(lifetimeOf(empty(o, e)))
+		}
+		switch n, due := len(spans)-1, max(at, soonest); {
+		case at == 0:
 		case n >= 0 && l.order < spans[n].GetFirst()+spanOrders:
 			spans[n].Last, spans[n].Due = l.order, min(spans[n].GetDue(), due)
 		default:

@@ -47,7 +47,7 @@ type step struct {
 }
 
 func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Attachment) (*group, error) {
-	g := &group{id: id, set: set, invites: map[string]*storepb.GroupInviteRow{}, senders: map[string]*dedup.Sender{}, log: log{head: 1}}
+	g := &group{id: id, set: set, invites: map[string]*storepb.GroupInviteRow{}, senders: map[string]*dedup.Sender{}, log: log{head: 1, expiry: expiry{own: true}}}
 	g.progress = progress{ahead: map[string]bool{}, reported: map[string]*storepb.Watermark{}}
 	var err error
 	if g.row, err = get[storepb.GroupRow](rows, groupRow, nil); err != nil || g.row == nil {

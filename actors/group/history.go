@@ -53,7 +53,7 @@ func (q historyQuery) Run(rows actor.Rows) (proto.Message, error) {
 			return actor.SkipRest
 		}
 		count++
-		if earliest(e.GetExpires(), Disappears(q.timers, messageOf(e))) > q.expiry && !slices.Contains(q.hidden, e.GetSeq()) {
+		if shownUntil(q.timers, e) > q.expiry && !slices.Contains(q.hidden, e.GetSeq()) {
 			page.Entries = append(page.Entries, &storepb.Entry{Body: e.GetBody()})
 		}
 		return nil

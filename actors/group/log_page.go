@@ -96,7 +96,7 @@ func (q logPageQuery) readOlder(rows actor.Rows, at uint64, h *logHalf) error {
 // shows reports whether an entry has a place of its own in a page. A removal has, since its target is gone.
 func (q logPageQuery) shows(e *storepb.Entry) bool {
 	m := messageOf(e)
-	return earliest(e.GetExpires(), Disappears(q.timers, m)) > q.now && history.Keeps(m.GetKind(), m.GetPush(), m.GetPayload(), false) &&
+	return shownUntil(q.timers, e) > q.now && history.Keeps(m.GetKind(), m.GetPush(), m.GetPayload(), false) &&
 		(!isControl(m) || len(m.GetReplyTo()) == 0 || m.GetRemovedBy() != "")
 }
 
@@ -124,7 +124,7 @@ func (q logPageQuery) applyControls(rows actor.Rows, records []*history.Record) 
 		byID[id] = append(byID[id], r)
 	}
 	return readRange(rows, records[0].Position, q.log.last, func(e *storepb.Entry) error {
-		if m := messageOf(e); isControl(m) && len(m.GetReplyTo()) > 0 && !dedup.IsEncrypted(m) && e.GetExpires() > q.now {
+		if m := messageOf(e); isControl(m) && len(m.GetReplyTo()) > 0 && !dedup.IsEncrypted(m) && shownUntil(q.timers, e) > q.now {
 			targets := byID[string(m.GetReplyTo())]
 			deletes := len(targets) > 0 && len(m.GetPayload()) <= deletionBytes && history.Deletes(m)
 			for _, r := range targets {

@@ -1325,6 +1325,11 @@ type Entry struct {
 	NotifyUrgent bool   `protobuf:"varint,10,opt,name=notify_urgent,json=notifyUrgent,proto3" json:"notify_urgent,omitempty"`
 	// From feature level Recovery on: that message is in a group, and mentions the user.
 	NotifyMention bool `protobuf:"varint,28,opt,name=notify_mention,json=notifyMention,proto3" json:"notify_mention,omitempty"`
+	// From feature level Recovery on, and only in a group's log. disappears, Unix milliseconds, is when a
+	// timer ends the message or the target of the edit, if that is before expires.
+	Disappears uint64 `protobuf:"varint,16,opt,name=disappears,proto3" json:"disappears,omitempty"`
+	// emptied marks an entry that has lost its content. It is never shown or delivered.
+	Emptied       bool `protobuf:"varint,17,opt,name=emptied,proto3" json:"emptied,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1458,6 +1463,20 @@ func (x *Entry) GetNotifyUrgent() bool {
 func (x *Entry) GetNotifyMention() bool {
 	if x != nil {
 		return x.NotifyMention
+	}
+	return false
+}
+
+func (x *Entry) GetDisappears() uint64 {
+	if x != nil {
+		return x.Disappears
+	}
+	return 0
+}
+
+func (x *Entry) GetEmptied() bool {
+	if x != nil {
+		return x.Emptied
 	}
 	return false
 }
@@ -3866,12 +3885,14 @@ func (x *GroupTimer) GetTime() uint64 {
 }
 
 // LogExpiryRow, from feature level Recovery on, locates the entries of a group's log that may
-// expire before earlier ones.
+// expire before earlier ones, or disappear.
 type LogExpiryRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Spans []*LogExpiryRow_Span   `protobuf:"bytes,1,rep,name=spans,proto3" json:"spans,omitempty"`
 	// longest is the longest time to live of any entry so far, in milliseconds.
-	Longest       uint64 `protobuf:"varint,2,opt,name=longest,proto3" json:"longest,omitempty"`
+	Longest uint64 `protobuf:"varint,2,opt,name=longest,proto3" json:"longest,omitempty"`
+	// timed is set once the log has had an entry with Entry.disappears.
+	Timed         bool `protobuf:"varint,3,opt,name=timed,proto3" json:"timed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3918,6 +3939,13 @@ func (x *LogExpiryRow) GetLongest() uint64 {
 		return x.Longest
 	}
 	return 0
+}
+
+func (x *LogExpiryRow) GetTimed() bool {
+	if x != nil {
+		return x.Timed
+	}
+	return false
 }
 
 // MemberStatus, from feature level Recovery on, is what a group knows of a member's account.
@@ -5530,7 +5558,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpires\x12\x1d\n" +
 	"\n" +
 	"keep_until\x18\x18 \x01(\x04R\tkeepUntilB\x06\n" +
-	"\x04body\"\x97\x04\n" +
+	"\x04body\"\xd1\x04\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04skip\x18\x02 \x01(\rR\x04skip\x12\x18\n" +
@@ -5545,7 +5573,11 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\tnotify_at\x18\t \x01(\x04R\bnotifyAt\x12#\n" +
 	"\rnotify_urgent\x18\n" +
 	" \x01(\bR\fnotifyUrgent\x12%\n" +
-	"\x0enotify_mention\x18\x1c \x01(\bR\rnotifyMentionB\x06\n" +
+	"\x0enotify_mention\x18\x1c \x01(\bR\rnotifyMention\x12\x1e\n" +
+	"\n" +
+	"disappears\x18\x10 \x01(\x04R\n" +
+	"disappears\x12\x18\n" +
+	"\aemptied\x18\x11 \x01(\bR\aemptiedB\x06\n" +
 	"\x04body\"\x9b\x04\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
@@ -5779,10 +5811,11 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"GroupTimer\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\rR\aseconds\x12\x12\n" +
-	"\x04time\x18\x02 \x01(\x04R\x04time\"\xa7\x01\n" +
+	"\x04time\x18\x02 \x01(\x04R\x04time\"\xbd\x01\n" +
 	"\fLogExpiryRow\x129\n" +
 	"\x05spans\x18\x01 \x03(\v2#.rookery.store.v1.LogExpiryRow.SpanR\x05spans\x12\x18\n" +
-	"\alongest\x18\x02 \x01(\x04R\alongest\x1aB\n" +
+	"\alongest\x18\x02 \x01(\x04R\alongest\x12\x14\n" +
+	"\x05timed\x18\x03 \x01(\bR\x05timed\x1aB\n" +
 	"\x04Span\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x10\n" +

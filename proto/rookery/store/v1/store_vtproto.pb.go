@@ -1386,6 +1386,25 @@ func (m *Entry) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xe0
 	}
+	if m.Emptied {
+		i--
+		if m.Emptied {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x88
+	}
+	if m.Disappears != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Disappears))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x80
+	}
 	if msg, ok := m.Body.(*Entry_Post); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
@@ -3881,6 +3900,16 @@ func (m *LogExpiryRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Timed {
+		i--
+		if m.Timed {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x18
+	}
 	if m.Longest != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Longest))
 		i--
@@ -5790,6 +5819,12 @@ func (m *Entry) SizeVT() (n int) {
 	if m.NotifyUrgent {
 		n += 2
 	}
+	if m.Disappears != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Disappears))
+	}
+	if m.Emptied {
+		n += 3
+	}
 	if m.NotifyMention {
 		n += 3
 	}
@@ -6788,6 +6823,9 @@ func (m *LogExpiryRow) SizeVT() (n int) {
 	}
 	if m.Longest != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Longest))
+	}
+	if m.Timed {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10093,6 +10131,45 @@ func (m *Entry) UnmarshalVT(dAtA []byte) error {
 				m.Body = &Entry_Post{Post: v}
 			}
 			iNdEx = postIndex
+		case 16:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Disappears", wireType)
+			}
+			m.Disappears = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Disappears |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 17:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Emptied", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Emptied = bool(v != 0)
 		case 28:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field NotifyMention", wireType)
@@ -16085,6 +16162,26 @@ func (m *LogExpiryRow) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 3:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Timed", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Timed = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
