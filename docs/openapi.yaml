@@ -2683,9 +2683,13 @@ paths:
       tags: [server]
       operationId: serverRemoveMessage
       summary: Remove a message for everyone
-      description: Any message of the chat or group, whoever wrote it. The user need not be a member.
+      description: Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`.
       security: [{ apiKey: [] }]
       parameters:
+        - name: author
+          in: query
+          description: The author of a plaintext message. It is used only if a deleted group no longer knows the id. Its former members then get a `delete` in this name.
+          schema: { $ref: "#/components/schemas/UserId" }
         - name: olderChanges
           in: query
           description: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.

@@ -180,7 +180,7 @@ func (w *walk) awaitMailbox(t *testing.T, token string, wanted map[string]bool) 
 	})
 }
 
-// removalInDeletedGroup: deleting a group does not put a waiting message beyond the backend's reach.
+// removalInDeletedGroup: deleting a group does not put a waiting or delivered message beyond the backend's reach.
 func (w *walk) removalInDeletedGroup(t *testing.T, key, alice, bob string, link func(string) string) {
 	members := []string{bob, link("cat"), link("dan"), link("fay")} // some in each shard
 	group := w.createGroup(t, alice, `{"members":["bob","cat","dan","fay"]}`)
@@ -198,6 +198,8 @@ func (w *walk) removalInDeletedGroup(t *testing.T, key, alice, bob string, link 
 	wanted[target], wanted[send("later", "")] = false, true
 	wanted[send(`{"edit":{"text":"`+secret+`"}}`, control+`,"replyTo":"`+target+`"`)], wanted[send("\xE2\xEE"+secret, control)] = false, false
 	w.ask(t, 200, "GET /v1/messages", bob, "") // his mailbox now refers to the entries
+	late := link("gus")
+	w.ask(t, 204, "PUT /v1/groups/"+group+"/members/gus", alice, "{}")
 	w.ask(t, 204, "DELETE /v1/groups/"+group, alice, "")
 
 	call := "/conversations/" + group + "/messages/" + target
@@ -208,16 +210,40 @@ func (w *walk) removalInDeletedGroup(t *testing.T, key, alice, bob string, link 
 		}
 		return nil
 	})
-	w.ask(t, 404, "DELETE /v1/server/users/bob"+call, key, "")
+	w.ask(t, 204, "DELETE /v1/server/users/bob"+call, key, "")
+
+	// The backend names the author of a message that is older than the log, and may correct the name.
+	old := newID()
+	call = "DELETE /v1/server/users/bob/conversations/" + group + "/messages/" + old
+	w.ask(t, 404, call, key, "")
+	w.ask(t, 400, call+"?author=a:b", key, "")
+	for _, author := range []string{"cat", "cat", "dan"} {
+		w.ask(t, 204, call+"?author="+author, key, "")
+	}
+	w.ask(t, 404, call, key, "")
+
+	mailbox := func(token string) (all string) {
+		for page := map[string]any{"next": "0"}; page["end"] != true; all += fmt.Sprint(page) {
+			page = w.ask(t, 200, fmt.Sprint("GET /v1/messages?after=", page["next"]), token, "")
+		}
+		return all
+	}
 	for _, member := range members {
 		var all string
-		for page := map[string]any{"next": "0"}; page["end"] != true; all += fmt.Sprint(page) {
-			page = w.ask(t, 200, fmt.Sprint("GET /v1/messages?after=", page["next"]), member, "")
-		}
+		eventually(t, "a former member has each notice once", func() error {
+			all = mailbox(member)
+			if a, b := strings.Count(all, "removedBy:* replyTo:"+target), strings.Count(all, "removedBy:* replyTo:"+old); a != 1 || b != 2 {
+				return fmt.Errorf("it has %d and %d", a, b)
+			}
+			return nil
+		})
 		for id, want := range wanted {
 			if strings.Contains(all, "id:"+id) != want {
 				t.Errorf("%s should be in the mailbox: %v", id, want)
 			}
 		}
+	}
+	if all := mailbox(late); strings.Contains(all, target) {
+		t.Errorf("a later member has %s", all)
 	}
 }

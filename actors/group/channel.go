@@ -253,13 +253,13 @@ func (t *step) outboxFull() *nodepb.Fault {
 	return nil
 }
 
-// deleteChannel ends the channel at once. Later ticks remove its members and its log.
+// deleteChannel ends the channel at once. Later ticks remove its members and the content of its log.
 func (t *step) deleteChannel(by string) {
 	t.raiseChannelChange(by, storepb.GroupEvent_DELETED)
 	t.dropInvites(func(*storepb.GroupInviteRow) bool { return true })
 	bans{t}.clear()
 	t.past().clear()
-	t.row = &storepb.GroupRow{Deleted: true, Rewrites: t.rewrites.discard(t), Channel: true}
+	t.row = deletedRow(t)
 	t.output.put(groupRow, "", t.row)
 	t.answerFollowers(&nodepb.ChannelUpdate{After: t.log.last, Removals: t.channel.counters.GetRemovals(), Recheck: true})
 }
@@ -295,6 +295,9 @@ func (t *step) eraseMembers() {
 				break
 			}
 			repeated += c.former.repeat(&t.output, m)
+			if t.row.GetRemains() != nil {
+				c.former.add(t, m)
+			}
 			c.counters.Members--
 			c.eraseAfter = m.GetMember().GetUser()
 			t.writeSubscriber(c.eraseAfter, nil)

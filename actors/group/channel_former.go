@@ -162,7 +162,7 @@ func (f *formerSubscribers) tick(t *step) error {
 // tellNext goes on through those who left between the post and its removal.
 func (n *postRemoval) tellNext(o *output) error {
 	var next []byte
-	count := 0
+	count, post := 0, n.entry.GetMessage().GetDeletes() // 0 if its order is not known
 	err := scan(o.ctx.Rows, formerRow, nil, n.next, func(key []byte, left *storepb.GroupEvent) error {
 		switch count++; {
 		case left.GetOrder() >= n.entry.GetSeq():
@@ -170,7 +170,7 @@ func (n *postRemoval) tellNext(o *output) error {
 		case count > limits.ChannelErase:
 			next = slices.Clone(key)
 			return actor.SkipRest
-		case binary.BigEndian.Uint64(key[8:]) <= n.entry.GetMessage().GetDeletes():
+		case post == 0 || binary.BigEndian.Uint64(key[8:]) <= post:
 			n.relay(o, left.GetMembers()[0])
 		}
 		return nil

@@ -34,7 +34,8 @@
 // member's status, and the group's question for it (see status.go and leavers.go).
 //
 // With history on, the group also keeps each entry in package history (past.go). A removal is an
-// entry that deletes earlier ones from every copy of the log (removal.go, removal_deleted.go).
+// entry that deletes earlier ones from every copy of the log (removal.go). For those of a backend,
+// a deleted group keeps its log without content for one time to live (remains.go, removal_deleted.go).
 //
 // A timer does not end a delivery. The group empties its own entry of a message that has disappeared
 // (disappearing.go), and each branch deletes its copy once no member waits for it.

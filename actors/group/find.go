@@ -60,6 +60,7 @@ type findQuery struct {
 	request uint64
 	group   string
 	channel bool
+	deleted bool
 	me      *storepb.GroupMemberRow
 	view    history.View
 	log     storedLog
@@ -68,7 +69,7 @@ type findQuery struct {
 
 // Run implements actor.Query.
 func (q findQuery) Run(rows actor.Rows) (proto.Message, error) {
-	found := proto.CloneOf(cmp.Or(q.find.GetSoFar(), &nodepb.FoundMessage{Last: q.log.last, Next: q.log.last}))
+	found := proto.CloneOf(cmp.Or(q.find.GetSoFar(), &nodepb.FoundMessage{Last: q.log.last, Next: q.log.last, GroupDeleted: q.deleted}))
 	if q.find.GetAuthor() != "" {
 		return q.findEdit(rows, found)
 	}
@@ -123,7 +124,7 @@ func (q findQuery) findEdit(rows actor.Rows, found *nodepb.FoundMessage) (_ prot
 func (q findQuery) visit(found *nodepb.FoundMessage, e *storepb.Entry) {
 	noteChange(found, e)
 	switch m, id := messageOf(e), q.find.GetId(); {
-	case e.GetGroupEvent().GetChange() == storepb.GroupEvent_REMOVED:
+	case hasLeavers(e.GetGroupEvent()):
 		for _, gone := range e.GetGroupEvent().GetMembers() {
 			if !slices.Contains(found.GetShards(), gone.GetShard()) {
 				found.Shards = append(found.Shards, gone.GetShard())

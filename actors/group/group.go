@@ -38,6 +38,7 @@ type group struct {
 	botsAskedFor *hook.Filter
 	leaversAsked bool
 	removals     removals
+	remains      remains
 }
 
 // step is one step of a group.
@@ -120,6 +121,7 @@ func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 		t.receiptsAt = 0
 		t.receiptsSoon()
 		t.fanout.hurry()
+		t.remains.emptyAt = 0
 		t.progress.saveAt = min(t.progress.saveAt, atOnce)
 		if t.channel != nil {
 			t.channel.eraseAt, t.channel.former.workAt = atOnce, atOnce
@@ -173,6 +175,7 @@ func (t *step) tick() {
 	if at := t.formerDeadline(); at != 0 && at <= o.ctx.Now {
 		o.out.Err = cmp.Or(o.out.Err, t.channel.former.tick(t))
 	}
+	t.remains.tick(t)
 	if t.erasable() {
 		t.log.trim(o, t.log.last)
 	}
@@ -180,7 +183,7 @@ func (t *step) tick() {
 
 // erasable reports whether the group is deleted, and only its log is left to delete.
 func (g *group) erasable() bool {
-	return g.row.GetDeleted() && g.log.head <= g.log.last && len(g.fanout.cursors) == 0 && g.fanout.saveAt == 0
+	return g.row.GetDeleted() && g.row.GetRemains() == nil && g.log.head <= g.log.last && len(g.fanout.cursors) == 0 && g.fanout.saveAt == 0
 }
 
 // Deadline implements actor.Core.
@@ -192,13 +195,13 @@ func (g *group) Deadline() uint64 {
 		return g.channel.eraseAt
 	}
 	return earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.log.deadline(), g.removals.deadline(), g.kept.Deadline(),
-		dedup.RewritesDue(g.row.GetRewrites()), g.formerDeadline())
+		dedup.RewritesDue(g.row.GetRewrites()), g.formerDeadline(), g.remains.deadline(g))
 }
 
 // Idle implements actor.Core.
 func (g *group) Idle() bool {
 	return g.fanout.deadline() == 0 && g.receiptsAt == 0 && g.progress.saveAt == 0 && g.removals.deadline() == 0 && g.kept.Deadline() != atOnce &&
-		!g.erasable() && !g.erasingMembers() && g.formerDeadline() == 0
+		!g.erasable() && !g.erasingMembers() && g.formerDeadline() == 0 && !emptying(g)
 }
 
 // Empty implements actor.Core.

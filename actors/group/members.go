@@ -166,13 +166,14 @@ func (t *step) rolesChanged(by string, members ...*storepb.GroupMember) {
 	t.raiseChannelChange(by, storepb.GroupEvent_ROLE_CHANGED, members...)
 }
 
-// delete ends the group. Its log goes once every branch has the last event.
+// delete ends the group. Its log loses its content once every branch has the last event.
 func (t *step) delete(by string) {
 	if t.channel != nil {
 		t.deleteChannel(by)
 		return
 	}
 	order := t.event(by, storepb.GroupEvent_DELETED, nil)
+	row := deletedRow(t)
 	for _, m := range t.members {
 		t.output.put(memberRow, m.GetMember().GetUser(), nil)
 	}
@@ -185,6 +186,6 @@ func (t *step) delete(by string) {
 	}
 	t.fanout.save(&t.output)
 	t.past().clear()
-	t.row = &storepb.GroupRow{Deleted: true, Rewrites: t.rewrites.discard(t)}
+	t.row = row
 	t.output.put(groupRow, "", t.row)
 }

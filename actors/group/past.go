@@ -104,7 +104,10 @@ func (p past) request(me *storepb.GroupMemberRow, ask *nodepb.Ask) (*nodepb.Answ
 	case r.GetRemoveMessage() != nil:
 		return nil, t.removals.remove(t, me, ask.GetRequest(), r.GetRemoveMessage())
 	case r.GetFindMessage() != nil:
-		q = findQuery{request: ask.GetRequest(), group: t.id, channel: t.channel != nil, me: proto.CloneOf(me), view: v, log: stored, find: r.GetFindMessage()}
+		q = findQuery{
+			request: ask.GetRequest(), group: t.id, channel: t.channel != nil, deleted: !t.exists(),
+			me: proto.CloneOf(me), view: v, log: stored, find: r.GetFindMessage(),
+		}
 	case r.GetReadLatest() != nil:
 		q = history.LatestQuery{Request: ask.GetRequest(), View: v, Conversations: []string{t.id}}
 	case t.output.ctx.History.On():

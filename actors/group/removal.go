@@ -52,10 +52,15 @@ func (r *removals) remove(t *step, me *storepb.GroupMemberRow, request uint64, m
 	case t.channel != nil && t.channel.former.full():
 		return fault.New(fault.Unavailable, "", "conversation: the channel is still telling former subscribers of earlier removals; try again")
 	default:
-		r.recent = append(r.recent[max(0, len(r.recent)-limits.RemovalsRecent+1):], found.GetOrder())
+		if t.exists() {
+			erases = append(erases, r.endEdits(t, m)...)
+		}
+		if order := found.GetOrder(); order != 0 { // see nodepb.RemoveMessage
+			erases, r.recent = append(erases, order), append(r.recent[max(0, len(r.recent)-limits.RemovalsRecent+1):], order)
+		}
 		e, time := t.next(0, 0)
 		notice := dedup.Notice(m, t.id, e.GetSeq(), time)
-		notice.Deletes, notice.Erases = found.GetOrder(), slices.Concat(erases, r.endEdits(t, m), []uint64{found.GetOrder()})
+		notice.Deletes, notice.Erases = found.GetOrder(), erases
 		if found.GetEncrypted() {
 			notice.Push = uint32(clientpb.Send_NONE) // see OnlyErases
 		}

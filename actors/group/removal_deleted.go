@@ -12,13 +12,19 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// A deleted group has forgotten its log and its members, while its branches keep the entries that wait
-// for a device. So a backend's removal asks every shard. Mailboxes then skip their references, as to expired entries.
+// While a deleted group has its remains, a backend's removal is that of a group which all members have left.
+// A group without them may still have branches with entries that wait for a device. So the removal then
+// asks every shard. Mailboxes skip their references, as to expired entries.
 
-// findInDeleted sends the API to the branches, once no transfer can bring them the message again.
-func findInDeleted(g *group) (*nodepb.Answer, *nodepb.Fault) {
-	if len(g.fanout.cursors) > 0 {
+// removeInDeleted takes a backend's FindMessage or RemoveMessage, once no transfer can bring a branch the message again.
+func removeInDeleted(t *step, ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+	switch r := t.row.GetRemains(); {
+	case r.GetEmptied() < r.GetLast(), r == nil && len(t.fanout.cursors) > 0:
 		return nil, fault.New(fault.Unavailable, "", "conversation: the group is being deleted; try again")
+	case r != nil:
+		return t.past().request(serverMember(), ask)
+	case ask.GetGroup().GetRemoveMessage() != nil:
+		return nil, noSuchGroup()
 	}
 	return &nodepb.Answer{Body: &nodepb.Answer_FoundMessage{FoundMessage: &nodepb.FoundMessage{GroupDeleted: true}}}, nil
 }

@@ -13,9 +13,14 @@ import (
 
 // noteChange collects the events from which the API tells who has left since a message.
 func noteChange(found *nodepb.FoundMessage, e *storepb.Entry) {
-	if event := e.GetGroupEvent(); event.GetChange() == storepb.GroupEvent_ADDED || event.GetChange() == storepb.GroupEvent_REMOVED {
+	if event := e.GetGroupEvent(); event.GetChange() == storepb.GroupEvent_ADDED || hasLeavers(event) {
 		found.Changes = append(found.Changes, event)
 	}
+}
+
+// hasLeavers reports whether the members that an event names have left with it.
+func hasLeavers(e *storepb.GroupEvent) bool {
+	return e.GetChange() == storepb.GroupEvent_REMOVED || e.GetChange() == storepb.GroupEvent_DELETED
 }
 
 // formerReaders returns those who need a notice of their own, and their shards.

@@ -39,11 +39,11 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	if r.GetGet().GetOrDeleted() && t.row.GetDeleted() {
 		return &nodepb.Answer{Body: &nodepb.Answer_Group{Group: &nodepb.GroupView{Deleted: true}}}, nil
 	}
-	if r.GetFindMessage() != nil && ask.GetAsker() == "" && t.row.GetDeleted() {
-		return findInDeleted(t.group)
+	if (r.GetFindMessage() != nil || r.GetRemoveMessage() != nil) && ask.GetAsker() == "" && t.row.GetDeleted() {
+		return removeInDeleted(t, ask)
 	}
 	if !t.exists() {
-		return nil, fault.New(fault.NotFound, "", "group: there is no such group")
+		return nil, noSuchGroup()
 	}
 	if ask.GetHoldsMedia() != nil {
 		t.past().holdsMedia(ask)
@@ -120,6 +120,10 @@ func done() *nodepb.Answer { return &nodepb.Answer{Body: &nodepb.Answer_Done{Don
 
 func needsAccount() *nodepb.Answer {
 	return &nodepb.Answer{Body: &nodepb.Answer_NeedsAccount{NeedsAccount: &nodepb.NeedsAccount{}}}
+}
+
+func noSuchGroup() *nodepb.Fault {
+	return fault.New(fault.NotFound, "", "group: there is no such group")
 }
 
 func denied(message string) *nodepb.Fault {

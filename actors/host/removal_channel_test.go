@@ -63,9 +63,7 @@ func TestRemovalReachesFormerSubscribers(t *testing.T) {
 		c.after(3 * time.Second)
 		phones[3].expectNotices(1)
 		phones[5].expectNotices(1)
-		if n := c.formerRows(); n != 0 {
-			t.Errorf("%d rows outlive the channel", n)
-		}
+		c.expectForgotten()
 	})
 }
 

@@ -38,6 +38,7 @@ type removal struct {
 	id      []byte
 	by      string
 	editBy  string // if set, id is that of this member's encrypted edit
+	author  string // the backend's word for it, if a deleted group does not know the id
 
 	older       bool           // also remove what may be a released client's encrypted edit of the message
 	olderOrders *storepb.Range // where to look for those
@@ -75,6 +76,7 @@ func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for clients, which can read the edit")
 	default:
 		r.older, f = rest.Flag(c.R.URL, "olderChanges")
+		f = cmp.Or(f, rest.IDParameter(&r.author, ident.CheckUser)("author", c.R.URL.Query().Get("author")))
 	}
 	if f == nil && r.editBy != "" && !frames.IsGroup(peer) {
 		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for groups; leave it out in a direct chat")
@@ -163,8 +165,11 @@ func (r removal) inGroup(group string) *nodepb.Fault {
 	if f != nil {
 		return f
 	}
-	if found.GetGroupDeleted() {
-		return r.inDeletedGroup(group)
+	if found.GetGroupDeleted() && found.GetOrder() == 0 {
+		if r.author == "" || found.GetLast() == 0 {
+			return r.inBranches(group)
+		}
+		found.Author, found.Removed = r.author, found.GetRemoved() && found.GetAuthor() == r.author
 	}
 	if r.older {
 		r.olderOrders = authorsOrdersInGroup(found)
@@ -184,7 +189,7 @@ func (r removal) inGroup(group string) *nodepb.Fault {
 	return f
 }
 
-// formerMembers returns the accounts that have left since a message, each once.
+// formerMembers returns the accounts that have left since a message, each once. Without its order, any of them may have it.
 func formerMembers(found *nodepb.FoundMessage) (list []*storepb.FormerMember) {
 	type account struct {
 		user    string
@@ -196,7 +201,7 @@ func formerMembers(found *nodepb.FoundMessage) (list []*storepb.FormerMember) {
 			switch who := (account{m.GetUser(), m.GetAccount()}); {
 			case e.GetOrder() < found.GetOrder() || left[who]:
 			case e.GetChange() == storepb.GroupEvent_ADDED:
-				joined[who] = true
+				joined[who] = found.GetOrder() != 0
 			default:
 				left[who], list = true, append(list, &storepb.FormerMember{Member: m, JoinedLater: joined[who]})
 			}

@@ -9,8 +9,9 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// inDeletedGroup removes the copies that still wait for a webhook or a device, whoever has used the id.
-func (r removal) inDeletedGroup(group string) *nodepb.Fault {
+// inBranches removes a message that a deleted group does not know. It takes the copies that still wait
+// for a webhook or a device, whoever has used the id.
+func (r removal) inBranches(group string) *nodepb.Fault {
 	defer r.ResetDeadline(limits.AnswerTimeout) // each shard has had a deadline of its own
 	m := &nodepb.EraseWaiting{Group: group, Id: r.id}
 	if f := r.dropEvents(group, ""); f != nil {
@@ -21,7 +22,7 @@ func (r removal) inDeletedGroup(group string) *nodepb.Fault {
 	case f != nil:
 		return f
 	case found == nil:
-		return fault.New(fault.NotFound, "", "message: its group is deleted, and no device waits for it")
+		return fault.New(fault.NotFound, "", "message: its group is deleted and does not know it; if the deletion was recent, name its author with ?author=")
 	case !r.older:
 		return nil
 	}

@@ -124,7 +124,8 @@ type FoundMessage struct {
 	Changes []*v1.GroupEvent `protobuf:"bytes,12,rep,name=changes,proto3" json:"changes,omitempty"`
 	// former is what the API makes of all changes.
 	Former []*v1.FormerMember `protobuf:"bytes,13,rep,name=former,proto3" json:"former,omitempty"`
-	// group_deleted tells a backend that only the branches can still have the message.
+	// group_deleted is set for a backend. If last is 0, the group has no log any more, and only the
+	// branches can still have the message.
 	GroupDeleted  bool `protobuf:"varint,16,opt,name=group_deleted,json=groupDeleted,proto3" json:"group_deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -328,7 +329,7 @@ func (x *FoundEdit) GetOrder() uint64 {
 type RemoveMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// found is the answer of the author or the group.
+	// found is the answer of the author or the group. For a deleted group, it may have an author and no order.
 	Found *FoundMessage `protobuf:"bytes,2,opt,name=found,proto3" json:"found,omitempty"`
 	// notice is the id of the CONTROL message for devices. It is random, because devices hide a
 	// message whose id the author has used before.

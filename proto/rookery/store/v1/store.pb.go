@@ -3522,6 +3522,8 @@ type GroupRow struct {
 	Leavers []*GroupLeaver `protobuf:"bytes,9,rep,name=leavers,proto3" json:"leavers,omitempty"`
 	// timers are the latest changes of the disappearing timer, oldest first.
 	Timers []*GroupTimer `protobuf:"bytes,10,rep,name=timers,proto3" json:"timers,omitempty"`
+	// remains, from feature level Recovery on, is set while a deleted group keeps its log without content.
+	Remains *GroupRemains `protobuf:"bytes,11,opt,name=remains,proto3" json:"remains,omitempty"`
 	// removed has a hash of the author and id of the latest removed messages, oldest first.
 	Removed []uint64 `protobuf:"varint,23,rep,packed,name=removed,proto3" json:"removed,omitempty"`
 	// has_bans is set from the first ban on. Without it, no bans are read.
@@ -3634,6 +3636,13 @@ func (x *GroupRow) GetTimers() []*GroupTimer {
 	return nil
 }
 
+func (x *GroupRow) GetRemains() *GroupRemains {
+	if x != nil {
+		return x.Remains
+	}
+	return nil
+}
+
 func (x *GroupRow) GetRemoved() []uint64 {
 	if x != nil {
 		return x.Removed
@@ -3662,6 +3671,68 @@ func (x *GroupRow) GetRewrites() *RewritePeriods {
 	return nil
 }
 
+type GroupRemains struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// until, Unix milliseconds, is when the log is deleted.
+	Until uint64 `protobuf:"varint,1,opt,name=until,proto3" json:"until,omitempty"`
+	// last is the order of the entry that lists the last members. The log has no content up to emptied.
+	Last          uint64 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
+	Emptied       uint64 `protobuf:"varint,3,opt,name=emptied,proto3" json:"emptied,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRemains) Reset() {
+	*x = GroupRemains{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRemains) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRemains) ProtoMessage() {}
+
+func (x *GroupRemains) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRemains.ProtoReflect.Descriptor instead.
+func (*GroupRemains) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *GroupRemains) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *GroupRemains) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *GroupRemains) GetEmptied() uint64 {
+	if x != nil {
+		return x.Emptied
+	}
+	return 0
+}
+
 type GroupLeaver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// row has the member, joined and progress.
@@ -3675,7 +3746,7 @@ type GroupLeaver struct {
 
 func (x *GroupLeaver) Reset() {
 	*x = GroupLeaver{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3687,7 +3758,7 @@ func (x *GroupLeaver) String() string {
 func (*GroupLeaver) ProtoMessage() {}
 
 func (x *GroupLeaver) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3700,7 +3771,7 @@ func (x *GroupLeaver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupLeaver.ProtoReflect.Descriptor instead.
 func (*GroupLeaver) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GroupLeaver) GetRow() *GroupMemberRow {
@@ -3736,7 +3807,7 @@ type FormerMember struct {
 
 func (x *FormerMember) Reset() {
 	*x = FormerMember{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3748,7 +3819,7 @@ func (x *FormerMember) String() string {
 func (*FormerMember) ProtoMessage() {}
 
 func (x *FormerMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3761,7 +3832,7 @@ func (x *FormerMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerMember.ProtoReflect.Descriptor instead.
 func (*FormerMember) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FormerMember) GetMember() *GroupMember {
@@ -3789,7 +3860,7 @@ type FormerNotice struct {
 
 func (x *FormerNotice) Reset() {
 	*x = FormerNotice{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +3872,7 @@ func (x *FormerNotice) String() string {
 func (*FormerNotice) ProtoMessage() {}
 
 func (x *FormerNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +3885,7 @@ func (x *FormerNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerNotice.ProtoReflect.Descriptor instead.
 func (*FormerNotice) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FormerNotice) GetTo() *FormerMember {
@@ -3842,7 +3913,7 @@ type GroupTimer struct {
 
 func (x *GroupTimer) Reset() {
 	*x = GroupTimer{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3854,7 +3925,7 @@ func (x *GroupTimer) String() string {
 func (*GroupTimer) ProtoMessage() {}
 
 func (x *GroupTimer) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3867,7 +3938,7 @@ func (x *GroupTimer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTimer.ProtoReflect.Descriptor instead.
 func (*GroupTimer) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GroupTimer) GetSeconds() uint32 {
@@ -3899,7 +3970,7 @@ type LogExpiryRow struct {
 
 func (x *LogExpiryRow) Reset() {
 	*x = LogExpiryRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3911,7 +3982,7 @@ func (x *LogExpiryRow) String() string {
 func (*LogExpiryRow) ProtoMessage() {}
 
 func (x *LogExpiryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3924,7 +3995,7 @@ func (x *LogExpiryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogExpiryRow.ProtoReflect.Descriptor instead.
 func (*LogExpiryRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LogExpiryRow) GetSpans() []*LogExpiryRow_Span {
@@ -3964,7 +4035,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3976,7 +4047,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3989,7 +4060,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MemberStatus) GetAsked() bool {
@@ -4041,7 +4112,7 @@ type ChannelRow struct {
 
 func (x *ChannelRow) Reset() {
 	*x = ChannelRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4053,7 +4124,7 @@ func (x *ChannelRow) String() string {
 func (*ChannelRow) ProtoMessage() {}
 
 func (x *ChannelRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4066,7 +4137,7 @@ func (x *ChannelRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRow.ProtoReflect.Descriptor instead.
 func (*ChannelRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ChannelRow) GetMembers() uint32 {
@@ -4120,7 +4191,7 @@ type GroupMemberRow struct {
 
 func (x *GroupMemberRow) Reset() {
 	*x = GroupMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4132,7 +4203,7 @@ func (x *GroupMemberRow) String() string {
 func (*GroupMemberRow) ProtoMessage() {}
 
 func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4145,7 +4216,7 @@ func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMemberRow.ProtoReflect.Descriptor instead.
 func (*GroupMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GroupMemberRow) GetMember() *GroupMember {
@@ -4243,7 +4314,7 @@ type GroupInviteRow struct {
 
 func (x *GroupInviteRow) Reset() {
 	*x = GroupInviteRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4255,7 +4326,7 @@ func (x *GroupInviteRow) String() string {
 func (*GroupInviteRow) ProtoMessage() {}
 
 func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4268,7 +4339,7 @@ func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInviteRow.ProtoReflect.Descriptor instead.
 func (*GroupInviteRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *GroupInviteRow) GetBy() string {
@@ -4295,7 +4366,7 @@ type FanoutRow struct {
 
 func (x *FanoutRow) Reset() {
 	*x = FanoutRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4307,7 +4378,7 @@ func (x *FanoutRow) String() string {
 func (*FanoutRow) ProtoMessage() {}
 
 func (x *FanoutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4320,7 +4391,7 @@ func (x *FanoutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutRow.ProtoReflect.Descriptor instead.
 func (*FanoutRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FanoutRow) GetCursors() []*FanoutCursor {
@@ -4342,7 +4413,7 @@ type FanoutCursor struct {
 
 func (x *FanoutCursor) Reset() {
 	*x = FanoutCursor{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4354,7 +4425,7 @@ func (x *FanoutCursor) String() string {
 func (*FanoutCursor) ProtoMessage() {}
 
 func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4367,7 +4438,7 @@ func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutCursor.ProtoReflect.Descriptor instead.
 func (*FanoutCursor) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FanoutCursor) GetShard() uint32 {
@@ -4406,7 +4477,7 @@ type BranchMemberRow struct {
 
 func (x *BranchMemberRow) Reset() {
 	*x = BranchMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4418,7 +4489,7 @@ func (x *BranchMemberRow) String() string {
 func (*BranchMemberRow) ProtoMessage() {}
 
 func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4431,7 +4502,7 @@ func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BranchMemberRow.ProtoReflect.Descriptor instead.
 func (*BranchMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BranchMemberRow) GetAccount() uint64 {
@@ -4470,7 +4541,7 @@ type MembershipRow struct {
 
 func (x *MembershipRow) Reset() {
 	*x = MembershipRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4482,7 +4553,7 @@ func (x *MembershipRow) String() string {
 func (*MembershipRow) ProtoMessage() {}
 
 func (x *MembershipRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4495,7 +4566,7 @@ func (x *MembershipRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipRow.ProtoReflect.Descriptor instead.
 func (*MembershipRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *MembershipRow) GetConfirmed() bool {
@@ -4533,7 +4604,7 @@ type Fanout struct {
 
 func (x *Fanout) Reset() {
 	*x = Fanout{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4545,7 +4616,7 @@ func (x *Fanout) String() string {
 func (*Fanout) ProtoMessage() {}
 
 func (x *Fanout) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4558,7 +4629,7 @@ func (x *Fanout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fanout.ProtoReflect.Descriptor instead.
 func (*Fanout) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Fanout) GetShard() uint32 {
@@ -4593,7 +4664,7 @@ type FanoutAck struct {
 
 func (x *FanoutAck) Reset() {
 	*x = FanoutAck{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4605,7 +4676,7 @@ func (x *FanoutAck) String() string {
 func (*FanoutAck) ProtoMessage() {}
 
 func (x *FanoutAck) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4618,7 +4689,7 @@ func (x *FanoutAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutAck.ProtoReflect.Descriptor instead.
 func (*FanoutAck) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *FanoutAck) GetShard() uint32 {
@@ -4649,7 +4720,7 @@ type GroupProgress struct {
 
 func (x *GroupProgress) Reset() {
 	*x = GroupProgress{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4661,7 +4732,7 @@ func (x *GroupProgress) String() string {
 func (*GroupProgress) ProtoMessage() {}
 
 func (x *GroupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4674,7 +4745,7 @@ func (x *GroupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupProgress.ProtoReflect.Descriptor instead.
 func (*GroupProgress) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *GroupProgress) GetMembers() []*Watermark {
@@ -4704,7 +4775,7 @@ type MembershipChange struct {
 
 func (x *MembershipChange) Reset() {
 	*x = MembershipChange{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4716,7 +4787,7 @@ func (x *MembershipChange) String() string {
 func (*MembershipChange) ProtoMessage() {}
 
 func (x *MembershipChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4729,7 +4800,7 @@ func (x *MembershipChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipChange.ProtoReflect.Descriptor instead.
 func (*MembershipChange) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MembershipChange) GetGroup() string {
@@ -4764,7 +4835,7 @@ type DropOlderChanges struct {
 
 func (x *DropOlderChanges) Reset() {
 	*x = DropOlderChanges{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4776,7 +4847,7 @@ func (x *DropOlderChanges) String() string {
 func (*DropOlderChanges) ProtoMessage() {}
 
 func (x *DropOlderChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4789,7 +4860,7 @@ func (x *DropOlderChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropOlderChanges.ProtoReflect.Descriptor instead.
 func (*DropOlderChanges) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DropOlderChanges) GetPeer() string {
@@ -4817,7 +4888,7 @@ type AccountDeleted struct {
 
 func (x *AccountDeleted) Reset() {
 	*x = AccountDeleted{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4829,7 +4900,7 @@ func (x *AccountDeleted) String() string {
 func (*AccountDeleted) ProtoMessage() {}
 
 func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[52]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4842,7 +4913,7 @@ func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
 func (*AccountDeleted) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{52}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *AccountDeleted) GetUser() string {
@@ -4877,7 +4948,7 @@ type DevicesChanged struct {
 
 func (x *DevicesChanged) Reset() {
 	*x = DevicesChanged{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4889,7 +4960,7 @@ func (x *DevicesChanged) String() string {
 func (*DevicesChanged) ProtoMessage() {}
 
 func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[53]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4902,7 +4973,7 @@ func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DevicesChanged.ProtoReflect.Descriptor instead.
 func (*DevicesChanged) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{53}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DevicesChanged) GetUser() string {
@@ -4958,7 +5029,7 @@ type GroupKeyRow struct {
 
 func (x *GroupKeyRow) Reset() {
 	*x = GroupKeyRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4970,7 +5041,7 @@ func (x *GroupKeyRow) String() string {
 func (*GroupKeyRow) ProtoMessage() {}
 
 func (x *GroupKeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[54]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4983,7 +5054,7 @@ func (x *GroupKeyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupKeyRow.ProtoReflect.Descriptor instead.
 func (*GroupKeyRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{54}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *GroupKeyRow) GetGroup() string {
@@ -5008,7 +5079,7 @@ type GroupTyping struct {
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5020,7 +5091,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[55]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5033,7 +5104,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{55}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -5085,7 +5156,7 @@ type Spelling struct {
 
 func (x *Spelling) Reset() {
 	*x = Spelling{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5097,7 +5168,7 @@ func (x *Spelling) String() string {
 func (*Spelling) ProtoMessage() {}
 
 func (x *Spelling) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[56]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5110,7 +5181,7 @@ func (x *Spelling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spelling.ProtoReflect.Descriptor instead.
 func (*Spelling) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{56}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Spelling) GetUser() string {
@@ -5147,7 +5218,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5159,7 +5230,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[57]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5172,7 +5243,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{57}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CreateAccount) GetRequest() uint64 {
@@ -5211,7 +5282,7 @@ type NameStatus struct {
 
 func (x *NameStatus) Reset() {
 	*x = NameStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5223,7 +5294,7 @@ func (x *NameStatus) String() string {
 func (*NameStatus) ProtoMessage() {}
 
 func (x *NameStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[58]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5236,7 +5307,7 @@ func (x *NameStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameStatus.ProtoReflect.Descriptor instead.
 func (*NameStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{58}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *NameStatus) GetUser() string {
@@ -5278,7 +5349,7 @@ type BlockRow struct {
 
 func (x *BlockRow) Reset() {
 	*x = BlockRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5290,7 +5361,7 @@ func (x *BlockRow) String() string {
 func (*BlockRow) ProtoMessage() {}
 
 func (x *BlockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[59]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5303,7 +5374,7 @@ func (x *BlockRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRow.ProtoReflect.Descriptor instead.
 func (*BlockRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{59}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *BlockRow) GetGeneration() uint32 {
@@ -5332,7 +5403,7 @@ type PushClaim struct {
 
 func (x *PushClaim) Reset() {
 	*x = PushClaim{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5344,7 +5415,7 @@ func (x *PushClaim) String() string {
 func (*PushClaim) ProtoMessage() {}
 
 func (x *PushClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[60]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5357,7 +5428,7 @@ func (x *PushClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClaim.ProtoReflect.Descriptor instead.
 func (*PushClaim) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{60}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PushClaim) GetUser() string {
@@ -5422,7 +5493,7 @@ type LogExpiryRow_Span struct {
 
 func (x *LogExpiryRow_Span) Reset() {
 	*x = LogExpiryRow_Span{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5434,7 +5505,7 @@ func (x *LogExpiryRow_Span) String() string {
 func (*LogExpiryRow_Span) ProtoMessage() {}
 
 func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[61]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5447,7 +5518,7 @@ func (x *LogExpiryRow_Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogExpiryRow_Span.ProtoReflect.Descriptor instead.
 func (*LogExpiryRow_Span) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39, 0}
 }
 
 func (x *LogExpiryRow_Span) GetFirst() uint64 {
@@ -5781,7 +5852,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aREMOVED\x10\x03\x12\x10\n" +
 	"\fROLE_CHANGED\x10\x04\x12\v\n" +
 	"\aUPDATED\x10\x05\x12\v\n" +
-	"\aDELETED\x10\x06\"\x8e\x04\n" +
+	"\aDELETED\x10\x06\"\xc8\x04\n" +
 	"\bGroupRow\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
@@ -5793,11 +5864,16 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04heir\x18\b \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x04heir\x127\n" +
 	"\aleavers\x18\t \x03(\v2\x1d.rookery.store.v1.GroupLeaverR\aleavers\x124\n" +
 	"\x06timers\x18\n" +
-	" \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x12\x18\n" +
+	" \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x128\n" +
+	"\aremains\x18\v \x01(\v2\x1e.rookery.store.v1.GroupRemainsR\aremains\x12\x18\n" +
 	"\aremoved\x18\x17 \x03(\x04R\aremoved\x12\x19\n" +
 	"\bhas_bans\x18\x15 \x01(\bR\ahasBans\x12\x10\n" +
 	"\x03key\x18\x1c \x01(\tR\x03key\x12=\n" +
-	"\brewrites\x18\xc8\x01 \x01(\v2 .rookery.store.v1.RewritePeriodsR\brewrites\"q\n" +
+	"\brewrites\x18\xc8\x01 \x01(\v2 .rookery.store.v1.RewritePeriodsR\brewrites\"R\n" +
+	"\fGroupRemains\x12\x14\n" +
+	"\x05until\x18\x01 \x01(\x04R\x05until\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x18\n" +
+	"\aemptied\x18\x03 \x01(\x04R\aemptied\"q\n" +
 	"\vGroupLeaver\x122\n" +
 	"\x03row\x18\x01 \x01(\v2 .rookery.store.v1.GroupMemberRowR\x03row\x12\x12\n" +
 	"\x04left\x18\x02 \x01(\x04R\x04left\x12\x1a\n" +
@@ -5937,7 +6013,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),      // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),    // 1: rookery.store.v1.GroupSettings.Who
@@ -5977,36 +6053,37 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*GroupMember)(nil),       // 35: rookery.store.v1.GroupMember
 	(*GroupEvent)(nil),        // 36: rookery.store.v1.GroupEvent
 	(*GroupRow)(nil),          // 37: rookery.store.v1.GroupRow
-	(*GroupLeaver)(nil),       // 38: rookery.store.v1.GroupLeaver
-	(*FormerMember)(nil),      // 39: rookery.store.v1.FormerMember
-	(*FormerNotice)(nil),      // 40: rookery.store.v1.FormerNotice
-	(*GroupTimer)(nil),        // 41: rookery.store.v1.GroupTimer
-	(*LogExpiryRow)(nil),      // 42: rookery.store.v1.LogExpiryRow
-	(*MemberStatus)(nil),      // 43: rookery.store.v1.MemberStatus
-	(*ChannelRow)(nil),        // 44: rookery.store.v1.ChannelRow
-	(*GroupMemberRow)(nil),    // 45: rookery.store.v1.GroupMemberRow
-	(*GroupInviteRow)(nil),    // 46: rookery.store.v1.GroupInviteRow
-	(*FanoutRow)(nil),         // 47: rookery.store.v1.FanoutRow
-	(*FanoutCursor)(nil),      // 48: rookery.store.v1.FanoutCursor
-	(*BranchMemberRow)(nil),   // 49: rookery.store.v1.BranchMemberRow
-	(*MembershipRow)(nil),     // 50: rookery.store.v1.MembershipRow
-	(*Fanout)(nil),            // 51: rookery.store.v1.Fanout
-	(*FanoutAck)(nil),         // 52: rookery.store.v1.FanoutAck
-	(*GroupProgress)(nil),     // 53: rookery.store.v1.GroupProgress
-	(*MembershipChange)(nil),  // 54: rookery.store.v1.MembershipChange
-	(*DropOlderChanges)(nil),  // 55: rookery.store.v1.DropOlderChanges
-	(*AccountDeleted)(nil),    // 56: rookery.store.v1.AccountDeleted
-	(*DevicesChanged)(nil),    // 57: rookery.store.v1.DevicesChanged
-	(*GroupKeyRow)(nil),       // 58: rookery.store.v1.GroupKeyRow
-	(*GroupTyping)(nil),       // 59: rookery.store.v1.GroupTyping
-	(*Spelling)(nil),          // 60: rookery.store.v1.Spelling
-	(*CreateAccount)(nil),     // 61: rookery.store.v1.CreateAccount
-	(*NameStatus)(nil),        // 62: rookery.store.v1.NameStatus
-	(*BlockRow)(nil),          // 63: rookery.store.v1.BlockRow
-	(*PushClaim)(nil),         // 64: rookery.store.v1.PushClaim
-	(*LogExpiryRow_Span)(nil), // 65: rookery.store.v1.LogExpiryRow.Span
-	(*MediaStep)(nil),         // 66: rookery.store.v1.MediaStep
-	(*RewritePeriods)(nil),    // 67: rookery.store.v1.RewritePeriods
+	(*GroupRemains)(nil),      // 38: rookery.store.v1.GroupRemains
+	(*GroupLeaver)(nil),       // 39: rookery.store.v1.GroupLeaver
+	(*FormerMember)(nil),      // 40: rookery.store.v1.FormerMember
+	(*FormerNotice)(nil),      // 41: rookery.store.v1.FormerNotice
+	(*GroupTimer)(nil),        // 42: rookery.store.v1.GroupTimer
+	(*LogExpiryRow)(nil),      // 43: rookery.store.v1.LogExpiryRow
+	(*MemberStatus)(nil),      // 44: rookery.store.v1.MemberStatus
+	(*ChannelRow)(nil),        // 45: rookery.store.v1.ChannelRow
+	(*GroupMemberRow)(nil),    // 46: rookery.store.v1.GroupMemberRow
+	(*GroupInviteRow)(nil),    // 47: rookery.store.v1.GroupInviteRow
+	(*FanoutRow)(nil),         // 48: rookery.store.v1.FanoutRow
+	(*FanoutCursor)(nil),      // 49: rookery.store.v1.FanoutCursor
+	(*BranchMemberRow)(nil),   // 50: rookery.store.v1.BranchMemberRow
+	(*MembershipRow)(nil),     // 51: rookery.store.v1.MembershipRow
+	(*Fanout)(nil),            // 52: rookery.store.v1.Fanout
+	(*FanoutAck)(nil),         // 53: rookery.store.v1.FanoutAck
+	(*GroupProgress)(nil),     // 54: rookery.store.v1.GroupProgress
+	(*MembershipChange)(nil),  // 55: rookery.store.v1.MembershipChange
+	(*DropOlderChanges)(nil),  // 56: rookery.store.v1.DropOlderChanges
+	(*AccountDeleted)(nil),    // 57: rookery.store.v1.AccountDeleted
+	(*DevicesChanged)(nil),    // 58: rookery.store.v1.DevicesChanged
+	(*GroupKeyRow)(nil),       // 59: rookery.store.v1.GroupKeyRow
+	(*GroupTyping)(nil),       // 60: rookery.store.v1.GroupTyping
+	(*Spelling)(nil),          // 61: rookery.store.v1.Spelling
+	(*CreateAccount)(nil),     // 62: rookery.store.v1.CreateAccount
+	(*NameStatus)(nil),        // 63: rookery.store.v1.NameStatus
+	(*BlockRow)(nil),          // 64: rookery.store.v1.BlockRow
+	(*PushClaim)(nil),         // 65: rookery.store.v1.PushClaim
+	(*LogExpiryRow_Span)(nil), // 66: rookery.store.v1.LogExpiryRow.Span
+	(*MediaStep)(nil),         // 67: rookery.store.v1.MediaStep
+	(*RewritePeriods)(nil),    // 68: rookery.store.v1.RewritePeriods
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -6030,21 +6107,21 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	13, // 18: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
 	15, // 19: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
 	24, // 20: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	51, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
-	52, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
-	53, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
-	54, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	56, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	59, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	52, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	53, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	54, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	55, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	57, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	60, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
 	36, // 27: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	61, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
-	62, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	62, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	63, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
 	25, // 30: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
-	57, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
-	64, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
-	40, // 33: rookery.store.v1.Step.former_notice:type_name -> rookery.store.v1.FormerNotice
-	66, // 34: rookery.store.v1.Step.media:type_name -> rookery.store.v1.MediaStep
-	55, // 35: rookery.store.v1.Step.drop_older_changes:type_name -> rookery.store.v1.DropOlderChanges
+	58, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
+	65, // 32: rookery.store.v1.Step.push_claim:type_name -> rookery.store.v1.PushClaim
+	41, // 33: rookery.store.v1.Step.former_notice:type_name -> rookery.store.v1.FormerNotice
+	67, // 34: rookery.store.v1.Step.media:type_name -> rookery.store.v1.MediaStep
+	56, // 35: rookery.store.v1.Step.drop_older_changes:type_name -> rookery.store.v1.DropOlderChanges
 	15, // 36: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
 	17, // 37: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
 	19, // 38: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
@@ -6052,7 +6129,7 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	36, // 40: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
 	15, // 41: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
 	16, // 42: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	39, // 43: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
+	40, // 43: rookery.store.v1.Message.former:type_name -> rookery.store.v1.FormerMember
 	18, // 44: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
 	31, // 45: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
 	18, // 46: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
@@ -6061,8 +6138,8 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	18, // 49: rookery.store.v1.Watermark.dismissed:type_name -> rookery.store.v1.Range
 	17, // 50: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
 	29, // 51: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	60, // 52: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	67, // 53: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	61, // 52: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	68, // 53: rookery.store.v1.AccountRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
 	18, // 54: rookery.store.v1.AccountRow.skipped_devices:type_name -> rookery.store.v1.Range
 	0,  // 55: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
 	0,  // 56: rookery.store.v1.Profile.groups:type_name -> rookery.store.v1.Profile.Privacy
@@ -6075,28 +6152,29 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	35, // 63: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
 	34, // 64: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
 	35, // 65: rookery.store.v1.GroupRow.heir:type_name -> rookery.store.v1.GroupMember
-	38, // 66: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
-	41, // 67: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
-	67, // 68: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
-	45, // 69: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
-	35, // 70: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
-	39, // 71: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
-	14, // 72: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
-	65, // 73: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	24, // 74: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	35, // 75: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 76: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	48, // 77: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 78: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 79: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 80: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	18, // 81: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
-	43, // 82: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	83, // [83:83] is the sub-list for method output_type
-	83, // [83:83] is the sub-list for method input_type
-	83, // [83:83] is the sub-list for extension type_name
-	83, // [83:83] is the sub-list for extension extendee
-	0,  // [0:83] is the sub-list for field type_name
+	39, // 66: rookery.store.v1.GroupRow.leavers:type_name -> rookery.store.v1.GroupLeaver
+	42, // 67: rookery.store.v1.GroupRow.timers:type_name -> rookery.store.v1.GroupTimer
+	38, // 68: rookery.store.v1.GroupRow.remains:type_name -> rookery.store.v1.GroupRemains
+	68, // 69: rookery.store.v1.GroupRow.rewrites:type_name -> rookery.store.v1.RewritePeriods
+	46, // 70: rookery.store.v1.GroupLeaver.row:type_name -> rookery.store.v1.GroupMemberRow
+	35, // 71: rookery.store.v1.FormerMember.member:type_name -> rookery.store.v1.GroupMember
+	40, // 72: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
+	14, // 73: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
+	66, // 74: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
+	24, // 75: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	35, // 76: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 77: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	49, // 78: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 79: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 80: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 81: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	18, // 82: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
+	44, // 83: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	84, // [84:84] is the sub-list for method output_type
+	84, // [84:84] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -6149,7 +6227,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   62,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,102 @@
+package group
+
+import (
+	"cmp"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// remains reduces a deleted group's log to what a removal reads: who wrote which id, and who joined
+// and left. It keeps that for one time to live, and then leaves the log to be erased.
+type remains struct {
+	emptyAt uint64 // when to go on emptying the log, or 0 for at once
+}
+
+// deletedRow returns the row of a group that is being deleted. It ends the log with an entry that lists
+// the members, and that no branch gets. A channel's members become former subscribers instead.
+func deletedRow(t *step) *storepb.GroupRow {
+	row := &storepb.GroupRow{Deleted: true, Rewrites: t.rewrites.discard(t), Channel: t.channel != nil}
+	if t.output.ctx.Level < feature.Recovery {
+		return row
+	}
+	e, time := t.next(0, 0)
+	left := &storepb.GroupEvent{Order: e.GetSeq(), Time: time, Change: storepb.GroupEvent_DELETED}
+	for _, m := range t.members {
+		left.Members = append(left.Members, t.newMember(m.GetMember().GetUser(), m.GetMember().GetAccount(), roleMember))
+	}
+	e.Body, e.Emptied = &storepb.Entry_GroupEvent{GroupEvent: left}, true
+	t.log.append(&t.output, e)
+	t.removals.stale = e.GetSeq()
+	row.Remains = &storepb.GroupRemains{Until: e.GetExpires(), Last: e.GetSeq()}
+	row.Settings = &storepb.GroupSettings{PastVisible: t.row.GetSettings().GetPastVisible()}
+	return row
+}
+
+// emptying reports whether the log of a deleted group has content that no branch needs.
+func emptying(g *group) bool {
+	r := g.row.GetRemains()
+	return r.GetEmptied() < r.GetLast() && len(g.fanout.cursors) == 0
+}
+
+func (r *remains) deadline(g *group) uint64 {
+	if emptying(g) {
+		return max(r.emptyAt, atOnce)
+	}
+	return g.row.GetRemains().GetUntil()
+}
+
+func (r *remains) tick(t *step) {
+	switch o, row := &t.output, t.row.GetRemains(); {
+	case row != nil && row.GetUntil() <= o.ctx.Expiry:
+		t.row.Remains, t.row.Settings = nil, nil
+		o.put(groupRow, "", t.row)
+	case emptying(t.group) && r.emptyAt <= o.ctx.Now:
+		r.emptyNext(t, row)
+	}
+}
+
+// emptyNext takes the content out of a bounded part of the log.
+func (r *remains) emptyNext(t *step, row *storepb.GroupRemains) {
+	o, from := &t.output, row.GetEmptied()
+	gone, budget := &storepb.Progress{Head: t.log.head}, Budget{Entries: trimBatch, Bytes: passBytes}
+	o.out.Err = cmp.Or(o.out.Err, t.log.read(o.ctx.Rows, from, func(e *storepb.Entry) error {
+		if !reduce(o, e) {
+			gone.Deleted = append(gone.Deleted, e.GetSeq())
+		}
+		row.Emptied = e.GetSeq()
+		if budget.Entries, budget.Bytes = budget.Entries-1, budget.Bytes-e.SizeVT(); budget.spent() {
+			return actor.SkipRest
+		}
+		return nil
+	}))
+	if row.GetEmptied() == from { // the store lacks the last entries
+		r.emptyAt = o.ctx.Now + millis(limits.ChannelErasePause)
+		return
+	}
+	if len(gone.GetDeleted()) > 0 {
+		o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Progress{Progress: gone}})
+	}
+	o.put(groupRow, "", t.row)
+}
+
+// reduce takes the content out of an entry, unless no removal needs what is left. It reports whether the entry stays.
+func reduce(o *output, e *storepb.Entry) bool {
+	switch m, event := messageOf(e), e.GetGroupEvent(); {
+	case e.GetEmptied(), m.GetRemovedBy() != "":
+	case m != nil && (dedup.Subject(m) != nil || m.GetOlderChange()):
+		empty(o, e)
+	case event.GetChange() == storepb.GroupEvent_ADDED, event.GetChange() == storepb.GroupEvent_REMOVED:
+		rest := &storepb.GroupEvent{Order: event.GetOrder(), Time: event.GetTime(), Change: event.GetChange(), Members: event.GetMembers()}
+		o.put(mailbox.Entry, string(mailbox.U64(e.GetSeq())), &storepb.Entry{
+			Seq: e.GetSeq(), Expires: e.GetExpires(), Emptied: true, Body: &storepb.Entry_GroupEvent{GroupEvent: rest},
+		})
+	default:
+		return false
+	}
+	return true
+}
