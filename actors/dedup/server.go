@@ -16,6 +16,17 @@ const serverBit = 1 << 31
 // Of finds or adds the device that a send comes from. The pointer is valid until the next call.
 func (s *Sender) Of(m *nodepb.Send) *Device { return s.Device(deviceOf(m)) }
 
+// Has reports whether Of would add no device.
+func (s *Sender) Has(m *nodepb.Send) bool {
+	number := deviceOf(m)
+	for i := range s.devices {
+		if s.devices[i].number == number {
+			return true
+		}
+	}
+	return false
+}
+
 func deviceOf(m *nodepb.Send) uint32 {
 	o := m.GetOrigin()
 	if o.GetDevice() == 0 {

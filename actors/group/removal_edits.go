@@ -39,8 +39,7 @@ func (r *removals) endEdits(t *step, m *nodepb.RemoveMessage) (missed []uint64) 
 	return missed
 }
 
-func targetRemoved(t *step, edit *nodepb.Send) bool {
-	author, id := edit.GetOrigin().GetUser(), edit.GetReplyTo()
-	return slices.Contains(t.row.GetRemoved(), targetOf(author, id)) || len(t.row.GetRemoved()) == limits.RemovalsStored &&
+func wasRemoved(t *step, author string, id []byte) bool {
+	return len(t.row.GetRemoved()) > 0 && slices.Contains(t.row.GetRemoved(), targetOf(author, id)) || len(t.row.GetRemoved()) == limits.RemovalsStored &&
 		slices.ContainsFunc(t.past().find(id), func(r *history.Record) bool { return r.Removed() && r.Message().GetFrom() == author })
 }

@@ -77,8 +77,11 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 		d.Pass(m)
 	case !d.InOrder(m):
 		f = dedup.OutOfOrder()
-	case edits && targetRemoved(t, m):
+	case edits && wasRemoved(t, o.GetUser(), m.GetReplyTo()):
 		f = fault.TargetRemoved()
+		d.Pass(m)
+	case d.MayHaveForgotten(m) && wasRemoved(t, o.GetUser(), m.GetId()):
+		f = fault.MessageRemoved()
 		d.Pass(m)
 	case m.GetEpoch() != 0 && m.GetEpoch() != t.epoch(t.output.ctx.Era):
 		f = fault.MembersChanged(ask == nil) // not passed, so the sends behind it are out of order

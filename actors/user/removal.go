@@ -103,7 +103,7 @@ func (f removals) remove(ask *nodepb.Ask) {
 		u.fail(ask, fault.NoSuchMessage())
 		return
 	}
-	send := &nodepb.Send{Id: removalKey(m.GetId()), Origin: &nodepb.Origin{User: c.peer, Generation: c.generation}}
+	send := removalSend(c, m.GetId())
 	_, repeat := u.convs.ofSender(send).sender.Of(send).Find(send)
 	repeat = (repeat || found.GetRemoved()) && !held
 	// A blocked user must not reach devices by removing what the block has discarded.
@@ -156,21 +156,23 @@ func within(r *storepb.Range, order uint64) bool {
 	return r.GetFirst() <= order && order <= r.GetLast()
 }
 
-// removalKey is the id under which a removal counts as a send of the server API, whose window then remembers it.
-func removalKey(id []byte) []byte {
+// removalSend is the send of the server API as which a removal counts, so that its window remembers it.
+func removalSend(c *conv, id []byte) *nodepb.Send {
 	sum := sha256.Sum256(id)
-	return sum[:16]
+	return &nodepb.Send{Id: sum[:16], Origin: &nodepb.Origin{User: c.peer, Generation: c.generation}}
 }
 
 // removed reports whether a peer's message is known to be removed.
 func (f removals) removed(c *conv, id []byte) bool {
-	rows := &f.u.rows
-	if r := f.record(c.peer, c.peer, id); r != nil || !rows.readable() {
-		return r != nil && r.Removed()
+	send := removalSend(c, id)
+	if !c.sender.Has(send) {
+		return false
 	}
-	var notice dedup.Result
-	notice, rows.err = c.sender.Search(rows.store, c.peer, removalKey(id))
-	return notice.Order != 0
+	if r := f.record(c.peer, c.peer, id); r != nil {
+		return r.Removed()
+	}
+	_, found := f.u.convs.ofSender(send).sender.Of(send).Find(send)
+	return found
 }
 
 // mayBeControl reports whether an id from the idempotency window, which knows no kinds, may be that

@@ -101,6 +101,11 @@ func TargetRemoved() *nodepb.Fault {
 	return New(FailedPrecondition, "", "replyTo: the message has been removed, so it cannot be edited")
 }
 
+// MessageRemoved is the error for a late resend of a message that was removed for everyone.
+func MessageRemoved() *nodepb.Fault {
+	return New(FailedPrecondition, "", "id: this message was sent before and has been removed")
+}
+
 // CopiesFull is the error for a sender whose other devices have too many copies waiting.
 func CopiesFull() *nodepb.Fault {
 	return New(MailboxFull, ReasonOwnCopies, "to: too many copies wait for a device of yours that is away: unlink it, or have it connect")
