@@ -10,7 +10,7 @@ import (
 // Whoever adds a table decides what an export shows of it.
 func TestEveryTableIsExported(t *testing.T) {
 	known := []mailbox.Kind{
-		membershipRow,                       // the groups describe themselves
+		membershipRow,                                      // the groups describe themselves
 		skippedRow, lookupRow, strangersRow, hiddenKeysRow, // counters and digests
 		prekeyIndexRow, // it tells who has asked for keys
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func (k *Checker) guardsGroup(m *nodepb.Send) bool {
-	return k.GuardsOlderSDKs() && frames.IsGroup(m.GetTo())
+	return frames.IsGroup(m.GetTo()) && k.GuardsOlderSDKs()
 }
 
 // checkInGroup makes the user's older devices encrypt if every member has keys, and encrypt for every member.
