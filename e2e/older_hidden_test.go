@@ -12,7 +12,7 @@ import (
 // must get every message, and encrypted.
 func olderSDKAfterHiddenKeys(t *testing.T, s *server, older, current string) {
 	var talkers []*talker
-	for i, program := range []string{older, current, current, current, older, current, current} {
+	for i, program := range []string{older, current, current, current, older, current} {
 		register(t, s, fmt.Sprint("hidden", i), "correct horse")
 		talkers = append(talkers, newTalker(t, s, fmt.Sprint("hidden", i), program))
 	}
@@ -27,11 +27,7 @@ func olderSDKAfterHiddenKeys(t *testing.T, s *server, older, current string) {
 	groupWith := func(d *talker) string {
 		return fmt.Sprint(s.expectStatus(201, "POST /v1/server/groups", key, fmt.Sprintf(`{"owner":"hidden0","members":[%q]}`, d.user))["group"])
 	}
-	d := refused(1)
-	s.expectStatus(204, "PUT /v1/server/users/hidden0/contacts/"+d.user, key, "")
-	ola.tells(d.user, "allowed", d)
-
-	d = refused(2)
+	d := refused(2)
 	group := groupWith(d)
 	ola.tells(group, "in-a-new-group", d)
 
@@ -41,10 +37,23 @@ func olderSDKAfterHiddenKeys(t *testing.T, s *server, older, current string) {
 	}
 	ola.tells(group, "in-an-encrypted-group", members...)
 
-	d, member := refused(5), refused(6)
+	// A member gets its first keys, which the SDK takes a minute to notice. Each message must get a result.
+	register(t, s, "latecomer", "correct horse")
+	otto := talkers[4]
+	group = fmt.Sprint(s.expectStatus(201, "POST /v1/server/groups", key, `{"owner":"hidden4","members":["latecomer"]}`)["group"])
+	otto.do("say", group, "plain")
+	newTalker(t, s, "latecomer", current)
+	if result, unsent := otto.do("try", group, "one", "two", "three"), otto.do("unsent"); !strings.Contains(result, "must_encrypt") || unsent != "0" {
+		t.Errorf("the last of three messages gets %q, and %s have no result", result, unsent)
+	}
+
+	d, member := refused(1), refused(5)
 	s.set("users-cannot", "create-groups")
-	ola.tells(d.user, "without-the-rules", d)
 	ola.tells(groupWith(member), "in-a-group-without-the-rules", member)
+	ola.do("say", d.user, "one", "two", "three")
+	for _, text := range []string{"one", "two", "three"} {
+		d.reads(text)
+	}
 }
 
 // Only a device with a released SDK's keys must encrypt: while the rules hide keys, and after they
@@ -79,7 +88,7 @@ func TestHiddenKeysCauseNoPlaintext(t *testing.T) {
 		r.has(r.may("ola", "POST /identities", `{"users":["ann","cat","nobody"]}`), "hidden:[cat nobody]")
 		r.server.set("users-cannot", "create-groups")
 	}
-	check(1, "devices_mismatch", "look_up")
+	check(1, "must_encrypt", "look_up")
 	check(2, "", "")
 	lookUp(2)
 	check(1, "", "")
@@ -88,10 +97,10 @@ func TestHiddenKeysCauseNoPlaintext(t *testing.T) {
 	r.server.stop()
 	r.server.restart()
 	check(2, "", "")
-	check(1, "devices_mismatch", "devices_mismatch")
+	check(1, "keys_hidden", "must_encrypt")
 	l := r.server.listener(r.devices[0])
 	l.write(`{"signalTo":{"to":{"user":"ann"},"bytes":"aGk="}}`)
-	if refusal := l.expect("error").text; !strings.Contains(refusal, "devices_mismatch") {
+	if refusal := l.expect("error").text; !strings.Contains(refusal, "keys_hidden") {
 		t.Errorf("a plaintext signal gets %s", refusal)
 	}
 }

@@ -132,6 +132,11 @@ func TestTranslate(t *testing.T) {
 			t.Errorf("%v %q: %q, want %q", c.kind, c.payload, got, c.want)
 		}
 	}
+	for _, payload := range []string{"\xe2\xee\x04", "\xe2\xee\x06"} {
+		if e := translate(&client.Message{Kind: client.KindControl, Payload: []byte(payload)}, now); e != nil {
+			t.Errorf("the encryption's own message %q is shown: %v", payload, e)
+		}
+	}
 	if e := translate(&client.StateChanged{Status: client.Status{State: client.StateStopped}}, now); e != nil {
 		t.Errorf("the end, without its reason: %v", e)
 	}

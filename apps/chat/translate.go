@@ -22,6 +22,9 @@ var kinds = map[client.Kind]string{
 func translate(e client.Event, now time.Time) talk.Event {
 	switch e := e.(type) {
 	case *client.Message:
+		if isKeyTraffic(e) {
+			return nil
+		}
 		return arrived(e)
 	case *client.Post:
 		return arrived(&client.Message{Conversation: client.InGroup(e.Group), ID: e.ID, From: e.From,
@@ -65,6 +68,13 @@ func translate(e client.Event, now time.Time) talk.Event {
 	default:
 		return nil
 	}
+}
+
+// isKeyTraffic reports whether a device without encryption has got what the SDKs' encryption sends
+// by itself: another device's key, or a hint that devices have changed.
+func isKeyTraffic(m *client.Message) bool {
+	const filler, hint = "\xe2\xee\x04", "\xe2\xee\x06"
+	return m.Kind == client.KindControl && (string(m.Payload) == filler || string(m.Payload) == hint)
 }
 
 func arrived(m *client.Message) talk.Arrived {

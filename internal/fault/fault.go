@@ -39,6 +39,8 @@ const (
 	ReasonDeviceLost        = "device_lost"            // unauthenticated
 	ReasonDeviceUnlinked    = "device_unlinked"        // unauthenticated
 	ReasonPrekeyLimit       = "too_many_prekeys"       // failed_precondition
+	ReasonMustEncrypt       = "must_encrypt"           // failed_precondition
+	ReasonKeysHidden        = "keys_hidden"            // unavailable
 	ReasonIdentityChanged   = "identity_changed"       // failed_precondition
 	ReasonDeviceLimit       = "too_many_devices"       // failed_precondition
 	ReasonInvite            = "invite_required"        // permission_denied

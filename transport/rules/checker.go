@@ -112,10 +112,10 @@ type Result struct {
 
 	asKey  bool
 	except review.Older // the devices that the rules keep a key from
-	// mustEncrypt are the user's devices whose plaintext for the peer can only come from hidden keys.
-	mustEncrypt []uint32
-	// misled are the user's devices that must first look up a member of the group again.
-	misled []*nodepb.MisledDevice
+	// mustEncrypt has the user's older devices, if every recipient has keys.
+	mustEncrypt *nodepb.Relation
+	// hinted are the user's devices that must first look up a member of the group again.
+	hinted []*nodepb.MisledDevice
 }
 
 // ForSend returns the refusal of a message. It makes one that passes only as a key silent, so that
@@ -164,7 +164,7 @@ func (k *Checker) Check(ctx context.Context, a Action, p Pair) Result {
 		result.asKey, result.Refusal = r.decide(ctx, a)
 	}
 	if result.Refusal == nil && guarded && r.theirs.GetEncrypts() {
-		result.mustEncrypt = r.own.GetOlderDevices()
+		result.mustEncrypt = r.own
 	}
 	if result.Refusal == nil && (result.asKey || hooked) {
 		return r.protectOlder(ctx, result)

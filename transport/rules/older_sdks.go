@@ -17,8 +17,9 @@ import (
 // sends are guarded while keys are hidden, and for limits.MisledFor after a user was last hidden from one.
 
 const (
-	misledPostFor = 10 * time.Minute // the SDK looks a post's audience up again after a minute
-	misledRetryMs = 200
+	misledPostFor   = 10 * time.Minute // the SDK looks a post's audience up again after a minute
+	misledDirectFor = time.Minute      // and a direct chat's peer after 10 s
+	misledRetryMs   = 200
 )
 
 // Cluster remembers for all nodes, and across restarts, that a released SDK has been misled.
@@ -63,28 +64,34 @@ func (k *Checker) ownKeys(ctx context.Context, user string, generation uint32) (
 // CheckPlainPost refuses a plaintext status post of a released SDK that has keys, if its audience's may have been hidden.
 func (k *Checker) CheckPlainPost(ctx context.Context, user string, device, generation uint32) *nodepb.Fault {
 	own, f := k.ownKeys(ctx, user, generation)
-	lately := func(d *nodepb.MisledDevice) bool {
-		return d.GetDevice() == device && d.GetAge() < uint64(misledPostFor.Milliseconds())
-	}
 	switch {
 	case k.hidesKeys() && slices.Contains(own.GetOlderDevices(), device):
 		f = k.refusal(LookUp)
 		f.Message += ", so this older SDK cannot tell whether to encrypt the post; update it"
-	case slices.ContainsFunc(own.GetMisled(), lately):
-		f = fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "payload: the rules have just hidden a user's keys from this older SDK; post it again in %v", misledPostFor)
+	case misledWithin(own.GetMisled(), device, misledPostFor):
+		f = fault.New(fault.FailedPrecondition, fault.ReasonMustEncrypt, "payload: the rules have just hidden a user's keys from this older SDK; post it again in %v", misledPostFor)
 	}
 	return f
 }
 
+// misledWithin reports whether a user was hidden from the device that recently.
+func misledWithin(list []*nodepb.MisledDevice, device uint32, age time.Duration) bool {
+	return slices.ContainsFunc(list, func(d *nodepb.MisledDevice) bool {
+		return d.GetDevice() == device && d.GetAge() < uint64(age.Milliseconds()) //nolint:gosec // positive
+	})
+}
+
 // forOlderSDK returns the refusal of what a device has sent without knowing a recipient's keys, or nil.
+// It is never devices_mismatch, after which the released Go SDK loses track of its other sends in flight.
 func (r Result) forOlderSDK(device uint32, encrypted bool) *nodepb.Fault {
+	mustEncrypt := !encrypted && slices.Contains(r.mustEncrypt.GetOlderDevices(), device)
 	switch {
-	case slices.ContainsFunc(r.misled, func(d *nodepb.MisledDevice) bool { return d.GetDevice() == device }):
-		f := fault.New(fault.Unavailable, "", "to: this device must first look up the keys of a member who was hidden from it; try again")
+	case misledWithin(r.hinted, device, limits.MisledFor), mustEncrypt && misledWithin(r.mustEncrypt.GetMisled(), device, misledDirectFor):
+		f := fault.New(fault.Unavailable, fault.ReasonKeysHidden, "to: this device must first look up the keys of a user who was hidden from it; try again")
 		f.RetryAfterMs = misledRetryMs
 		return f
-	case !encrypted && slices.Contains(r.mustEncrypt, device):
-		return fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "payload: every recipient has keys, so this device must encrypt; send it again in a minute")
+	case mustEncrypt:
+		return fault.New(fault.FailedPrecondition, fault.ReasonMustEncrypt, "payload: every recipient has keys, so this device must encrypt; send it again in a minute")
 	}
 	return nil
 }

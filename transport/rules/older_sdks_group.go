@@ -27,14 +27,14 @@ func (k *Checker) checkInGroup(ctx context.Context, a Action, p Pair) (result Re
 	encrypted := len(members) > 0
 	if encrypted && a == plainInGroup {
 		if encrypted, f = r.allHaveKeys(ctx, members); encrypted {
-			result.mustEncrypt = own.GetOlderDevices()
+			result.mustEncrypt = own
 		}
 	}
 	if encrypted && len(own.GetMisled()) > 0 { // the correction makes the SDKs encrypt in the group
 		var answer *nodepb.Answer
 		correct := &nodepb.CorrectKeyLookups{Group: p.Peer, Members: members}
 		answer, f = r.ask(ctx, &nodepb.Ask{User: p.User, Body: &nodepb.Ask_CorrectKeyLookups{CorrectKeyLookups: correct}})
-		result.misled = answer.GetRelation().GetMisled()
+		result.hinted = answer.GetRelation().GetMisled()
 	}
 	if f.GetRetryable() { // the group itself refuses a user who is no member
 		return Result{Refusal: f}

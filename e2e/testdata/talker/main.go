@@ -57,11 +57,19 @@ func run(ctx context.Context, c *client.Client, words []string) (string, error) 
 		if strings.HasPrefix(words[1], "g_") {
 			draft = client.GroupText(words[1], words[2])
 		}
+		for _, next := range words[3:] { // all are in flight at once
+			if _, err := c.Queue(ctx, draft); err != nil {
+				return "", err
+			}
+			draft.Payload = []byte(next)
+		}
 		_, err := c.Send(ctx, draft)
 		if words[0] == "try" {
 			return fmt.Sprint(err), nil
 		}
 		return "", err
+	case "unsent":
+		return fmt.Sprint(len(c.Unsent())), nil
 	case "create":
 		g, _, err := c.CreateGroup(ctx, client.GroupDraft{Name: "club", Members: words[1:]})
 		return g.ID, err
