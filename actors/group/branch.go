@@ -42,6 +42,9 @@ type branchMember struct {
 	row      *storepb.BranchMemberRow
 	progress *storepb.Watermark
 	reportAt uint64 // from when on reports include progress; 0 once the group is sure to have it
+
+	// Of a former member: whether its account has been read since its last progress, and was gone.
+	checked, deleted bool
 }
 
 // open returns the span of a current member, or nil.
@@ -86,7 +89,24 @@ func (b *branch) Prepare(in actor.Input, rows actor.Rows) error {
 		b.divideMembers()
 	}
 	if tick, ok := in.(actor.Tick); ok {
-		return b.log.prepareTrim(rows, tick.Expiry)
+		return errors.Join(b.findDeleted(rows), b.log.prepareTrim(rows, tick.Expiry))
+	}
+	return nil
+}
+
+// findDeleted marks the former members whose accounts are gone. They will never report what they have.
+func (b *branch) findDeleted(rows actor.Rows) error {
+	if len(b.members) == len(b.current) || rows.Local(b.id) == nil {
+		return nil
+	}
+	for user, m := range b.members {
+		if !m.checked && m.open() == nil {
+			account, err := get[storepb.AccountRow](rows.Local(user), mailbox.Account, nil)
+			if err != nil {
+				return err
+			}
+			m.checked, m.deleted = true, account.GetCreated() != m.row.GetAccount()
+		}
 	}
 	return nil
 }
@@ -240,7 +260,7 @@ func (b *branch) beginSpan(o *output, who *storepb.GroupMember, order uint64) {
 func (b *branch) endSpan(o *output, user string, order uint64) {
 	// A restore may replay a removal whose addition has expired.
 	if m := b.members[user]; m != nil && m.open() != nil {
-		m.open().Last = order
+		m.open().Last, m.checked = order, false
 		b.saveMember(o, user, order)
 	}
 }
@@ -262,7 +282,7 @@ func (b *branch) trimDone(o *output) {
 		m := b.members[user]
 		done := max(m.progress.GetDone(), b.log.head-1)
 		i := slices.IndexFunc(m.row.GetSpans(), func(span *storepb.Range) bool { return span.GetLast() == 0 || span.GetLast() > done })
-		if i < 0 {
+		if i < 0 || m.deleted {
 			delete(b.members, user)
 			o.put(memberRow, user, nil)
 			continue

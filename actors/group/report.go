@@ -31,6 +31,7 @@ func (b *branch) takeProgress(o *output, p Progress) {
 		return
 	}
 	was := m.progress
+	m.checked = false
 	if m.progress = p.Watermark; !sameProgress(was, m.progress) {
 		m.reportAt = atOnce
 	}
