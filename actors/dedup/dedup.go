@@ -100,9 +100,8 @@ func (d *Device) Find(m *nodepb.Send) (Result, bool) {
 
 // MayHaveForgotten reports whether a send that Find has not found may be one that has left the window.
 func (d *Device) MayHaveForgotten(m *nodepb.Send) bool {
-	const timeBased = 7
-	id := [16]byte(m.GetId())
-	return d.accepted > limits.IdempotencyWindow && (id[6]>>4 != timeBased || rank(id) <= d.highest)
+	_, timeBased := MadeAt(m.GetId())
+	return d.accepted > limits.IdempotencyWindow && (!timeBased || rank([16]byte(m.GetId())) <= d.highest)
 }
 
 // InOrder reports whether all earlier sends of the session to this actor are

@@ -14,8 +14,8 @@ import (
 // maxDeletion is the size above which a payload is not examined.
 const maxDeletion = 128
 
-// isDeletion reports whether a send is the deletion of docs/content.md, in plaintext.
-func isDeletion(m *nodepb.Send) bool {
+// IsDeletion reports whether a send is the deletion of docs/content.md, in plaintext.
+func IsDeletion(m *nodepb.Send) bool {
 	if m.GetKind() != uint32(clientpb.Kind_CONTROL) || len(m.GetReplyTo()) != 16 || len(m.GetPayload()) > maxDeletion {
 		return false
 	}
@@ -31,7 +31,7 @@ func hasObject(payload []byte, name string) bool {
 // Deleted returns the order of the message that a send deletes. It is 0 unless that message is in
 // the window of one of the sender's own devices.
 func (s *Sender) Deleted(rows actor.Rows, m *nodepb.Send) (order uint64, err error) {
-	if !isDeletion(m) {
+	if !IsDeletion(m) {
 		return 0, nil
 	}
 	found, err := s.Search(rows, m.GetOrigin().GetUser(), m.GetReplyTo())

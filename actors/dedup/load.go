@@ -144,3 +144,9 @@ func (d *Device) loadResults(rows actor.Rows, user string) error {
 
 // rank is the beginning of an id, where a time-based UUID has its time.
 func rank(id [16]byte) uint64 { return binary.BigEndian.Uint64(id[:]) }
+
+// MadeAt returns the Unix milliseconds of an id that is a version 7 UUID, by its maker's clock.
+func MadeAt(id []byte) (millis uint64, timeBased bool) {
+	const version = 7
+	return rank([16]byte(id)) >> 16, id[6]>>4 == version
+}

@@ -80,6 +80,9 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	case edits && wasRemoved(t, o.GetUser(), m.GetReplyTo()):
 		f = fault.TargetRemoved()
 		d.Pass(m)
+	case changesFormerOwners(t, member, m, ask):
+		f = fault.New(fault.FailedPrecondition, "", "replyTo: the message is older than your account, so you cannot edit or delete it")
+		d.Pass(m)
 	case d.MayHaveForgotten(m) && wasRemoved(t, o.GetUser(), m.GetId()):
 		f = fault.MessageRemoved()
 		d.Pass(m)
