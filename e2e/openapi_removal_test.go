@@ -136,6 +136,7 @@ func (w *walk) olderChanges(t *testing.T, key, alice, tablet, bob, group string)
 		wanted := map[string]bool{target: false, earlier: true, send("key", control+`,"push":"NONE"`): true, send("later", text): true}
 		call := "DELETE /v1/server/users/alice/conversations/" + to + "/messages/" + target + "?olderChanges="
 		w.ask(t, 400, call+"yes", key, "")
+		w.ask(t, 400, strings.Replace(call, "olderChanges", "olderchanges", 1)+"true", key, "")
 		for _, all := range []bool{false, true} {
 			w.ask(t, 204, fmt.Sprint(call, all), key, "")
 			wanted[edit] = !all

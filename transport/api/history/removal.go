@@ -75,8 +75,13 @@ func removeMessage(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	case c.R.URL.Query().Has("editBy"): // ignoring it could remove another message
 		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for clients, which can read the edit")
 	default:
-		r.older, f = rest.Flag(c.R.URL, "olderChanges")
-		f = cmp.Or(f, rest.IDParameter(&r.author, ident.CheckUser)("author", c.R.URL.Query().Get("author")))
+		f = rest.ReadQuery(c.R.URL, rest.Parameters{
+			"author": rest.IDParameter(&r.author, ident.CheckUser),
+			"olderChanges": func(name, _ string) (f *nodepb.Fault) {
+				r.older, f = rest.Flag(c.R.URL, name)
+				return f
+			},
+		})
 	}
 	if f == nil && r.editBy != "" && !frames.IsGroup(peer) {
 		f = fault.New(fault.FailedPrecondition, "", "editBy: is only for groups; leave it out in a direct chat")
