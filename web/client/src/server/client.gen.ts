@@ -107,14 +107,14 @@ export class ServerClient extends Transport {
     }, options);
   }
 
-  /** Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member. */
+  /** Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`. */
   removeMessage(id: string, conversation: string, message: string, params?: m.RemoveMessageParams, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
       path: "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
       params,
       ids: { id, conversation, message },
-      query: ["olderChanges"],
+      query: ["author", "olderChanges"],
     }, options);
   }
 

@@ -165,17 +165,19 @@ class ServerClient(BlockingTransport):
         conversation: str,
         message: str,
         *,
+        author: str | None = None,
         older_changes: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member.
+        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`.
 
         Args:
+            author: The author of a plaintext message. It is used only if a deleted group no longer knows the id. Its former members then get a `delete` in this name.
             older_changes: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
         """
         self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
             path={"id": id, "conversation": conversation, "message": message},
-            query={"olderChanges": older_changes},
+            query={"author": author, "olderChanges": older_changes},
         ))
 
     def link_device(
@@ -839,17 +841,19 @@ class AsyncServerClient(AsyncTransport):
         conversation: str,
         message: str,
         *,
+        author: str | None = None,
         older_changes: bool | None = None,
     ) -> None:
-        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member.
+        """Remove a message for everyone. Any message of the chat or group, whoever wrote it. The user need not be a member, and the group may have been deleted within `time-to-live`.
 
         Args:
+            author: The author of a plaintext message. It is used only if a deleted group no longer knows the id. Its former members then get a `delete` in this name.
             older_changes: Also removes all encrypted edits, reactions, deletions and timers that the author has sent here from an older SDK since the message. The server cannot tell which of them edit it.
         """
         await self._call(NoneType, Request(
             "DELETE", "/users/{id:id}/conversations/{conversation:id}/messages/{message}",
             path={"id": id, "conversation": conversation, "message": message},
-            query={"olderChanges": older_changes},
+            query={"author": author, "olderChanges": older_changes},
         ))
 
     async def link_device(
