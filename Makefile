@@ -47,7 +47,9 @@ PACKAGES ?=
 E2E_FLAGS ?=
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
-NO_RACE := actors/user|actors/group|actors/history|actors/host|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
+NO_RACE := actors/user|actors/group|actors/history|actors/host|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
+# CI leaves these to make torture. They are slow under the detector, and the tests of node and client run most of their code under it.
+SLOW_RACE := cmd/rookery|apps/chat|persistence/store|cluster/shard|cluster/backup
 
 # Many tests wait for timers or the disk, so more of them run at once than there are cores.
 AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
@@ -99,6 +101,10 @@ test: ## what to run to trust a change (Go alone)
 .PHONY: race
 race: ## the same under the race detector (needs a C compiler)
 	go test -race -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
+
+.PHONY: race-quick
+race-quick: NO_RACE := $(NO_RACE)|$(SLOW_RACE)
+race-quick: race ## the same without the slowest packages
 
 .PHONY: fmt
 fmt: ## format every Go file
@@ -168,7 +174,7 @@ hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
 
 .PHONY: torture
-torture: torture-test torture-node torture-loops ## the long runs: torture-test, torture-node, torture-loops and all browser tests
+torture: race torture-test torture-node torture-loops ## the long runs: race, torture-test, torture-node, torture-loops and all browser tests
 	ROOKERY_TORTURE=1 $(MAKE) web-browser-test
 
 .PHONY: torture-test
