@@ -12,6 +12,18 @@ func (s *Sender) LastOrder(generation uint32) (order uint64) {
 	return order
 }
 
+// FormerTime returns the time of the last send of the owners of the name before a generation.
+func (s *Sender) FormerTime(generation uint32) (time uint64) {
+	for i := range s.devices {
+		if d := &s.devices[i]; d.predates(generation) {
+			for _, r := range d.results {
+				time = max(time, r.Time)
+			}
+		}
+	}
+	return time
+}
+
 // AcceptedSince reports whether the owner of a generation has a send that was accepted
 // after the time.
 func (s *Sender) AcceptedSince(generation uint32, time uint64) bool {

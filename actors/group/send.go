@@ -81,7 +81,7 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 		f = fault.TargetRemoved()
 		d.Pass(m)
 	case changesFormerOwners(t, member, m, ask):
-		f = fault.New(fault.FailedPrecondition, "", "replyTo: the message is older than your account, so you cannot edit or delete it")
+		f = fault.FormerOwnersMessage()
 		d.Pass(m)
 	case d.MayHaveForgotten(m) && wasRemoved(t, o.GetUser(), m.GetId()):
 		f = fault.MessageRemoved()

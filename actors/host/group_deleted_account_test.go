@@ -38,15 +38,23 @@ func TestBranchKeepsNothingForADeletedAccount(t *testing.T) {
 	}
 }
 
-// Devices match an edit or a deletion to its target by the author's name, so the group must keep the
+// Devices match an edit or a deletion to its target by the author's name, so the server must keep the
 // name's next owner from changing what the former one wrote.
 func TestNextOwnerChangesNoEarlierMessage(t *testing.T) {
+	for _, to := range []string{team, "alice"} {
+		t.Run(to, func(t *testing.T) { testNextOwnersChanges(t, to) })
+	}
+}
+
+func testNextOwnersChanges(t *testing.T, to string) {
 	withAndWithoutHistory(t, func(t *testing.T, c *chat) {
 		phones := c.team("alice", "bob2")
+		connect(c, phones[0])
 		write := func(p *phone, id []byte) []byte {
 			ask := p.draft("mine", nil)
-			ask.GetSend().Id = id
-			c.must(c.ask(team, ask))
+			ask.GetSend().Id, ask.GetSend().Origin.Generation = id, p.origin.GetGeneration()
+			ask.Asker, ask.Generation = "bob2", p.origin.GetGeneration()
+			c.must(c.ask(to, ask))
 			return id
 		}
 		timeBased := func(n byte, millis uint64) []byte {
@@ -55,7 +63,9 @@ func TestNextOwnerChangesNoEarlierMessage(t *testing.T) {
 		forgotten := write(phones[1], timeBased(1, c.now))
 		var recent []byte
 		for range limits.IdempotencyWindow {
-			recent = phones[1].say(team, "mine", nil)
+			recent = phones[1].say(to, "mine", nil)
+			phones[0].ack()
+			c.after(time.Second)
 		}
 		c.deleteAccount("bob2")
 		next := c.register("bob2")
@@ -72,7 +82,7 @@ func TestNextOwnerChangesNoEarlierMessage(t *testing.T) {
 		} {
 			ask := next.draft(change.payload, change.target)
 			ask.GetSend().Origin.Generation = next.origin.GetGeneration()
-			if f := c.ask(team, ask).GetFault(); (f.GetCode() == string(fault.FailedPrecondition)) != change.refused || f != nil && !change.refused {
+			if f := c.ask(to, ask).GetFault(); (f.GetCode() == string(fault.FailedPrecondition)) != change.refused || f != nil && !change.refused {
 				t.Errorf("%s of %x: %v", change.payload, change.target, f)
 			}
 		}

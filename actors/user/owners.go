@@ -2,6 +2,7 @@ package user
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -70,6 +71,26 @@ func (c *conv) current(order uint64) uint64 {
 		return 0
 	}
 	return order
+}
+
+// changesFormerOwners reports whether a send edits or deletes a message of a former owner of its
+// sender's name. Devices know an author only by name, so they would apply it.
+func (cs *conversations) changesFormerOwners(c *conv, m *nodepb.Send) bool {
+	rows := &cs.u.rows
+	if c.formerOrder() == 0 || !dedup.Edits(m) && !dedup.IsDeletion(m) || !rows.readable() {
+		return false
+	}
+	var target dedup.Result
+	if r := removalsOf(cs.u).record(c.peer, c.peer, m.GetReplyTo()); r != nil {
+		target.Order = r.Message().GetOrder()
+	} else if rows.readable() {
+		target, rows.err = c.sender.Search(rows.store, c.peer, m.GetReplyTo())
+	}
+	if target.Order != 0 {
+		return c.current(target.Order) == 0
+	}
+	made, known := dedup.MadeAt(m.GetReplyTo())
+	return known && made <= c.sender.FormerTime(c.generation)>>16
 }
 
 // share sums up the stored messages from the present owner of the peer's name.

@@ -43,6 +43,9 @@ func (in intake) send(m *nodepb.Send, ask *nodepb.Ask) {
 	case dedup.Edits(m) && removalsOf(in.u).removed(c, m.GetReplyTo()):
 		f = fault.TargetRemoved()
 		snd.Pass(m)
+	case in.u.convs.changesFormerOwners(c, m):
+		f = fault.FormerOwnersMessage()
+		snd.Pass(m)
 	case snd.MayHaveForgotten(m) && removalsOf(in.u).removed(c, m.GetId()):
 		f = fault.MessageRemoved()
 		snd.Pass(m)

@@ -108,6 +108,11 @@ func MessageRemoved() *nodepb.Fault {
 	return New(FailedPrecondition, "", "id: this message was sent before and has been removed")
 }
 
+// FormerOwnersMessage is the error for an edit or a deletion of what a former owner of the name wrote.
+func FormerOwnersMessage() *nodepb.Fault {
+	return New(FailedPrecondition, "", "replyTo: the message is older than your account, so you cannot edit or delete it")
+}
+
 // CopiesFull is the error for a sender whose other devices have too many copies waiting.
 func CopiesFull() *nodepb.Fault {
 	return New(MailboxFull, ReasonOwnCopies, "to: too many copies wait for a device of yours that is away: unlink it, or have it connect")
