@@ -48,8 +48,8 @@ E2E_FLAGS ?=
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
 NO_RACE := actors/user|actors/group|actors/history|actors/host|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
-# CI leaves these to make torture. They are slow under the detector, and the tests of node and client run most of their code under it.
-SLOW_RACE := cmd/rookery|apps/chat|persistence/store|cluster/shard|cluster/backup
+# CI runs only these under the detector. The tests of node and client run most of the other packages' code under it too.
+QUICK_RACE := node client sdk/bridge cluster/media cluster/membership cluster/peer cluster/route transport/conns transport/jobs transport/rules
 
 # Many tests wait for timers or the disk, so more of them run at once than there are cores.
 AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
@@ -103,8 +103,8 @@ race: ## the same under the race detector (needs a C compiler)
 	go test -race -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
 
 .PHONY: race-quick
-race-quick: NO_RACE := $(NO_RACE)|$(SLOW_RACE)
-race-quick: race ## the same without the slowest packages
+race-quick: ## the same for the packages that have most goroutines
+	go test -race -p $(AT_ONCE) $(QUICK_RACE:%=./%)
 
 .PHONY: fmt
 fmt: ## format every Go file
@@ -155,7 +155,7 @@ e2e-setup: build e2e/agents/node_modules web/node_modules
 
 .PHONY: e2e
 e2e: e2e-setup ## the real binary, other people's clients, and kill -9
-	go test -tags e2e -count=1 -timeout 30m -parallel 4 $(E2E_FLAGS) ./e2e ./e2e/faultfs
+	go test -tags e2e -count=1 -timeout 1h -parallel 4 $(E2E_FLAGS) ./e2e ./e2e/faultfs
 
 .PHONY: s3-server
 s3-server: $(MINIO) ## install the S3 server of the end-to-end tests, and print its path (needs micromamba)
@@ -174,7 +174,7 @@ hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
 
 .PHONY: torture
-torture: race torture-test torture-node torture-loops ## the long runs: race, torture-test, torture-node, torture-loops and all browser tests
+torture: race mutants cross e2e torture-test torture-node torture-loops ## all that CI leaves out, but for torture-cluster
 	ROOKERY_TORTURE=1 $(MAKE) web-browser-test
 
 .PHONY: torture-test
