@@ -80,4 +80,10 @@ test("a new login lists, searches and pages the server's history, and a draft gi
     await app.chatRow("shop").waitFor({ state: "detached" });
   }
   assert.deepEqual((await phone.history.page("shop")).events, []);
+
+  await app.page.route("**/v1/export", (route) => route.abort("connectionreset"));
+  await app.button("Main menu").click();
+  await app.page.getByRole("menuitem", { name: "Profile and settings" }).click();
+  await app.page.getByRole("button", { name: "Export my data" }).click();
+  await app.page.getByText("The export broke off.").waitFor();
 });

@@ -1,1 +1,0 @@
-export{n as Devices}from"./account-DzXAfBx4.js";

@@ -1,1 +1,0 @@
-import{t}from"./account-DzXAfBx4.js";import{Tn as e,Y as r}from"./app-ZDJmIngS.js";import{n,t as i}from"./provider-DQt27B0P.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

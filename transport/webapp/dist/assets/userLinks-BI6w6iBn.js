@@ -1,0 +1,1 @@
+export{n as UserLink}from"./userLinks-cZNU1UH7.js";
