@@ -194,6 +194,19 @@ func TestOlderSDKEncrypts(t *testing.T) {
 		inGroup(when)
 	}
 	everywhere("first")
+
+	// A group's deletion has a field that the older SDK does not know. Its sender stops, so that no repair can help.
+	for _, pair := range [][2]*talker{{olga, nina}, {nina, olga}} {
+		d, reader := pair[0], pair[1]
+		reader.stop()
+		d.do("retract", group, "retracted")
+		d.stop()
+		reader.start()
+		reader.reads("retracted")
+		reader.reads(`{"delete":{}}`)
+		d.start()
+	}
+
 	for _, d := range members {
 		d.restart()
 		everywhere("after-a-restart-of-" + d.user)

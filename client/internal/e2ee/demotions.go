@@ -42,15 +42,10 @@ func (ad *admins) reachedBefore(h header, carrier *entry) bool {
 	return ok && !h.Resent && writtenAt(h.ReplyTo) >= since
 }
 
-// repairReaches reports whether a deletion counts by the place of the entry that it repairs. Its sender may have
-// chosen it after the demotion. So this device must have asked for it, and its target must be older than the entry.
-func (e *entry) repairReaches(target string) bool {
-	latest := e.Arrived.UnixMilli()
-	if e.In.TimeMs > 0 { // a backlog may arrive long after the demotion
-		latest = min(latest, e.In.TimeMs)
-	}
-	at := writtenAt(target)
-	return e.Reach != nil && e.Requests > 0 && *e.Reach <= at && at <= latest
+// reaches reports whether a former admin's deletion counts by the place of this entry. Its sender may have
+// chosen it after the demotion, for a repair. So the entry must have named the target.
+func (e *entry) reaches(target string) bool {
+	return e.Reach != nil && *e.Reach <= writtenAt(target) && namesTarget(e.In.Payload, target)
 }
 
 // mayBeDeletion reports whether an entry is a group's CONTROL message that has yet to be judged.

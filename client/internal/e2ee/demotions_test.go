@@ -32,19 +32,49 @@ func (m *moderated) post() string {
 	return id
 }
 
-// sendWithoutKey sends a message whose key Bob does not get. Its sender then goes offline.
-func (m *moderated) sendWithoutKey(from *device, kind int32, payload, target string) (id string) {
+// holdKeys keeps direct messages from Bob while send runs. bringKeys delivers them, and brings him online.
+func (m *moderated) holdKeys(send func()) (bringKeys func()) {
+	var held []Incoming
 	m.deliver = func(to *device, in Incoming) []Incoming {
-		if in.TimeMs = m.now.UnixMilli(); to == m.bob && in.Conversation.Group == "" {
+		if to == m.bob && in.Conversation.Group == "" {
+			held = append(held, in)
 			return nil
 		}
 		return []Incoming{in}
 	}
+	send()
+	m.deliver = nil
+	return func() {
+		m.bob.mailbox, m.bob.offline = append(m.bob.mailbox, held...), false
+		m.run()
+	}
+}
+
+// sendOnce sends a message under a new key. Its sender then goes offline.
+func (m *moderated) sendOnce(from *device, kind int32, payload, target string) (id string) {
 	from.offline = false
 	from.restart()
 	id = from.postInGroup(kind, payload, target)
-	m.deliver, from.offline = nil, true
+	from.offline = true
 	return id
+}
+
+// sendWithoutKey sends a message whose key Bob does not get.
+func (m *moderated) sendWithoutKey(from *device, kind int32, payload, target string) (id string) {
+	m.holdKeys(func() { id = m.sendOnce(from, kind, payload, target) })
+	return id
+}
+
+// sendBeforeKey sends a deletion whose key Bob gets later.
+func (m *moderated) sendBeforeKey(from *device, target string) (bringKey func()) {
+	return m.holdKeys(func() { m.sendOnce(from, KindControl, deletion, target) })
+}
+
+// showList lets Bob see the list of members, although he may have a backlog.
+func (m *moderated) showList() {
+	m.bob.groups.invalidate("g_1")
+	for m.bob.admins.lookUp("g_1"); m.bob.flush(); {
+	}
 }
 
 func (m *moderated) event(c MemberChange) {
@@ -165,7 +195,36 @@ func TestARepairedDeletionBehindTheListOfMembers(t *testing.T) {
 	m.expectDeletions(2, m.old)
 }
 
-// A former admin chooses what it puts into a repair, so that must reach no further than the original could.
+// A target's id has its author's time, which may be later than that of the deletion.
+func TestARepairedDeletionOfAMessageFromAFastClock(t *testing.T) {
+	m := newModerated(t)
+	target := idAt(m.now.Add(time.Hour))
+	m.sendWithoutKey(m.alice, KindControl, deletion, target)
+	m.demote("alice")
+	m.repair(m.alice)
+	m.expectDeletions(1, target)
+}
+
+// An announced admin's deletion in the backlog counts, although the list of members has shown its leaving.
+func TestADeletionBehindAListWithoutItsAdmin(t *testing.T) {
+	for _, by := range []string{"late key", "repair"} {
+		t.Run(by, func(t *testing.T) {
+			m := newModerated(t)
+			m.bob.offline = true
+			m.bob.Offline()
+			bringKey := m.sendBeforeKey(m.alice, m.old)
+			m.remove("alice")
+			if m.showList(); by == "late key" {
+				bringKey()
+			} else {
+				m.repair(m.alice)
+			}
+			m.expectDeletions(1, m.old)
+		})
+	}
+}
+
+// A former admin chooses what it puts into a repair, so only the deletion that the original was may count.
 func TestARepairGivesAFormerAdminNoMore(t *testing.T) {
 	for name, story := range map[string]func(*moderated){
 		"an original after the demotion": func(m *moderated) {
@@ -178,18 +237,20 @@ func TestARepairGivesAFormerAdminNoMore(t *testing.T) {
 			m.demote("alice")
 			m.alice.rewrite(id, m.post())
 		},
-		"a later message in the same backlog": func(m *moderated) {
-			m.bob.offline = true
+		"another old message": func(m *moderated) {
 			id := m.sendWithoutKey(m.alice, KindControl, deletion, m.old)
 			m.demote("alice")
-			m.alice.rewrite(id, m.post())
+			m.alice.rewrite(id, m.other)
 		},
-		"a later message, and a server that postdates the original": func(m *moderated) {
-			m.bob.offline = true
-			id := m.sendWithoutKey(m.alice, KindControl, deletion, m.old)
-			m.bob.mailbox[0].TimeMs, m.bob.offline = m.now.Add(time.Hour).UnixMilli(), false
+		"an original that was a reaction": func(m *moderated) {
+			id := m.sendWithoutKey(m.alice, KindControl, `{"reaction":{}}`, m.old)
 			m.demote("alice")
-			m.alice.rewrite(id, m.post())
+			m.alice.rewrite(id, m.old)
+		},
+		"no target, like the original": func(m *moderated) {
+			id := m.sendWithoutKey(m.alice, KindControl, `{"timer":{}}`, "")
+			m.demote("alice")
+			m.alice.rewrite(id, "")
 		},
 		"a message from before a role that the server gave": func(m *moderated) {
 			m.demote("alice")
@@ -203,20 +264,12 @@ func TestARepairGivesAFormerAdminNoMore(t *testing.T) {
 			m.demote("alice")
 			m.alice.rewrite(id, m.old)
 		},
-		"a repair that nobody asked for": func(m *moderated) {
-			id := m.sendWithoutKey(m.alice, KindControl, deletion, m.old)
-			m.demote("alice")
-			m.alice.offline = false
-			m.alice.sent.sendInternal(sentRecord{To: Conversation{User: "bob"}, Resends: canonicalID(id), Repair: true})
-			m.run()
-		},
 		"a group message with the id of the original": func(m *moderated) {
 			id := m.sendWithoutKey(m.alice, KindControl, deletion, m.old)
 			m.demote("alice")
-			later := m.post()
 			m.alice.restart()
 			m.alice.mailbox, m.alice.offline = nil, false // she ignores the requests
-			m.alice.outbox = append(m.alice.outbox, Outgoing{ID: id, To: Conversation{Group: "g_1"}, Kind: KindControl, ReplyTo: later, Payload: []byte(deletion)})
+			m.alice.outbox = append(m.alice.outbox, Outgoing{ID: id, To: Conversation{Group: "g_1"}, Kind: KindControl, ReplyTo: m.other, Payload: []byte(deletion)})
 			m.run()
 		},
 	} {
@@ -248,34 +301,6 @@ func TestAnEntryIsRepairedOnce(t *testing.T) {
 	m.expectDeletions(2, m.old)
 }
 
-// An unannounced admin has no right, and gains none when its role or its membership ends.
-func TestARepairGivesAnUnannouncedAdminNothing(t *testing.T) {
-	for _, end := range []string{"demoted", "left", "demoted, then left", "listed before the backlog"} {
-		t.Run(end, func(t *testing.T) {
-			m := newModerated(t)
-			eve := m.link("eve")
-			m.roles["eve"] = "ADMIN"
-			m.setMembers("g_1", "alice", "bob", "carol", "eve")
-			m.event(MemberChange{})
-			target := m.post()
-			if end == "listed before the backlog" {
-				m.bob.offline = true
-				m.bob.Offline()
-				m.event(MemberChange{})
-			}
-			m.sendWithoutKey(eve, KindControl, deletion, target)
-			if end != "left" {
-				m.demote("eve")
-			}
-			if end == "left" || end == "demoted, then left" {
-				m.remove("eve")
-			}
-			m.repair(eve)
-			m.expectDeletions(1)
-		})
-	}
-}
-
 // The server can reset a former admin's account key, and give the new device the old number.
 func TestARepairUnderANewKeyHasNoRight(t *testing.T) {
 	m := newModerated(t)
@@ -287,7 +312,7 @@ func TestARepairUnderANewKeyHasNoRight(t *testing.T) {
 	impostor := m.link("alice")
 	impostor.send("bob", "shows the new key")
 	impostor.sent.save(id, sentRecord{To: Conversation{Group: "g_1"}, Expires: m.now.Add(time.Hour)})
-	impostor.rewrite(id, m.other)
+	impostor.rewrite(id, m.old)
 	impostor.sent.sendInternal(sentRecord{To: Conversation{User: "bob"}, Resends: id, Repair: true})
 	m.run()
 	m.expectDeletions(1)

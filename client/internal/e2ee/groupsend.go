@@ -133,10 +133,7 @@ func (gs *groups) encrypt(id string, r *sentRecord) Sealed {
 		h.Confirm = slices.DeleteFunc(slices.Sorted(maps.Keys(r.Doubts)), func(user string) bool { return len(r.Doubts[user]) == 0 })
 		h.Confirm = h.Confirm[:min(len(h.Confirm), namedConfirmers)]
 	}
-	encoded, err := s.Encrypt(plaintext(h, r.Payload))
-	if err == nil {
-		encoded, err = fromBase64(encoded)
-	}
+	encoded, err := encryptMegolm(s, plaintext(h, r.Payload), r.targetOf("delete"))
 	if err != nil {
 		return refused(ReasonFailed, "encrypt for the group: "+err.Error())
 	}

@@ -241,7 +241,7 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 	}
 	in.Kind, in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = h.Kind, h.ReplyTo, d.payload, h.Mentions, ""
 	if protection == Encrypted && d.deletesInGroup() &&
-		(ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) || ib.admins.reachedBefore(h, carrier) || first.repairReaches(h.ReplyTo)) {
+		(ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) || ib.admins.reachedBefore(h, carrier) || first.reaches(h.ReplyTo)) {
 		in.RemovedBy = h.From.User
 	} else if ib.directory.changesEarlierKey(d) {
 		protection = Unverified

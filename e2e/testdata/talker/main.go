@@ -68,6 +68,13 @@ func run(ctx context.Context, c *client.Client, words []string) (string, error) 
 			return fmt.Sprint(err), nil
 		}
 		return "", err
+	case "retract": // says something in a group, and deletes it
+		said, err := c.Send(ctx, client.GroupText(words[1], words[2]))
+		if err != nil {
+			return "", err
+		}
+		_, err = c.Send(ctx, client.Draft{To: client.InGroup(words[1]), Kind: client.KindControl, ReplyTo: said.ID, Payload: []byte(`{"delete":{}}`)})
+		return "", err
 	case "unsent":
 		return fmt.Sprint(len(c.Unsent())), nil
 	case "create":
