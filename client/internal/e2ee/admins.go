@@ -91,7 +91,7 @@ func (ad *admins) groupEvent(group string, c MemberChange) {
 	r, pinned := ad.record(group)
 	former := ad.demotions(group)
 	gone := slices.DeleteFunc(slices.Clone(c.Removed), func(user string) bool { _, known := r[user]; return !known && former[user].At == 0 })
-	ad.demote(group, append(gone, c.Demoted...), 0, ad.env.tick())
+	ad.demote(group, append(gone, c.Demoted...), 0)
 	if !pinned || len(c.Added)+len(c.Removed) == 0 || len(gone) > 0 {
 		ad.lookUp(group)
 	}
@@ -124,11 +124,7 @@ func (ad *admins) learn(group string) {
 	}
 	ad.save(group, r)
 	if state.asked > state.stale { // or the answer may be older than a promotion
-		var grace time.Duration
-		if !ad.backlog.drained {
-			grace = successorWait
-		}
-		ad.demote(group, slices.DeleteFunc(slices.Collect(maps.Keys(r)), func(user string) bool { return slices.Contains(state.admins, user) }), grace, 0)
+		ad.demote(group, slices.DeleteFunc(slices.Collect(maps.Keys(r)), func(user string) bool { return slices.Contains(state.admins, user) }), ad.grace())
 	}
 }
 
@@ -165,6 +161,11 @@ func (ad *admins) keyChanged(user string) {
 			ad.env.store.put(prefixDemoted+group, former)
 		}
 	}
+}
+
+// counts reports whether the deletion that an entry stands for has an admin's right.
+func (ad *admins) counts(e *entry, target string) bool {
+	return !e.Unannounced && (ad.mayDelete(e.In.Conversation.Group, e.In.From.User, target) || e.reaches(target))
 }
 
 // mayDelete reports whether a user may delete another's message. The server must list the role
@@ -215,11 +216,6 @@ func (ad *admins) takePins(pins map[string][]string) {
 		ad.save(group, r)
 		ad.dropReach(func(in Incoming) bool { return in.Conversation.Group == group })
 	}
-}
-
-func (ro *rosters) isUnannounced(group, user string) bool {
-	r := ro.record(group)
-	return r.Complete && user != ro.env.self.User && (r.Users[user] == "" || r.Users[user] == Unannounced)
 }
 
 // Promoted reports that this device has made a member an admin or the owner. It announces the role, and

@@ -46,6 +46,7 @@
 //	            authors.go              which messages a new account key may change
 //	admins      admins.go, demotions.go who may delete others' messages in a group
 //	            target.go               the target that a deletion names in the clear
+//	            unannounced.go          why an unannounced member's deletion never counts
 //	sessions    sessions.go             Olm sessions and claims of prekeys
 //	groups      group.go, groupsend.go  members, epochs and this device's sender keys
 //	            former.go               deletions for those who have left

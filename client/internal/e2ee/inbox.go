@@ -34,6 +34,8 @@ type entry struct {
 	Backdated bool `json:",omitempty"`
 	// Reach is its sender's time in the adminsRecord, if that role has ended at a later place than this entry's.
 	Reach *int64 `json:",omitempty"`
+	// Unannounced means that its sender was an unannounced member at its place.
+	Unannounced bool `json:",omitempty"`
 	// Decrypted is set while it waits for the directory after its message key was used.
 	Decrypted *savedDecryption `json:",omitempty"`
 

@@ -82,8 +82,8 @@ func (ro *rosters) forgetMembers(group string, users []string) {
 	if len(users) == 0 {
 		return
 	}
-	ro.admins.keepReach(group, users) // while the roster still says who was announced
-	if ro.admins.demoteUnannounced(group, users); slices.Contains(users, ro.env.self.User) {
+	ro.admins.demoteLeaving(group, users)
+	if slices.Contains(users, ro.env.self.User) {
 		ro.env.store.delete(prefixRoster + group)
 		return
 	}

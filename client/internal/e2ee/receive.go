@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
-	"time"
 )
 
 // Receive takes a mailbox entry. It returns false for one that the SDK can deliver as it is.
@@ -14,8 +13,8 @@ func (m *Machine) Receive(in Incoming) bool { return m.inbox.receive(in) }
 func (ib *inbox) receive(in Incoming) bool {
 	ib.backlog.heardAt = ib.env.now()
 	if in.GroupEvent {
+		ib.admins.groupEvent(in.Conversation.Group, in.Members) // before the roster forgets who was announced
 		ib.rosters.groupEvent(in.Conversation.Group, in.Members)
-		ib.admins.groupEvent(in.Conversation.Group, in.Members)
 		if in.Members.Created || slices.Contains(in.Members.Added, ib.env.self.User) {
 			ib.groups.joined(in.Conversation.Group)
 		}
@@ -47,8 +46,9 @@ func (ib *inbox) receive(in Incoming) bool {
 	case sealed:
 		e.Backdated = ib.env.noteTime(in)
 		e.loadNumbers(&ib.env.store)
-		ib.attempt(e)
 		ib.admins.keepFormerReach(e)
+		ib.attempt(e)
+		ib.admins.markUnannounced(e)
 	case unknown:
 		e.checking = true
 	default:
@@ -215,7 +215,7 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 	if h.Control {
 		var c control
 		if json.Unmarshal(d.payload, &c) == nil {
-			ib.control(d, protection, c, carrier.Arrived)
+			ib.control(d, protection, c, carrier)
 		}
 		return
 	}
@@ -240,8 +240,7 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 		ib.env.noteUnnamedEdit(conversation, h.From.User, h.ID, d.edited())
 	}
 	in.Kind, in.ReplyTo, in.Payload, in.Mentions, in.RemovedBy = h.Kind, h.ReplyTo, d.payload, h.Mentions, ""
-	if protection == Encrypted && d.deletesInGroup() &&
-		(ib.admins.mayDelete(h.To.Group, h.From.User, h.ReplyTo) || ib.admins.reachedBefore(h, carrier) || first.reaches(h.ReplyTo)) {
+	if protection == Encrypted && d.deletesInGroup() && ib.admins.counts(first, h.ReplyTo) {
 		in.RemovedBy = h.From.User
 	} else if ib.directory.changesEarlierKey(d) {
 		protection = Unverified
@@ -254,12 +253,13 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 }
 
 // control carries out a message of another machine.
-func (ib *inbox) control(d decrypted, protection Protection, c control, arrived time.Time) {
+func (ib *inbox) control(d decrypted, protection Protection, c control, carrier *entry) {
 	from, approved := d.header.From, protection == Encrypted
 	if group := d.header.To.Group; group != "" {
 		if approved {
 			ib.rosters.announced(group, from.User, c.Added)
-			ib.admins.announced(group, from.User, c, arrived)
+			ib.admins.unmarkAnnounced(carrier, c.Added)
+			ib.admins.announced(group, from.User, c, carrier.Arrived)
 		}
 		return
 	}
