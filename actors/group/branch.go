@@ -136,6 +136,8 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 	switch m := in.(type) {
 	case Progress:
 		b.takeProgress(o, m)
+	case LoggedOut:
+		b.reportSoon(o)
 	case EraseWaiting:
 		b.eraseWaiting(o, m.Ask)
 	case actor.Relayed:
@@ -289,7 +291,7 @@ func (b *branch) trimDone(o *output) {
 		}
 		floor = min(floor, max(done, m.row.GetSpans()[i].GetFirst()-1))
 	}
-	if b.log.trim(o, floor) || b.holes.trim(o, b) {
+	if b.log.trim(o, floor) || b.holes.trim(o, b) || trimOverdue(o, b) {
 		b.reportSoon(o)
 	}
 }

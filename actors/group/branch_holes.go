@@ -48,13 +48,19 @@ type orders struct{ first, last uint64 }
 func neededOrders(b *branch) []orders {
 	list := []orders{{b.log.last + 1, b.log.last + 1}}
 	for _, m := range b.members {
-		for _, span := range m.row.GetSpans() {
-			first, last := max(span.GetFirst(), m.progress.GetDone()+1, b.log.head), cmp.Or(span.GetLast(), b.log.last)
-			if first <= last {
-				list = append(list, orders{first, last})
-			}
-		}
+		list = m.appendNeeded(list, &b.log)
 	}
 	slices.SortFunc(list, func(x, y orders) int { return cmp.Compare(x.first, y.first) })
+	return list
+}
+
+// appendNeeded appends the orders that one member has not acked.
+func (m *branchMember) appendNeeded(list []orders, l *log) []orders {
+	for _, span := range m.row.GetSpans() {
+		first, last := max(span.GetFirst(), m.progress.GetDone()+1, l.head), cmp.Or(span.GetLast(), l.last)
+		if first <= last {
+			list = append(list, orders{first, last})
+		}
+	}
 	return list
 }

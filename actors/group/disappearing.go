@@ -7,9 +7,9 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// markDisappearing gives a new entry the time at which a timer ends it. An edit ends with its target.
+// markDisappearing gives a new entry the time at which a timer ends it.
 func markDisappearing(t *step, e *storepb.Entry, edits bool) {
-	timers, m, o := t.row.GetTimers(), e.GetMessage(), &t.output
+	timers, m, o := t.row.GetTimers(), messageOf(e), &t.output
 	if len(timers) == 0 || o.ctx.Level < feature.Recovery {
 		return
 	}
@@ -17,15 +17,20 @@ func markDisappearing(t *step, e *storepb.Entry, edits bool) {
 	if edits {
 		target, err := t.senders[m.GetFrom()].Search(o.ctx.Rows, m.GetFrom(), m.GetReplyTo())
 		o.out.Err = cmp.Or(o.out.Err, err)
-		if target.Order != 0 && (len(timers) < KeptTimers || target.Time > timers[0].GetTime()) {
-			at = Disappears(timers, &storepb.Message{Time: target.Time})
-		} else {
-			at = lastDisappearance(timers, m.GetTime())
-		}
+		at = EditDisappears(timers, m.GetTime(), target.Time)
 	}
 	if at < e.GetExpires() {
 		e.Disappears = at
 	}
+}
+
+// EditDisappears returns when a conversation's timers end an edit, or 0. It ends with its target, whose
+// time is 0 if that is not known.
+func EditDisappears(timers []*storepb.GroupTimer, time, target uint64) uint64 {
+	if target != 0 && (len(timers) < KeptTimers || target > timers[0].GetTime()) {
+		return Disappears(timers, &storepb.Message{Time: target})
+	}
+	return lastDisappearance(timers, time)
 }
 
 // lastDisappearance returns when the timers have ended all that they can of the messages before a time.
@@ -42,7 +47,7 @@ func lastDisappearance(timers []*storepb.GroupTimer, time uint64) uint64 {
 }
 
 // shownUntil returns when pages stop showing an entry of the log, which may be nil. The timers
-// cover a channel's posts, and entries from before feature level Recovery.
+// cover entries from before feature level Recovery.
 func shownUntil(timers []*storepb.GroupTimer, e *storepb.Entry) uint64 {
 	if e.GetEmptied() {
 		return 0

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -29,7 +30,8 @@ type dueSpan = storepb.LogExpiryRow_Span
 // expiry deletes the short-lived entries of a log, which trimming would keep until all earlier ones
 // have expired. One row lists the spans of orders that have such entries. A pass reads a span that
 // is due, and replaces it by spans of what stays. The last span may be open, so that most messages
-// write nothing. A group's own log also empties the entries that have disappeared, in the same passes.
+// write nothing. The same passes find the entries that have disappeared. A group's own log empties them,
+// and a branch lists them as overdue (branch_overdue.go).
 //
 // A log that began below feature level Recovery gets its row later, as one open span.
 type expiry struct {
@@ -54,12 +56,15 @@ func lifetimeOf(e *storepb.Entry) lifetime {
 
 func (l lifetime) deleteAt() uint64 { return l.to + millis(trimMargin) }
 
+// emptyAt is only for an entry that disappears.
+func (l lifetime) emptyAt() uint64 { return max(l.from, l.disappears) + millis(trimMargin) }
+
 // due returns when a pass must take an entry, or 0. That is one that disappears, or that may expire
 // well before an earlier one. It updates longest and timed.
 func (x *expiry) due(l lifetime) (at uint64) {
 	x.row.Longest, x.row.Timed = max(x.row.GetLongest(), l.to-l.from), x.row.GetTimed() || l.disappears != 0
-	if x.own && l.disappears != 0 {
-		return max(l.from, l.disappears) + millis(trimMargin)
+	if l.disappears != 0 {
+		return l.emptyAt()
 	}
 	if l.to-l.from+millis(time.Minute) < x.row.GetLongest() {
 		return l.deleteAt()
@@ -118,6 +123,11 @@ func (x *expiry) preparePass(rows actor.Rows, head, now uint64) error {
 	})
 }
 
+// rowFrom returns the row for a log that has had none, so that the next pass reads all of it.
+func rowFrom(head uint64) *storepb.LogExpiryRow {
+	return &storepb.LogExpiryRow{Spans: []*dueSpan{{First: head, Due: atOnce}}}
+}
+
 // begin makes the row, if that is due.
 func (x *expiry) begin(o *output, head uint64) {
 	switch {
@@ -125,12 +135,12 @@ func (x *expiry) begin(o *output, head uint64) {
 	case o.ctx.Level < feature.Recovery:
 		x.beginAt = o.ctx.Now + millis(levelWait)
 	default:
-		x.row = &storepb.LogExpiryRow{Spans: []*dueSpan{{First: head, Due: atOnce}}}
+		x.row = rowFrom(head)
 		o.put(expiryRow, "", x.row)
 	}
 }
 
-// pass deletes or empties the due entries that preparePass has read, up to the order limit.
+// pass deletes, empties or lists the due entries that preparePass has read, up to the order limit.
 func (x *expiry) pass(o *output, head, last, limit uint64) {
 	if x.span == nil {
 		return
@@ -145,7 +155,13 @@ func (x *expiry) pass(o *output, head, last, limit uint64) {
 				gone.Deleted = append(gone.Deleted, l.order)
 				continue
 			}
-			at = x.due(lifetimeOf(empty(o, e)))
+			if x.own {
+				empty(o, e)
+			} else {
+				x.row.Overdue, x.row.OverdueBy = ranges.InsertBounded(x.row.GetOverdue(), l.order), max(x.row.GetOverdueBy(), at)
+			}
+			l.disappears = 0
+			at = x.due(l)
 		}
 		switch n, due := len(spans)-1, max(at, soonest); {
 		case at == 0:

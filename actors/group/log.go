@@ -110,6 +110,9 @@ func (l *log) added(o *output, e *storepb.Entry) {
 			l.expiry.row = &storepb.LogExpiryRow{}
 		}
 	}
+	if l.expiry.row == nil && e.GetDisappears() != 0 { // which proves the feature level
+		l.expiry.row = rowFrom(l.head)
+	}
 	l.expiry.added(o, lifetimeOf(e))
 }
 

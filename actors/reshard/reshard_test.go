@@ -1,6 +1,7 @@
 package reshard
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -156,6 +157,20 @@ func TestBranchesAreSplitAndMerged(t *testing.T) {
 	from.Put(space(2).Key("", mailbox.Resume, []byte(id)...), nil)
 	want.Put(space(3).Key("", mailbox.Resume, []byte(id)...), nil)
 	expectCopy(t, from, want)
+}
+
+// A new branch looks for disappeared messages at once, since the old ones' records of them are not copied.
+func TestBranchStillDeletesDisappearedMessages(t *testing.T) {
+	const id = "b:g_1"
+	from := memory{}
+	from.set(1, id, 'M', []byte("ann"), &storepb.BranchMemberRow{Spans: []*storepb.Range{{First: 1}}})
+	from.set(1, id, mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: 1})
+	from.set(1, id, mailbox.Entry, mailbox.U64(1), &storepb.Entry{Seq: 1, Expires: 9, Disappears: 5})
+	to, err := copyToThree(from)
+	var row storepb.LogExpiryRow
+	if err = errors.Join(err, row.UnmarshalVT(to[string(space(3).Key(id, 'X'))])); err != nil || len(row.GetSpans()) != 1 || row.GetSpans()[0].GetDue() != 1 {
+		t.Errorf("the branch has %v: %v", &row, err)
+	}
 }
 
 // A kind of row that a later feature adds must not vanish, nor land in the wrong shard.

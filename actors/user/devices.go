@@ -194,6 +194,8 @@ func (ds *devices) unlink(d *device) (sessions []actor.Attachment) {
 	if len(ds.list) > 0 {
 		ds.u.index.append(ds.event(&storepb.DeviceEvent{Unlinked: []uint32{d.number()}}), 0, nil)
 		ds.u.sessions.tellDevices()
+	} else {
+		disappearingOf(ds.u).tellBranches()
 	}
 	return sessions
 }

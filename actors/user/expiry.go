@@ -35,7 +35,7 @@ func (u *State) tick(m actor.Tick) {
 // loadExpiring is loadFor for the entries that have expired by a time.
 func (cs *conversations) loadExpiring(now uint64) {
 	for i := range cs.u.index.items {
-		if it := &cs.u.index.items[i]; it.expires != 0 && it.expires <= now && it.needsConv() {
+		if it := &cs.u.index.items[i]; disappearingOf(cs.u).ended(it, now) && it.needsConv() {
 			cs.get(it.peer)
 		}
 	}
@@ -45,7 +45,7 @@ func (cs *conversations) loadExpiring(now uint64) {
 func (ix *index) expire(now uint64) {
 	ix.u.convs.loadExpiring(now)
 	ix.dropWhere(func(it item) bool {
-		return it.expires != 0 && it.expires <= now && !(ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked)
+		return disappearingOf(ix.u).ended(&it, now) && !(ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked)
 	})
 }
 

@@ -17,7 +17,7 @@ func features() []userFeature {
 	return []userFeature{
 		accountFeature(), deviceFeature(), skipFeature(), profileFeature(), messageFeature(), rewriteFeature(), blockFeature(), groupFeature(), nameFeature(),
 		operatorFeature(), removalFeature(), contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(), vaultFeature(),
-		lookupFeature(), relationFeature(), hiddenKeysFeature(), historyFeature(), timerFeature(), exportFeature(),
+		lookupFeature(), relationFeature(), hiddenKeysFeature(), historyFeature(), timerFeature(), lateTimerFeature(), exportFeature(),
 	}
 }
 

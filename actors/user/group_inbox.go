@@ -176,14 +176,14 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 		}
 		switch {
 		case group.OnlyErases(m):
-		case e.GetExpires() <= g.u.ctx.Expiry:
+		case e.GetExpires() <= g.u.ctx.Expiry, disappearingOf(g.u).unawaited(e.GetDisappears()) && e.GetDisappears() <= g.u.ctx.Expiry:
 			if ref.GetReceipted() {
 				c.lose(e.GetSeq())
 			}
 		case len(g.u.devices.list) == 1 && g.u.devices.list[0].number() == skip: // no device would ack it
 		default:
 			g.u.index.nextTimeSeen(max(m.GetTime(), e.GetGroupEvent().GetTime()))
-			entry := &storepb.Entry{Skip: skip, Expires: e.GetExpires(), Body: &storepb.Entry_GroupRef{GroupRef: ref}}
+			entry := &storepb.Entry{Skip: skip, Expires: e.GetExpires(), Disappears: e.GetDisappears(), Body: &storepb.Entry_GroupRef{GroupRef: ref}}
 			g.u.push.markEntry(entry, m, m.GetPush())
 			g.u.index.appendRef(entry, e)
 			c.group.refs = append(c.group.refs, e.GetSeq())

@@ -50,6 +50,7 @@ type item struct {
 
 	encryptedAt uint64 // see keyless.go
 	subject     uint64 // see subjectOf
+	disappears  uint64 // see disappearing.go
 }
 
 // needsConv reports whether the entry's conversation must be in memory to remove it.
@@ -70,7 +71,7 @@ func (k itemKind) String() string {
 }
 
 func itemOf(user string, e *storepb.Entry) item {
-	it := item{seq: e.GetSeq(), expires: e.GetExpires(), skip: e.GetSkip(), size: uint32(e.SizeVT())} //nolint:gosec // bounded by limits.Message
+	it := item{seq: e.GetSeq(), expires: e.GetExpires(), disappears: e.GetDisappears(), skip: e.GetSkip(), size: uint32(e.SizeVT())} //nolint:gosec // bounded by limits.Message
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
@@ -120,7 +121,7 @@ func (ix *index) add(e, shown *storepb.Entry, push *nodepb.Push) {
 	it := itemOf(ix.u.id, e)
 	ix.items = append(ix.items, it)
 	ix.count(it, 1)
-	ix.u.soonest(it.expires)
+	ix.u.soonest(disappearingOf(ix.u).end(&it))
 	if e.GetNotifyAt() != 0 {
 		ix.u.push.addAlert(e, it.peer)
 	}

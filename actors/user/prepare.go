@@ -41,7 +41,7 @@ func (u *State) readAhead(in actor.Input) {
 	switch m := in.(type) {
 	case actor.Tick:
 		for _, it := range u.index.items {
-			if it.expires != 0 && it.expires <= m.Expiry && it.needsConv() {
+			if disappearingOf(u).ended(&it, m.Expiry) && it.needsConv() {
 				u.readPeer(it.peer)
 			}
 		}

@@ -165,7 +165,7 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, in.u.id)
 	msg.Media, msg.Mentions = m.GetMedia(), m.GetMentions()
 	msg.OlderChange = in.u.ctx.Level >= feature.Recovery && dedup.IsOlderChange(m, false)
-	expires := in.u.ttl(m.GetTtl())
+	expires, target := in.u.ttl(m.GetTtl()), disappearingOf(in.u).targetTime(c, msg)
 	if wrapped {
 		wrapBlocked(msg)
 	} else if !ignored {
@@ -178,6 +178,7 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 		if o.GetUser() == in.u.id {
 			a.Entry.Skip = o.GetDevice()
 		}
+		disappearingOf(in.u).mark(a.GetEntry(), target)
 		in.u.push.markEntry(a.GetEntry(), msg, m.GetPush())
 	}
 	in.u.header.fill(&x.Mailbox)
@@ -201,7 +202,7 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 	copied := o.GetUser() != in.u.id && (timed || keepUntil != 0 || m.GetCopy() || len(m.GetOthers()) > 0)
 	in.u.convs.listAccepted(c, m, msg, copied, discard)
 	if copied {
-		in.u.relay(copyStep(msg, m, in.u.id, expires, keepUntil))
+		in.u.relay(copyStep(msg, m, in.u.id, expires, keepUntil, target))
 	}
 }
 
@@ -217,13 +218,13 @@ func (in intake) dropUnwanted(e *storepb.Entry) {
 }
 
 // copyStep is the message as the sender's other devices see it.
-func copyStep(msg *storepb.Message, m *nodepb.Send, to string, expires, keepUntil uint64) *storepb.Step {
+func copyStep(msg *storepb.Message, m *nodepb.Send, to string, expires, keepUntil, target uint64) *storepb.Step {
 	from := m.GetOrigin().GetUser()
 	var generation uint32
 	if msg.GetDevice() == 0 {
 		generation = m.GetOrigin().GetGeneration()
 	}
-	return &storepb.Step{To: from, Expires: expires, KeepUntil: keepUntil, Body: &storepb.Step_Copy{Copy: &storepb.Message{
+	return &storepb.Step{To: from, Expires: expires, KeepUntil: keepUntil, TargetTime: target, Body: &storepb.Step_Copy{Copy: &storepb.Message{
 		Id: msg.GetId(), From: from, Device: msg.GetDevice(), Peer: to, Order: msg.GetOrder(), Time: msg.GetTime(),
 		Kind: msg.GetKind(), ReplyTo: msg.GetReplyTo(), Payload: m.GetPayload(), Payloads: payloadsOf(m, from), Generation: generation,
 		Media: m.GetMedia(), Mentions: m.GetMentions(), OlderChange: msg.GetOlderChange(),

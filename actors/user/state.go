@@ -44,7 +44,8 @@ type State struct {
 	push     notifier
 	history  history.Log
 
-	rewrites *dedup.Rewrites // nil until it is needed
+	rewrites   *dedup.Rewrites // nil until it is needed
+	lateTimers []*lateTimer
 }
 
 func newState(id string, k *kind) *State {
@@ -81,7 +82,8 @@ func earliest(a, b uint64) uint64 {
 
 // Idle implements actor.Core.
 func (u *State) Idle() bool {
-	return len(u.answers.pending) == 0 && u.acks.retry == 0 && !u.inbox.catchingUp() && u.push.deadline() == 0 && u.convs.noticeDeadline() == 0
+	return len(u.answers.pending) == 0 && u.acks.retry == 0 && !u.inbox.catchingUp() && u.push.deadline() == 0 && u.convs.noticeDeadline() == 0 &&
+		len(u.lateTimers) == 0
 }
 
 // Empty implements actor.Core.
@@ -115,7 +117,7 @@ func (u *State) schedule() {
 	t := u.summary.unread.GetExpires()
 	sooner := func(at uint64) { t = earliest(t, at) }
 	for i := range u.index.items {
-		sooner(u.index.items[i].expires)
+		sooner(disappearingOf(u).end(&u.index.items[i]))
 	}
 	for _, deadline := range u.kind.deadline {
 		sooner(deadline(u))

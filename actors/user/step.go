@@ -237,13 +237,16 @@ func (u *State) takeRelayed(m *storepb.Step) {
 	u.convs.listSent(m)
 	switch b := m.GetBody().(type) {
 	case *storepb.Step_Copy:
-		timersOf(u).note(b.Copy, u.sentByFormerOwner(b.Copy))
+		if timersOf(u).note(b.Copy, u.sentByFormerOwner(b.Copy)) {
+			lateTimersOf(u).takeCopy(b.Copy)
+		}
 		historyOf(u).takeCopy(m)
 		if len(u.devices.others(b.Copy.GetDevice())) == 0 || u.sentByFormerOwner(b.Copy) {
 			return
 		}
 		u.index.nextTimeSeen(b.Copy.GetTime())
-		u.index.append(&storepb.Entry{Skip: b.Copy.GetDevice(), Expires: m.GetExpires(), Body: &storepb.Entry_Message{Message: b.Copy}}, 0, nil)
+		e := &storepb.Entry{Skip: b.Copy.GetDevice(), Expires: m.GetExpires(), Body: &storepb.Entry_Message{Message: b.Copy}}
+		u.index.append(disappearingOf(u).mark(e, m.GetTargetTime()), 0, nil)
 	case *storepb.Step_DropOlderChanges:
 		removalsOf(u).dropOlder(itemCopy, b.DropOlderChanges.GetPeer(), b.DropOlderChanges.GetOrders())
 	case *storepb.Step_FormerNotice:

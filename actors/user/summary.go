@@ -208,7 +208,7 @@ func (s *summary) extend(items []item, upTo uint64) {
 	for i := range items {
 		it := &items[i]
 		used.count(*it, 1)
-		row.Expires = earliest(row.GetExpires(), it.expires)
+		row.Expires = earliest(row.GetExpires(), disappearingOf(s.u).end(it))
 		if it.needsConv() {
 			s.describe(row, it)
 		}

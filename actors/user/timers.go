@@ -81,10 +81,16 @@ func timersBefore(row *storepb.TimersRow, time uint64) int {
 }
 
 // disappears returns when the chat's timer ends a message, or 0 if no timer is known.
-func (f timers) disappears(m *storepb.Message) uint64 {
+func (f timers) disappears(m *storepb.Message) uint64 { return group.Disappears(f.of(m), m) }
+
+// of returns the timers that may apply to a message.
+func (f timers) of(m *storepb.Message) []*storepb.GroupTimer {
+	if !f.u.account.GetHasTimers() {
+		return nil
+	}
 	row := f.rows.get(m.GetPeer())
 	if row.GetEncryptedAt() != 0 && row.GetEncryptedAt() < m.GetTime() {
-		return 0
+		return nil
 	}
-	return group.Disappears(row.GetTimers(), m)
+	return row.GetTimers()
 }

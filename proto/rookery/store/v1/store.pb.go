@@ -968,7 +968,10 @@ type Step struct {
 	Expires uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
 	// keep_until, from feature level Recovery on, is set if a copy belongs in its sender's history. It is
 	// Unix milliseconds, or 1 if the message has no end of its own.
-	KeepUntil     uint64 `protobuf:"varint,24,opt,name=keep_until,json=keepUntil,proto3" json:"keep_until,omitempty"`
+	KeepUntil uint64 `protobuf:"varint,24,opt,name=keep_until,json=keepUntil,proto3" json:"keep_until,omitempty"`
+	// target_time, from feature level Recovery on, is set if a copy is an edit in a chat that has had a timer,
+	// and the recipient remembers the time of its target.
+	TargetTime    uint64 `protobuf:"varint,31,opt,name=target_time,json=targetTime,proto3" json:"target_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1191,6 +1194,13 @@ func (x *Step) GetKeepUntil() uint64 {
 	return 0
 }
 
+func (x *Step) GetTargetTime() uint64 {
+	if x != nil {
+		return x.TargetTime
+	}
+	return 0
+}
+
 type isStep_Body interface {
 	isStep_Body()
 }
@@ -1325,10 +1335,10 @@ type Entry struct {
 	NotifyUrgent bool   `protobuf:"varint,10,opt,name=notify_urgent,json=notifyUrgent,proto3" json:"notify_urgent,omitempty"`
 	// From feature level Recovery on: that message is in a group, and mentions the user.
 	NotifyMention bool `protobuf:"varint,28,opt,name=notify_mention,json=notifyMention,proto3" json:"notify_mention,omitempty"`
-	// From feature level Recovery on, and only in a group's log. disappears, Unix milliseconds, is when a
-	// timer ends the message or the target of the edit, if that is before expires.
+	// From feature level Recovery on. disappears, Unix milliseconds, is when a timer ends the message
+	// or the target of the edit, if that is before expires. A GroupRef has that of its entry.
 	Disappears uint64 `protobuf:"varint,16,opt,name=disappears,proto3" json:"disappears,omitempty"`
-	// emptied marks an entry that has lost its content. It is never shown or delivered.
+	// emptied marks an entry of a group's own log that has lost its content. It is never shown or delivered.
 	Emptied       bool `protobuf:"varint,17,opt,name=emptied,proto3" json:"emptied,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3963,7 +3973,11 @@ type LogExpiryRow struct {
 	// longest is the longest time to live of any entry so far, in milliseconds.
 	Longest uint64 `protobuf:"varint,2,opt,name=longest,proto3" json:"longest,omitempty"`
 	// timed is set once the log has had an entry with Entry.disappears.
-	Timed         bool `protobuf:"varint,3,opt,name=timed,proto3" json:"timed,omitempty"`
+	Timed bool `protobuf:"varint,3,opt,name=timed,proto3" json:"timed,omitempty"`
+	// overdue, only in a branch, covers the entries that have disappeared and wait for a device. It may
+	// cover others too. They were all due by overdue_by, Unix milliseconds.
+	Overdue       []*Range `protobuf:"bytes,4,rep,name=overdue,proto3" json:"overdue,omitempty"`
+	OverdueBy     uint64   `protobuf:"varint,5,opt,name=overdue_by,json=overdueBy,proto3" json:"overdue_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4017,6 +4031,20 @@ func (x *LogExpiryRow) GetTimed() bool {
 		return x.Timed
 	}
 	return false
+}
+
+func (x *LogExpiryRow) GetOverdue() []*Range {
+	if x != nil {
+		return x.Overdue
+	}
+	return nil
+}
+
+func (x *LogExpiryRow) GetOverdueBy() uint64 {
+	if x != nil {
+		return x.OverdueBy
+	}
+	return 0
 }
 
 // MemberStatus, from feature level Recovery on, is what a group knows of a member's account.
@@ -5600,7 +5628,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xed\t\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\x8e\n" +
+	"\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -5628,7 +5657,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\arequest\x18\x1e \x01(\x04R\arequest\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpires\x12\x1d\n" +
 	"\n" +
-	"keep_until\x18\x18 \x01(\x04R\tkeepUntilB\x06\n" +
+	"keep_until\x18\x18 \x01(\x04R\tkeepUntil\x12\x1f\n" +
+	"\vtarget_time\x18\x1f \x01(\x04R\n" +
+	"targetTimeB\x06\n" +
 	"\x04body\"\xd1\x04\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
@@ -5887,11 +5918,14 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"GroupTimer\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\rR\aseconds\x12\x12\n" +
-	"\x04time\x18\x02 \x01(\x04R\x04time\"\xbd\x01\n" +
+	"\x04time\x18\x02 \x01(\x04R\x04time\"\x8f\x02\n" +
 	"\fLogExpiryRow\x129\n" +
 	"\x05spans\x18\x01 \x03(\v2#.rookery.store.v1.LogExpiryRow.SpanR\x05spans\x12\x18\n" +
 	"\alongest\x18\x02 \x01(\x04R\alongest\x12\x14\n" +
-	"\x05timed\x18\x03 \x01(\bR\x05timed\x1aB\n" +
+	"\x05timed\x18\x03 \x01(\bR\x05timed\x121\n" +
+	"\aoverdue\x18\x04 \x03(\v2\x17.rookery.store.v1.RangeR\aoverdue\x12\x1d\n" +
+	"\n" +
+	"overdue_by\x18\x05 \x01(\x04R\toverdueBy\x1aB\n" +
 	"\x04Span\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x10\n" +
@@ -6161,20 +6195,21 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	40, // 72: rookery.store.v1.FormerNotice.to:type_name -> rookery.store.v1.FormerMember
 	14, // 73: rookery.store.v1.FormerNotice.entry:type_name -> rookery.store.v1.Entry
 	66, // 74: rookery.store.v1.LogExpiryRow.spans:type_name -> rookery.store.v1.LogExpiryRow.Span
-	24, // 75: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
-	35, // 76: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 77: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	49, // 78: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 79: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 80: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 81: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	18, // 82: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
-	44, // 83: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
-	84, // [84:84] is the sub-list for method output_type
-	84, // [84:84] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	18, // 75: rookery.store.v1.LogExpiryRow.overdue:type_name -> rookery.store.v1.Range
+	24, // 76: rookery.store.v1.MemberStatus.progress:type_name -> rookery.store.v1.Watermark
+	35, // 77: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 78: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	49, // 79: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 80: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 81: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 82: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	18, // 83: rookery.store.v1.DropOlderChanges.orders:type_name -> rookery.store.v1.Range
+	44, // 84: rookery.store.v1.DevicesChanged.status:type_name -> rookery.store.v1.MemberStatus
+	85, // [85:85] is the sub-list for method output_type
+	85, // [85:85] is the sub-list for method input_type
+	85, // [85:85] is the sub-list for extension type_name
+	85, // [85:85] is the sub-list for extension extendee
+	0,  // [0:85] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }

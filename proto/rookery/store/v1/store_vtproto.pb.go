@@ -789,6 +789,13 @@ func (m *Step) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.TargetTime != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TargetTime))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf8
+	}
 	if m.Request != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Request))
 		i--
@@ -3958,6 +3965,23 @@ func (m *LogExpiryRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.OverdueBy != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.OverdueBy))
+		i--
+		dAtA[i] = 0x28
+	}
+	if len(m.Overdue) > 0 {
+		for iNdEx := len(m.Overdue) - 1; iNdEx >= 0; iNdEx-- {
+			size, err := m.Overdue[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
+			if err != nil {
+				return 0, err
+			}
+			i -= size
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+			i--
+			dAtA[i] = 0x22
+		}
+	}
 	if m.Timed {
 		i--
 		if m.Timed {
@@ -5611,6 +5635,9 @@ func (m *Step) SizeVT() (n int) {
 	if m.Request != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Request))
 	}
+	if m.TargetTime != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.TargetTime))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -6907,6 +6934,15 @@ func (m *LogExpiryRow) SizeVT() (n int) {
 	}
 	if m.Timed {
 		n += 2
+	}
+	if len(m.Overdue) > 0 {
+		for _, e := range m.Overdue {
+			l = e.SizeVT()
+			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
+	}
+	if m.OverdueBy != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.OverdueBy))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -9815,6 +9851,25 @@ func (m *Step) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Request |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 31:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field TargetTime", wireType)
+			}
+			m.TargetTime = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.TargetTime |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -16407,6 +16462,59 @@ func (m *LogExpiryRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Timed = bool(v != 0)
+		case 4:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Overdue", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Overdue = append(m.Overdue, &Range{})
+			if err := m.Overdue[len(m.Overdue)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OverdueBy", wireType)
+			}
+			m.OverdueBy = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.OverdueBy |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
