@@ -90,7 +90,7 @@ func (r *channelReader) receive(line string) {
 			r.t.Errorf("got order %d, want %d", f.Post.Order, r.order)
 		}
 		r.log = append(r.log, fmt.Sprintf("%d %.20s", f.Post.Order, f.Post.Payload))
-	case f.Subscribed != nil && r.order == 0:
+	case f.Subscribed != nil && (r.order == 0 || f.Subscribed.After != r.order):
 		r.order, r.log = f.Subscribed.After, append(r.log, "subscribed")
 	case f.Unsubscribed != nil:
 		r.log = append(r.log, f.Unsubscribed.Reason)
@@ -179,6 +179,37 @@ func TestChannel(t *testing.T) {
 	alice.do("DELETE"+path, "", nil)
 	aliceReads.expect(append(want, "deleted")...)
 	alice.gets(" /v1/groups", `"groups":[],"next":""`)
+}
+
+// A subscriber that resumes before a post whose timer has ended is moved past it, and then follows as usual.
+func TestChannelSkipsADisappearedPost(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "4", "--rate-requests", "10000/10000")
+	tokens := s.people(1, "alice", "bob")
+	alice := s.groupDevice(t, tokens["alice/1"])
+	id, path := alice.createChannel("bob")
+	setTimer := func(seconds int) {
+		payload := fmt.Appendf(nil, `{"timer":{"seconds":%d}}`, seconds)
+		alice.do("POST /v1/messages", compact(map[string]any{"id": newID(), "to": map[string]any{"group": id}, "kind": "CONTROL", "payload": payload}), nil)
+	}
+	setTimer(1)
+	alice.say(id, "secret")
+	eventually(t, "a poll steps over the post", func() error {
+		var page struct {
+			Messages []any
+			Next     string
+		}
+		if alice.do("GET"+path+"/messages?after=2", "", &page); len(page.Messages) > 0 || page.Next != "3" {
+			return fmt.Errorf("it gets %v", page)
+		}
+		return nil
+	})
+	bobReads := follow(t, tokens["bob/1"], id, s)
+	want := []string{"subscribed", `2 {"timer":{"seconds":`, "subscribed"}
+	bobReads.expect(want...)
+	setTimer(0)
+	alice.say(id, "stays")
+	bobReads.expect(append(want, `4 {"timer":{"seconds":`, "5 stays")...)
 }
 
 // The channel's leader is killed while posts flow. Subscribers on every node, a gateway-only

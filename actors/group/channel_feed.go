@@ -103,7 +103,8 @@ func (t *step) span(after, upTo uint64) span {
 	return span{after: min(upTo, max(after, t.log.head-1)), upTo: upTo, expiry: t.output.ctx.Expiry}
 }
 
-// read returns the unexpired entries of the span's first page, and the order at which that ends.
+// read returns the entries of the span's first page that have neither expired nor disappeared, and the
+// order at which that page ends.
 func (s span) read(rows actor.Rows) (entries []*storepb.Entry, upTo uint64, err error) {
 	if s.after == s.upTo {
 		return nil, s.upTo, nil
@@ -115,7 +116,7 @@ func (s span) read(rows actor.Rows) (entries []*storepb.Entry, upTo uint64, err 
 			upTo = min(upTo, e.GetSeq()-1)
 			return actor.SkipRest
 		}
-		if count++; e.GetExpires() > s.expiry {
+		if count++; shownUntil(nil, e) > s.expiry {
 			entries = append(entries, e)
 		}
 		return nil

@@ -37,14 +37,16 @@
 // entry that deletes earlier ones from every copy of the log (removal.go). For those of a backend,
 // a deleted group keeps its log without content for one time to live (remains.go, removal_deleted.go).
 //
-// A timer does not end a delivery. The group empties its own entry of a message that has disappeared
-// (disappearing.go), and each branch deletes its copy once no member waits for it.
+// A timer does not end the delivery to a device. The group empties its own entry of a message that has
+// disappeared (disappearing.go), and each branch deletes its copy once no member with a device waits for it
+// (branch_overdue.go).
 //
 // # Channels
 //
 // A channel is a group without branches. Its log holds posts and changes of its settings.
 // Its members are rows that are read one at a time; a change of one takes no order, and is
 // relayed to that user only. So is the removal of a post to a former subscriber (channel_former.go).
+// It does not know who waits, so a timer ends a post's delivery, as a ttl does.
 //
 //	channel <- ReadChannel ----  session   checks the membership, reads a page
 //	        <- FollowChannel --  gateway   waits for the next entries or removals

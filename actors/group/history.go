@@ -20,7 +20,7 @@ func (t *step) history(me *storepb.GroupMemberRow, request uint64, m *nodepb.Gro
 	}
 	after := max(m.GetAfter(), me.GetJoined()-1, t.log.head-1)
 	var timers []*storepb.GroupTimer
-	if t.channel == nil { // a channel delivers from its log, and neither clearing nor a timer ends a delivery
+	if t.channel == nil { // a channel delivers from its log, so this page must have what its feed has
 		after, timers = max(after, me.GetCleared()), slices.Clone(t.row.GetTimers())
 	}
 	t.output.effect(actor.ReadRows{Query: historyQuery{

@@ -114,8 +114,8 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 		e.Body = &storepb.Entry_Post{Post: message}
 	} else {
 		e.Body = &storepb.Entry_Message{Message: message}
-		markDisappearing(t, e, edits)
 	}
+	markDisappearing(t, e, edits)
 	x := &dedup.Rows{}
 	d.Accept(m, e.GetSeq(), time, t.output.ctx.Level, x)
 	x.Accept.Entry, x.Mailbox.LastSeq, x.Mailbox.LastTime = e, e.GetSeq(), time

@@ -1,0 +1,102 @@
+package group
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// Subscribers, gateways and polls all step over a post from the end of its timer on, and over what is left of
+// it later, even while the clock is not trusted. A page of nothing else still moves them forward.
+func TestChannelStepsOverDisappearedPosts(t *testing.T) {
+	h := newChannelHost(t, "bob")
+	h.ctx.Level, h.ctx.Rows = feature.Recovery, h
+	order := uint64(1)
+	post := func(kind clientpb.Kind, payload string) {
+		order++
+		h.ctx.Now += 10 // the channel's rate
+		h.step(&nodepb.Send{Origin: &nodepb.Origin{User: "alice", Device: 1}, Account: 1, Id: idOf(order), Kind: uint32(kind), Payload: []byte(payload)})
+	}
+	post(clientpb.Kind_CONTROL, `{"timer":{"seconds":60}}`)
+	for range limits.PageEntries + 1 {
+		post(clientpb.Kind_TEXT, "secret")
+	}
+	post(clientpb.Kind_CONTROL, `{"timer":{}}`)
+	h.out = nil
+	h.read("bob", order-2)
+	h.expect(fmt.Sprintf("page [%d %d] to %[2]d", order-1, order))
+
+	expectSkipped := func() {
+		t.Helper()
+		const firstPage = 2 + limits.PageEntries
+		h.read("bob", 2)
+		h.read("bob", firstPage)
+		h.follow(order-2, 0)
+		h.expect(fmt.Sprint("page [] to ", firstPage), fmt.Sprintf("page [%d] to %[1]d", order), fmt.Sprintf("update [%d] to %[1]d without []", order))
+		h.hold = true
+		h.ask("bob", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_History{History: &nodepb.GroupHistory{After: order - 2, Limit: 10}}})
+		if got := h.answerOf(h.pending[0].Effects[0].(actor.ReadRows).Query).GetPage().GetEntries(); len(got) != 1 {
+			t.Errorf("a poll gets %v", got)
+		}
+		h.pending, h.hold = nil, false
+	}
+	h.ctx.Now += millis(time.Minute)
+	h.ctx.Expiry = h.ctx.Now
+	expectSkipped()
+
+	h.ctx.Now += millis(trimMargin)
+	h.ctx.Expiry = h.ctx.Now
+	h.step(actor.Tick{Expiry: h.ctx.Expiry})
+	if e, _ := ReadEntry(h, order-1); !e.GetEmptied() || !slices.Equal(messageOf(e).GetId(), idOf(order-1)) {
+		t.Errorf("the log has %v", e)
+	}
+	h.ctx.Expiry = 0
+	expectSkipped()
+}
+
+// An edit ends with its target. If the timers no longer tell when that is, it ends with the last message that it may be for.
+func TestWhenAnEditDisappears(t *testing.T) {
+	at := func(second uint64) uint64 { return second * 1000 << 16 }
+	brief := []*storepb.GroupTimer{{Seconds: 60, Time: at(100)}, {Time: at(110)}}
+	full := slices.Repeat([]*storepb.GroupTimer{{Seconds: 60, Time: at(100)}}, KeptTimers)
+	for _, c := range []struct {
+		name               string
+		timers             []*storepb.GroupTimer
+		edit, target, want uint64 // in seconds
+	}{
+		{"its target disappears", brief, 120, 105, 165},
+		{"its target stays", brief, 105, 90, 0},
+		{"its target is unknown", brief, 120, 0, 170},
+		{"all timers have run out", brief, 171, 0, 0},
+		{"its target's timer may be forgotten", full, 120, 90, 180},
+	} {
+		if got := EditDisappears(c.timers, at(c.edit), at(c.target)); got != c.want*1000 {
+			t.Errorf("%s: at %d ms, want %d s", c.name, got, c.want)
+		}
+	}
+}
+
+// An entry that expires before its timer ends needs no mark. Pages apply the timer to one without a mark too.
+func TestEntryThatExpiresBeforeItDisappears(t *testing.T) {
+	h := newChannelHost(t)
+	h.ctx.Level, h.ctx.Rows = feature.Recovery, h
+	timers := []*storepb.GroupTimer{{Seconds: 60}}
+	h.core.(*group).row.Timers = timers
+	h.post("alice", 1, 1000)
+	e, _ := ReadEntry(h, 2)
+	if e.GetPost() == nil || e.GetDisappears() != 0 {
+		t.Fatalf("the log has %v", e)
+	}
+	e.Expires += millis(time.Hour)
+	if got := shownUntil(timers, e) - h.ctx.Now; got != 60_000 {
+		t.Errorf("it is shown for %d ms", got)
+	}
+}
