@@ -107,6 +107,21 @@ func TestRemovalOfWaitingCopiesInADeletedGroup(t *testing.T) {
 	}
 }
 
+// The log keeps its content until a shard that was cut off has it.
+func TestDeletionWaitsForEveryBranch(t *testing.T) {
+	c := chatKeeping(t, 0)
+	phones := c.team("alice", "bob2")
+	c.shards[2].Follow()
+	phones[0].send("secret")
+	c.must(c.call("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Delete{}}))
+	c.after(3 * time.Second)
+	c.crash(2)
+	c.after(5 * time.Second)
+	c.fetch(phones...)
+	phones[1].expect("CREATED", "secret", "DELETED")
+	c.expectNoSecret()
+}
+
 // A removal that has searched the group before its deletion does not know the last members.
 func TestRemovalDuringADeletionIsRepeated(t *testing.T) {
 	c := chatKeeping(t, 0)
