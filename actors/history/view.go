@@ -47,6 +47,17 @@ func (v View) Find(rows actor.Rows, conversation string, id []byte) ([]*Record, 
 	return list, r.err
 }
 
+// TimeOf returns the time of an author's first message with an id, or 0.
+func (v View) TimeOf(rows actor.Rows, conversation, author string, id []byte) (uint64, error) {
+	records, err := v.Find(rows, conversation, id)
+	for _, rec := range records {
+		if rec.Message().GetFrom() == author {
+			return rec.Time(), err
+		}
+	}
+	return 0, err
+}
+
 func (r *reader) find(t *thread, id []byte) []*Record {
 	return slices.DeleteFunc(r.allWithID(t, id), func(rec *Record) bool { return !r.view.shows(rec) })
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -57,25 +56,6 @@ func TestDisappearedMessageLeavesTheLog(t *testing.T) {
 		bob.expect("CREATED", "before", on, "secret", lasting, off, secretEdit)
 		c.expectNoSecret()
 	})
-}
-
-// The group cannot date the target of this edit, because its author has sent too much since.
-func TestEditOfAForgottenMessageDisappears(t *testing.T) {
-	c := chatKeeping(t, 0)
-	phones := c.team("alice", "bob2")
-	alice := phones[0]
-	alice.setTimer(60)
-	id := alice.say(team, "secret", nil)
-	alice.setTimer(0)
-	for range 2 * limits.IdempotencyWindow {
-		alice.send("more")
-	}
-	alice.say(team, secretEdit, id)
-	for range 5 { // a mailbox takes 40 entries at a time
-		c.fetch(phones...)
-	}
-	c.jump(20 * time.Minute)
-	c.expectNoSecret()
 }
 
 // A shard that was cut off still gets the message itself.

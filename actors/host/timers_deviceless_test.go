@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -227,5 +228,46 @@ func TestTimerAppliesToTheMessageThatOvertookIt(t *testing.T) {
 			c.fetch(bob)
 			bob.expect("before", "after", `{"edit":{"text":"after"}}`)
 		})
+	}
+}
+
+// The server remembers a device's last 64 ids. An edit of an older message still stays or disappears with it.
+func TestEditOfAnOldMessageFollowsIt(t *testing.T) {
+	for _, to := range []string{team, "bob2"} {
+		// Without history, only a time in the id tells the age of the message.
+		for name, keep := range map[string]uint64{"by its id": 0, "by the history": actor.Forever} {
+			t.Run(to+"/"+name, func(t *testing.T) {
+				c := chatKeeping(t, keep)
+				phones := c.team("alice", "bob2")
+				alice := phones[0]
+				say := func(payload string, replyTo []byte) []byte {
+					c.now += 10
+					ask := alice.draft(payload, replyTo)
+					if id := ask.GetSend().GetId(); keep == 0 {
+						copy(id, mailbox.U64(c.now<<16|0x7000))
+					}
+					c.must(c.ask(to, ask))
+					return ask.GetSend().GetId()
+				}
+				before := say("before", nil)
+				say(`{"timer":{"seconds":600}}`, nil)
+				timed := say("secret", nil)
+				for i := range 90 {
+					if say("x", nil); i%5 == 4 {
+						c.fetch(phones...)
+					}
+				}
+				phones[1].logOut()
+				say(lastingEdit, before)
+				say(secretEdit, timed)
+				c.fetch(alice)
+				c.jump(30 * time.Minute)
+				c.expectNoSecret()
+
+				bob := c.link("bob2")
+				c.fetch(bob)
+				bob.expect(lastingEdit)
+			})
+		}
 	}
 }

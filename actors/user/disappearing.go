@@ -42,6 +42,9 @@ func (f disappearing) targetTime(c *conv, m *storepb.Message) uint64 {
 	}
 	var target dedup.Result
 	target, f.u.rows.err = c.sender.Search(f.u.rows.store, c.peer, m.GetReplyTo())
+	if target.Time == 0 && f.u.rows.err == nil {
+		target.Time, f.u.rows.err = historyOf(f.u).view().TimeOf(f.u.rows.store, c.peer, c.peer, m.GetReplyTo())
+	}
 	return target.Time
 }
 
@@ -54,7 +57,7 @@ func (f disappearing) mark(e *storepb.Entry, target uint64) *storepb.Entry {
 	}
 	at := group.Disappears(timers, m)
 	if isEdit(m) {
-		at = group.EditDisappears(timers, m.GetTime(), target)
+		at = group.EditDisappears(timers, m, target)
 	}
 	if e.Disappears = 0; at < e.GetExpires() {
 		e.Disappears = at
