@@ -1,0 +1,1 @@
+export{t as MuteDialog}from"./Mute-B7JjQHum.js";

@@ -1,0 +1,1 @@
+export{n as Devices}from"./account-eyG6L7e5.js";

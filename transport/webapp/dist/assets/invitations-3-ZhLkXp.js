@@ -1,0 +1,1 @@
+export{n as JoinDialog}from"./invitations-DfGGEC8K.js";

@@ -1,1 +1,0 @@
-import{t}from"./account-C7PfMiXx.js";import{Tn as e,Y as r}from"./app-CBtC8eES.js";import{n,t as i}from"./provider-D-MJoPsI.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

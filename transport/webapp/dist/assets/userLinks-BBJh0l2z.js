@@ -1,0 +1,1 @@
+export{n as UserLink}from"./userLinks-BEl5X_UC.js";

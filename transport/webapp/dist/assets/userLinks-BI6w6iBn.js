@@ -1,1 +1,0 @@
-export{n as UserLink}from"./userLinks-cZNU1UH7.js";
