@@ -3,7 +3,6 @@ package group
 import (
 	"cmp"
 
-	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/feature"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -21,43 +20,17 @@ func markDisappearing(t *step, e *storepb.Entry, edits bool) {
 			target.Time, err = t.kept.View(t.id, &o.ctx).TimeOf(o.ctx.Rows, t.id, m.GetFrom(), m.GetReplyTo())
 		}
 		o.out.Err = cmp.Or(o.out.Err, err)
-		at = EditDisappears(timers, m, target.Time)
+		at = EditDisappears(timers, target.Time)
 	}
 	if at < e.GetExpires() {
 		e.Disappears = at
 	}
 }
 
-// EditDisappears returns when a conversation's timers end an edit, or 0. It ends with its target, whose
-// time is 0 if that is not known. In doubt it stays, because a device may need it for a message that stays.
-func EditDisappears(timers []*storepb.GroupTimer, edit *storepb.Message, target uint64) uint64 {
-	if target != 0 {
-		return Disappears(timers, &storepb.Message{Time: target})
-	}
-	// The ids' clock may be wrong, or the edit may have waited in an outbox. Each spoils one of the two estimates.
-	written, timeBased := dedup.MadeAt(edit.GetReplyTo())
-	corrected := written
-	if edited, ok := dedup.MadeAt(edit.GetId()); ok {
-		corrected = edit.GetTime()>>16 - min(edit.GetTime()>>16, edited-min(edited, written))
-	}
-	timed := func(at uint64) bool { return Disappears(timers, &storepb.Message{Time: at << 16}) != 0 }
-	if !timeBased || !timed(written) || !timed(corrected) {
-		return 0
-	}
-	return lastDisappearance(timers, edit.GetTime())
-}
-
-// lastDisappearance returns when the timers have ended all that they can of the messages before a time.
-// It is 0 if they have by then.
-func lastDisappearance(timers []*storepb.GroupTimer, time uint64) uint64 {
-	at := Disappears(timers, &storepb.Message{Time: time})
-	for _, change := range timers {
-		at = max(at, Disappears(timers, &storepb.Message{Time: change.GetTime()}))
-	}
-	if at <= time>>16 {
-		return 0
-	}
-	return at
+// EditDisappears returns when a conversation's timers end an edit, or 0. It ends with its target. If that one's
+// time is 0, for unknown, the edit stays: the time in the target's id does not tell when it was accepted.
+func EditDisappears(timers []*storepb.GroupTimer, target uint64) uint64 {
+	return Disappears(timers, &storepb.Message{Time: target})
 }
 
 // shownUntil returns when pages stop showing an entry of the log, which may be nil. The timers

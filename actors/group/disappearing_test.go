@@ -9,7 +9,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -61,36 +60,6 @@ func TestChannelStepsOverDisappearedPosts(t *testing.T) {
 	}
 	h.ctx.Expiry = 0
 	expectSkipped()
-}
-
-// An edit ends with its target. If the server has forgotten that, the edit ends only if the times in the ids
-// leave no doubt, and then with the last message that it may be for.
-func TestWhenAnEditDisappears(t *testing.T) {
-	at := func(second uint64) uint64 { return second * 1000 << 16 }
-	id := func(second, version uint64) []byte {
-		return append(mailbox.U64(at(second)|version<<12), make([]byte, 8)...)
-	}
-	timers := []*storepb.GroupTimer{{Seconds: 60, Time: at(100)}, {Time: at(110)}}
-	for _, c := range []struct {
-		name               string
-		id, replyTo        []byte
-		edit, target, want uint64 // in seconds
-	}{
-		{"its target disappears", id(120, 7), id(90, 7), 120, 105, 165},
-		{"its target stays", id(120, 7), id(105, 7), 120, 90, 0},
-		{"the id is from under the timer", id(120, 7), id(105, 7), 120, 0, 170},
-		{"only the target's id has a time", id(500, 4), id(105, 7), 120, 0, 170},
-		{"the id is from before the timer", id(120, 7), id(90, 7), 120, 0, 0},
-		{"the clock is ahead", id(135, 7), id(105, 7), 120, 0, 0},
-		{"the edit has waited", id(105, 7), id(90, 7), 120, 0, 0},
-		{"the id has no time", id(120, 7), id(105, 4), 120, 0, 0},
-		{"all timers have run out", id(171, 7), id(105, 7), 171, 0, 0},
-	} {
-		edit := &storepb.Message{Id: c.id, ReplyTo: c.replyTo, Time: at(c.edit)}
-		if got := EditDisappears(timers, edit, at(c.target)); got != c.want*1000 {
-			t.Errorf("%s: at %d ms, want %d s", c.name, got, c.want)
-		}
-	}
 }
 
 // An entry that expires before its timer ends needs no mark. Pages apply the timer to one without a mark too.

@@ -2,10 +2,10 @@ package host
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -231,35 +231,34 @@ func TestTimerAppliesToTheMessageThatOvertookIt(t *testing.T) {
 	}
 }
 
-// The server remembers a device's last 64 ids. An edit of an older message still stays or disappears with it.
+// The server remembers a device's last 64 ids. An older message that stays keeps its edit, whatever the time in its id.
+// The edit of one that disappears goes if the history has that, or else with its own ttl.
 func TestEditOfAnOldMessageFollowsIt(t *testing.T) {
 	for _, to := range []string{team, "bob2"} {
-		// Without history, only a time in the id tells the age of the message.
-		for name, keep := range map[string]uint64{"by its id": 0, "by the history": actor.Forever} {
-			t.Run(to+"/"+name, func(t *testing.T) {
-				c := chatKeeping(t, keep)
+		t.Run(to, func(t *testing.T) {
+			withAndWithoutHistory(t, func(t *testing.T, c *chat) {
 				phones := c.team("alice", "bob2")
 				alice := phones[0]
-				say := func(payload string, replyTo []byte) []byte {
-					c.now += 10
-					ask := alice.draft(payload, replyTo)
-					if id := ask.GetSend().GetId(); keep == 0 {
-						copy(id, mailbox.U64(c.now<<16|0x7000))
-					}
-					c.must(c.ask(to, ask))
-					return ask.GetSend().GetId()
-				}
-				before := say("before", nil)
-				say(`{"timer":{"seconds":600}}`, nil)
-				timed := say("secret", nil)
+				alice.say(to, `{"timer":{"seconds":600}}`, nil)
+				timed := alice.say(to, "secret", nil)
+				c.after(time.Second)
+				queued := alice.draft("written under the timer", nil)
+				copy(queued.GetSend().GetId(), mailbox.U64(c.now<<16|0x7000))
+				c.after(time.Second)
+				alice.say(to, noTimer, nil)
+				c.must(c.ask(to, queued))
 				for i := range 90 {
-					if say("x", nil); i%5 == 4 {
+					if alice.say(to, "x", nil); i%5 == 4 {
 						c.fetch(phones...)
 					}
 				}
 				phones[1].logOut()
-				say(lastingEdit, before)
-				say(secretEdit, timed)
+				alice.say(to, lastingEdit, queued.GetSend().GetId())
+				edit := alice.draft(secretEdit, timed)
+				if strings.HasSuffix(t.Name(), "/off") {
+					edit.GetSend().Ttl = 600_000
+				}
+				c.must(c.ask(to, edit))
 				c.fetch(alice)
 				c.jump(30 * time.Minute)
 				c.expectNoSecret()
@@ -268,6 +267,6 @@ func TestEditOfAnOldMessageFollowsIt(t *testing.T) {
 				c.fetch(bob)
 				bob.expect(lastingEdit)
 			})
-		}
+		})
 	}
 }

@@ -57,7 +57,7 @@ func (f disappearing) mark(e *storepb.Entry, target uint64) *storepb.Entry {
 	}
 	at := group.Disappears(timers, m)
 	if isEdit(m) {
-		at = group.EditDisappears(timers, m, target)
+		at = group.EditDisappears(timers, target)
 	}
 	if e.Disappears = 0; at < e.GetExpires() {
 		e.Disappears = at
