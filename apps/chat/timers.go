@@ -29,10 +29,16 @@ func (d *controller) expire(now time.Time) {
 
 // ttl lets the server drop a message when devices would. A deletion may concern an older message.
 func (d *controller) ttl(p talk.Post) time.Duration {
-	if c := p.Content; c != nil && (c.Body.Kind == talk.KindDeletion || c.Body.Kind == talk.KindTimer) {
-		return 0
+	chat := d.model.Conversation(p.Conversation)
+	if c := p.Content; c != nil {
+		switch c.Body.Kind {
+		case talk.KindDeletion, talk.KindTimer:
+			return 0
+		case talk.KindEdit, talk.KindReaction:
+			return chat.TimerOf(c.Body.ReplyTo)
+		}
 	}
-	return d.model.Conversation(p.Conversation).TimerAt(math.MaxUint64)
+	return chat.TimerAt(math.MaxUint64)
 }
 
 // repeatTimer sets the timer again if someone lacks it.

@@ -218,3 +218,20 @@ func TestAnAdoptedTimerBeginsAfterTheEncryptedMessages(t *testing.T) {
 		t.Errorf("it is owed from %d", from)
 	}
 }
+
+// The server drops an edit or a reaction after its ttl, also from the history. So that follows the target's timer, not the current one.
+func TestAChangeLastsAsLongAsItsTarget(t *testing.T) {
+	text := func(n uint64) talk.Arrived { return fromBob(n, client.Encrypted, client.KindText, "hello", "") }
+	timer := func(n uint64, seconds string) talk.Event {
+		return fromBob(n, client.Encrypted, client.KindControl, `{"timer":{"seconds":`+seconds+`}}`, "")
+	}
+	stays, timed := text(1), text(3)
+	d := &controller{model: modelOf(stays, timer(2, "3600"), timed, timer(4, "60"))}
+	for target, want := range map[string]time.Duration{stays.ID: 0, timed.ID: time.Hour} {
+		for _, kind := range []string{talk.KindEdit, talk.KindReaction} {
+			if got := d.ttl(talk.Post{Conversation: "bob", Content: &talk.Composed{Body: talk.Body{Kind: kind, ReplyTo: target}}}); got != want {
+				t.Errorf("%s of %s: a ttl of %v, want %v", kind, target, got, want)
+			}
+		}
+	}
+}

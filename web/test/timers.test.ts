@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AppPage, password } from "./app-page.js";
 import { long, startBrowser } from "./browser.js";
-import { startNode } from "./node.js";
+import { startNode, until } from "./node.js";
 
 async function setTimer(app: AppPage): Promise<void> {
   await app.button("Chat menu").click();
@@ -108,4 +108,34 @@ test("a plaintext chat's timer reaches a later device, and an old timer the serv
   await bob.startChat("alice", "Alice");
   await bob.say("new browser");
   await expectDisappearing(bob, "Alice", "new browser");
+});
+
+test("the edit of a message from before the timer stays in the history", async (t) => {
+  const node = await startNode({ args: ["--shards", "1", "--history", "forever"] });
+  t.after(() => node.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  const alice = await AppPage.open(browser, node.url, { serviceWorkers: "block" });
+  await fetch(`${node.url}/v1/users`, { method: "POST", body: JSON.stringify({ user: "bob", name: "Bob", password }) });
+  const login = await fetch(`${node.url}/v1/devices`, { method: "POST", body: JSON.stringify({ user: "bob", password }) });
+  const headers = { authorization: `Bearer ${((await login.json()) as { token: string }).token}` };
+  const history = async () => {
+    const { messages } = (await (await fetch(`${node.url}/v1/conversations/alice/messages`, { headers })).json()) as { messages: { deliver: { payload: string } }[] };
+    return messages.map(({ deliver }) => atob(deliver.payload)).join();
+  };
+  await alice.register("alice", "Alice");
+  await alice.startChat("bob", "Bob");
+  await alice.say("meet at 7");
+  await alice.waitForTick("meet at 7", "Sent");
+  const timer = { id: crypto.randomUUID(), to: { user: "alice" }, kind: "CONTROL", payload: btoa('{"timer":{"seconds":3}}') };
+  await fetch(`${node.url}/v1/messages`, { method: "POST", headers, body: JSON.stringify(timer) });
+  await alice.page.getByRole("img", { name: "Messages disappear after" }).waitFor();
+
+  await alice.messageAction("meet at 7", "Edit");
+  await until("the edit", async () => (await alice.composer.inputValue()) === "meet at 7");
+  await alice.say("meet at 8");
+  await alice.say("brief");
+  await alice.message("brief").waitFor({ state: "detached" });
+  await until("the end of the later message", async () => !(await history()).includes("brief"));
+  assert.match(await history(), /meet at 8/);
 });

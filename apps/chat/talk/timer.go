@@ -135,6 +135,18 @@ func (c *Conversation) TimerAt(at uint64) time.Duration {
 	return c.timers[c.timersBefore(at)-1].Body.Timer()
 }
 
+// TimerOf returns how long the message with an id is kept, or 0 for good or if it is not here. c may be nil.
+func (c *Conversation) TimerOf(id string) time.Duration {
+	if c == nil {
+		return 0
+	}
+	l := c.find(func(l *Line) bool { return l.ID == id })
+	if l == nil || l.Time <= c.keptUpTo {
+		return 0
+	}
+	return c.TimerAt(l.Time)
+}
+
 // expire removes and returns the messages that are due.
 func (c *Conversation) expire(now time.Time) (gone []*Line) {
 	c.Lines = slices.DeleteFunc(c.Lines, func(l *Line) bool {

@@ -84,18 +84,17 @@ async function hold(outgoing: Omit<Outgoing, "queuedAt">, file?: Blob): Promise<
 }
 
 export function send(chat: string, content: Content, replyTo?: string, id = newId(), mentions = mentionsIn(chat, content)): Promise<void> {
-  if (isAmendment(content)) return queue(chat, content, replyTo, id, mentions);
   return inOrder(async () => {
     if ((await heldMessages(chat)).length > 0) await hold({ conversation: chat, id, content, replyTo, mentions });
     else await queue(chat, content, replyTo, id, mentions);
   });
 }
 
-async function queue(chat: string, content: Content, replyTo?: string, id = newId(), mentions = mentionsIn(chat, content)): Promise<void> {
+async function queue(chat: string, content: Content, replyTo?: string, id = newId(), mentions = mentionsIn(chat, content), timerSeconds = timerAt(chatOf(chat))): Promise<void> {
   const control = isAmendment(content) || content.type === "timer";
   if (content.type === "timer") replacedTimers.set(chat, chatOf(chat)?.timers.at(-1)?.position);
   if (!control) repeatTimer(chat);
-  const ttlSeconds = content.type === "timer" || content.type === "delete" ? undefined : timerAt(chatOf(chat)) || undefined;
+  const ttlSeconds = content.type === "timer" || content.type === "delete" ? undefined : timerSeconds || undefined;
   const outgoing = await client().queue(chat, content, { id, replyTo, mentions, ttlSeconds, push: control ? "NONE" : undefined });
   attempt(markAccepted([chat]));
   const message = waitingMessage(outgoing, me());
@@ -112,8 +111,9 @@ async function queue(chat: string, content: Content, replyTo?: string, id = newI
   );
 }
 
-export function amendMessage(message: Message, change: Amendment): Promise<void> {
-  return send(message.chat, change, message.id);
+/** The server drops a change after its ttl, also from the history. So that follows the message's timer, not the current one. */
+export function amendMessage({ chat, id, state, time, expiresAt = time }: Message, change: Amendment): Promise<void> {
+  return queue(chat, change, id, newId(), [], state ? timerAt(chatOf(chat)) : Math.ceil((expiresAt - time) / 1000));
 }
 
 export interface Attachment extends Pick<Media, "name" | "caption" | "width" | "height" | "durationMs" | "thumbnail"> {

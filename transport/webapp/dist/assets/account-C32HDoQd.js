@@ -1,1 +1,0 @@
-export{n as Devices}from"./account-eyG6L7e5.js";

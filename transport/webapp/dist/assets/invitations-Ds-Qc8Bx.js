@@ -1,0 +1,1 @@
+export{n as JoinDialog}from"./invitations-D2dAi9A5.js";

@@ -1,1 +1,0 @@
-import{t}from"./account-eyG6L7e5.js";import{Tn as e,Y as r}from"./app-CjIdIRK7.js";import{n,t as i}from"./provider-CtIsPV1g.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

@@ -1,1 +1,0 @@
-export{n as UserLink}from"./userLinks-BEl5X_UC.js";
