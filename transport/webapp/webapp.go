@@ -139,7 +139,7 @@ func load(site Site, files fs.FS, name string, t fileType) (content, error) {
 		return c, nil
 	}
 	var buf bytes.Buffer
-	zw := gzip.NewWriter(&buf)
+	zw, _ := gzip.NewWriterLevel(&buf, gzip.BestCompression) // fails only for an unknown level
 	if _, err := zw.Write(plain); err != nil {
 		return content{}, err
 	}
