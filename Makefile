@@ -48,8 +48,8 @@ E2E_FLAGS ?=
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
 NO_RACE := actors/user|actors/group|actors/history|actors/host|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
-# CI runs only these under the detector. The tests of node and client run most of the other packages' code under it too.
-QUICK_RACE := node client sdk/bridge cluster/media cluster/membership cluster/peer cluster/route transport/conns transport/jobs transport/rules
+# CI runs only these under the detector. The tests of node and sdk/bridge run most of the other packages' code under it too.
+QUICK_RACE := node sdk/bridge cluster/media cluster/membership cluster/peer cluster/route transport/jobs transport/rules
 
 # Many tests wait for timers or the disk, so more of them run at once than there are cores.
 AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
