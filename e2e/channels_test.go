@@ -109,7 +109,11 @@ func (r *channelReader) expect(want ...string) {
 	r.t.Helper()
 	eventually(r.t, fmt.Sprintf("the subscriber has %d frames, up to %q", len(want), want[len(want)-1]), func() error {
 		if got := r.got(); !slices.Equal(got, want) {
-			return fmt.Errorf("it has %q", got)
+			same := 0
+			for same < min(len(got), len(want)) && got[same] == want[same] {
+				same++
+			}
+			return fmt.Errorf("after %d that match, it has %q", same, got[same:])
 		}
 		return nil
 	})

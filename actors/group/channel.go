@@ -259,9 +259,10 @@ func (t *step) deleteChannel(by string) {
 	t.dropInvites(func(*storepb.GroupInviteRow) bool { return true })
 	bans{t}.clear()
 	t.past().clear()
+	// Gateways take only an update at their own position, and deletedRow appends to the log.
+	t.answerFollowers(&nodepb.ChannelUpdate{After: t.log.last, Removals: t.channel.counters.GetRemovals(), Recheck: true})
 	t.row = deletedRow(t)
 	t.output.put(groupRow, "", t.row)
-	t.answerFollowers(&nodepb.ChannelUpdate{After: t.log.last, Removals: t.channel.counters.GetRemovals(), Recheck: true})
 }
 
 func (g *group) erasingMembers() bool {

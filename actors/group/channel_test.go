@@ -30,6 +30,7 @@ type channelHost struct {
 	rows    map[string][]byte
 	scanned int
 	posts   byte
+	asked   *nodepb.FollowChannel // the gateway's last request
 
 	// While hold is set, output waits as it does for a commit.
 	hold    bool
@@ -125,17 +126,25 @@ func (h *channelHost) commit() {
 func (h *channelHost) perform(e actor.Effect) string {
 	switch e := e.(type) {
 	case actor.ToConn:
-		return describe(e.Msg)
+		return h.receive(e.Msg)
 	case actor.ReadRows:
 		msg, err := e.Query.Run(h)
 		if err != nil {
 			h.t.Fatal(err)
 		}
-		return describe(msg)
+		return h.receive(msg)
 	case actor.Relay:
 		return fmt.Sprint("tell ", e.Step.GetTo(), " ", e.Step.GetChannelChange().GetChange())
 	}
 	return fmt.Sprintf("%T", e)
+}
+
+// receive describes a message. Like a gateway, it ignores an update that does not start at its position.
+func (h *channelHost) receive(msg proto.Message) string {
+	if m, ok := msg.(*nodepb.ChannelUpdate); ok && (m.GetAfter() != h.asked.GetAfter() || m.GetRemovals() != h.asked.GetRemovals()) {
+		return fmt.Sprintf("ignored: an update after order %d and %d removals", m.GetAfter(), m.GetRemovals())
+	}
+	return describe(msg)
 }
 
 func describe(msg proto.Message) string {
@@ -206,7 +215,8 @@ func (h *channelHost) read(user string, after uint64) {
 }
 
 func (h *channelHost) follow(after, removals uint64) {
-	h.step(&nodepb.FollowChannel{Conn: 9, After: after, Removals: removals})
+	h.asked = &nodepb.FollowChannel{Conn: 9, After: after, Removals: removals}
+	h.step(h.asked)
 }
 
 func (h *channelHost) deleteAccount(user string) {
@@ -330,6 +340,25 @@ func TestChannelKeepsUncommittedChanges(t *testing.T) {
 	h.commit()
 	if got := h.out[len(h.out)-1]; got != "permission_denied" {
 		t.Errorf("a removed member got %q", got)
+	}
+}
+
+// A gateway that waits learns of a deletion at once, although the deletion may add an entry to the log.
+func TestFollowersLearnOfADeletion(t *testing.T) {
+	for name, end := range map[string]func(*channelHost){
+		"deleted": func(h *channelHost) {
+			h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Delete{Delete: &nodepb.DeleteGroup{}}})
+		},
+		"owner's account deleted": func(h *channelHost) { h.deleteAccount("alice") },
+	} {
+		for level := feature.Channels; level <= feature.Newest; level++ {
+			h := newChannelHost(t, "bob")
+			h.ctx.Level = level
+			h.follow(1, 0)
+			if end(h); !slices.Contains(h.out, "recheck") {
+				t.Errorf("%s at level %d: got %q, want a recheck", name, level, h.out)
+			}
+		}
 	}
 }
 
