@@ -3,12 +3,14 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"sync"
 	"testing"
 
 	"github.com/rookery-im/rookery/e2e/openapitest"
@@ -16,11 +18,14 @@ import (
 
 const openAPIFile = "../docs/openapi.yaml"
 
+// loadSpec parses the document once for all tests, because that takes more CPU than starting a node.
+var loadSpec = sync.OnceValues(func() (*openapitest.Spec, error) { return openapitest.Load(context.Background(), openAPIFile) })
+
 // witness of docs/openapi.yaml; it fails the test for every exchange that
 // departs from the document.
 func witness(t *testing.T) *openapitest.Witness {
 	t.Helper()
-	spec, err := openapitest.Load(t.Context(), openAPIFile)
+	spec, err := loadSpec()
 	if err != nil {
 		t.Fatal(err)
 	}
