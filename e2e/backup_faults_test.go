@@ -45,7 +45,7 @@ func sendToBob(s *server, tokens map[string]string) (token, id string) {
 // An operator takes a backup before finalize. It restores, and the nodes can still be rolled back.
 func TestBackupBeforeFinalize(t *testing.T) {
 	t.Parallel()
-	old := running(buildReleased(t))
+	old := running(firstRelease.server(t))
 	c := &cluster{t: t, begin: old}
 	first := c.add("--shards", "4")
 	token, id := sendToBob(first, c.people(1, "alice", "bob"))

@@ -224,7 +224,7 @@ func TestChatTokenRunsOut(t *testing.T) {
 func TestChatAsksForPasswordAgain(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, "--token-life", "2s", "--shards", "4")
-	s.begin = running(buildReleased(t))
+	s.begin = running(firstRelease.server(t))
 	s.restart()
 	state := filepath.Join(t.TempDir(), "a")
 	if _, errs, code := chatLines(t, s, state, "alice", "correct horse", "@alice a note to myself\n", "--register"); code != 0 {

@@ -21,8 +21,8 @@
 //     and flips bits (package faultfs, using FUSE), and on a paused process.
 //   - TestCluster...: the same checks on several nodes that are killed, paused,
 //     partitioned, replaced and removed. TestClusterCampaign combines these faults.
-//     TestClusterUpgrade builds the released commit from the git history, and upgrades
-//     a cluster of it.
+//   - TestUpgradeFrom...: the same checks while a cluster of each release in .ci/releases.txt
+//     is upgraded, rolled back and finalized. TestClusterUpgrade adds what finalize refuses.
 //
-// `make torture` and `make torture-cluster` run the last three for much longer.
+// `make torture` and `make torture-cluster` run the tests with faults for much longer.
 package e2e

@@ -20,6 +20,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	debug.SetGCPercent(400) // kin-openapi compiles a schema for each check, which makes much garbage
+	defer os.RemoveAll(programsDir)
 	m.Run()
 }
 

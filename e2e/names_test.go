@@ -78,7 +78,7 @@ func (s *server) bulkError(user string) string {
 func TestCaseTwins(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, manyLogins...)
-	s.begin = running(buildReleased(t))
+	s.begin = running(firstRelease.server(t))
 	s.restart()
 	s.people(1, "Olga", "G_old")
 	for _, user := range []string{"marta", "Marta", "Ines", ".."} {

@@ -15,34 +15,8 @@ import (
 	"time"
 )
 
-// encryptingCommit is an SDK that encrypts, and knows neither group epochs nor reports of unreadable messages.
-const encryptingCommit = "725681e"
-
-// buildTalkers builds testdata/talker against the SDK of encryptingCommit, and against the current one.
-func buildTalkers(t *testing.T) (older, current string) {
-	t.Helper()
-	dir := t.TempDir()
-	if err := os.CopyFS(filepath.Join(dir, "cmd", "talker"), os.DirFS("testdata/talker")); err != nil {
-		t.Fatal(err)
-	}
-	archive, older, current := filepath.Join(dir, "source.tar"), filepath.Join(dir, "older"), filepath.Join(dir, "current")
-	for _, step := range []struct {
-		dir  string
-		args []string
-	}{
-		{"..", []string{"git", "archive", "--output", archive, encryptingCommit}},
-		{dir, []string{"tar", "xf", archive}},
-		{dir, []string{"go", "build", "-trimpath", "-buildvcs=false", "-o", older, "./cmd/talker"}},
-		{".", []string{"go", "build", "-trimpath", "-buildvcs=false", "-o", current, "./testdata/talker"}},
-	} {
-		cmd := exec.CommandContext(t.Context(), step.args[0], step.args[1:]...)
-		cmd.Dir, cmd.Env = step.dir, append(os.Environ(), "CGO_ENABLED=0") // as `make build`, whose cache it shares
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("build talker (a shallow clone needs `git fetch --unshallow`): %v: %v\n%s", step.args, err, out)
-		}
-	}
-	return older, current
-}
+// firstEncrypting has an SDK that encrypts, and knows neither group epochs nor reports of unreadable messages.
+const firstEncrypting release = "0.2"
 
 // talker is one device that testdata/talker runs.
 type talker struct {
@@ -163,7 +137,7 @@ func (d *talker) tells(to, text string, readers ...*talker) {
 // People upgrade at different times. Olga has the older SDK and Nina the current one, and whatever
 // one writes, the other must read. Then Olga upgrades, and keeps her sessions and sender keys.
 func TestOlderSDKEncrypts(t *testing.T) {
-	older, current := buildTalkers(t)
+	older, current := firstEncrypting.program(t, "talker"), currentProgram(t, "talker")
 	s := startServer(t)
 	for _, user := range []string{"olga", "nina", "otto", "nick"} {
 		register(t, s, user, "correct horse")

@@ -131,7 +131,7 @@ func (w *walk) bans(t *testing.T, id string) {
 // refused until the operator finalizes the upgrade.
 func (w *walk) beforeGroups(t *testing.T) {
 	w.server = newServer(t)
-	w.server.begin = running(buildReleased(t))
+	w.server.begin = running(firstRelease.server(t))
 	w.server.restart()
 	w.register(t, "alice")
 	token := w.login(t, "alice")

@@ -14,21 +14,6 @@ import (
 	"testing"
 )
 
-// buildReleasedEcho builds testdata/echo against the SDK in source, a copy of releasedCommit.
-func buildReleasedEcho(t *testing.T, source string) string {
-	t.Helper()
-	if err := os.CopyFS(filepath.Join(source, "cmd", "echo"), os.DirFS("testdata/echo")); err != nil {
-		t.Fatal(err)
-	}
-	program := filepath.Join(source, "echo")
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./cmd/echo")
-	cmd.Dir, cmd.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build echo: %v\n%s", err, out)
-	}
-	return program
-}
-
 // asker talks to released clients by REST.
 type asker struct {
 	t     *testing.T
@@ -120,8 +105,7 @@ func startEcho(t *testing.T, program string, args ...string) (wait func()) {
 // The released SDK does not know the groupEvent frame. When its user is added to a
 // group, it must go on receiving and acking direct and group messages, each once.
 func TestReleasedSDKInGroup(t *testing.T) {
-	released := buildReleased(t)
-	echo := buildReleasedEcho(t, filepath.Dir(released))
+	released, echo := firstRelease.server(t), firstRelease.program(t, "echo")
 	s := startServer(t)
 	for _, encoding := range []string{"protobuf", "json"} {
 		t.Run(encoding, func(t *testing.T) {

@@ -20,44 +20,11 @@ import (
 	"github.com/coder/websocket"
 )
 
-// releasedCommit is the oldest version that can be upgraded without downtime.
-const releasedCommit = "db1db47"
-
-// buildReleased builds releasedCommit from the repository's history.
-func buildReleased(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	archive, program := filepath.Join(dir, "source.tar"), filepath.Join(dir, "rookery")
-	for _, step := range []struct {
-		dir  string
-		args []string
-	}{
-		{"..", []string{"git", "archive", "--output", archive, releasedCommit}},
-		{dir, []string{"tar", "xf", archive}},
-		{dir, []string{"go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./cmd/rookery"}},
-	} {
-		cmd := exec.CommandContext(t.Context(), step.args[0], step.args[1:]...)
-		cmd.Dir, cmd.Env = step.dir, append(os.Environ(), "CGO_ENABLED=0") // as `make build`, whose cache it shares
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("build %s (a shallow clone needs `git fetch --unshallow`): %v: %v\n%s", releasedCommit, step.args, err, out)
-		}
-	}
-	return program
-}
-
-// running returns a server.begin that starts program in place of bin/rookery.
-func running(program string) func(*exec.Cmd) error {
-	return func(cmd *exec.Cmd) error {
-		cmd.Path = program
-		return cmd.Start()
-	}
-}
-
-// An operator upgrades three released nodes one by one while devices talk, rolls one
+// An operator upgrades three nodes of the first release one by one while devices talk, rolls one
 // back, upgrades it again and finalizes. No message may be lost, repeated or reordered,
 // groups must work only after finalize, and then the released binary must be kept out.
 func TestClusterUpgrade(t *testing.T) {
-	old, current := running(buildReleased(t)), running(binary(t))
+	old, current := running(firstRelease.server(t)), running(binary(t))
 	c := &cluster{t: t, begin: old}
 	for range 3 {
 		// Frequent checkpoints make each binary read the other's Badger rows, not only its log.
