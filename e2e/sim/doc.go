@@ -116,5 +116,6 @@
 //
 // prints the script of faults and the last events of every node, first as they
 // were and then with as few faults as still make the seed fail; SIM_SKIP leaves out
-// faults by number, and SIM_TRACE=all prints all events.
+// faults by number, and SIM_TRACE=all prints all events. The other tests start at the seed
+// SIM_FROM, and a failure prints the command that repeats it.
 package sim

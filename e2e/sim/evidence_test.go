@@ -121,7 +121,7 @@ func (w *world) failovers() (list []micros) {
 // election timeout.
 func TestEvidenceSpeedsFailover(t *testing.T) {
 	var with, without []micros
-	for seed := uint64(1); seed <= max(2, seedCount(t)/2); seed++ {
+	for seed := range seeds(t, max(2, seedCount(t)/2)) {
 		for _, deaf := range []bool{false, true} {
 			cryptotest.SetGlobalRandom(t, seed)
 			w := newWorld(seed, false)

@@ -12,8 +12,10 @@ import (
 
 // With history on, no fault loses, repeats or reorders a message there.
 func TestHistory(t *testing.T) {
-	for i := range max(1, seedCount(t)/5) {
-		seed := 2*i + 3 // in some even runs the feature level is too low at first
+	for seed := range seeds(t, 2*max(1, seedCount(t)/5)) {
+		if seed%2 == 0 {
+			continue // in some even runs the feature level is too low at first
+		}
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, false)
 		w.shape.history = true

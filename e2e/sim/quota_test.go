@@ -9,7 +9,10 @@ import (
 // quotas. It may lose only what another device has acked, and must be told.
 func TestFullMailboxes(t *testing.T) {
 	var all stats
-	for seed := uint64(1); seed <= seedCount(t) && (all.skips == 0 || seedCount(t) >= enough); seed++ {
+	for seed := range seeds(t, seedCount(t)) {
+		if all.skips > 0 && seedCount(t) < enough {
+			break // a short run ends at the first drop
+		}
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, false)
 		w.shape.mailbox, w.shape.devices, w.shape.chaos = 8, 3, 6*second

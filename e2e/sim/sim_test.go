@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"os"
 	"runtime/debug"
@@ -99,6 +100,10 @@ func (w *world) report(t *testing.T) {
 	t.Logf("seed %d: %d nodes, %d shards on %v, %d devices, mailboxes of %d\n%s\nlast events:\n%s",
 		w.seed, w.shape.nodes, w.shape.shards, w.places, len(w.devices), w.shape.mailbox, strings.Join(w.script, "\n"), text.String())
 	t.Logf("in the end:\n%s", w.standing())
+	if t.Name() != "TestSeeds" {
+		t.Logf("again: SIM_FROM=%d SIM_SEEDS=1 go test ./e2e/sim -run '^%s$'", w.seed, t.Name())
+		return
+	}
 	var skip []string
 	for _, n := range slices.Sorted(maps.Keys(w.skip)) {
 		skip = append(skip, strconv.Itoa(n))
@@ -131,6 +136,19 @@ func seedCount(t *testing.T) uint64 {
 	return number(t, "SIM_SEEDS", 3)
 }
 
+// seeds yields count seeds, from SIM_FROM on.
+func seeds(t *testing.T, count uint64) iter.Seq[uint64] {
+	t.Helper()
+	first := number(t, "SIM_FROM", 1)
+	return func(yield func(uint64) bool) {
+		for seed := first; seed < first+count; seed++ {
+			if !yield(seed) {
+				return
+			}
+		}
+	}
+}
+
 // TestSeeds runs seeds from SIM_FROM on, SIM_SEEDS of them, or SIM_SEED alone.
 func TestSeeds(t *testing.T) {
 	from, count := number(t, "SIM_FROM", 1), seedCount(t)
@@ -159,7 +177,7 @@ func TestSeeds(t *testing.T) {
 // Nodes sleep while others elect, and wake where nobody can tell them: whatever
 // they say then, they say without having asked.
 func TestStaleLeaders(t *testing.T) {
-	for seed := uint64(1); seed <= seedCount(t); seed++ {
+	for seed := range seeds(t, seedCount(t)) {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, false)
 		w.theme = staleLeaders
@@ -173,7 +191,7 @@ func TestStaleLeaders(t *testing.T) {
 // An actor that waits for a time must not stall when the clock is set back. Other faults
 // would hide that, since a new leader loads the actor again.
 func TestClocksLeap(t *testing.T) {
-	for seed := uint64(1); seed <= max(2, seedCount(t)/4); seed++ {
+	for seed := range seeds(t, max(2, seedCount(t)/4)) {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, false)
 		w.theme, w.shape.chaos = clocks, 8*second
@@ -187,8 +205,7 @@ func TestClocksLeap(t *testing.T) {
 // Nodes are cut off for long: they refuse, and end their sessions, in time.
 func TestIslands(t *testing.T) {
 	var all stats
-	seeds := seedCount(t)
-	for seed := uint64(1); seed <= seeds; seed++ {
+	for seed := range seeds(t, seedCount(t)) {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 		w.theme, w.shape.chaos, w.quiet = islands, 25*second, 40
@@ -198,7 +215,7 @@ func TestIslands(t *testing.T) {
 		}
 		all.add(w.stats)
 	}
-	if seeds >= enough && min(all.partings, all.parted) == 0 {
+	if seedCount(t) >= enough && min(all.partings, all.parted) == 0 {
 		t.Errorf("no session was cut off for long enough: %+v", all)
 	}
 	t.Logf("%+v", all)
@@ -252,8 +269,7 @@ func (s *stats) idle() bool {
 // looked into.
 func TestReplay(t *testing.T) {
 	t.Setenv("SIM_TRACE", "all")
-	from := number(t, "SIM_FROM", 1)
-	for seed := from; seed < from+max(1, seedCount(t)/10); seed++ {
+	for seed := range seeds(t, max(1, seedCount(t)/10)) {
 		one, two := simulate(t, seed, nil).trace, simulate(t, seed, nil).trace
 		if one.sum == two.sum && one.count == two.count {
 			continue
