@@ -37,6 +37,9 @@ var binary = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("ROOKERY_BIN"); path != "" {
 		return path, nil
 	}
+	if err := dependOnServerSource(); err != nil {
+		return "", err
+	}
 	path := filepath.Join(buildDir(), "rookery")
 	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "../cmd/rookery").CombinedOutput()
 	if err != nil {
@@ -44,6 +47,21 @@ var binary = sync.OnceValues(func() (string, error) {
 	}
 	return path, nil
 })
+
+// dependOnServerSource reads the folders of the server's packages. go test then notices a change in
+// them, and does not repeat a cached result.
+func dependOnServerSource() error {
+	folders, err := exec.Command("go", "list", "-deps", "-f", "{{if and .Module .Module.Main}}{{.Dir}}\n{{end}}", "../cmd/rookery").Output()
+	if err != nil {
+		return fmt.Errorf("list the server's packages: %w", err)
+	}
+	for folder := range strings.Lines(string(folders)) {
+		if _, err := os.ReadDir(strings.TrimSuffix(folder, "\n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 func buildDir() string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("rookery-client-test-%d", os.Getpid()))
