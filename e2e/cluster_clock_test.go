@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -58,9 +57,6 @@ func TestClusterLeadsByRightClocks(t *testing.T) {
 // A node returns with a view in which history is off, and a clock by which all history is too old.
 // The clock is too little ahead for the node's own check. Its shards keep old and new messages.
 func TestClusterKeepsHistoryDespiteOneNode(t *testing.T) {
-	if os.Getenv("ROOKERY_TORTURE") != "1" {
-		t.Skip("set ROOKERY_TORTURE=1")
-	}
 	c, clock := &cluster{t: t}, &wallClock{t: t}
 	first := c.add("--shards", "6")
 	c.add()

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 )
@@ -96,10 +95,7 @@ func (s *server) beginUpload(token string) (finish func() int) {
 }
 
 // A node that missed a takedown deletes its copy when it returns.
-func TestLongMediaTakedownInCluster(t *testing.T) {
-	if os.Getenv("ROOKERY_TORTURE") != "1" {
-		t.Skip("set ROOKERY_TORTURE=1")
-	}
+func TestClusterMediaTakedown(t *testing.T) {
 	c := startCluster(t, 3, "--shards", "2")
 	token, key := c.people(1, "alice")["alice/1"], c.nodes[0].apiKey()
 	id := c.nodes[0].mediaClient(token).uploadText("illegal")
@@ -114,10 +110,8 @@ func TestLongMediaTakedownInCluster(t *testing.T) {
 }
 
 // With history, the object of an expired id leaves S3, and a held one stays as long as its message.
-func TestLongMediaHoldsInS3(t *testing.T) {
-	if os.Getenv("ROOKERY_TORTURE") != "1" {
-		t.Skip("set ROOKERY_TORTURE=1")
-	}
+func TestMediaHoldsInS3(t *testing.T) {
+	t.Parallel()
 	s3 := startS3(t)
 	s := startServer(t, append(s3.flags(), "--shards", "4", "--history", "forever", "--time-to-live", "3s", "--media-sweep-every", "1s")...)
 	alice := s.mediaClient(s.people(1, "alice", "bob")["alice/1"])

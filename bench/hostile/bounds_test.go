@@ -10,15 +10,6 @@ import (
 
 const usual = 4 * time.Second
 
-// onlyInTorture are attacks that need ROOKERY_TORTURE. A similar one, or the same over TLS, always runs.
-var onlyInTorture = []string{
-	"half-open-one-address", "slow-request-line", "slow-frame", "slow-payload-stranger", "bad-protobuf", "hello-again",
-	"frame-flood", "signal-flood", "registrations", "refreshes", "blocks", "slow-headers", "endless-message", "ping-flood", "violations",
-}
-
-// quickOverTLS are the attacks that run over TLS without ROOKERY_TORTURE.
-var quickOverTLS = []string{"slow-headers", "endless-message", "ping-flood", "violations"}
-
 // overTLS allows for limits.PendingHTTP handshakes. The accept queue holds a TLS connection only
 // until its first record, and from then on it has a goroutine and buffers.
 func (b bound) overTLS() bound {

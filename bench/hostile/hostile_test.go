@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -48,13 +47,8 @@ func TestMemoryStaysBounded(t *testing.T) {
 			continue
 		}
 		delete(attacks, b.attack)
-		torture := os.Getenv("ROOKERY_TORTURE") == "1"
-		if torture || !slices.Contains(onlyInTorture, a.Name) {
-			t.Run(a.Name, func(t *testing.T) { withstand(t, startServer(t), a, b) })
-		}
-		if torture || slices.Contains(quickOverTLS, a.Name) {
-			t.Run(a.Name+"-over-TLS", func(t *testing.T) { withstand(t, startTLSServer(t), a, b.overTLS()) })
-		}
+		t.Run(a.Name, func(t *testing.T) { withstand(t, startServer(t), a, b) })
+		t.Run(a.Name+"-over-TLS", func(t *testing.T) { withstand(t, startTLSServer(t), a, b.overTLS()) })
 	}
 	for name := range attacks {
 		t.Errorf("no memory bound is defined for %s", name)

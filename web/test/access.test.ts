@@ -5,13 +5,13 @@ import { test } from "node:test";
 import type { Locator } from "playwright-core";
 import { Client, register, type Content } from "../client/src/index.js";
 import { AppPage, password, viewports } from "./app-page.js";
-import { accessibilityFaults, long, startBrowser } from "./browser.js";
+import { accessibilityFaults, startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
 
 const gone = (element: Locator) => element.waitFor({ state: "hidden" });
 const focused = (element: Locator) => element.and(element.page().locator(":focus")).waitFor();
 
-test("by touch, keyboard and ear", long, async (t) => {
+test("by touch, keyboard and ear", async (t) => {
   const node = await startNode({ args: ["--shards", "1"] });
   t.after(() => node.stop());
   const browser = await startBrowser();

@@ -40,9 +40,6 @@ export function startFirefox(): Promise<Browser> {
   });
 }
 
-/** The options of a test that only `make torture` runs. */
-export const long = { skip: process.env.ROOKERY_TORTURE !== "1" && "set ROOKERY_TORTURE=1" };
-
 /** Reports whether this process has no network but loopback. WebRTC sends packets on every interface that it finds. */
 export function hasOnlyLoopback(): boolean {
   return Object.values(networkInterfaces()).every((addresses = []) => addresses.every(({ internal }) => internal));

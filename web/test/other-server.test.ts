@@ -5,7 +5,7 @@ import { rename, rm } from "node:fs/promises";
 import { test } from "node:test";
 import { register } from "../client/src/index.js";
 import { AppPage, password } from "./app-page.js";
-import { long, startBrowser } from "./browser.js";
+import { startBrowser } from "./browser.js";
 import { startNode } from "./node.js";
 
 test("the app keeps its chats while the node is empty, and can start again after a wipe", async (t) => {
@@ -43,7 +43,7 @@ test("the app keeps its chats while the node is empty, and can start again after
   await app.register("alice", "Alice");
 });
 
-test("a user who is newer than the restored backup registers again, and keeps the chats", long, async (t) => {
+test("a user who is newer than the restored backup registers again, and keeps the chats", async (t) => {
   const node = await startNode({ args: ["--shards", "2"] });
   t.after(() => node.stop());
   const browser = await startBrowser();

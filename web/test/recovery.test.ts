@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { after, before, test, type TestOptions } from "node:test";
+import { after, before, test } from "node:test";
 import type { Browser, Locator } from "playwright-core";
 import { AppPage, password, viewports } from "./app-page.js";
-import { accessibilityFaults, long, startBrowser } from "./browser.js";
+import { accessibilityFaults, startBrowser } from "./browser.js";
 import { startNode, type TestNode } from "./node.js";
 
 const errand = "Fetch the kids at four";
@@ -40,9 +40,9 @@ interface Cast {
 let stories = 0;
 
 /** A test that starts after Anna and Ben have written to each other. */
-function story(name: string, run: (cast: Cast) => Promise<void>, options: TestOptions = {}): void {
+function story(name: string, run: (cast: Cast) => Promise<void>): void {
   const [annaId, benId] = [`anna${++stories}`, `ben${stories}`];
-  test(name, options, async (t) => {
+  test(name, async (t) => {
     try {
       const [anna, ben] = await Promise.all([open("desktop"), open("phone")]);
       await Promise.all([anna.register(annaId, "Anna"), ben.register(benId, "Ben")]);
@@ -117,7 +117,7 @@ story("Anna writes while Ben is logged out, is told, and sends it with one tap w
   await anna.button("Try again").click();
   await ben.message(errand).waitFor();
   await anna.waitForTick(errand, "Read");
-}, long);
+});
 
 story("Ben loses his browser and resets his key: Anna's ticks go back until she sends it again", async ({ anna, ben, benId }) => {
   await anna.button("End-to-end encrypted").click();
@@ -281,7 +281,7 @@ story("a key that is made at the logout works until it is replaced, and can be d
   await ben.button("Delete the key").click();
   await ben.button("Delete").click();
   await ben.page.getByText("You have no recovery key.").waitFor();
-}, long);
+});
 
 story("what is done with Anna's password alone is shown: a device, a contact and a member", async ({ anna, ben, annaId, benId }) => {
   await anna.createGroup("Parents", [benId]);
@@ -313,4 +313,4 @@ story("what is done with Anna's password alone is shown: a device, a contact and
   await anna.button("Post").click();
   await anna.page.getByRole("list", { name: "Who can read your posts" }).getByText("Eve").waitFor();
   await inspect(anna, "audience");
-}, long);
+});

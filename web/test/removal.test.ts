@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AppPage, password } from "./app-page.js";
-import { long, startBrowser } from "./browser.js";
+import { startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
 
-test("Delete for me reaches the server's history", long, async (t) => {
+test("Delete for me reaches the server's history", async (t) => {
   const node = await startNode({ args: ["--shards", "2", "--history", "forever"] });
   t.after(() => node.stop());
   const browser = await startBrowser();

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AppPage, password } from "./app-page.js";
-import { long, startBrowser } from "./browser.js";
+import { startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
 
 async function setTimer(app: AppPage): Promise<void> {
@@ -19,7 +19,7 @@ async function expectDisappearing(app: AppPage, chat: string, text: string): Pro
   await app.message(text).getByRole("img", { name: "Disappears" }).waitFor();
 }
 
-test("clients pass on a timer that the server does not know", long, async (t) => {
+test("clients pass on a timer that the server does not know", async (t) => {
   const node = await startNode({ args: ["--shards", "2"] });
   t.after(() => node.stop());
   const browser = await startBrowser();
@@ -79,7 +79,7 @@ test("clients pass on a timer that the server does not know", long, async (t) =>
   });
 });
 
-test("a plaintext chat's timer reaches a later device, and an old timer the server", long, async (t) => {
+test("a plaintext chat's timer reaches a later device, and an old timer the server", async (t) => {
   const node = await startNode({ args: ["--shards", "2"] });
   t.after(() => node.stop());
   const browser = await startBrowser();
