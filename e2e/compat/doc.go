@@ -1,5 +1,6 @@
 // Package compat holds only tests. They check that programs written against
-// release db1db47 still compile.
+// release db1db47 still compile. make api-check compares the whole API with the
+// last release.
 //
 // The *_api_test.go files use, with its type, every exported name that the
 // release offered in client, client/storetest and proto/rookery/client/v1, and

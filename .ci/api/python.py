@@ -1,0 +1,21 @@
+"""Prints the breaks of the Python SDK between two checkouts: python.py OLD NEW."""
+
+import re
+import sys
+
+import griffe
+
+
+def load(root: str) -> griffe.Object | griffe.Alias:
+    package = griffe.load("rookery", search_paths=[f"{root}/sdk/python/src"], resolve_aliases=True)
+    # Without __all__, griffe takes a package's imports for private, but here they are its API.
+    for name, member in package.members.items():
+        member.public = not name.startswith("_")
+    if not any(member.is_class for member in package.members.values()):
+        sys.exit(f"found no Python classes in {root}")
+    return package
+
+
+breaks = griffe.find_breaking_changes(load(sys.argv[1]), load(sys.argv[2]))
+coloured = "\n".join(each.explain() for each in breaks)
+sys.exit(re.sub(r"\x1b\[\d+m", "", coloured).replace(f"{sys.argv[1]}/", "") or None)
