@@ -19,6 +19,8 @@ WASM_GO_VERSION   := go1.26.8
 HELM_VERSION      := 4.2.0
 COMPOSE_VERSION   := 5.5.1
 SHELLCHECK_VERSION := 0.11.0
+ACTIONLINT_VERSION := 1.7.12
+GOVULNCHECK_VERSION := v1.10.0
 
 TOOLS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rookery/tools
 GOLANGCI := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
@@ -29,8 +31,10 @@ BENCHSTAT := $(TOOLS)/benchstat-$(BENCHSTAT_VERSION)
 MINIO     := $(TOOLS)/minio-$(MINIO_VERSION)
 NTFY      := $(TOOLS)/ntfy-$(NTFY_VERSION)
 PEBBLE    := $(TOOLS)/pebble-$(PEBBLE_VERSION)
-DEPLOY_CONDA  := $(TOOLS)/deploy-$(HELM_VERSION)-$(COMPOSE_VERSION)-$(SHELLCHECK_VERSION)
+DEPLOY_CONDA  := $(TOOLS)/deploy-$(HELM_VERSION)-$(COMPOSE_VERSION)
 DEPLOY_DEBIAN := $(TOOLS)/deploy-debian
+SCRIPT_LINTERS := $(TOOLS)/script-linters-$(SHELLCHECK_VERSION)-$(ACTIONLINT_VERSION)
+GOVULNCHECK    := $(TOOLS)/govulncheck-$(GOVULNCHECK_VERSION)
 
 COMMIT = $(shell git describe --tags --always --dirty 2>/dev/null)
 CROSS ?= linux/arm64 darwin/arm64 freebsd/amd64 windows/amd64
@@ -40,6 +44,7 @@ VERSION ?= $(shell git describe --tags --exact-match 2>/dev/null || TZ=UTC git l
 
 FUZZTIME ?= 2000x
 SEEDS    ?= 120
+FIRST_SEED ?= 1
 BASE     ?= HEAD
 COUNT    ?= 6
 BENCH    ?= .
@@ -48,8 +53,6 @@ E2E_FLAGS ?=
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
 NO_RACE := actors/user|actors/group|actors/history|actors/host|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
-# CI runs only these under the detector. The tests of node and sdk/bridge run most of the other packages' code under it too.
-QUICK_RACE := node sdk/bridge cluster/media cluster/membership cluster/peer cluster/route transport/jobs transport/rules
 
 # Many tests wait for timers or the disk, so more of them run at once than there are cores.
 AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
@@ -102,9 +105,15 @@ test: ## what to run to trust a change (Go alone)
 race: ## the same under the race detector (needs a C compiler)
 	go test -race -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
 
-.PHONY: race-quick
-race-quick: ## the same for the packages that have most goroutines
-	go test -race -p $(AT_ONCE) $(QUICK_RACE:%=./%)
+.PHONY: race-cluster
+race-cluster: ## crashes and cluster faults with 1 and 4 loops under the race detector (root, /dev/fuse, iproute2, a C compiler)
+	go build -race -o bin/rookery-race ./cmd/rookery
+	rm -rf bin/races && mkdir bin/races
+	for loops in 1 4; do \
+		ROOKERY_BIN="$(CURDIR)/bin/rookery-race" ROOKERY_LOOPS=$$loops ROOKERY_SHARDS=8 GORACE='log_path="$(CURDIR)/bin/races/node"' \
+		go test -tags e2e -count=1 -timeout 1h -v -run "^Test(Crashes|ClusterCampaign)$$/^loops=$$loops$$" $(E2E_FLAGS) ./e2e || exit 1; \
+	done
+	! grep -rh '' bin/races
 
 .PHONY: fmt
 fmt: ## format every Go file
@@ -116,13 +125,30 @@ vet: ## go vet, with the end-to-end tests
 	go vet -tags e2e,deploy ./e2e/... ./bench/hostile
 	go vet -C bench/peers ./...
 
-.PHONY: lint
-lint: vet $(GOLANGCI) ## gofmt, go vet, golangci-lint
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
+.PHONY: format-check
+format-check: ## fail if a Go file is not formatted
+	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
+
+.PHONY: lint
+lint: format-check vet $(GOLANGCI) ## gofmt, go vet, golangci-lint
 	$(GOLANGCI) run ./...
 	$(GOLANGCI) run --build-tags e2e,deploy ./e2e/... ./bench/hostile
 	cd bench/peers && $(GOLANGCI) run ./...
+
+.PHONY: script-lint
+script-lint: $(SCRIPT_LINTERS) ## ShellCheck on the shell scripts, and actionlint on GitHub's workflows (needs micromamba)
+	git grep -lIE --untracked '^#!(/bin/sh|/usr/bin/env bash)$$' -- ':!*.md' ':!*.go' | xargs $(SCRIPT_LINTERS)/bin/shellcheck
+	PATH="$(SCRIPT_LINTERS)/bin:$$PATH" actionlint
+
+.PHONY: govulncheck
+govulncheck: $(GOVULNCHECK) ## look up known vulnerabilities in the Go code that we call (needs the internet)
+	$(GOVULNCHECK) ./...
+
+.PHONY: npm-audit
+npm-audit: ## the same for the npm packages (needs the internet)
+	cd web && npm audit
+	cd e2e/agents && npm audit
 
 .PHONY: proto
 proto: $(GENERATORS) ## lint the schemas and generate their Go code
@@ -139,8 +165,8 @@ fuzz-short: ## every fuzzer for a moment (FUZZTIME=2000x)
 	.ci/fuzz $(FUZZTIME)
 
 .PHONY: simulate
-simulate: ## a simulated cluster, faults and all, from SEEDS=120 seeds
-	.ci/simulate $(SEEDS)
+simulate: ## a simulated cluster, faults and all, with SEEDS=120 seeds from FIRST_SEED=1 on
+	.ci/simulate $(SEEDS) $(FIRST_SEED)
 
 .PHONY: mutants
 mutants: ## prove that the bugs put in on purpose are caught
@@ -152,6 +178,10 @@ bench-compare: $(BENCHSTAT) ## Go benchmarks of this tree against BASE=rev (BENC
 
 .PHONY: e2e-setup
 e2e-setup: build e2e/agents/node_modules web/node_modules
+
+.PHONY: releases
+releases: ## build each release in .ci/releases.txt from the git history, and print its folder
+	@awk '/^[0-9]/ {print $$1}' .ci/releases.txt | xargs -n 1 .ci/released
 
 .PHONY: e2e
 e2e: e2e-setup ## the real binary, other people's clients, and kill -9
@@ -174,8 +204,8 @@ hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
 
 .PHONY: torture
-torture: race mutants cross e2e torture-test torture-node torture-loops ## all that CI leaves out, but for torture-cluster
-	ROOKERY_TORTURE=1 $(MAKE) web-browser-test
+torture: torture-test torture-node ## the next two, and a large encrypted group in the TypeScript SDK
+	ROOKERY_TORTURE=1 $(MAKE) web-sdk-test
 
 .PHONY: torture-test
 torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
@@ -183,7 +213,6 @@ torture-test: build ## unit tests, simulation, fuzzers and hostile clients with 
 	.ci/simulate 2000
 	.ci/fuzz 50000x
 	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -timeout 1h ./bench/hostile
-	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -run TestLongMedia ./e2e
 
 .PHONY: torture-node
 torture-node: build ## faults injected into one real node, for an hour or two (root, /dev/fuse)
@@ -194,16 +223,6 @@ torture-node: build ## faults injected into one real node, for an hour or two (r
 torture-cluster: build ## mixed faults injected into a real cluster, for an hour or two (root, /dev/fuse, iproute2)
 	ROOKERY_TORTURE=1 E2E_FAULTS=500 E2E_CLUSTER_ROUNDS=100 E2E_CUT_ROUNDS=100 \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
-
-.PHONY: torture-loops
-torture-loops: ## crashes and cluster faults with 1 and 4 loops under the race detector (root, /dev/fuse, iproute2, a C compiler)
-	go build -race -o bin/rookery-race ./cmd/rookery
-	rm -rf bin/races && mkdir bin/races
-	for loops in 1 4; do \
-		ROOKERY_BIN="$(CURDIR)/bin/rookery-race" ROOKERY_LOOPS=$$loops ROOKERY_SHARDS=8 GORACE='log_path="$(CURDIR)/bin/races/node"' \
-		go test -tags e2e -count=1 -timeout 1h -v -run '^Test(Crashes|ClusterCampaign)$$' $(E2E_FLAGS) ./e2e || exit 1; \
-	done
-	! grep -rh '' bin/races
 
 .PHONY: web-lint
 web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, and tsc on its source (needs Node 20)
@@ -293,6 +312,15 @@ $(BENCHSTAT):
 	GOBIN=$(TOOLS) go install golang.org/x/perf/cmd/benchstat@$(BENCHSTAT_VERSION)
 	mv $(TOOLS)/benchstat $@
 
+$(GOVULNCHECK):
+	GOBIN=$(TOOLS) go install golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION)
+	mv $(TOOLS)/govulncheck $@
+
+$(SCRIPT_LINTERS):
+	rm -rf $@.part
+	micromamba create -q -y -p $@.part --override-channels -c conda-forge shellcheck=$(SHELLCHECK_VERSION) actionlint=$(ACTIONLINT_VERSION)
+	mv $@.part $@
+
 $(PEBBLE):
 	CGO_ENABLED=0 GOBIN=$@.part go install github.com/letsencrypt/pebble/v2/cmd/...@$(PEBBLE_VERSION)
 	mv $@.part $@
@@ -323,7 +351,7 @@ deploy-tools: $(DEPLOY_CONDA) $(DEPLOY_DEBIAN)
 $(DEPLOY_CONDA):
 	rm -rf $@.part
 	micromamba create -q -y -p $@.part --override-channels -c conda-forge \
-		kubernetes-helm=$(HELM_VERSION) docker-compose=$(COMPOSE_VERSION) shellcheck=$(SHELLCHECK_VERSION)
+		kubernetes-helm=$(HELM_VERSION) docker-compose=$(COMPOSE_VERSION)
 	mv $@.part $@
 
 # These two are only unpacked, because installing them would start their services.
@@ -333,4 +361,4 @@ $(DEPLOY_DEBIAN):
 	cd $@.part && apt-get download -qq haproxy prometheus && for deb in *.deb; do dpkg-deb -x $$deb . && rm $$deb || exit 1; done
 	mv $@.part $@
 
-include sdk/sdk.mk
+include sdk/sdk.mk .ci/api.mk
