@@ -1,0 +1,34 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    name: ${{ matrix.command }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # The run's id gives each night other seeds, also without a new commit.
+        command:
+          - .ci/run --all --seed "$GITHUB_RUN_ID"
+          - .ci/packages npm chromium nginx tmux iproute2 python3-websockets && make -k torture
+          - make -k govulncheck npm-audit
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    # The tests need Debian 12 and root, and make network namespaces and FUSE mounts.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the releases are built from the history
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: ${{ matrix.command }}
