@@ -127,7 +127,8 @@ vet: ## go vet, with the end-to-end tests
 
 .PHONY: format-check
 format-check: ## fail if a Go file is not formatted
-	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
+	@files=$$(git ls-files --cached --others --exclude-standard '*.go') || exit 1; \
+	unformatted=$$(gofmt -l $$files); \
 	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 
 .PHONY: lint
@@ -181,7 +182,7 @@ e2e-setup: build e2e/agents/node_modules web/node_modules
 
 .PHONY: releases
 releases: ## build each release in .ci/releases.txt from the git history, and print its folder
-	@awk '/^[0-9]/ {print $$1}' .ci/releases.txt | xargs -n 1 .ci/released
+	@awk '/^[^#]/ {print $$1}' .ci/releases.txt | tr -d '\r' | xargs -n 1 .ci/released
 
 .PHONY: e2e
 e2e: e2e-setup ## the real binary, other people's clients, and kill -9
@@ -210,7 +211,7 @@ torture: torture-test torture-node ## the next two, and a large encrypted group 
 .PHONY: torture-test
 torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
 	ROOKERY_TORTURE=1 go test -count=1 -timeout 1h ./...
-	.ci/simulate 2000
+	.ci/simulate 2000 $(FIRST_SEED)
 	.ci/fuzz 50000x
 	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -timeout 1h ./bench/hostile
 
@@ -345,8 +346,7 @@ DEPLOY_PACKAGES := buildah ca-certificates curl iproute2 systemd liblua5.3-0 lib
 
 .PHONY: deploy-tools
 deploy-tools: $(DEPLOY_CONDA) $(DEPLOY_DEBIAN)
-	dpkg -s $(DEPLOY_PACKAGES) >/dev/null 2>&1 || { apt-get update -qq && \
-		DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends --no-upgrade $(DEPLOY_PACKAGES) >/dev/null; }
+	.ci/packages $(DEPLOY_PACKAGES)
 
 $(DEPLOY_CONDA):
 	rm -rf $@.part
@@ -357,7 +357,7 @@ $(DEPLOY_CONDA):
 # These two are only unpacked, because installing them would start their services.
 $(DEPLOY_DEBIAN):
 	rm -rf $@.part && mkdir -p $@.part
-	apt-get update -qq
+	flock .ci/packages apt-get update -qq
 	cd $@.part && apt-get download -qq haproxy prometheus && for deb in *.deb; do dpkg-deb -x $$deb . && rm $$deb || exit 1; done
 	mv $@.part $@
 

@@ -41,7 +41,8 @@ func openPage(t *testing.T, address string) *page {
 		t.Fatal(err)
 	}
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Chromium starts many processes; they are killed as a group
+	// Chromium starts many processes, which are killed as a group. Ctrl-C does not reach that group.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -28,3 +28,9 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run
+      - uses: actions/upload-artifact@v6
+        if: failure() || cancelled()
+        with:
+          name: logs
+          path: bin/ci
+          if-no-files-found: ignore

@@ -17,7 +17,7 @@ jobs:
         # The run's id gives each night other seeds, also without a new commit.
         command:
           - .ci/run --all --seed "$GITHUB_RUN_ID"
-          - .ci/packages npm chromium nginx tmux iproute2 python3-websockets && make -k torture
+          - .ci/packages npm chromium nginx tmux iproute2 python3-websockets && make -k torture FIRST_SEED="$GITHUB_RUN_ID"
           - make -k govulncheck npm-audit
     runs-on: ubuntu-24.04
     timeout-minutes: 360
@@ -32,3 +32,9 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: ${{ matrix.command }}
+      - uses: actions/upload-artifact@v6
+        if: failure() || cancelled()
+        with:
+          name: logs-${{ strategy.job-index }}
+          path: bin/ci
+          if-no-files-found: ignore
