@@ -214,10 +214,16 @@ func (r *reattacher) attachAgain(s *session, item *resubscription) bool {
 
 // resumed handles the response to attachAgain.
 func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
+	f := m.GetError()
+	if s.attachState == registered && f.GetRetryable() {
+		// The leader has accepted one Attach, and refused its repetition. If it has lost the
+		// attachment too, this refusal is the only notice.
+		r.detach(s)
+		return
+	}
 	if s.attachState == registered || m.GetTag() != s.reattaches {
 		return
 	}
-	f := m.GetError()
 	switch {
 	case f == nil:
 	case f.GetCode() == string(fault.Unauthenticated):

@@ -123,6 +123,24 @@ func TestSlowAnswerAttaches(t *testing.T) {
 	s.expect()
 }
 
+// A leader may accept an Attach, and then lose the batch with its repetition. Its refusal is then the
+// only notice that the actor has forgotten the session, which would otherwise get no more messages.
+func TestLateRefusalDetaches(t *testing.T) {
+	s := newScene(t, nil)
+	s.attach()
+	s.g.Moved(is("alice"))
+	s.g.Flush()
+	s.now = s.now.Add(retryUnanswered)
+	s.g.Flush()
+	s.trace = nil
+	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5})
+	s.expect("alice: pull after 0")
+
+	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Error: fault.New(fault.Unavailable, fault.ReasonShardMoved, "moved")})
+	s.g.Flush()
+	s.expect("alice: attach 1 acked 0 resumes 5")
+}
+
 // A late response predates the acks that the device has sent since.
 func TestAckedBeforeALateAnswer(t *testing.T) {
 	s := newScene(t, nil)
