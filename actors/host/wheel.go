@@ -120,8 +120,8 @@ func (w *wheel) advance(now uint64, budget int, fire func(key uint32)) {
 }
 
 // wheelBack is the number of ticks by which the clock may go back before the wheel
-// follows.
-const wheelBack = 1000
+// follows. Timers can be late by that much, about a second.
+const wheelBack = 16
 
 // turnBack follows a clock that was set back. Timers armed before the clock ran ahead
 // cannot be told from later ones. So each keeps its remaining time: none is late, and some

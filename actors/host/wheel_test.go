@@ -129,3 +129,17 @@ func TestWheelTurnsBack(t *testing.T) {
 		t.Error("one is left")
 	}
 }
+
+// A clock is corrected by seconds more often than by days. Receipts and retries must not wait for those seconds.
+func TestWheelFollowsASmallCorrection(t *testing.T) {
+	const start = 1_750_000_000_000
+	for _, back := range []uint64{2_000, 30_000, 60_000} {
+		w, fired, now := newWheel(start, nil), false, start-back
+		w.advance(now, 10, nil)
+		w.arm(now+100, 1)
+		w.advance(now+100+wheelTick, 10, func(uint32) { fired = true })
+		if !fired {
+			t.Errorf("a timer is late after the clock was set back by %d ms", back)
+		}
+	}
+}
