@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"os"
 	"slices"
 	"testing"
 	"testing/cryptotest"
@@ -124,7 +125,7 @@ func TestEvidenceSpeedsFailover(t *testing.T) {
 	for seed := range seeds(t, max(2, seedCount(t)/2)) {
 		for _, deaf := range []bool{false, true} {
 			cryptotest.SetGlobalRandom(t, seed)
-			w := newWorld(seed, false)
+			w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 			w.net.deaf, w.net.late = deaf, 0
 			list := w.failovers()
 			if len(w.faults) > 0 {

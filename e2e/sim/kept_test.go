@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"os"
 	"testing"
 	"testing/cryptotest"
 
@@ -17,7 +18,7 @@ func TestHistory(t *testing.T) {
 			continue // in some even runs the feature level is too low at first
 		}
 		cryptotest.SetGlobalRandom(t, seed)
-		w := newWorld(seed, false)
+		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 		w.shape.history = true
 		if w.guarded(); len(w.faults) > 0 {
 			w.report(t)

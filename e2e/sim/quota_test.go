@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"os"
 	"testing"
 	"testing/cryptotest"
 )
@@ -14,7 +15,7 @@ func TestFullMailboxes(t *testing.T) {
 			break // a short run ends at the first drop
 		}
 		cryptotest.SetGlobalRandom(t, seed)
-		w := newWorld(seed, false)
+		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 		w.shape.mailbox, w.shape.devices, w.shape.chaos = 8, 3, 6*second
 		if w.guarded(); len(w.faults) > 0 {
 			w.report(t)

@@ -179,7 +179,7 @@ func TestSeeds(t *testing.T) {
 func TestStaleLeaders(t *testing.T) {
 	for seed := range seeds(t, seedCount(t)) {
 		cryptotest.SetGlobalRandom(t, seed)
-		w := newWorld(seed, false)
+		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 		w.theme = staleLeaders
 		if w.guarded(); len(w.faults) > 0 {
 			w.report(t)
@@ -193,7 +193,7 @@ func TestStaleLeaders(t *testing.T) {
 func TestClocksLeap(t *testing.T) {
 	for seed := range seeds(t, max(2, seedCount(t)/4)) {
 		cryptotest.SetGlobalRandom(t, seed)
-		w := newWorld(seed, false)
+		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 		w.theme, w.shape.chaos = clocks, 8*second
 		if w.guarded(); len(w.faults) > 0 {
 			w.report(t)
