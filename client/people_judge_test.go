@@ -80,11 +80,23 @@ func (s *simulation) judgeSender(m *simMessage, u *simUser) (faults []string) {
 		if !read && !excused && due && !d.warned(m, u) {
 			faults = append(faults, fmt.Sprintf("%s cannot read it, and %s was not told", u.name, d))
 		}
-		if told := d.unreadable[readerOf{m.id, u.name}]; replaced && told != 0 && !d.forgot(told, told) {
+		told := d.unreadable[readerOf{m.id, u.name}]
+		if replaced && told != 0 && !d.forgot(told, told) && !m.confirmationUndone(u, told) {
 			faults = append(faults, fmt.Sprintf("%s has read it, and %s still shows it as unreadable", u.name, d))
 		}
 	}
 	return faults
+}
+
+// confirmationUndone reports whether the sending device was restored after a user had read the message,
+// and before it warned. It has then lost the confirmation, and warns in error (docs/limits.md).
+func (m *simMessage) confirmationUndone(u *simUser, warned moment) bool {
+	for d, c := range m.copies {
+		if d.user == u && c.read != 0 && c.read < warned && m.from.forgot(c.read, warned) {
+			return true
+		}
+	}
+	return false
 }
 
 // judgeReader says whether a surviving device lacks a message that it should show by now.
