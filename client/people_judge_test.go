@@ -66,7 +66,8 @@ func (s *simulation) judgeSender(m *simMessage, u *simUser) (faults []string) {
 	for d, c := range m.copies {
 		if d.user == u {
 			read, excused = read || c.read != 0, excused || c.excused
-			placeholder = placeholder || c.placeholder != 0
+			endedBeforeReport := d.gone && c.placeholder > d.rested
+			placeholder = placeholder || c.placeholder != 0 && !endedBeforeReport
 			replaced = replaced || c.placeholder != 0 && c.read != 0 && !c.excused
 		}
 	}

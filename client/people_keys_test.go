@@ -140,6 +140,19 @@ func (s *simulation) resetKey() bool {
 func (s *simulation) reset(d *simDevice) {
 	d.connect()
 	s.tell("%s resets the account key", d)
+
+	// An earlier device that waits could make a second account key meanwhile (docs/limits.md).
+	for _, other := range s.devicesOf(d.user) {
+		if bothWait := !d.approved && !other.approved; bothWait && other.number < d.number && other.online() {
+			other.disconnect()
+			defer func() {
+				if !other.gone {
+					other.connect()
+				}
+			}()
+		}
+	}
+
 	began := s.now()
 	s.must("reset", d.ResetAccountKey)
 	returned := s.now()
