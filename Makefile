@@ -216,6 +216,10 @@ acme-server: $(PEBBLE) ## install the ACME and DNS servers of the end-to-end tes
 hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
 
+# TORTURE_PERCENT shortens the long runs: each count becomes this percentage of itself, rounded up.
+TORTURE_PERCENT ?= 100
+scaled = $$((($(1) * $(TORTURE_PERCENT) + 99) / 100))
+
 .PHONY: torture
 torture: torture-test torture-node ## the next two, and a large encrypted group in the TypeScript SDK
 	ROOKERY_TORTURE=1 $(MAKE) web-sdk-test
@@ -223,18 +227,19 @@ torture: torture-test torture-node ## the next two, and a large encrypted group 
 .PHONY: torture-test
 torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
 	ROOKERY_TORTURE=1 go test -count=1 -timeout 1h ./...
-	.ci/simulate 2000 $(FIRST_SEED)
-	.ci/fuzz 50000x
+	.ci/simulate $(call scaled,2000) $(FIRST_SEED)
+	.ci/fuzz $(call scaled,50000)x
 	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -timeout 1h ./bench/hostile
 
 .PHONY: torture-node
 torture-node: build ## faults injected into one real node, for an hour or two (root, /dev/fuse)
-	E2E_ROUNDS=1000 E2E_CUTS=3000 E2E_FLIPS=3000 E2E_DISK_ROUNDS=25 E2E_CLOCK_ROUNDS=25 E2E_PAUSE=30 E2E_RESTORES=100 \
+	E2E_ROUNDS=$(call scaled,1000) E2E_CUTS=$(call scaled,3000) E2E_FLIPS=$(call scaled,3000) E2E_RESTORES=$(call scaled,100) \
+	E2E_DISK_ROUNDS=$(call scaled,25) E2E_CLOCK_ROUNDS=$(call scaled,25) E2E_PAUSE=30 \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'RestoreCampaign|Crashes|PowerCuts|Disk|Paused|Clock|Flips' $(E2E_FLAGS) ./e2e
 
 .PHONY: torture-cluster
 torture-cluster: build ## mixed faults injected into a real cluster, for an hour or two (root, /dev/fuse, iproute2)
-	ROOKERY_TORTURE=1 E2E_FAULTS=500 E2E_CLUSTER_ROUNDS=100 E2E_CUT_ROUNDS=100 \
+	ROOKERY_TORTURE=1 E2E_FAULTS=$(call scaled,500) E2E_CLUSTER_ROUNDS=$(call scaled,100) E2E_CUT_ROUNDS=$(call scaled,100) \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
 
 .PHONY: web-lint
