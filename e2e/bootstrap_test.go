@@ -48,7 +48,7 @@ func awaitMembers(t *testing.T, nodes ...*server) {
 func TestClusterBootstrapWithCrashes(t *testing.T) {
 	t.Parallel()
 	rng, rounds := rand.New(rand.NewPCG(envSeed(t), 7)), 1
-	if os.Getenv("ROOKERY_TORTURE") == "1" {
+	if torture {
 		rounds = 12
 	}
 	for round := range rounds {

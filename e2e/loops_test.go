@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,10 +13,13 @@ import (
 	"testing"
 )
 
+// torture selects the long runs. TestMain hides the variable from nodes, because release 0.1 refuses it.
+var torture = os.Getenv("ROOKERY_TORTURE") == "1"
+
 // TestMain gives nodes one loop on any machine, unless a test or ROOKERY_LOOPS asks for more.
 // Many tests look into log/ and store/, and the released binary has no setting for loops.
 func TestMain(m *testing.M) {
-	if err := os.Setenv("GOMAXPROCS", "2"); err != nil {
+	if err := errors.Join(os.Setenv("GOMAXPROCS", "2"), os.Unsetenv("ROOKERY_TORTURE")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
