@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,5 +65,24 @@ func TestGoModHasNoReplaceOrExclude(t *testing.T) {
 	}
 	for _, e := range mod.Exclude {
 		t.Errorf("go.mod excludes %s: go install would refuse the module", e.Mod)
+	}
+}
+
+// A container build gets only the folders that .dockerignore lets in, and no test runs one.
+func TestContainerBuildGetsEveryPackageOfTheServer(t *testing.T) {
+	allowed, err := os.ReadFile("../../.dockerignore")
+	if err != nil {
+		t.Fatal(err)
+	}
+	packages, err := exec.Command("go", "list", "-deps", module+"/cmd/rookery").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path := range strings.FieldsSeq(string(packages)) {
+		inModule, ok := strings.CutPrefix(path, module+"/")
+		folder, _, _ := strings.Cut(inModule, "/")
+		if ok && !slices.Contains(strings.Fields(string(allowed)), "!"+folder) {
+			t.Errorf("the server needs %s, but .dockerignore has no line !%s", inModule, folder)
+		}
 	}
 }
