@@ -39,11 +39,10 @@ GOVULNCHECK    := $(TOOLS)/govulncheck-$(GOVULNCHECK_VERSION)
 # The python3 on the PATH may be another one, which does not see Debian's packages.
 DEBIAN_PYTHON := /usr/bin/python3
 
-COMMIT = $(shell git describe --tags --always --dirty 2>/dev/null)
+COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 CROSS ?= linux/arm64 darwin/arm64 freebsd/amd64 windows/amd64
 PLATFORMS ?= linux/amd64 $(CROSS)
-# The commit's tag, or else a version that sorts by the commit's time.
-VERSION ?= $(shell git describe --tags --exact-match 2>/dev/null || TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=0.0.0-%cd-%h)
+VERSION = $(shell deploy/version)
 
 FUZZTIME ?= 2000x
 SEEDS    ?= 120
@@ -71,7 +70,7 @@ help: ## list the targets
 
 .PHONY: build
 build: ## one static binary at bin/rookery
-	CGO_ENABLED=0 go build -trimpath -ldflags '-X main.commit=$(COMMIT)' -o bin/rookery ./cmd/rookery
+	CGO_ENABLED=0 go build -trimpath -ldflags '-X github.com/rookery-im/rookery/internal/version.commit=$(COMMIT)' -o bin/rookery ./cmd/rookery
 
 .PHONY: cross
 cross: ## compile the binary and the SDK for the other supported systems
@@ -284,6 +283,14 @@ $(WASM)/e2ee.wasm.gz: $(filter-out %_test.go,$(wildcard client/internal/e2ee/*.g
 	root=$$($(WASM_GO) env GOROOT) && { echo '/*'; cat "$$root/LICENSE"; echo '*/'; cat "$$root/lib/wasm/wasm_exec.js"; } > $(WASM)/wasm_exec.js
 	$(WASM_GO) build -trimpath -buildvcs=false -ldflags='-s -w -buildid=' -o $(WASM)/e2ee.wasm ./client/internal/e2ee/wasm
 	gzip -9nf $(WASM)/e2ee.wasm
+
+# npm pack runs this. The package also holds the element's script, and the licences of the modules in the encryption core.
+.PHONY: web-client-build
+web-client-build: web-wasm web/node_modules
+	rm -rf web/client/dist
+	cd web/client && npx tsc --noEmit false
+	cp transport/webapp/dist/rookery-chat.js web/client/dist
+	GOOS=js GOARCH=wasm deploy/licences $(WASM) ./client/internal/e2ee/wasm
 
 .PHONY: web-build
 web-build: web-wasm web/node_modules ## build the web app and the operator's page into transport/*/dist, which are committed (needs Node 20)

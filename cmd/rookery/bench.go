@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/rookery-im/rookery/bench"
+	"github.com/rookery-im/rookery/internal/version"
 )
 
 // benchGarbage is the load generator's GOGC. It collects rarely because it shares the CPUs with the
@@ -32,7 +33,7 @@ func measure(ctx context.Context, args []string, std streams) error {
 	ctx, stop := nodeSignals(ctx) // a closed terminal must not leave a data directory behind
 	defer stop()
 	err = bench.Run(ctx, bench.Program{
-		Binary: binary, Version: version(), Command: os.Args, Descriptors: allowed, In: std.in, Out: std.out, Err: std.err,
+		Binary: binary, Version: version.String(), Command: os.Args, Descriptors: allowed, In: std.in, Out: std.out, Err: std.err,
 	}, args)
 	var wrong *bench.UsageError
 	if errors.As(err, &wrong) {

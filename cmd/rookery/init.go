@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/rookery-im/rookery/internal/version"
 	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/node/settings"
 )
@@ -44,7 +45,7 @@ func initCluster(ctx context.Context, args []string, std streams) error {
 	if cfg.Place.Gossip == "" {
 		return &usageError{errors.New("set gossip to this machine's address, such as 10.0.0.1:7946")}
 	}
-	cfg.Version, cfg.Settings, cfg.Log = version(), e, logger(std.err, e.Config)
+	cfg.Version, cfg.Settings, cfg.Log = version.String(), e, logger(std.err, e.Config)
 	// It takes no clients, and may lack the service's right to low ports.
 	cfg.Listen, cfg.ACME, cfg.Backup = "127.0.0.1:0", defaults.ACME, defaults.Backup
 	keepPrivate()

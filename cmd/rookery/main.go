@@ -14,7 +14,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -22,12 +21,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"strings"
 	"syscall"
 
 	"github.com/rookery-im/rookery/apps/ctl"
 	"github.com/rookery-im/rookery/apps/plan"
+	"github.com/rookery-im/rookery/internal/version"
 )
 
 // streams are a command's standard input, output and error.
@@ -150,18 +149,6 @@ func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
 func printVersion(_ context.Context, _ []string, std streams) error {
-	fmt.Fprintln(std.out, "rookery", version())
+	fmt.Fprintln(std.out, "rookery", version.String())
 	return nil
-}
-
-// commit is set by `make build`, for builds in which Go records no version:
-// those with -buildvcs=false, and those in a git worktree.
-var commit string
-
-// version returns the module version that Go recorded, or else the commit.
-func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return cmp.Or(commit, "(devel)")
 }

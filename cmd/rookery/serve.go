@@ -14,6 +14,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
+	"github.com/rookery-im/rookery/internal/version"
 	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/node/settings"
 )
@@ -74,7 +75,7 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	log := logger(std.err, e.Config)
 	followMemoryLimit(e, memlimit.FromCgroup, log)
 	cfg := e.Config.Node
-	cfg.Version, cfg.Settings, cfg.Log = version(), e, log
+	cfg.Version, cfg.Settings, cfg.Log = version.String(), e, log
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
 	for _, warning := range e.Warnings {
 		cfg.Log.Warn(warning)
