@@ -25,7 +25,7 @@ sdk-python-build: lib $(PYTHON_TOOLS)/installed ## the wheel in sdk/python/dist 
 	mv sdk/python/build/THIRD-PARTY sdk/python/build/NOTICE
 	cp $(LIBRARY) sdk/python/build/src/rookery
 	ln -s $(abspath $(PYTHON)) sdk/python/build/python
-	$(PYTHON) -m pip wheel -q --no-index --no-build-isolation -w sdk/python/dist sdk/python/build
+	ROOKERY_PACKAGE_VERSION='$(VERSION)' $(PYTHON) -m pip wheel -q --no-index --no-build-isolation -w sdk/python/dist sdk/python/build
 	rm -r sdk/python/build/README.md sdk/python/build/build
 
 .PHONY: sdk-python-lint

@@ -57,7 +57,9 @@ class WheelTest(unittest.TestCase):
         self.assertEqual((bot.communicate(timeout=PATIENCE)[0], bot.returncode), ("", 0))
 
     def test_it_is_typed_and_for_one_platform(self):
-        self.assertRegex(self.wheel.name, f"-{rookery.__version__}-py3-none-(?!any)")
+        program = self.start("import rookery; print(rookery.__version__, end='')")
+        version = re.escape(program.communicate(timeout=PATIENCE)[0])
+        self.assertRegex(self.wheel.name, f"-{version}-py3-none-(?!any)")
         self.assertTrue((self.folder / "rookery/py.typed").exists())
 
     def test_only_a_client_needs_the_library(self):

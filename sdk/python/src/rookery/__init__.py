@@ -3,6 +3,7 @@
 A backend uses `rookery.server` and `rookery.webhooks`, which need no library.
 """
 
+from . import _build
 from ._asyncio import AsyncClient as AsyncClient
 from ._blocking import Client as Client
 from ._bot import AsyncIncomingMessage as AsyncIncomingMessage
@@ -12,4 +13,4 @@ from ._library import LibraryError as LibraryError
 from .errors import RookeryError as RookeryError
 from .models import *  # noqa: F403
 
-__version__ = "0.1.0"
+__version__: str = _build.VERSION

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID
 
+from ._build import WHY_NO_LIBRARY
 from ._codec import ENCODERS, decode_failure
 from ._values import error
 from .errors import RookeryError
@@ -48,6 +49,15 @@ class Library:
 
 @functools.cache
 def load() -> Library:
+    if WHY_NO_LIBRARY and not os.environ.get("ROOKERY_LIBRARY"):
+        raise LibraryError(
+            "failed_precondition",
+            f"this package was installed without librookery, because {WHY_NO_LIBRARY}. "
+            "Install a release's wheel. Or, with Go and a C compiler on the PATH, repeat "
+            "`pip install` with --force-reinstall --no-cache-dir. "
+            "Or set ROOKERY_LIBRARY to the library's path",
+        )
+
     suffix = {"darwin": "dylib", "win32": "dll"}.get(sys.platform, "so")
     path = os.environ.get("ROOKERY_LIBRARY") or Path(__file__).with_name(f"librookery.{suffix}")
     try:
