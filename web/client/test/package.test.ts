@@ -9,6 +9,9 @@ import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import { build } from "vite";
+import { startBrowser } from "../../test/browser.js";
+import { startSite } from "../../test/element-site.js";
 import { createApiKey, freeAddress, startCluster, startNode, until } from "../../test/node.js";
 import type { Client } from "../src/index.js";
 
@@ -190,4 +193,24 @@ test("the package has the encryption module, and a program that uses it ends by 
   await writeFile(join(folder, "encrypted.mjs"), program);
   const { stdout, stderr } = await run(process.execPath, ["encrypted.mjs"], { cwd: folder, env: { ROOKERY_URL: node.url }, timeout: 60_000 });
   assert.deepEqual([stdout, stderr], ["encrypted alice: hello\n", ""]);
+});
+
+test("the manual's example of the element works in a page that a bundler has built", async (t) => {
+  const [site, browser] = await Promise.all([startSite(), startBrowser()]);
+  t.after(() => Promise.all([browser.close(), site.stop()]));
+  for (const user of ["alice", "bob"]) await site.api("PUT", `/users/${user}`, {});
+
+  const guide = await readFile(join(source, "../../docs/developers/element.md"), "utf8");
+  const example = guide.split("```js\n").find((part) => part.includes("defineElement"))?.split("```")[0] ?? assert.fail("the guide has no example");
+  await writeFile(join(folder, "page.js"), example.replace("https://chat.example.org", site.node.url));
+  const rolldownOptions = { input: join(folder, "page.js"), output: { entryFileNames: "page.js" } };
+  await build({ root: folder, base: "/built/", configFile: false, logLevel: "error", build: { outDir: "built", rolldownOptions } });
+
+  const page = await browser.newPage();
+  await page.route(`${site.url}/built/**`, (route) => route.fulfill({ path: join(folder, new URL(route.request().url()).pathname) }));
+  await page.route(`${site.node.url}/rookery-chat.js`, (route) => route.abort());
+  await page.goto(`${site.url}/bare`);
+  await page.evaluate('import("/built/page.js")');
+  await page.evaluate('document.querySelector("rookery-chat").send("from the package")');
+  await until("the message", async () => JSON.stringify(await site.api("GET", "/users/bob/conversations")).includes(btoa("from the package")));
 });
