@@ -385,7 +385,7 @@ $(DEPLOY_DEBIAN):
 	cd $@.part && apt-get download -qq haproxy prometheus && for deb in *.deb; do dpkg-deb -x $$deb . && rm $$deb || exit 1; done
 	mv $@.part $@
 
-include sdk/sdk.mk .ci/api.mk
+include sdk/sdk.mk .ci/api.mk deploy/release/release.mk
 
 # This rule follows the includes, which define PYTHON_TOOLS.
 .PHONY: site-lint

@@ -1,6 +1,6 @@
 name: rookery
 description: The client of the Rookery messaging server, with end-to-end encryption, files and groups.
-version: 0.1.0
+version: 0.0.0 # make release replaces it
 repository: https://github.com/rookery-im/rookery
 publish_to: none
 environment:

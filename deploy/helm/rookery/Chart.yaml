@@ -1,4 +1,6 @@
 apiVersion: v2
 name: rookery
 description: A Rookery messaging cluster
-version: 0.2.0
+# make release replaces both with the release's version.
+version: 0.0.0
+appVersion: 0.0.0

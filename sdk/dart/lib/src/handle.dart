@@ -47,8 +47,8 @@ DynamicLibrary _load() {
   } on ArgumentError catch (error) {
     throw RookeryException(
       ErrorCode.failedPrecondition,
-      'cannot load librookery: build it with "make lib", and set '
-      'ROOKERY_LIBRARY to its path (${error.message})',
+      'cannot load librookery for ${Abi.current()}: put it beside the '
+      'executable, or set ROOKERY_LIBRARY to its path (${error.message})',
     );
   }
 }
@@ -59,6 +59,7 @@ DynamicLibrary _find() {
   final places = [
     Uri.file(Platform.resolvedExecutable).resolve(name),
     ?_inPackage(name),
+    ?_inPackage('${Abi.current()}/$name'), // a release has several platforms
   ];
   final found = places.map(File.fromUri).where((file) => file.existsSync());
   return DynamicLibrary.open(found.firstOrNull?.path ?? name);
