@@ -23,6 +23,8 @@
 //     partitioned, replaced and removed. TestClusterCampaign combines these faults.
 //   - TestUpgradeFrom...: the same checks while a cluster of each release in .ci/releases.txt
 //     is upgraded, rolled back and finalized. TestClusterUpgrade adds what finalize refuses.
+//   - TestPackage...: each SDK's package of `make release` is installed outside the checkout,
+//     and its README's bot answers. `make release-check` runs these.
 //
 // `make torture` and `make torture-cluster` run the tests with faults for much longer.
 package e2e
