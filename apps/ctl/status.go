@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/rookery-im/rookery/cluster/control"
@@ -73,6 +74,7 @@ func show(out io.Writer, s status.Cluster) {
 				cmp.Or(m.Gossip, "-"), cmp.Or(m.Peer, "-"), cmp.Or(m.Clients, "-"))
 		}
 	})
+	showVersions(out, s.Members)
 	showDifferences(out, s.SettingDifferences)
 	if s.History != "" {
 		fmt.Fprintf(out, "\nHistory: %s.\n", s.History)
@@ -82,6 +84,19 @@ func show(out io.Writer, s status.Cluster) {
 	fmt.Fprint(out, "\nLosing a node now would lose\n")
 	for _, m := range s.Members {
 		fmt.Fprintf(out, "  node %d: %s.\n", m.Number, m.Loss)
+	}
+}
+
+// showVersions names each version once. During an upgrade there are several.
+func showVersions(out io.Writer, members []status.Member) {
+	var versions []string
+	for _, m := range members {
+		if version := shown(m.Version); m.Version != "" && !slices.Contains(versions, version) {
+			versions = append(versions, version)
+		}
+	}
+	if len(versions) > 0 {
+		fmt.Fprintf(out, "\nVersion: %s.\n", strings.Join(versions, " and "))
 	}
 }
 

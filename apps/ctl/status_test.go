@@ -49,3 +49,12 @@ func TestStatusOfAnOutage(t *testing.T) {
 		t.Errorf("got %v:\n%s", err, text)
 	}
 }
+
+// An operator sees in the status whether an upgrade has reached every node.
+func TestStatusNamesEachVersionOnce(t *testing.T) {
+	var out strings.Builder
+	show(&out, status.Cluster{Members: []status.Member{{Version: "0.4.0"}, {Version: "15f9d62"}, {}, {Version: "0.4.0"}}})
+	if want := "\nVersion: 0.4.0 and 15f9d62.\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("the status lacks %q:\n%s", want, &out)
+	}
+}
