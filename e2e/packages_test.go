@@ -127,7 +127,7 @@ func (p *project) expectVersion(got string) {
 func TestPackageForNode(t *testing.T) {
 	p := newProject(t)
 	p.run(`npm init -y && npm install --prefer-offline --no-audit --no-fund "$E2E_RELEASE"/rookery-client-*.tgz`)
-	p.expectVersion(p.run(`node -p 'require("./node_modules/@rookery/client/package.json").version'`))
+	p.expectVersion(p.run(`node -p 'require("@rookery/client/package.json").version'`))
 	if script := p.run(`node -p 'fs.readFileSync(require.resolve("@rookery/client/rookery-chat.js"), "utf8")'`); !strings.Contains(script, "customElements") {
 		t.Error("the package lacks the element's script")
 	}

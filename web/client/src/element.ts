@@ -48,6 +48,9 @@ export interface RookeryChatElement extends ChatElement {
 }
 
 declare global {
+  /** The node's address, for the element's script. Only defineElement sets it. */
+  var rookeryChatServer: string | undefined;
+
   interface HTMLElementTagNameMap {
     "rookery-chat": RookeryChatElement;
   }
@@ -59,18 +62,7 @@ declare global {
  */
 export async function defineElement(server: string): Promise<void> {
   if (typeof server !== "string" || !server) throw new TypeError("defineElement needs the node's address, such as https://chat.example.org");
-  if (customElements.get("rookery-chat")) return;
 
-  // Bundlers recognise this form, and copy the file.
-  const source = new URL("./rookery-chat.js", import.meta.url).href;
-  const script = Object.assign(document.createElement("script"), { src: source, async: false });
-  script.dataset["server"] = server;
-  await new Promise((resolve) => {
-    script.onload = script.onerror = resolve;
-    document.head.append(script);
-  });
-
-  if (!customElements.get("rookery-chat")) {
-    throw new Error(`${source} did not define <rookery-chat>. Check that your bundler has copied that file, and that ${server} is a URL.`);
-  }
+  globalThis.rookeryChatServer ??= new URL(server, document.baseURI).href;
+  await import("./rookery-chat.js");
 }

@@ -4,8 +4,7 @@ import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, Logged
 import { erase, eraseKeys, eraseOnExit } from "./erase";
 
 const tag = "rookery-chat";
-const script = (document.currentScript ?? document.querySelector(`script[src*="${tag}.js"]`)) as HTMLScriptElement;
-const url = new URL(".", new URL(script.dataset["server"]?.replace(/\/*$/, "/") ?? script.src, document.baseURI)).href;
+const url = serverUrl();
 const idPattern = /^[\w+.@-]{1,64}$/;
 const loadTimeoutMs = 60_000;
 const hintAfterMs = 5000;
@@ -25,6 +24,15 @@ const styles = new CSSStyleSheet();
 styles.replaceSync(":host{display:block;height:32rem;overflow:hidden}:host([hidden]){display:none}iframe{display:block;width:100%;height:100%;border:0}p{margin:1em}");
 
 type Failure = Error & { code: string };
+
+/** Returns the node's address, with a slash at the end. In a bundle this file has no script element, so defineElement sets a global. */
+function serverUrl(): string {
+  const script = (document.currentScript ?? document.querySelector(`script[src*="${tag}.js"]`)) as HTMLScriptElement | null;
+  const server = globalThis.rookeryChatServer ?? script?.dataset["server"];
+  const address = server?.replace(/\/*$/, "/") ?? script?.src;
+  if (!address) throw new Error(`<${tag}> does not know its node. In a bundle, call defineElement of @rookery/client/element.`);
+  return new URL(".", new URL(address, document.baseURI)).href;
+}
 
 function failure(code: string, message: string): Failure {
   return Object.assign(new Error(message), { code });
