@@ -1,6 +1,8 @@
 package im.rookery
 
+import java.io.IOException
 import java.nio.file.Files
+import java.nio.file.Path
 
 /** The functions of librookery, reached through jni/rookery_jni.c. */
 internal object Library {
@@ -33,7 +35,7 @@ internal object Library {
         try {
             if (!withBundled("rookery_jni", System::load)) System.loadLibrary("rookery_jni")
         } catch (e: UnsatisfiedLinkError) {
-            throw UnsatisfiedLinkError("Cannot load librookery_jni for $platform: ${e.message}. Build the SDK for this platform.")
+            throw UnsatisfiedLinkError("Cannot load librookery_jni for $platform: ${e.message}. See \"The native library\" in the README.")
         }
         val path = System.getenv("ROOKERY_LIBRARY")
         if (!path.isNullOrEmpty()) {
@@ -53,13 +55,16 @@ internal object Library {
         if (isAndroid) return false // it calls itself Linux, but has another C library
         val fileName = System.mapLibraryName(name)
         val resource = javaClass.getResource("/im/rookery/$platform/$fileName") ?: return false
-        val directory = Files.createTempDirectory("rookery").toAbsolutePath()
+        var directory: Path? = null
         try {
+            directory = Files.createTempDirectory("rookery").toAbsolutePath()
             val file = directory.resolve(fileName)
             resource.openStream().use { Files.copy(it, file) }
             load(file.toString())
+        } catch (e: IOException) {
+            throw UnsatisfiedLinkError("cannot unpack $fileName into java.io.tmpdir, which must be a writable folder: $e")
         } finally {
-            directory.toFile().deleteRecursively()
+            directory?.toFile()?.deleteRecursively()
         }
         return true
     }

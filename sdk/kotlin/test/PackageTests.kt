@@ -45,6 +45,16 @@ val packageTests: Suite = Suite {
         }
     }
 
+    test("a missing temporary folder is named") {
+        val process = example("-Djava.io.tmpdir=absent").redirectErrorStream(true).start()
+        try {
+            until { !process.isAlive }
+            assertContains(process.inputStream.reader().readText(), Regex("UnsatisfiedLinkError.*java.io.tmpdir.*absent"))
+        } finally {
+            process.destroyForcibly()
+        }
+    }
+
     // Both runtimes handle SIGSEGV, and Go must pass on the JVM's.
     test("a thread that has called the library survives a stack overflow") {
         fun descend(): Int = descend() + 1
