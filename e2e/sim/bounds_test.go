@@ -140,6 +140,9 @@ func (b *bounds) late(from, to *node) micros {
 	return flight + b.world.net.slow[[2]int{from.number, to.number}]
 }
 
+// diskDelay is how long a Raft message may wait for the node's disk: for the sync that has begun, and then for its own.
+func (n *node) diskDelay() micros { return 2 * n.slow }
+
 func (l *lately) heard(shard uint32, at micros) { l.word[shard] = max(l.word[shard], at) }
 
 // leads: a replica does, so that others may hear of it; and it may as long as a
@@ -148,7 +151,7 @@ func (b *bounds) leads(r *replica) {
 	w, n := b.world, r.node
 	for _, to := range w.nodes[1:] {
 		if to.up && w.net.hears(n, to) {
-			to.lately.heard(r.shard, w.now+n.slow+b.late(n, to)) // Raft's words wait for its disk
+			to.lately.heard(r.shard, w.now+n.diskDelay()+b.late(n, to))
 		}
 	}
 	last := n.lately.quorum
@@ -170,7 +173,7 @@ func (b *bounds) answered(r *replica) (until micros) {
 		voters++
 		if v := w.named[m.node]; v.up && w.net.hears(n, v) && w.net.hears(v, n) {
 			there++
-			until = max(until, w.now+b.late(n, v)+v.slow+b.late(v, n)) // an answer waits for its disk
+			until = max(until, w.now+b.late(n, v)+v.diskDelay()+b.late(v, n))
 		}
 	}
 	if there <= voters/2 {
