@@ -218,12 +218,10 @@ func (t *step) whoReceived(me *storepb.GroupMemberRow, request, order uint64) *n
 	lists := &nodepb.GroupReceipts{}
 	for _, m := range t.members {
 		p := m.GetProgress()
-		if m.GetJoined() > order || ranges.Contains(p.GetUndelivered(), order) {
+		if m.GetJoined() > order || t.deliveredTo(m) < order || ranges.Contains(p.GetUndelivered(), order) {
 			continue
 		}
-		if max(p.GetDelivered(), p.GetRead()) >= order {
-			lists.Delivered = append(lists.Delivered, m.GetMember().GetUser())
-		}
+		lists.Delivered = append(lists.Delivered, m.GetMember().GetUser())
 		if p.GetRead() >= order {
 			lists.Read = append(lists.Read, m.GetMember().GetUser())
 		}

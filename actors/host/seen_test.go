@@ -305,3 +305,32 @@ func TestReadingAnOwnOrderSaysWhichToSend(t *testing.T) {
 	}
 	bob.expectUnread("ann1", 1)
 }
+
+// Ann's encrypted edit waits for Bob's lost phone, so his new one cannot have read it. A key that her
+// SDK has sent by itself holds no receipt back.
+func TestReadingAGroupDoesNotDeliverAnEncryptedChange(t *testing.T) {
+	control := func(push clientpb.Send_Push) func(*nodepb.Send) {
+		return func(m *nodepb.Send) {
+			m.Kind, m.Payload, m.Push = uint32(clientpb.Kind_CONTROL), []byte("\xE2\xEEsecret"), uint32(push)
+		}
+	}
+	c := chatKeeping(t, 0)
+	phones := c.team("ann1", "bob2")
+	ann, lost := phones[0], phones[1]
+	c.must(c.update("bob2", &nodepb.UpdateGroup{Encrypted: new(true)}))
+	c.must(c.ask(lost.own(certify("lost"))))
+	key := ann.sendTo(team, control(clientpb.Send_NONE)).GetOrder()
+	edit := ann.sendTo(team, control(clientpb.Send_PUSH_UNSPECIFIED)).GetOrder()
+	c.rest()
+
+	bob := c.link("bob2")
+	c.must(c.ask(bob.own(certify("new"))))
+	last := ann.sendTo(team).GetOrder()
+	c.rest()
+	bob.fetch()
+	bob.markRead(team, last)
+	ann.expectReceipt(team, key, last)
+	if who := c.whoReceived("ann1", edit); len(who) > 0 {
+		t.Errorf("the edit counts as received by %v", who)
+	}
+}

@@ -3,6 +3,7 @@ package user
 import (
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -27,7 +28,9 @@ func (ds *devices) linksKeyless(m *nodepb.LinkDevice) bool {
 
 // encryptedAt returns GroupRef.encrypted_at for a group's message.
 func (ds *devices) encryptedAt(m *storepb.Message) uint64 {
-	if m.GetKind() != uint32(clientpb.Kind_ENCRYPTED) || !ds.tracksKeyless() {
+	// An encrypted edit or reaction counts. The keys that an SDK sends by itself are no message to anybody.
+	isFromSDK := isControl(m) && m.GetPush() == uint32(clientpb.Send_NONE)
+	if !dedup.IsEncrypted(m) || isFromSDK || !ds.tracksKeyless() {
 		return 0
 	}
 	return m.GetTime() >> 16
