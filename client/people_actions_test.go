@@ -370,7 +370,10 @@ func (s *simulation) sendAgain() {
 				due = !m.isMoot() && !s.sameKey(m, u) && s.canResend(m, u) && told != 0 && !m.from.forgot(told, told) &&
 					slices.ContainsFunc(s.devicesOf(u), func(d *simDevice) bool {
 						c := m.copies[d]
-						return c != nil && c.read == 0 && !c.forgotten && d.answers(m)
+						if c == nil || m.from.forgot(c.arrived, s.now()) {
+							return false // a restore may have taken the device's report (docs/limits.md)
+						}
+						return c.read == 0 && !c.forgotten && d.answers(m)
 					})
 			})
 			if m.resent[u] = due; due {
