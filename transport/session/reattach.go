@@ -133,6 +133,9 @@ func (r *reattacher) moved(s *session, affected func(user string) bool) {
 // detach queues a session that its actor has forgotten. One that is still attaching has got
 // nothing yet, and is told to reconnect.
 func (r *reattacher) detach(s *session) {
+	// The news of the loss can overtake the response to an Attach, which must then no longer count.
+	s.reattaches++
+
 	switch {
 	case s.state == attaching:
 		r.g.close(s, CloseUnavailable, "the attachment was lost; reconnect")

@@ -67,6 +67,34 @@ func TestSessionReattachesToNewLeader(t *testing.T) {
 	}
 }
 
+// The notice that an attachment is gone can overtake its answer, which waits behind a page that is being
+// read. A session that believed the answer would pull from an actor that ignores it, and get nothing more.
+func TestAnswerAfterItsLossAttachesNothing(t *testing.T) {
+	for how, lose := range map[string]func(*Gateway){
+		"lost":  func(g *Gateway) { g.Lost(7, "alice") },
+		"moved": func(g *Gateway) { g.Moved(is("alice")) },
+	} {
+		t.Run(how, func(t *testing.T) {
+			s := newScene(t, nil)
+			s.attach()
+			s.trace = nil
+			lose(s.g)
+			s.g.Flush()
+			s.expect("alice: attach 1 acked 0 resumes 5")
+
+			lose(s.g)
+			s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5})
+			s.expect()
+
+			s.now = s.now.Add(retryRefused)
+			s.g.Flush()
+			s.expect("alice: attach 1 acked 0 resumes 5")
+			s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5})
+			s.expect("alice: pull after 0")
+		})
+	}
+}
+
 // Without a leader the session keeps trying to attach, and Attach carries its acks.
 func TestDetachedSession(t *testing.T) {
 	s := newScene(t, nil)

@@ -68,7 +68,7 @@ type session struct {
 	user       string
 	device     uint32
 	generation uint32         // of the user's name, see nodepb.Origin
-	reattaches uint32         // attempts to attach again; the tag of the latest
+	reattaches uint32         // the tag of the Attach whose response counts
 	number     uint64         // assigned by the user's actor
 	account    uint64         // proves the user to groups, see nodepb.Attached
 	secret     review.Secret  // without a hook, hibernation drops it
