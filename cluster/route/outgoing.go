@@ -1,6 +1,7 @@
 package route
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -125,14 +126,14 @@ func (x *Router) refuseAll(o *outgoing, batch []byte) {
 	}
 }
 
-// decodeOwn decodes a batch of requests that this node encoded.
+// decodeOwn decodes a batch of requests that this node encoded. Each result has an input.
 func (x *Router) decodeOwn(batch []byte) []*wirepb.Request {
 	var m wirepb.Requests
 	if err := m.UnmarshalVT(batch); err != nil {
 		x.cfg.Log.Error("cannot decode this node's own request batch", "err", err)
 		return nil
 	}
-	return m.GetRequests()
+	return slices.DeleteFunc(m.GetRequests(), func(req *wirepb.Request) bool { return fromRequest(req) == nil })
 }
 
 // keepForRetry keeps an essential request until the link accepts it.
