@@ -38,7 +38,7 @@ type simDevice struct {
 	number      uint32
 	certified   moment            // when the server got its certificate
 	drained     bool              // on its current connection
-	seq, acked  uint64            // the highest on the wire
+	seq, acked  uint64            // the highest on the wire; seq on its current connection
 	holds       map[string]moment // the sender keys that it has stored, by session
 	pins        map[pinOf]moment  // when it stored another user's account key
 	delivered   map[client.Conversation]uint64

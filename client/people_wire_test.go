@@ -192,7 +192,7 @@ func (d *simDevice) wrote(f *clientpb.ClientFrame, plaintext bool) {
 		s.fault("promise 2: %s sent plaintext: %v", d, f)
 	}
 	if f.GetHello() != nil {
-		d.drained = false
+		d.drained, d.seq = false, 0 // an entry of the last connection may be gone, as a replaced receipt is
 	}
 	d.acked = max(d.acked, f.GetAck().GetSeq(), f.GetHello().GetAcked())
 	if send != nil {
