@@ -42,7 +42,7 @@ DEBIAN_PYTHON := /usr/bin/python3
 COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 CROSS ?= linux/arm64 darwin/arm64 freebsd/amd64 windows/amd64
 PLATFORMS ?= linux/amd64 $(CROSS)
-VERSION = $(shell deploy/version)
+VERSION ?= $(shell deploy/version)
 
 FUZZTIME ?= 2000x
 SEEDS    ?= 120
