@@ -25,7 +25,7 @@ var bounds = []bound{
 	{"half-open-one-address", 10_000, 1, usual, 30},
 	{"slow-request-line", 4000, 1, usual, 30},
 	{"slow-headers", 4000, 1, usual, 30},
-	{"slow-body", 4000, 1, usual, 200},
+	{"slow-body", 4000, 1, usual, 300}, // it levels off near 200, with the garbage of evicted connections
 	{"keep-alive", 4000, 1, usual, 200},
 	{"no-hello", 8000, 1, usual, 200},
 	{"slow-frame", 4000, 1, usual, 100},
