@@ -44,7 +44,7 @@ func (w *walk) contacts(t *testing.T) {
 
 // directory finds people by a part of their name, and by their id in another case.
 func (w *walk) directory(t *testing.T) {
-	w.server = startServer(t, "--directory", "--shards", "4")
+	w.server = startWalkServer(t, "--directory", "--shards", "4")
 	w.register(t, "alice")
 	w.register(t, "Marta5")
 	alice, marta := w.login(t, "alice"), w.login(t, "Marta5")

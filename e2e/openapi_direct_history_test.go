@@ -13,7 +13,7 @@ func (w *walk) directHistory(t *testing.T) {
 	const chat, backend = " /v1/conversations/bot/messages", "GET /v1/server/users/alice/conversations"
 	w.ask(t, 409, "GET"+chat, w.alice, "")
 	defer func(was *server) { w.server = was }(w.server)
-	w.server = startServer(t, "--shards", "2", "--history", "forever")
+	w.server = startWalkServer(t, "--shards", "2", "--history", "forever")
 	key := w.server.apiKey()
 	w.register(t, "alice")
 	alice, ids := w.login(t, "alice"), []string{newID(), newID(), newID()}

@@ -13,7 +13,7 @@ import (
 func (w *walk) kept(t *testing.T) {
 	defer func(was *server) { w.server = was }(w.server)
 	for _, history := range []string{"forever", "off"} {
-		w.server = startServer(t, "--shards", "2", "--history", history, "--users-cannot", "look-up", "--rate-requests", "100000/100000")
+		w.server = startWalkServer(t, "--shards", "2", "--history", history, "--users-cannot", "look-up")
 		r := ruled{w, t, map[string]string{"backend": w.server.apiKey()}}
 		r.add("ann", "ben", "cat", "dan", "eve")
 		r.formerAuthors()

@@ -13,7 +13,7 @@ import (
 
 // media walks the calls for media and uploads.
 func (w *walk) media(t *testing.T) {
-	s := startServer(t, "--shards", "4", "--media-size", "1KiB")
+	s := startWalkServer(t, "--shards", "4", "--media-size", "1KiB")
 	tokens := s.people(1, "alice", "bob")
 	client := func(token string) mediaClient {
 		c := s.mediaClient(token)

@@ -14,7 +14,7 @@ import (
 // push walks the calls of push targets. It sends no message, so the node calls no endpoint.
 func (w *walk) push(t *testing.T) {
 	defer func(was *server) { w.server = was }(w.server)
-	w.server = startServer(t, "--shards", "1", "--push-allow-networks", "127.0.0.1")
+	w.server = startWalkServer(t, "--shards", "1", "--push-allow-networks", "127.0.0.1")
 	token := w.server.createUser("alice")
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {

@@ -23,7 +23,7 @@ func (w *walk) removal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func(was *server) { w.server = was }(w.server)
-	w.server = startServer(t, "--shards", "2", "--history", "forever", "--checkpoint-every", "50ms", "--rate-requests", "100000/100000",
+	w.server = startWalkServer(t, "--shards", "2", "--history", "forever", "--checkpoint-every", "50ms",
 		"--webhook-url", down.URL, "--webhook-secret-file", secret)
 	key := w.server.apiKey()
 	link := func(user string) string {

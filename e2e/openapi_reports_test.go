@@ -14,7 +14,7 @@ import (
 func (w *walk) reports(t *testing.T) {
 	defer func(was *server) { w.server = was }(w.server)
 	hooks := newEventReceiver(t, 100)
-	w.server = startServer(t, append(hooks.flags, "--webhook-events", "report.created", "--shards", "2")...)
+	w.server = startWalkServer(t, append(hooks.flags, "--webhook-events", "report.created", "--shards", "2")...)
 	s := w.server
 	key, tokens := s.apiKey(), s.people(2, "alice", "bob")
 	report := func(status int, token, body string) string {

@@ -19,7 +19,7 @@ type ruled struct {
 // rules walks the operator's rules, privacy.groups and the limit on strangers.
 func (w *walk) rules(t *testing.T) {
 	defer func(was *server) { w.server = was }(w.server)
-	w.server = startServer(t, "--shards", "4", "--rate-requests", "100000/100000", "--fruitless-per-address", "1000000")
+	w.server = startWalkServer(t, "--shards", "4")
 	r := ruled{w, t, map[string]string{"backend": w.server.apiKey()}}
 	r.add(strings.Fields("ann ben cat dan eve fay gus hal ida")...)
 	r.privacy()

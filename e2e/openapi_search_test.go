@@ -53,7 +53,7 @@ func (w *walk) searchAndExport(t *testing.T) {
 	if len(w.server.mediaClient(w.alice).export("/v1/export")["profile.jsonl"]) == 0 {
 		t.Error("without history, the export has no profile")
 	}
-	s := startServer(t, "--shards", "4", "--history", "forever", "--rate-requests", "100000/100000")
+	s := startWalkServer(t, "--shards", "4", "--history", "forever")
 	tokens := s.people(1, "alice", "bob", "carol")
 	client := func(token string) mediaClient {
 		c := s.mediaClient(token)

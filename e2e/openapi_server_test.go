@@ -16,7 +16,7 @@ func isServerCall(c *openapitest.Call) bool { return strings.HasPrefix(c.Path, "
 // serverAPI walks the calls of a backend. It has a server of its own, with small mailboxes.
 func (w *walk) serverAPI(t *testing.T) {
 	defer func(was *server) { w.server = was }(w.server)
-	w.server = startServer(t, "--shards", "4", "--mailbox-entries", "8")
+	w.server = startWalkServer(t, "--shards", "4", "--mailbox-entries", "8")
 	key := w.server.apiKey()
 	ask := func(want int, call, body string, headers ...string) map[string]any {
 		t.Helper()

@@ -28,7 +28,7 @@ import (
 // brought about has no place in the document.
 func TestOpenAPIWalk(t *testing.T) {
 	w := &walk{t: t, witness: witness(t)}
-	w.server = startServer(t, "--rate-login", "100000/100000", "--fruitless-per-address", "1000000")
+	w.server = startWalkServer(t)
 	w.enter()
 	t.Run("answers", w.answers)
 	t.Run("refusals", w.refusals)
@@ -70,6 +70,14 @@ type walk struct {
 	witness    *openapitest.Witness
 	server     *server
 	alice, bob string // tokens
+}
+
+// startWalkServer starts a server without the limits on requests. The walk asks more of one device
+// than a default burst allows, so a fast machine would get 429 in place of the answer that it wants.
+func startWalkServer(t *testing.T, more ...string) *server {
+	t.Helper()
+	unlimited := []string{"--rate-login=1000000/1000000", "--rate-requests=1000000/1000000", "--fruitless-per-address=1000000"}
+	return startServer(t, append(unlimited, more...)...)
 }
 
 // client whose exchanges are witnessed; each has connections of its own.
@@ -264,7 +272,7 @@ func (w *walk) line(c *openapitest.Call) string {
 // full: devices, blocks and a mailbox up to their bounds.
 func (w *walk) full(t *testing.T) {
 	defer func(was *server) { w.server = was }(w.server)
-	w.server = startServer(t, "--rate-login", "100000/100000", "--rate-requests", "100000/100000")
+	w.server = startWalkServer(t)
 	w.register(t, "bob")
 	w.register(t, "dave")
 	const devices = 10
@@ -381,7 +389,7 @@ func (c keptOpen) Close() error { return c.SetReadDeadline(time.Now()) }
 // crowded: 503 where as many requests are being served as may. The one place
 // is held by logins, which take their time over the password.
 func (w *walk) crowded(t *testing.T) {
-	w.server = startServer(t, "--concurrent-requests", "1", "--rate-login", "100000/100000", "--fruitless-per-address", "1000000")
+	w.server = startWalkServer(t, "--concurrent-requests", "1")
 	w.register(t, "alice")
 	token := w.login(t, "alice")
 	w.ask(t, 200, "GET /v1/export", w.login(t, "alice"), "") // any call below may get through, also one that answers with a file
@@ -419,7 +427,7 @@ func (w *walk) crowded(t *testing.T) {
 
 // draining: whoever connected in time and asks late hears that the node goes.
 func (w *walk) draining(t *testing.T) {
-	w.server = startServer(t, "--rate-login", "100000/100000", "--fruitless-per-address", "1000000")
+	w.server = startWalkServer(t)
 	// Sessions are sent away spread over time; without any, the node would be
 	// gone at once.
 	for _, user := range []string{"alice", "bob", "carol"} {
@@ -496,7 +504,7 @@ func (w *walk) begin(t *testing.T, text, want string) net.Conn {
 
 // closed: nobody may register, and few may try; anybody may log in too often.
 func (w *walk) closed(t *testing.T) {
-	w.server = startServer(t, "--registration", "closed")
+	w.server = startWalkServer(t, "--registration", "closed")
 	w.ask(t, 403, "POST /v1/users", "", `{"user":"alice","password":"long enough"}`)
 	w.server = startServer(t, "--rate-login", "0.001/2")
 	for _, call := range []string{"POST /v1/users", "POST /v1/devices"} {
