@@ -155,7 +155,7 @@ func cluster() []Setting {
 		Name: "gossip", Doc: "UDP and TCP address for cluster discovery. Beyond loopback it requires credentials (see docs/operators/certificates.md). If empty, a node with join or peer picks a free loopback port; any other node runs alone",
 		kind: address(func(c *Config) *string { return &place(c).Gossip }, "an IP:port such as 127.0.0.1:7946", isEmpty),
 	}, {
-		Name: "peer", Doc: "Address for links between nodes. If empty, a free port on the gossip host",
+		Name: "peer", Doc: "Address for links between nodes. If empty, the port after gossip's in a cluster made with init-cluster and join-token, and otherwise a free port on the gossip host",
 		kind: address(func(c *Config) *string { return &place(c).Peer }, "an IP:port such as 127.0.0.1:7947", isEmpty),
 	}, {
 		Name: "advertise", Doc: "Host at which other nodes reach gossip and peer. If empty, the host in those addresses",
