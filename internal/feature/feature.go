@@ -31,8 +31,9 @@ const (
 	Level5
 	Level6
 	Level7
-	Level8 // release 0.3
-	Level9 // open for new features until a release has it; see .ci/releases.txt
+	Level8  // release 0.3
+	Level9  // release 0.4
+	Level10 // open for new features until a release has it; see .ci/releases.txt
 
 	end // new levels go above this line
 )
