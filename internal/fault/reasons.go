@@ -85,6 +85,8 @@ const (
 	ReasonKeysHidden = "keys_hidden"
 	// unavailable: The cluster has no capacity for this send now. Stay connected, and resend the outbox after `retryAfterMs`.
 	ReasonOverloaded = "overloaded"
+	// unavailable: One user or group is out of service after a fault of the server. Retry after `retryAfterMs`, and go on with other conversations meanwhile.
+	ReasonQuarantined = "quarantined"
 	// unavailable: An upload is refused, because the remaining space is kept for messages. Retry later; messages and downloads continue.
 	ReasonDiskFull = "disk_full"
 	// unavailable: A REST request may or may not have succeeded. Resend a message with the same id; after a change of devices, check `GET /v1/devices`.

@@ -1,0 +1,17 @@
+package fault
+
+import (
+	"time"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// QuarantineWait is how long a client should wait before it asks a quarantined actor again.
+const QuarantineWait = 5 * time.Second
+
+// Quarantined returns the fault with which a quarantined actor of a kind, such as "user", refuses a request.
+func Quarantined(kind string) *nodepb.Fault {
+	f := New(Unavailable, ReasonQuarantined, "the %s is quarantined after a fault of the server; try again later, and tell the operator if this lasts", kind)
+	f.RetryAfterMs = uint32(QuarantineWait.Milliseconds())
+	return f
+}
