@@ -26,7 +26,7 @@ type Core interface {
 	// Prepare reads rows that the input needs and that are not in memory yet. A core
 	// may also leave them to Step, which has Context.Rows.
 	// The store may lack this activation's own writes, so a core must keep in
-	// memory every row that it has written. An error means a damaged store.
+	// memory every row that it has written. An error is like Output.Err.
 	Prepare(in Input, rows Rows) error
 	// Step applies one input. The output is valid until the next Step with the
 	// same Context.Scratch; messages in its effects stay valid.

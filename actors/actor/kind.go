@@ -19,6 +19,11 @@ type Kind struct {
 	// when it hibernated. It must not keep the slice or the rows. It may run off
 	// the loop, so it must not change anything that actors share.
 	Load func(id string, rows Rows, attachments []Attachment) (Core, error)
+	// BeginEra moves an actor that a restore has skipped into Context.Era, and must do no harm to one that is
+	// there already. With redeliver, waiting entries get new seqs. Like Load it may run off the loop. Optional.
+	BeginEra func(ctx Context, id string, redeliver bool) (Output, error)
+	// Deletion lets the operator delete an actor that is quarantined. Optional.
+	Deletion Deletion
 }
 
 // Kinds is the table of the kinds that a node hosts.

@@ -16,8 +16,8 @@ type Output struct {
 	Effects []Effect
 	// Displaced counts the messages that the step has deleted from a history at its quota.
 	Displaced int
-	// Err is a failed read of Context.Rows, and means a damaged store. The output is
-	// otherwise empty, and the core takes no further step.
+	// Err is a failed read of Context.Rows, which stops the node, or a row that makes no sense, which
+	// quarantines the actor. The output is otherwise empty, and the core takes no further step.
 	Err error
 }
 

@@ -1,9 +1,8 @@
 package host
 
 import (
-	"fmt"
-
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -21,12 +20,12 @@ type activation struct {
 	process process
 	state   activationState
 
-	core     actor.Core    // nil until it is loaded, while it is moved, and after a panic
-	conns    []uint64      // attached or parked before the current step
-	sessions int           // how many of conns are sessions
-	batch    uint64        // token of the last batch that a step joined
-	used     uint64        // time of the last input, in milliseconds
-	coreDue  uint64        // core.Deadline after the last step; asking a core that is not in the CPU's cache is slow
+	core     actor.Core // nil until it is loaded, while it is moved, and after a panic
+	conns    []uint64   // attached or parked before the current step
+	sessions int        // how many of conns are sessions
+	batch    uint64     // token of the last batch that a step joined
+	used     uint64     // time of the last input, in milliseconds
+	status   coreStatus
 	armed    uint64        // when its timer fires; 0 if not known
 	busy     bool          // a step is running
 	chatting bool          // it has had an input that is not Brief
@@ -34,7 +33,6 @@ type activation struct {
 	waiting  []actor.Input // arrived while it was loading, busy or suspended
 	arrivals []arrival     // one for each Relayed among input and waiting
 	deferred *deferredAck
-	failures []uint64 // times of recent panics, in milliseconds
 
 	cached     bool // the cache had rows of the actor at its activation
 	prefetched int  // the number of next inputs whose rows were read ahead
@@ -44,8 +42,8 @@ type activation struct {
 	stage    stage // the next
 	setBack  bool  // the clock was, since the previous input
 	applying *deferredAck
-	moved    *runner // it has the core, on a worker
-	panicked *corePanic
+	moved    *runner      // it has the core, on a worker
+	fault    *guard.Fault // on its way to the supervisor
 }
 
 // activationState has its transitions in the package comment.
@@ -55,7 +53,7 @@ const (
 	running   activationState = iota
 	loading                   // a worker reads its rows, or runs its step
 	suspended                 // panicked; restarts once its batches are settled
-	stopping                  // panicked too often; stops once they are
+	stopping                  // quarantined; stops once they are
 )
 
 // stage is a part of the handling of one input. Each is at most one task of a runner.
@@ -104,16 +102,23 @@ func (a *activation) receive(in actor.Input) {
 	if a.reaches(stageTick) && a.due(now) {
 		a.step(actor.Tick{Expiry: s.cfg.Expiry()}, now)
 	}
-	switch in.(type) {
-	case actor.Tick, applyAck: // done above
-	default:
-		if a.reaches(stageInput) {
+	if a.reaches(stageInput) {
+		switch in := in.(type) {
+		case actor.Tick, applyAck: // done above
+		case reportedFault:
+			a.escalate(in.fault)
+		case trialInput:
+			a.stepInTrial(in, now)
+		default:
 			a.step(in, now)
 		}
 	}
 	if a.moved == nil && s.failed == nil {
 		a.input = nil
-		a.arrived(in, true)
+		a.arrived(in)
+		if in, ok := in.(trialInput); ok {
+			s.quarantine.passed(a, in)
+		}
 		s.actors.arm(a)
 	}
 }
@@ -132,13 +137,9 @@ func (a *activation) step(in actor.Input, now uint64) {
 	s := a.shard
 	r := s.cfg.System.runners.take()
 	r.core, r.in, r.traits = a.core, in, in.Traits()
-	r.ctx = actor.Context{
-		Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(),
-		Unreachable: r.unreachable, Rows: &r.rows, Scratch: &r.scratch, Joined: a.batch, Settled: s.batches.settled, History: s.cfg.History(),
-	}
-	if r.ctx.Level >= feature.Jobs {
-		r.ctx.Webhooks = s.cfg.Webhooks
-	}
+	r.ctx = s.context(now)
+	r.ctx.Unreachable, r.ctx.Rows, r.ctx.Scratch = r.unreachable, &r.rows, &r.scratch
+	r.ctx.Joined, r.ctx.Settled = a.batch, s.batches.settled
 	if ask, ok := in.(*nodepb.Ask); ok && ask.ShutsOut() {
 		r.ctx.UnknownSessions = !s.cfg.KnowsSessions(s.cfg.Shard)
 	}
@@ -146,6 +147,15 @@ func (a *activation) step(in actor.Input, now uint64) {
 		r.ctx.Session = s.nextSession()
 	}
 	a.start(r)
+}
+
+// context returns the part of a step's context that is the same for all actors.
+func (s *Shard) context(now uint64) actor.Context {
+	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), History: s.cfg.History()}
+	if ctx.Level >= feature.Jobs {
+		ctx.Webhooks = s.cfg.Webhooks
+	}
+	return ctx
 }
 
 // load builds the core from the store, which holds all that the actor ever wrote.
@@ -187,33 +197,29 @@ func (a *activation) start(r *runner) {
 func (a *activation) finish(r *runner) {
 	s := a.shard
 	defer s.cfg.System.runners.put(r)
-	a.panicked = r.panicked
-	invariant.Check(r.panicked == nil, "host: a core has panicked")
-	switch err := r.out.Err; {
-	case err != nil && r.in == nil:
-		s.fail(fmt.Errorf("load %s %q: %w", a.kind.Name, a.id, err))
-	case err != nil:
-		s.fail(fmt.Errorf("read the rows of %q: %w", a.id, err))
-	case r.in == nil:
-		a.setCore(r.core)
-	default:
-		a.setCore(r.core)
-		s.batches.collect(a, r.traits, r.out)
-		s.acks.applied(a)
-		if r.traits.ChangesAttachments {
-			a.noteAttachments(r.core.Attachments())
-		}
+	if f := guard.AsFault(r.err); f != nil {
+		a.escalate(f)
+	}
+	if !s.succeeded(a.id, outcome{r.err, r.rows.call.Blamed}) {
+		return
+	}
+
+	a.core, a.status = r.core, r.status
+	if r.in == nil {
+		return
+	}
+	s.batches.collect(a, r.traits, r.out)
+	s.acks.applied(a)
+	if r.traits.ChangesAttachments {
+		a.noteAttachments(r.attachments)
 	}
 }
-
-// setCore takes a core that was loaded, or has run a step.
-func (a *activation) setCore(core actor.Core) { a.core, a.coreDue = core, core.Deadline() }
 
 // due reports whether the core needs a tick. Expiry waits for a trusted clock.
 // Work that was put off by a full outbox, during which the core is not idle, does not.
 func (a *activation) due(now uint64) bool {
 	d := a.deadline()
-	return d != 0 && d <= now && (!a.core.Idle() || d <= a.shard.cfg.Expiry())
+	return d != 0 && d <= now && (!a.status.idle || d <= a.shard.cfg.Expiry())
 }
 
 // noteAttachments records which connections must be told if the core is discarded.

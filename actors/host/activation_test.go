@@ -21,5 +21,5 @@ func TestFailedReadInAStepStopsTheShard(t *testing.T) {
 	w.shards[1].store.broken = errors.New("input/output error")
 	w.tell("bob", &nodepb.Send{Origin: &nodepb.Origin{Conn: 7, User: "alice", Device: 1}, Id: make([]byte, 16)})
 	w.after(time.Second)
-	w.expect(`FAIL host: shard 1: read the rows of "bob": user: load a conversation: input/output error`)
+	w.expect(`FAIL host: shard 1: read the rows of "bob": input/output error`)
 }

@@ -56,6 +56,12 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 	if !s.leading {
 		return ErrNotLeading
 	}
+	if r := s.quarantine.of(id); r != nil {
+		if tried, ok := in.(trialInput); !ok || !tried.current() {
+			s.quarantine.take(r, in)
+			return nil
+		}
+	}
 	a := t.find(id)
 	if a == nil {
 		if traits := in.Traits(); traits.OnlyEndsWatch {
@@ -75,7 +81,7 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 	}
 	if a.busy || a.state != running {
 		full := !a.hasRoom(in)
-		if (a.state == stopping || full) && !in.Traits().Essential {
+		if full && !in.Traits().Essential {
 			s.cfg.Metrics.dropBusy.Inc()
 			return ErrBusy
 		}
@@ -153,13 +159,15 @@ func (t *actorTable) evictOne() {
 // rows and attachments do not hold.
 func (t *actorTable) hibernate(a *activation) bool {
 	s := t.shard
-	if a.busy || a.state != running || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.core.Idle()) {
+	if a.busy || a.state != running || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.status.idle) {
 		return false
 	}
 	if a.core == nil { // not loaded since its activation or restart
 		t.vacate(a, t.records.detach(a.record, nil), 0)
+	} else if attachments, ok := a.attachments(); ok {
+		t.vacate(a, attachments, a.deadline())
 	} else {
-		t.vacate(a, a.core.Attachments(), a.deadline())
+		return false
 	}
 	if a.kind.Resumes {
 		s.resumes.remove(a.id)

@@ -15,18 +15,22 @@ type arrival struct {
 	pair *inPair // nil for a step that was posted
 }
 
-// give passes a step to its actor. Unless it fails, arrived or dropArrivals follows.
+// give passes a step to its actor, or to its quarantine. For the actor, arrived, dropArrivals or giveUp follows.
 func (t *actorTable) give(x arrival) error {
 	s, id, in := t.shard, x.step.GetTo(), actor.Relayed{Step: x.step}
 	if err := s.admit(in); err != nil {
 		return err
 	}
-	a := t.find(id)
+	a, quarantined := t.find(id), s.quarantine.of(id)
 	switch {
 	case x.step.GetBody() == nil:
 		return ErrUnknownStep
 	case !validID(id):
 		return ErrID
+	case quarantined != nil && x.pair != nil:
+		return s.quarantine.park(quarantined, x)
+	case quarantined != nil:
+		return nil // a posted step may be lost
 	case a == nil && s.cfg.Kinds.Of(id) == nil:
 		return ErrUnknownKind
 	case a == nil && !t.mustRefuse(id, in):
@@ -43,8 +47,8 @@ func (t *actorTable) give(x arrival) error {
 	return err
 }
 
-// arrived notes that an input's step has run to its end, or has panicked.
-func (a *activation) arrived(in actor.Input, stepped bool) {
+// arrived notes that an input's step has run to its end.
+func (a *activation) arrived(in actor.Input) {
 	if m, ok := in.(actor.Relayed); !ok || len(a.arrivals) == 0 || a.arrivals[0].step != m.Step {
 		return
 	}
@@ -52,8 +56,8 @@ func (a *activation) arrived(in actor.Input, stepped bool) {
 	a.arrivals = slices.Delete(a.arrivals, 0, 1)
 	switch s := a.shard; {
 	case x.pair != nil:
-		s.relay.ended(x, stepped)
-	case stepped && x.step.GetWatermark() != nil:
+		s.relay.taken(x)
+	case x.step.GetWatermark() != nil:
 		b := s.batches.begin()
 		b.early = append(b.early, earlyReceipt{x.src, x.step})
 	}

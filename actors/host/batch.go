@@ -27,6 +27,7 @@ type batch struct {
 	early    []earlyReceipt        // to be confirmed once the batch is durable
 	jobs     [job.Queues]bool      // the queues that it changes
 	resumes  []listChange          // those in data
+	owed     []owedChange          // those in data
 	eager    bool                  // flush as soon as possible
 	joins    bool                  // flush along with any other shard, see Shard.Join
 	since    uint64                // time of the first output, in milliseconds

@@ -115,6 +115,8 @@ func (s *Shard) Dropped(token uint64) {
 	s.relay.inbox.rollback()
 	s.resumes.rollback(slices.Concat(flight.resumes, open.resumes))
 	s.jobs.rollback(s)
+	s.quarantine.abandon(&out)
+	s.quarantine.rollback(slices.Concat(flight.owed, open.owed))
 	s.cfg.Metrics.dropBatch.Inc()
 	s.actors.revive()
 	out.send(s.cfg.Gateway)

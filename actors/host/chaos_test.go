@@ -10,12 +10,14 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// chaos drives two shards through commits, drops, lost terms, crashes, panics, lost relay messages
+// chaos drives two shards through commits, drops, lost terms, crashes, panics, quarantines, lost relay messages
 // and time. After every step it checks that none of these has happened:
 //
 //   - an entry's key is written twice (a seq given twice);
@@ -54,6 +56,7 @@ func TestChaos(t *testing.T) {
 			w.loadOffTheLoop().limit = 3
 			w.missEvery(rapid.SampledFrom([]int{1, 3, 1000}).Draw(rt, "reads for each miss"))
 		}
+		w.level = rapid.SampledFrom([]feature.Level{feature.ParkedSteps, feature.ParkedSteps - 1}).Draw(rt, "level")
 		w.lead(1)
 		shard := func(t *rapid.T) *rig { return w.shards[rapid.Uint32Range(1, 2).Draw(t, "shard")] }
 		rt.Repeat(map[string]func(*rapid.T){
@@ -62,6 +65,10 @@ func TestChaos(t *testing.T) {
 				text := rapid.SampledFrom([]string{"x", "x", "panic", "copy", "copy"}).Draw(t, "what")
 				c.send(from, text, rapid.SampledFrom(chaosUsers).Draw(t, "copy to"))
 			},
+			"plant or fix a bug": func(t *rapid.T) {
+				w.bugs[rapid.SampledFrom(chaosUsers).Draw(t, "in")] = rapid.SampledFrom([]string{"step", "", "load", "attachments"}).Draw(t, "part")
+			},
+			"settle": func(*rapid.T) { w.settle() },
 			"attach": func(t *rapid.T) {
 				c.next++
 				id := rapid.SampledFrom(chaosUsers).Draw(t, "user")
@@ -142,6 +149,8 @@ func (c *chaos) quiet(t *rapid.T) {
 	for _, s := range c.each() {
 		s.refuses = false
 	}
+	clear(c.bugs)
+	c.now += uint64(limits.LongestTrial.Milliseconds())
 	for range 12 {
 		c.now += 1100
 		for _, s := range c.each() {

@@ -73,7 +73,7 @@ func TestUnreadQueriesAreRefused(t *testing.T) {
 	w, s := newColdScans(t)
 	bob := s.actors.find("bob")
 	bob.core = scripted{bob.core, func(actor.Context) actor.Output {
-		return actor.Output{Effects: []actor.Effect{actor.ReadRows{Query: storedEntries{0, 2}}}}
+		return actor.Output{Effects: []actor.Effect{actor.ReadRows{Query: storedEntries{&fake{}, 0, 2}}}}
 	}}
 	w.loader.limit = 1
 	for request := range uint64(2) {
@@ -149,7 +149,7 @@ func TestUnencodableStepWithAQuery(t *testing.T) {
 	w, s := newColdScans(t)
 	bob := s.actors.find("bob")
 	bob.core = scripted{bob.core, func(actor.Context) actor.Output {
-		return actor.Output{Mutations: []*storepb.Mutation{{}}, Effects: []actor.Effect{actor.ReadRows{Query: storedEntries{0, 2}}}}
+		return actor.Output{Mutations: []*storepb.Mutation{{}}, Effects: []actor.Effect{actor.ReadRows{Query: storedEntries{&fake{}, 0, 2}}}}
 	}}
 	w.tell("bob", &nodepb.Ask{Request: 1})
 	if n := s.relay.outbox.depth(); n != 0 {

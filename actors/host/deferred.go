@@ -57,9 +57,13 @@ func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
 	if held := a.deferred; held != nil && (held.origin.GetSession() != o.GetSession() || held.origin.GetDevice() != o.GetDevice()) {
 		return false
 	}
-	steps, ok := core.EarlyReceipts(ack, d.steps[:0])
+	var steps []*storepb.Step
+	asked := s.call(a.id, nil, func() error {
+		steps, ok = core.EarlyReceipts(ack, d.steps[:0])
+		return nil
+	})
 	d.steps = steps[:0]
-	if !ok {
+	if !s.succeeded(a.id, asked) || !ok {
 		return false
 	}
 	a.used = s.cfg.Now()

@@ -33,11 +33,25 @@
 //	hibernated  input          -> as from none
 //	running     panic          -> suspended   state discarded; inputs wait
 //	suspended   batch settled  -> running     loaded again
-//	suspended   4th panic in 10 s -> none
+//	running     lasting fault  -> quarantined inputs are refused, and steps are parked
+//	quarantined trial passed   -> running
 //	any         Follow         -> none
 //
 // The host loads an actor only when no batch that it touched is open or in
 // flight. Otherwise the store would lack what the actor has already promised.
+//
+// # Faults
+//
+// All code of an actor runs under package guard: steps in runner.go, and everything else through
+// calls.go. A failed read of the store stops the shard. A panic fails the one input, and the actor
+// restarts (supervise.go). These faults last, and quarantine the actor (quarantine.go):
+//
+//   - rows that make no sense;
+//   - a panic in what cannot be left out: the load, a due tick, a Resume or a step from an outbox;
+//   - the fourth panic in 10 s.
+//
+// Steps from outboxes then wait in the shard's own rows (parked.go), until the actor passes a trial
+// (trial.go) or the operator deletes it (deletion.go).
 //
 // # Lost proposals
 //

@@ -5,12 +5,18 @@ import (
 	"fmt"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
 // StoredRows reads the rows of a shard that is not running.
 func StoredRows(from Store, space mailbox.Space) actor.ShardRows {
-	return &actorRows{reader: from, space: &space, base: space.User("")}
+	return GuardedRows(from, space, nil)
+}
+
+// GuardedRows is StoredRows for actors' code that call runs.
+func GuardedRows(from Reader, space mailbox.Space, call *guard.Call) actor.ShardRows {
+	return &actorRows{reader: from, call: call, space: &space, base: space.User("")}
 }
 
 // ReadEra reads the era from a shard's own rows.

@@ -64,7 +64,8 @@ func (e *evictor) detach(record uint32) bool {
 	t := &e.shard.actors
 	list := t.records.attached(record, nil)
 	if a := t.of(record); a != nil && a.core != nil {
-		list = slices.Clone(a.core.Attachments())
+		list, _ = a.attachments()
+		list = slices.Clone(list)
 	}
 	list = slices.DeleteFunc(list, func(att actor.Attachment) bool { return !e.ended(att.Conn) })
 	if len(list) == 0 {

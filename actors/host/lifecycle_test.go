@@ -207,8 +207,7 @@ func TestPanicThenDrop(t *testing.T) {
 	`)
 }
 
-// Three restarts, then the actor is stopped. Others never notice, and the next
-// message finds a new one.
+// Three restarts, then the actor is quarantined. It loads well, so its first trial ends that.
 func TestPanicTooOften(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -219,13 +218,15 @@ func TestPanicTooOften(t *testing.T) {
 	if n := registered(w.system); n != 0 {
 		t.Errorf("%d actors are registered with protoactor", n)
 	}
+	w.after(limits.FirstTrial)
 	w.tell("bob", sendTo(7, 9, "hello"))
 	w.settle()
 	w.expect(`
 		7 < refused 0 internal
 		7 < refused 1 internal
 		7 < refused 2 internal
-		7 < refused 3 internal
+		-- shard 1: read confirmed
+		7 < refused 3 unavailable
 		-- shard 1: committed append bob/1
 		7 < sent 9 order 1
 	`)
@@ -236,16 +237,16 @@ func TestStoppingActorRefusesInput(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
 	w.tell("bob", sendTo(7, 1, "one"))
-	l := w.shards[1].actors.slots[1]
-	l.failures = []uint64{w.now, w.now, w.now}
+	w.shards[1].quarantine.recordOf("bob").recent = []uint64{w.now, w.now, w.now}
 	w.tell("bob", sendTo(7, 2, "panic"))
 	w.tell("bob", sendTo(7, 3, "three"))
 	w.settle()
 	w.expect(`
-		7 < refused 2 internal
-		bob: host: the queue of the shard or actor is full
 		-- shard 1: committed append bob/1
 		7 < sent 1 order 1
+		-- shard 1: read confirmed
+		7 < refused 2 unavailable
+		7 < refused 3 unavailable
 	`)
 	w.shards[1].is("0 live, 0 rows, 0 attachments, 0 timers")
 }

@@ -65,45 +65,61 @@ func (a *activation) startLoad(first actor.Input) {
 			return
 		}
 	}
-	var core actor.Core
+	var loaded loadedCore
 	a.await(func(r Reader) {
-		if core = a.tryLoad(r, attachments, first); core != nil {
-			a.tryRead(r, readsOf(core, first))
+		if loaded = a.tryLoad(r, attachments, first); loaded.core != nil {
+			a.tryRead(r, a.readsOf(loaded.core, first))
 		}
-	}, func() { a.adopt(core) })
+	}, func() { a.adopt(loaded) })
 }
 
-// tryLoad returns nil after an error or a panic. In the end the first input repeats the load,
-// which reports the one and supervises the other.
-func (a *activation) tryLoad(r Reader, attachments []actor.Attachment, first actor.Input) actor.Core {
-	defer func() { _ = recover() }()
+type loadedCore struct {
+	core   actor.Core
+	status coreStatus
+}
+
+// tryLoad returns no core after any failure. In the end the first input repeats the load, under supervision.
+func (a *activation) tryLoad(r Reader, attachments []actor.Attachment, first actor.Input) (loaded loadedCore) {
 	rows := &actorRows{reader: r, base: a.base}
-	if core, err := a.kind.Load(a.id, rows, attachments); err == nil && core.Prepare(first, rows) == nil {
-		return core
+	o := a.shard.call(a.id, rows, func() error {
+		core, err := a.kind.Load(a.id, rows, attachments)
+		if err == nil && core.Prepare(first, rows) == nil {
+			loaded = loadedCore{core, statusOf(core)}
+		}
+		return nil
+	})
+	if o.err != nil {
+		return loadedCore{}
 	}
-	return nil
+	return loaded
 }
 
-func (a *activation) adopt(core actor.Core) {
-	if t := &a.shard.actors; core != nil {
+func (a *activation) adopt(loaded loadedCore) {
+	if t := &a.shard.actors; loaded.core != nil {
 		t.scratch = t.records.detach(a.record, t.scratch[:0])
-		a.setCore(core)
+		a.core, a.status = loaded.core, loaded.status
 		a.noteAttachments(t.scratch)
 	}
 }
 
-func readsOf(core actor.Core, in actor.Input) actor.Reads {
-	defer func() { _ = recover() }() // the step meets the cause again
+// readsOf ignores a fault, because no step depends on what is read ahead.
+func (a *activation) readsOf(core actor.Core, in actor.Input) (reads actor.Reads) {
 	if p, ok := core.(actor.Prefetcher); ok {
-		return p.Reads(in)
+		a.shard.call(a.id, nil, func() error {
+			reads = p.Reads(in)
+			return nil
+		})
 	}
-	return actor.Reads{}
+	return reads
 }
 
 // tryRead reports whether the reads succeed.
 func (a *activation) tryRead(r Reader, reads actor.Reads) bool {
-	defer func() { _ = recover() }()
-	return reads.Run == nil || reads.Run(&actorRows{reader: r, space: &a.shard.cfg.Space, base: a.base}) == nil
+	if reads.Run == nil {
+		return true
+	}
+	rows := &actorRows{reader: r, space: &a.shard.cfg.Space, base: a.base}
+	return a.shard.call(a.id, rows, func() error { return reads.Run(rows) }).err == nil
 }
 
 // prefetch has the Loader read at once what an input and those behind it need, if the cache lacks
@@ -117,14 +133,14 @@ func (a *activation) prefetch(in actor.Input) bool {
 		a.prefetched--
 		return false
 	}
-	if cache := a.shard.cfg.Cache; len(a.waiting) == 0 || cache == nil || a.tryRead(cache, readsOf(a.core, in)) {
+	if cache := a.shard.cfg.Cache; len(a.waiting) == 0 || cache == nil || a.tryRead(cache, a.readsOf(a.core, in)) {
 		return false
 	}
 	a.waiting = slices.Insert(a.waiting, 0, in)
 	a.prefetched = len(a.waiting)
 	all := make([]actor.Reads, len(a.waiting))
 	for i, in := range a.waiting {
-		all[i] = readsOf(a.core, in)
+		all[i] = a.readsOf(a.core, in)
 	}
 	a.await(func(r Reader) {
 		for _, reads := range all {
@@ -158,9 +174,12 @@ func (t *actorTable) readAhead(in actor.Relayed) {
 	if cfg.Loader == nil || cfg.Loader.Busy() || !validID(id) || cfg.Kinds.Of(id) == nil {
 		return
 	}
+	if t.shard.quarantine.of(id) != nil {
+		return
+	}
 	if a := t.find(id); a == nil {
 		t.activate(id, in)
-	} else if reads := readsOf(a.core, in); cfg.Cache != nil && !a.tryRead(cfg.Cache, reads) {
+	} else if reads := a.readsOf(a.core, in); cfg.Cache != nil && !a.tryRead(cfg.Cache, reads) {
 		cfg.Loader.Read(t.shard.prefix, true, func(r Reader) { a.tryRead(r, reads) }, func() {})
 	}
 }

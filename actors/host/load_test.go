@@ -168,10 +168,10 @@ func TestLoadFailsOnAWorker(t *testing.T) {
 	w.load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { panic("a bug") }
 	w.tell("bob", sendTo(7, 1, "x"))
 	w.settle()
-	w.expect(`7 < refused 1 internal`)
+	w.expect("-- shard 1: read confirmed\n7 < refused 1 unavailable")
 
 	w.load, w.shards[1].store.broken = load, errors.New("input/output error")
 	w.tell("eve", sendTo(7, 2, "x"))
 	w.settle()
-	w.expect(`FAIL host: shard 1: load user "eve": input/output error`)
+	w.expect(`FAIL host: shard 1: read the rows of "eve": input/output error`)
 }

@@ -23,7 +23,8 @@ type Metrics struct {
 
 	dropBatch, dropBusy, dropInput, dropStep, dropTerm, dropWatch prometheus.Counter
 
-	displaced prometheus.Counter
+	displaced   prometheus.Counter
+	quarantined prometheus.Gauge
 
 	jobs, jobBytes [job.Queues]prometheus.Gauge
 }
@@ -47,6 +48,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 		Hibernated:     gauge("hibernated_rows", "Hibernated actors that have an attachment or a deadline."),
 		RowBytes:       gauge("row_bytes", "Memory for the records of active and hibernated actors."),
 		OutboxDepth:    gauge("outbox_steps", "Messages to other shards that are not confirmed."),
+		quarantined:    gauge("quarantined_actors", "Actors that are quarantined after a fault, in the shards that this node leads."),
 		Activations:    counter("activations_total", "Actors loaded from the store."),
 		Hibernations:   counter("hibernations_total", "Actors hibernated."),
 		Restarts:       counter("restarts_total", "Actors restarted after a panic."),
@@ -57,7 +59,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 		BatchBytes:     histogram("batch_bytes", "Bytes per proposed batch.", 64, 4),
 		Drops: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Subsystem: "host", Name: "drops_total",
-			Help: "Dropped work by reason: batch (lost by Raft), busy (queue full), input (actor panicked), step (actor kept panicking), term (batch from another term), watch (too many watchers).",
+			Help: "Dropped work by reason: batch (lost by Raft), busy (queue full), input (actor panicked), step (too many wait for a quarantined actor), term (batch from another term), watch (too many watchers).",
 		}, []string{"reason"}),
 	}
 	m.dropBatch = m.Drops.WithLabelValues("batch")
@@ -75,18 +77,19 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 	}
 	if with != nil {
 		with.MustRegister(m.Live, m.Hibernated, m.RowBytes, m.OutboxDepth, m.Activations, m.Hibernations,
-			m.Restarts, m.Reads, m.Held, m.BatchMutations, m.BatchBytes, m.Drops, m.displaced, jobs, jobBytes)
+			m.Restarts, m.Reads, m.Held, m.BatchMutations, m.BatchBytes, m.Drops, m.displaced, m.quarantined, jobs, jobBytes)
 	}
 	return m
 }
 
 // reported is one shard's share of the node's gauges.
-type reported struct{ live, hibernated, bytes, outbox int }
+type reported struct{ live, hibernated, bytes, outbox, quarantined int }
 
 func (m *Metrics) report(last *reported, now reported) {
 	m.Live.Add(float64(now.live - last.live))
 	m.Hibernated.Add(float64(now.hibernated - last.hibernated))
 	m.RowBytes.Add(float64(now.bytes - last.bytes))
 	m.OutboxDepth.Add(float64(now.outbox - last.outbox))
+	m.quarantined.Add(float64(now.quarantined - last.quarantined))
 	*last = now
 }

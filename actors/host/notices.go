@@ -1,8 +1,7 @@
 package host
 
 import (
-	"google.golang.org/protobuf/proto"
-
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -64,18 +63,22 @@ func (n *notices) first(conn uint64, id string) bool {
 // refuse answers requests that certainly had no effect.
 func (n *notices) refuse(requests []request, f *nodepb.Fault) {
 	for _, r := range requests {
-		var m proto.Message
-		conn := r.conn
-		switch r.refusal {
-		case nodepb.RefuseSend:
-			m = &nodepb.Refused{Tag: r.tag, Fault: f}
-		case nodepb.RefuseAttach:
+		if r.refusal == nodepb.RefuseAttach {
 			n.first(r.conn, r.actor) // the refusal replaces a Lost
-			m = &nodepb.Attached{Tag: r.tag, Error: f}
-		default:
-			conn, m = 0, &nodepb.Answer{Request: r.conn, Body: &nodepb.Answer_Fault{Fault: f}}
 		}
-		n.list = append(n.list, func(g Gateway) { g.Deliver(conn, m) })
+		refusal := r.refusedWith(f)
+		n.list = append(n.list, func(g Gateway) { g.Deliver(refusal.Conn, refusal.Msg) })
+	}
+}
+
+func (r request) refusedWith(f *nodepb.Fault) actor.ToConn {
+	switch r.refusal {
+	case nodepb.RefuseSend:
+		return actor.ToConn{Conn: r.conn, Msg: &nodepb.Refused{Tag: r.tag, Fault: f}}
+	case nodepb.RefuseAttach:
+		return actor.ToConn{Conn: r.conn, Msg: &nodepb.Attached{Tag: r.tag, Error: f}}
+	default:
+		return actor.ToConn{Msg: &nodepb.Answer{Request: r.conn, Body: &nodepb.Answer_Fault{Fault: f}}}
 	}
 }
 

@@ -199,8 +199,6 @@ type inPair struct {
 	queue     []*storepb.Step // those after it
 	asked     uint64          // number last asked for again, and when
 	askedAt   uint64
-	broken    uint64 // number of a step that failed, and how often
-	attempts  int
 	unknown   uint64 // number of the last step that was logged as being from a newer version
 }
 
@@ -260,15 +258,6 @@ func (p *inPair) shouldRequest(now, interval uint64) bool {
 	}
 	p.asked, p.askedAt = p.next(), now
 	return true
-}
-
-// failed counts a panic caused by the step, and reports whether the step is to be dropped.
-func (p *inPair) failed(number uint64, limit int) bool {
-	if p.broken != number {
-		p.broken, p.attempts = number, 0
-	}
-	p.attempts++
-	return p.attempts >= limit
 }
 
 func (i inbox) rollback() {

@@ -10,6 +10,7 @@ import (
 	cmap "github.com/orcaman/concurrent-map"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/invariant"
 )
 
@@ -26,11 +27,13 @@ type System struct {
 
 	sources sources
 	runners runners
+	watch   guard.Watch
 }
 
 // NewSystem returns a running system.
 func NewSystem() *System {
-	y := &System{shards: make(map[string]protoactor.Process), buffers: &bufferPool{}, runners: runners{all: map[*runner]bool{}}}
+	y := &System{shards: make(map[string]protoactor.Process), buffers: &bufferPool{}}
+	y.runners = runners{all: map[*runner]bool{}, watch: &y.watch}
 	y.system = protoactor.NewActorSystem(protoactor.WithLoggerFactory(func(*protoactor.ActorSystem) *slog.Logger {
 		return slog.New(slog.DiscardHandler)
 	}))

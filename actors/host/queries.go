@@ -2,12 +2,12 @@ package host
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -25,6 +25,10 @@ type queries struct {
 type query struct {
 	pending
 	batch uint64
+
+	// Set by the worker.
+	msg     proto.Message
+	outcome outcome
 }
 
 // line keeps the order of an actor's messages to a session, behind one that a worker has yet to
@@ -82,13 +86,13 @@ func (q *queries) drop(to connActor) {
 func (q *queries) answer(x pending, e actor.ReadRows) {
 	s, to := q.shard, connActor{e.Conn, x.actor}
 	var msg proto.Message
-	ok := false
+	result := needsDisk
 	if !e.OffLoop || s.cfg.Cache == nil {
-		msg, ok = q.try(x.actor, e.Query)
+		msg, result = q.try(x, e.Query)
 	}
 	switch {
-	case s.failed != nil:
-	case ok:
+	case result == queryFailed:
+	case result == answered:
 		q.send(to, msg)
 	case e.Conn == 0 && x.number != 0 && s.cfg.Loader.Busy():
 		var out notices
@@ -129,9 +133,9 @@ func (q *queries) post(id string, e actor.Post) {
 			s.cfg.Router.Post(s.cfg.Shard, e.Shard, step)
 		}
 	}
-	switch msg, ok := q.try(id, e.Query); {
-	case s.failed != nil:
-	case ok:
+	switch msg, result := q.try(pending{actor: id}, e.Query); {
+	case result == queryFailed:
+	case result == answered:
 		post(msg)
 	case s.cfg.Loader.Busy():
 		s.cfg.Metrics.dropBusy.Inc()
@@ -140,32 +144,75 @@ func (q *queries) post(id string, e actor.Post) {
 	}
 }
 
-// try runs a query on the loop, and reports whether its rows were in memory.
-func (q *queries) try(id string, what actor.Query) (proto.Message, bool) {
+// tried is the result of a query on the loop.
+type tried uint8
+
+const (
+	answered tried = iota
+	needsDisk
+	queryFailed
+)
+
+// try runs a query on the loop.
+func (q *queries) try(x pending, what actor.Query) (proto.Message, tried) {
 	s := q.shard
-	msg, err := what.Run(s.rowsIn(s.memory(), id))
-	if err != nil && s.cfg.Cache == nil {
-		s.fail(fmt.Errorf("read the rows of %q: %w", id, err))
+	switch msg, o := s.runQuery(s.memory(), x.actor, what); {
+	case o.storeErr() != nil && s.cfg.Cache != nil:
+		return nil, needsDisk
+	case q.succeeded(&x, o):
+		return msg, answered
 	}
-	return msg, err == nil
+	return nil, queryFailed
 }
 
 // start runs a query on a worker. Its result is dropped if the term ends first.
 func (q *queries) start(x pending, what actor.Query, then func(proto.Message)) {
-	s, started := q.shard, &query{x, q.shard.batches.settled}
+	s, started := q.shard, &query{pending: x, batch: q.shard.batches.settled}
 	q.running = append(q.running, started)
-	var msg proto.Message
-	var err error
-	s.cfg.Loader.Read(s.prefix, true, func(r Reader) { msg, err = what.Run(s.rowsIn(r, x.actor)) }, func() {
-		switch i := slices.Index(q.running, started); {
-		case i < 0 || s.failed != nil:
-		case err != nil:
-			s.fail(fmt.Errorf("read the rows of %q: %w", x.actor, err))
-		default:
-			q.running = slices.Delete(q.running, i, i+1)
-			then(msg)
+	s.cfg.Loader.Read(s.prefix, true, func(r Reader) { started.msg, started.outcome = s.runQuery(r, started.actor, what) }, func() {
+		i := slices.Index(q.running, started)
+		if i < 0 || s.failed != nil {
+			return
+		}
+		q.running = slices.Delete(q.running, i, i+1)
+		if q.succeeded(&started.pending, started.outcome) {
+			then(started.msg)
 		}
 	})
+}
+
+func (s *Shard) runQuery(r Reader, id string, what actor.Query) (msg proto.Message, o outcome) {
+	rows := s.rowsIn(r, id)
+	o = s.call(id, rows, func() (err error) {
+		msg, err = what.Run(rows)
+		return err
+	})
+	return msg, o
+}
+
+// succeeded reports whether a query has. After a fault, it tells whoever waits for the result.
+func (q *queries) succeeded(x *pending, o outcome) bool {
+	s := q.shard
+	if s.succeeded(x.actor, o) {
+		return true
+	}
+	f := guard.AsFault(o.err)
+	if f == nil {
+		return false
+	}
+
+	var out notices
+	if f.Panicked() {
+		x.refuse(&out, internalError())
+	} else {
+		x.refuse(&out, fault.Quarantined(s.cfg.Kinds.Of(x.actor).Name))
+	}
+	if e, ok := x.effect.(actor.ReadRows); ok && e.Conn != 0 {
+		delete(q.lines, connActor{e.Conn, x.actor})
+		out.lost(e.Conn, x.actor)
+	}
+	out.send(s.cfg.Gateway)
+	return false
 }
 
 // doneUpTo reports whether the queries of all batches up to a token have ended.

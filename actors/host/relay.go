@@ -91,27 +91,20 @@ func (r *relay) take(p *inPair, src uint32, step *storepb.Step) error {
 	return nil
 }
 
-// ended counts a step as taken, as part of the open batch, unless it has panicked. A step that
-// keeps panicking is dropped, because it would block all later steps from its shard.
-func (r *relay) ended(x arrival, stepped bool) {
-	switch p := x.pair; {
-	case stepped:
-		p.taken, p.given = p.taken+1, false
-		r.shard.batches.ride().mark(x.src, p.taken)
-		if p.taken-p.committed >= outboxWindow/16 {
-			r.shard.batches.begin() // the source may soon wait for the confirmation
-		}
-	case p.failed(p.taken+1, restartsAllowed):
-		r.drop(x)
-	default:
-		p.abandon()
+// taken counts a step as taken, as part of the open batch.
+func (r *relay) taken(x arrival) {
+	p := x.pair
+	p.taken, p.given = p.taken+1, false
+	r.shard.batches.ride().mark(x.src, p.taken)
+	if p.taken-p.committed >= outboxWindow/16 {
+		r.shard.batches.begin() // the source may soon wait for the confirmation
 	}
 }
 
 func (r *relay) drop(x arrival) {
 	r.shard.cfg.Metrics.dropStep.Inc()
-	r.shard.log.Error("dropping a step that its actor cannot take", "from", x.src, "number", x.pair.taken+1, "user", x.step.GetTo())
-	r.ended(x, true)
+	r.shard.log.Error("dropping a step for an invalid id", "from", x.src, "number", x.pair.taken+1, "user", x.step.GetTo())
+	r.taken(x)
 }
 
 // resume takes the queued steps whose turn has come. If one is refused, the

@@ -151,35 +151,6 @@ func TestGapIsAskedForOnce(t *testing.T) {
 	`)
 }
 
-// An actor panics on one step every time. Its other inputs still get through. After three attempts
-// the step is set aside, and the pair of shards continues.
-func TestStepThatBreaksItsActorIsSetAside(t *testing.T) {
-	w := newWorld(t)
-	w.lead(1)
-	w.tell("alice", sendTo(7, 1, "copy bob2 panic"))
-	w.tell("alice", sendTo(7, 2, "copy bob2 after it"))
-	w.settle()
-	w.after(3 * time.Second)
-	w.expect(`
-		-- shard 1: committed append alice/1, out 2#1
-		step 1>2 #1
-		7 < sent 1 order 1
-		step 1>2 #1: host: the actor panicked on the step
-		-- shard 1: committed append alice/2, out 2#2
-		step 1>2 #2
-		7 < sent 2 order 2
-		resend 1>2 from #1
-		step 1>2 #1
-		step 1>2 #2
-		step 1>2 #1: host: the actor panicked on the step
-		step 1>2 #1
-		step 1>2 #2
-		-- shard 2: committed append bob2/1, in 1#2
-		confirm 1>2 #2
-		-- shard 1: committed trim 2#1-2
-	`)
-}
-
 // Shard 2 is down. The outbox fills to its limit and then reports that it is full; only a window of
 // it is in memory. When the shard returns, every step arrives in order.
 func TestOutboxIsBounded(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
@@ -18,6 +19,7 @@ type Reader = interface {
 // the shard's own.
 type actorRows struct {
 	reader Reader
+	call   *guard.Call    // nil if no actor's code reads them
 	space  *mailbox.Space // nil if the rows of other actors may not be read
 	base   []byte
 	last   []byte // the key of the last Get, for reuse
@@ -65,7 +67,7 @@ func (r *actorRows) Local(id string) actor.Rows {
 	if r.space == nil {
 		return nil
 	}
-	return &actorRows{reader: r.reader, space: r.space, base: r.space.User(id)}
+	return &actorRows{reader: r.reader, call: r.call, space: r.space, base: r.space.User(id)}
 }
 
 func (r *actorRows) Get(kind byte, suffix []byte) (value []byte, ok bool, err error) {
@@ -73,11 +75,31 @@ func (r *actorRows) Get(kind byte, suffix []byte) (value []byte, ok bool, err er
 		r.last = make([]byte, 0, len(r.base)+48)
 	}
 	r.last = append(append(append(r.last[:0], r.base...), kind), suffix...)
-	return r.reader.Get(r.last)
+	r.call.EnterStore()
+	value, ok, err = r.reader.Get(r.last)
+	r.call.LeaveStore(err)
+	return value, ok, err
+}
+
+// scan is Reader.Scan as part of the call.
+func (r *actorRows) scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	r.call.EnterStore()
+	err := r.reader.Scan(prefix, from, fn)
+	r.call.LeaveStore(err)
+	return err
+}
+
+// Blame serves actor.Blame.
+func (r *actorRows) Blame(err error) bool {
+	if r.call != nil {
+		_, id, _, _, _ := mailbox.Split(r.key(0, nil)) // the key is well-formed
+		r.call.Blamed = guard.Blame{Actor: id, Fault: guard.Damage(err)}
+	}
+	return r.call != nil
 }
 
 func (r *actorRows) Any() (found bool, err error) {
-	err = r.reader.Scan(r.base, r.base, func(_, _ []byte) bool { found = true; return false })
+	err = r.scan(r.base, r.base, func(_, _ []byte) bool { found = true; return false })
 	return found, err
 }
 
@@ -86,8 +108,10 @@ func (r *actorRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value [
 		from = r.key(kind, from)
 	}
 	var failed error
-	err := r.reader.Scan(r.key(kind, prefix), from, func(k, v []byte) bool {
+	err := r.scan(r.key(kind, prefix), from, func(k, v []byte) bool {
+		r.call.LeaveStore(nil)
 		failed = fn(k[len(r.base)+1:], v)
+		r.call.EnterStore()
 		return failed == nil
 	})
 	if failed != nil && !errors.Is(failed, actor.SkipRest) {

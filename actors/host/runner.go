@@ -3,10 +3,10 @@ package host
 import (
 	"errors"
 	"iter"
-	"runtime/debug"
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -36,8 +36,8 @@ type runner struct {
 // task is one step, or the load of a core. It belongs to the worker while it is moved.
 type task struct {
 	actor       *activation
-	core        actor.Core // nil: load it
-	attachments []actor.Attachment
+	core        actor.Core         // nil: load it
+	attachments []actor.Attachment // before a load, or after a step that may change them
 	ctx         actor.Context
 	in          actor.Input
 	traits      nodepb.Traits
@@ -46,20 +46,16 @@ type task struct {
 	moved  bool
 	silent []uint64 // the actor's unreachable connections when it moved
 
-	out      actor.Output
-	panicked *corePanic
-}
-
-// corePanic carries a panic from a runner to the actor's supervisor.
-type corePanic struct {
-	reason any
-	stack  []byte
+	out    actor.Output
+	status coreStatus
+	err    error // of the store, or a *guard.Fault
 }
 
 // runners are those of one loop.
 type runners struct {
-	idle []*runner
-	all  map[*runner]bool
+	idle  []*runner
+	all   map[*runner]bool
+	watch *guard.Watch
 }
 
 func (p *runners) take() *runner {
@@ -69,7 +65,7 @@ func (p *runners) take() *runner {
 		return r
 	}
 	r := &runner{}
-	r.rows.reader, r.unreachable = r, r.isUnreachable
+	r.rows.reader, r.rows.call, r.unreachable = r, p.watch.Take(), r.isUnreachable
 	r.resume, r.stop = iter.Pull(func(pause func(bool) bool) {
 		r.pause = pause
 		for r.run(); pause(true); {
@@ -87,6 +83,7 @@ func (p *runners) put(r *runner) {
 		return
 	}
 	r.stop()
+	p.watch.Put(r.rows.call)
 	delete(p.all, r)
 }
 
@@ -96,17 +93,24 @@ func (p *runners) close() {
 	}
 }
 
-func (r *runner) run() {
-	defer func() {
-		if reason := recover(); reason != nil {
-			r.panicked = &corePanic{reason, debug.Stack()}
-		}
-	}()
+func (r *runner) run() { r.err = r.rows.call.Run(r.actor.id, r.runCore) }
+
+func (r *runner) runCore() (err error) {
 	if r.core == nil {
-		r.core, r.out.Err = r.actor.kind.Load(r.actor.id, &r.rows, r.attachments)
-	} else if r.out.Err = r.core.Prepare(r.in, &r.rows); r.out.Err == nil {
+		r.core, err = r.actor.kind.Load(r.actor.id, &r.rows, r.attachments)
+	} else if err = r.core.Prepare(r.in, &r.rows); err == nil {
 		r.out = r.core.Step(r.ctx, r.in)
+		err = r.out.Err
 	}
+	if err != nil {
+		return err
+	}
+
+	r.status = statusOf(r.core)
+	if r.traits.ChangesAttachments {
+		r.attachments = r.core.Attachments()
+	}
+	return nil
 }
 
 // finishOn runs the rest of a paused task.

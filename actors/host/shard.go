@@ -44,6 +44,7 @@ type Shard struct {
 	resumes    resumeList
 	jobs       jobQueues
 	queries    queries
+	quarantine quarantine
 
 	reported reported
 	checked  uint64 // when Tick last did its less urgent work
@@ -75,6 +76,7 @@ func (s *Shard) reset() {
 	}
 	s.sessions, s.epoch = 0, s.epoch+1
 	s.queries = queries{shard: s, lines: map[connActor]*line{}}
+	s.quarantine = quarantine{shard: s, byActor: map[string]*faultRecord{}}
 	s.actors.reset()
 	s.acks.shard, s.acks.queue = s, nil
 	s.relay = newRelay(s)
@@ -169,6 +171,7 @@ func (s *Shard) Lead(term uint64) {
 	s.reset()
 	fetch(s, s.readState, func(stored storedState) {
 		s.term, s.era, s.relay, s.leading = term, stored.era, stored.relay, true
+		s.quarantine.restore(stored.owing)
 		s.resumes.restore(stored.resumes)
 		s.jobs.restore(s, stored.jobs)
 		s.log.Debug("leading", "term", term)
@@ -183,15 +186,17 @@ type storedState struct {
 	relay   relay
 	resumes []string
 	jobs    jobCounters
+	owing   []Owing
 }
 
 func (s *Shard) readState(rows *actorRows) (storedState, error) {
 	stored := storedState{relay: newRelay(s)}
-	var errs [4]error
+	var errs [5]error
 	stored.era, errs[0] = ReadEra(rows)
 	errs[1] = stored.relay.restore(rows)
 	stored.resumes, errs[2] = readResumes(rows)
 	stored.jobs, errs[3] = readJobCounters(rows)
+	stored.owing, errs[4] = ReadOwing(rows)
 	return stored, errors.Join(errs[:]...)
 }
 
@@ -205,6 +210,7 @@ func (s *Shard) Follow() {
 	flight, open := s.batches.abandon()
 	var out notices
 	s.queries.abandon(&out)
+	s.quarantine.abandon(&out)
 	if flight != nil {
 		if flight.count > 0 {
 			out.unknown(flight.requests)
@@ -243,6 +249,7 @@ func (s *Shard) Tick() {
 	s.acks.applyOverdue(now)
 	s.evictor.advance()
 	s.jobs.tick()
+	s.quarantine.tick(now)
 	if !elapsed(now, s.checked, slowTick) {
 		return
 	}
@@ -278,5 +285,6 @@ func (s *Shard) report() {
 	s.jobs.report(s.cfg.Metrics)
 	s.cfg.Metrics.report(&s.reported, reported{
 		live: t.active(), hibernated: t.records.used - t.active(), bytes: t.records.size(), outbox: s.relay.outbox.depth(),
+		quarantined: s.CountQuarantined(),
 	})
 }

@@ -250,8 +250,8 @@ func TestBrokenStoreStopsTheShard(t *testing.T) {
 	w.lead(1)
 	w.shards[1].store.broken = errors.New("input/output error")
 	w.tell("bob", sendTo(7, 1, "one"))
-	w.expect(`FAIL host: shard 1: load user "bob": input/output error`)
+	w.expect(`FAIL host: shard 1: read the rows of "bob": input/output error`)
 	w.tell("bob", sendTo(7, 1, "one"))
 	w.after(time.Second)
-	w.expect(`bob: host: the shard's store is damaged: host: shard 1: load user "bob": input/output error`)
+	w.expect(`bob: host: the shard's store is damaged: host: shard 1: read the rows of "bob": input/output error`)
 }

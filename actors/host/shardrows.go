@@ -10,7 +10,7 @@ import (
 func (r *actorRows) NextActor(after string) (id string, err error) {
 	space := r.space
 	var malformed error
-	err = r.reader.Scan(space.Prefix(), append(space.User(after), 0xff), func(key, _ []byte) bool {
+	err = r.scan(space.Prefix(), append(space.User(after), 0xff), func(key, _ []byte) bool {
 		_, id, _, _, malformed = mailbox.Split(key)
 		return false
 	})

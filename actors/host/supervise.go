@@ -1,55 +1,98 @@
 package host
 
 import (
-	"cmp"
 	"fmt"
-	"runtime"
-	"runtime/debug"
-	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
+	"github.com/rookery-im/rookery/internal/invariant"
 )
 
 // An actor is restarted up to restartsAllowed times within restartWindow. The
-// next panic stops it.
+// next panic quarantines it.
 const (
 	restartsAllowed = 3
 	restartWindow   = 10_000 // milliseconds
 )
 
-// panicked suspends the actor whose step has just panicked. The step produced no
+// escalate ends the handling of the current input with a panic, which takes the fault to the actor's supervisor.
+func (a *activation) escalate(f *guard.Fault) {
+	a.fault = f
+	invariant.Check(false, "host: a core has failed")
+}
+
+// panicked supervises the actor whose input has just failed. The step produced no
 // output, but may have changed the core in part. So the core is discarded with its
-// attachments, and the input is dropped.
+// attachments.
 func (t *actorTable) panicked(reason any) {
 	s, a := t.shard, t.current
-	now := s.cfg.Now()
-	p := cmp.Or(a.panicked, &corePanic{reason, debug.Stack()})
-	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.input), "reason", loggable(p.reason), "stack", string(p.stack))
-	s.cfg.Metrics.dropInput.Inc()
-	s.cfg.Metrics.Restarts.Inc()
-	a.failures = append(slices.DeleteFunc(a.failures, func(at uint64) bool { return at+restartWindow <= now }), now)
-	a.state = suspended
-	if len(a.failures) > restartsAllowed {
-		a.state = stopping
+	f := a.fault
+	if f == nil {
+		f = guard.Panic(reason)
 	}
+
 	var out notices
-	if a.input != nil {
-		out.refuse(appendRequest(nil, a.id, a.input.Traits()), internalError())
-		a.arrived(a.input, false)
+	r := s.quarantine.note(a.id, f)
+	if r.quarantined || len(r.recent) > restartsAllowed || !a.failsOnlyInput(f) {
+		s.quarantine.begin(r, f)
+		a.giveUp(r)
+	} else {
+		a.suspend(f, &out)
 	}
+
 	a.dropAttachments(&out)
-	a.core, a.input, a.deferred, a.applying, a.panicked = nil, nil, nil, nil, nil
-	a.dropArrivals()
+	a.core, a.input, a.deferred, a.applying, a.fault = nil, nil, nil, nil, nil
 	t.failing = append(t.failing, a)
 	out.send(s.cfg.Gateway)
 }
 
-// loggable is the part of a panic value that cannot quote a payload.
-func loggable(reason any) string {
-	if err, ok := reason.(runtime.Error); ok {
-		return err.Error()
+// failsOnlyInput reports whether the actor can go on without the input that has failed.
+func (a *activation) failsOnlyInput(f *guard.Fault) bool {
+	if !f.Panicked() {
+		return false // its rows make no sense
 	}
-	return fmt.Sprintf("%T", reason)
+	if failed := a.stage - 1; failed != stageAck && failed != stageInput {
+		return false // the load or the tick would fail before every other input too
+	}
+	switch a.input.(type) {
+	case actor.Resume:
+		return false
+	case actor.Relayed:
+		fromOutbox := len(a.arrivals) > 0 && a.arrivals[0].pair != nil
+		return !fromOutbox
+	}
+	return true
+}
+
+// suspend drops the input that has failed. The other inputs wait for the restart.
+func (a *activation) suspend(f *guard.Fault, out *notices) {
+	s := a.shard
+	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.input), "reason", f.Cause, "stack", f.Stack)
+	s.cfg.Metrics.dropInput.Inc()
+	s.cfg.Metrics.Restarts.Inc()
+
+	a.state = suspended
+	if a.input != nil {
+		out.refuse(appendRequest(nil, a.id, a.input.Traits()), internalError())
+	}
+	a.dropArrivals()
+}
+
+// giveUp leaves the actor's inputs to its quarantine.
+func (a *activation) giveUp(r *faultRecord) {
+	q := &a.shard.quarantine
+	for _, x := range a.arrivals {
+		if x.pair != nil && q.park(r, x) != nil {
+			x.pair.abandon()
+		}
+	}
+	if a.input != nil {
+		q.take(r, a.input)
+	}
+	for _, in := range a.waiting {
+		q.take(r, in)
+	}
+	a.state, a.arrivals, a.waiting = stopping, nil, nil
 }
 
 // revive restarts or stops the suspended actors whose batches are settled.
@@ -58,7 +101,6 @@ func (t *actorTable) revive() {
 		return
 	}
 	s := t.shard
-	var out notices
 	failing := t.failing
 	t.failing = nil
 	for _, a := range failing {
@@ -66,10 +108,7 @@ func (t *actorTable) revive() {
 		case a.batch > s.batches.settled:
 			t.failing = append(t.failing, a)
 		case a.state == stopping:
-			s.log.Error("stopping an actor that keeps panicking", "user", a.id)
-			out.refuse(a.waitingRequests(), internalError())
 			t.vacate(a, nil, 0)
-			a.waiting = nil
 			s.engine.stopFailed(a)
 		default:
 			a.state = running
@@ -84,5 +123,4 @@ func (t *actorTable) revive() {
 			}
 		}
 	}
-	out.send(s.cfg.Gateway)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
 )
 
 // sweeper scans the store for the deadlines of actors that have no timer. After
@@ -24,6 +25,7 @@ type swept struct {
 	id          string
 	attachments []actor.Attachment
 	deadline    uint64
+	outcome     outcome
 }
 
 // Sweep continues the search for deadlines by some actors, unless the last ones are still being
@@ -79,10 +81,11 @@ func (w *sweeper) visit(ids []string, more bool) {
 		}
 	}
 	history := w.history
-	fetch(s, func(rows *actorRows) ([]swept, error) { return list, readDeadlines(rows, s.cfg.Kinds, history, list) }, func(list []swept) {
+	fetch(s, func(rows *actorRows) ([]swept, error) { return list, s.readDeadlines(rows.reader, history, list) }, func(list []swept) {
 		w.busy, w.reading, w.all = more, false, w.all && more
 		for _, x := range list {
 			switch n := t.records.find(x.id); {
+			case !s.succeeded(x.id, x.outcome):
 			case x.deadline == 0 || x.deadline >= t.horizon():
 			case n == 0:
 				t.wakeAt(t.records.add(x.id), x.deadline)
@@ -98,14 +101,25 @@ func (w *sweeper) sleepsPast(record uint32, deadline uint64) bool {
 	return r.slot == 0 && (r.timer == 0 || w.shard.actors.wheel.due(r.timer) > deadline+wheelTick)
 }
 
-func readDeadlines(rows actor.Rows, kinds actor.Kinds, history actor.Retention, list []swept) error {
-	for i, x := range list {
-		if kind := kinds.Of(x.id); kind != nil {
-			core, err := kind.Load(x.id, rows.Local(x.id), x.attachments)
-			if err != nil {
-				return fmt.Errorf("load %s %q: %w", kind.Name, x.id, err)
+// readDeadlines fills in the list. It returns only an error of the store.
+func (s *Shard) readDeadlines(r Reader, history actor.Retention, list []swept) error {
+	for i := range list {
+		x := &list[i]
+		kind := s.cfg.Kinds.Of(x.id)
+		if kind == nil {
+			continue
+		}
+
+		rows := s.rowsIn(r, x.id)
+		x.outcome = s.call(x.id, rows, func() error {
+			core, err := kind.Load(x.id, rows, x.attachments)
+			if err == nil {
+				x.deadline = statusOf(core).deadline(history)
 			}
-			list[i].deadline = withHistory(core.Deadline(), core, history)
+			return err
+		})
+		if err := x.outcome.storeErr(); err != nil {
+			return fmt.Errorf("load %s %q: %w", kind.Name, x.id, err)
 		}
 	}
 	return nil
@@ -113,12 +127,13 @@ func readDeadlines(rows actor.Rows, kinds actor.Kinds, history actor.Retention, 
 
 // ReadActors has the Loader call fn with the rows of up to limit actors whose ids have a prefix and a
 // length, in ascending order after the id after. The loop then gives done the id to continue after,
-// or "" at the end. It works on any replica, and a follower's rows may be behind.
+// or "" at the end. It works on any replica, and a follower's rows may be behind. It skips an actor for which fn fails.
 func (s *Shard) ReadActors(prefix string, length int, after string, limit int, fn func(actor.Rows) error, done func(last string, err error)) {
 	if after == "" {
 		after = prefix + strings.Repeat("\x00", length-len(prefix)) // keys sort by the length of the id first
 	}
 	var err error
+	var skipped []guard.Blame
 	s.cfg.Loader.Read(s.prefix, false, func(r Reader) {
 		rows := s.rowsIn(r, "")
 		for range limit {
@@ -126,10 +141,19 @@ func (s *Shard) ReadActors(prefix string, length int, after string, limit int, f
 				after = ""
 				return
 			}
-			if err = fn(rows.Local(after)); err != nil {
+			own := s.rowsIn(r, after)
+			o := s.call(after, own, func() error { return fn(own) })
+			if f := guard.AsFault(o.err); f != nil {
+				skipped = append(skipped, guard.Blame{Actor: after, Fault: f})
+			} else if err = o.err; err != nil {
 				err = fmt.Errorf("read actor %q: %w", after, err)
 				return
 			}
 		}
-	}, func() { done(after, err) })
+	}, func() {
+		for _, x := range skipped {
+			s.reportFault(x.Actor, x.Fault)
+		}
+		done(after, err)
+	})
 }

@@ -82,23 +82,10 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 	a.armed = t.wheel.due(r.timer)
 }
 
-func (a *activation) deadline() uint64 { return withHistory(a.coreDue, a.core, a.shard.cfg.History()) }
-
-// withHistory returns when a core needs a tick, for its own deadline d or for its history, or 0.
-func withHistory(d uint64, core actor.Core, history actor.Retention) uint64 {
-	if history == (actor.Retention{}) {
-		return d
-	}
-	if k, ok := core.(actor.Keeper); ok {
-		if due := history.Due(k.OldestHistory()); due != 0 && (d == 0 || due < d) {
-			return due
-		}
-	}
-	return d
-}
+func (a *activation) deadline() uint64 { return a.status.deadline(a.shard.cfg.History()) }
 
 // brief reports whether the actor is empty or has had only Brief inputs.
-func (a *activation) brief() bool { return !a.chatting || a.core != nil && a.core.Empty() }
+func (a *activation) brief() bool { return !a.chatting || a.core != nil && a.status.empty }
 
 // idleTime is how long the activation stays without input, in milliseconds.
 func (a *activation) idleTime() uint64 {

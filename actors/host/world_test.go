@@ -34,8 +34,9 @@ type world struct {
 	mail   []func() // the router's queue
 	failed error
 	load   func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error)
-	loader *slowLoader   // nil: shards load on the loop
-	adjust func(*Config) // applied to each shard that is opened
+	loader *slowLoader       // nil: shards load on the loop
+	adjust func(*Config)     // applied to each shard that is opened
+	bugs   map[string]string // by actor: the part of its code that panics
 	onLost func(conn uint64, user string)
 }
 
@@ -57,7 +58,7 @@ const start = 1_750_000_000_000
 // newWorld has shards 1 and 2: users whose name ends in a digit live in that
 // shard, all others in shard 1.
 func newWorld(t testing.TB) *world {
-	w := &world{t: t, now: start, shards: map[uint32]*rig{}, system: NewSystem()}
+	w := &world{t: t, now: start, bugs: map[string]string{}, shards: map[uint32]*rig{}, system: NewSystem()}
 	w.load = func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error) {
 		return loadFake(w, id, rows, att)
 	}
@@ -425,6 +426,7 @@ type fake struct {
 
 func loadFake(w *world, id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error) {
 	f := &fake{world: w, id: id, dues: map[uint64]uint64{}, att: slices.Clone(att)}
+	f.enter("load")
 	err := rows.Scan(byte(mailbox.Mailbox), nil, nil, func(_, v []byte) error {
 		var m storepb.MailboxRow
 		err := proto.Unmarshal(v, &m)
@@ -444,13 +446,21 @@ func loadFake(w *world, id string, rows actor.Rows, att []actor.Attachment) (act
 	})
 }
 
+// enter panics if the test has planted a bug in this part of the actor's code.
+func (f *fake) enter(part string) {
+	if f.world != nil && f.world.bugs[f.id] == part {
+		panic("a secret payload")
+	}
+}
+
 func (f *fake) Prepare(actor.Input, actor.Rows) error { return nil }
-func (f *fake) Idle() bool                            { return true }
+func (f *fake) Idle() bool                            { f.enter("idle"); return true }
 func (f *fake) Empty() bool                           { return strings.HasPrefix(f.id, "nobody") }
 
-func (f *fake) Attachments() []actor.Attachment { return f.att }
+func (f *fake) Attachments() []actor.Attachment { f.enter("attachments"); return f.att }
 
 func (f *fake) Deadline() uint64 {
+	f.enter("deadline")
 	var d uint64
 	for _, due := range f.dues {
 		if d == 0 || due < d {
@@ -466,9 +476,7 @@ func (f *fake) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 	case *nodepb.Send:
 		f.send(ctx, m, &out)
 	case actor.Relayed:
-		if string(m.Step.GetCopy().GetPayload()) == "panic" {
-			panic("as it was told")
-		}
+		f.enter("step")
 		f.append(m.Step.GetCopy(), 0, &out)
 	case *nodepb.Attach:
 		f.att = append(f.att, actor.Attachment{Conn: m.GetOrigin().GetConn(), Session: ctx.Session, Pushed: f.seq, Live: true})
@@ -479,7 +487,7 @@ func (f *fake) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 		f.att = slices.DeleteFunc(f.att, func(a actor.Attachment) bool { return a.Conn == m.GetOrigin().GetConn() })
 		out.Effects = append(out.Effects, actor.PresenceChanged{LastSeen: ctx.Now})
 	case *nodepb.Pull:
-		out.Effects = append(out.Effects, actor.ReadRows{Conn: m.GetOrigin().GetConn(), Query: storedEntries{m.GetAfter(), f.seq}})
+		out.Effects = append(out.Effects, actor.ReadRows{Conn: m.GetOrigin().GetConn(), Query: storedEntries{f, m.GetAfter(), f.seq}})
 	case *nodepb.Ack:
 		out.Lazy = true
 		f.delete(m.GetSeq(), &out)
@@ -494,6 +502,7 @@ func (f *fake) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 	case *nodepb.Ask:
 		out.Effects = append(out.Effects, actor.ToConn{Msg: &nodepb.Answer{Request: m.GetRequest()}})
 	case actor.Tick:
+		f.enter("tick")
 		for _, seq := range slices.Sorted(maps.Keys(f.dues)) {
 			if f.dues[seq] <= m.Expiry {
 				f.delete(seq, &out)
@@ -551,11 +560,15 @@ func (f *fake) delete(seq uint64, out *actor.Output) {
 }
 
 // storedEntries is a query for a range of entries.
-type storedEntries struct{ after, upTo uint64 }
+type storedEntries struct {
+	of          *fake
+	after, upTo uint64
+}
 
 func (q storedEntries) Run(rows actor.Rows) (proto.Message, error) {
 	page := &nodepb.Page{After: q.after, UpTo: q.upTo}
 	return page, rows.Scan(byte(mailbox.Entry), nil, mailbox.U64(q.after+1), func(_, value []byte) error {
+		q.of.enter("query")
 		e := &storepb.Entry{}
 		err := e.UnmarshalVT(value)
 		if e.GetSeq() > q.upTo {

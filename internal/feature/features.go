@@ -123,3 +123,6 @@ const (
 	Purges           = Level9 // with their job queue
 	ReactionRemovals = Level9 // without the target
 )
+
+// ParkedSteps are the rows of the work that a quarantined actor owes.
+const ParkedSteps = Level10

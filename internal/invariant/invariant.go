@@ -4,9 +4,12 @@ package invariant
 
 import "fmt"
 
+// Prefix begins the message of every panic of Check.
+const Prefix = "invariant broken: "
+
 // Check panics with the message if ok is false.
 func Check(ok bool, format string, args ...any) {
 	if !ok {
-		panic("invariant broken: " + fmt.Sprintf(format, args...))
+		panic(Prefix + fmt.Sprintf(format, args...))
 	}
 }

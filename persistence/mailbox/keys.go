@@ -52,6 +52,12 @@ const (
 // and a number of 4 bytes as its value.
 const Era Kind = 'E'
 
+// Kinds of a shard's own rows from feature level 10 on. They are not Reserved.
+const (
+	Quarantine Kind = 'Q' // actor id: QuarantineRow
+	Parked     Kind = 'p' // ParkedSuffix: Step
+)
+
 // Reserved reports whether k is a kind that the features of an actor must not use.
 func (k Kind) Reserved() bool {
 	switch k {
@@ -130,6 +136,11 @@ func SplitPeer(suffix []byte) (peer string, rest []byte, err error) {
 // SenderSuffix of a sending device of a peer.
 func SenderSuffix(peer string, device uint32) []byte {
 	return binary.BigEndian.AppendUint32(Peer(peer), device)
+}
+
+// ParkedSuffix of a step that waits for a quarantined actor. SplitPeer takes the actor off it.
+func ParkedSuffix(actor string, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(Peer(actor), number)
 }
 
 // ResultSuffix of a row with results.

@@ -1,0 +1,96 @@
+package host
+
+import (
+	"fmt"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// outcome is the result of a call into an actor's code.
+type outcome struct {
+	err    error // of the store, or a *guard.Fault
+	blamed guard.Blame
+}
+
+// storeErr returns the error unless it is the actor's own fault.
+func (o outcome) storeErr() error {
+	if guard.AsFault(o.err) != nil {
+		return nil
+	}
+	return o.err
+}
+
+// call runs an actor's code outside its steps, on any goroutine. rows, if not nil, are what the code reads.
+func (s *Shard) call(id string, rows *actorRows, code func() error) outcome {
+	watch := &s.cfg.System.watch
+	c := watch.Take()
+	defer watch.Put(c)
+	if rows != nil {
+		rows.call = c
+	}
+	err := c.Run(id, code)
+	return outcome{err, c.Blamed}
+}
+
+// succeeded reports whether a call has. Otherwise it supervises the actor, or stops the shard if the store has failed.
+func (s *Shard) succeeded(id string, o outcome) bool {
+	if err := o.storeErr(); err != nil {
+		s.fail(fmt.Errorf("read the rows of %q: %w", id, err))
+		return false
+	}
+	s.reportFault(o.blamed.Actor, o.blamed.Fault)
+	s.reportFault(id, guard.AsFault(o.err))
+	return o.err == nil
+}
+
+// reportFault has an actor supervised for a fault outside its steps, unless f is nil.
+func (s *Shard) reportFault(id string, f *guard.Fault) {
+	if f != nil && s.Leading() {
+		s.broadcasts.add(broadcast{to: []string{id}, input: reportedFault{f}, wake: true})
+	}
+}
+
+// reportedFault is an input that fails with the given fault.
+type reportedFault struct{ fault *guard.Fault }
+
+func (reportedFault) Traits() nodepb.Traits { return nodepb.Traits{Essential: true, Brief: true} }
+
+// coreStatus is what a core has said of itself after its last step. Between steps the host uses this copy,
+// which needs no guard. Asking a core that is not in the CPU's cache would be slow, too.
+type coreStatus struct {
+	due, oldestHistory uint64
+	idle, empty        bool
+}
+
+func statusOf(core actor.Core) coreStatus {
+	status := coreStatus{due: core.Deadline(), idle: core.Idle(), empty: core.Empty()}
+	if k, ok := core.(actor.Keeper); ok {
+		status.oldestHistory = k.OldestHistory()
+	}
+	return status
+}
+
+// deadline returns when the core needs a tick, for its own deadline or for its history, or 0.
+func (c coreStatus) deadline(history actor.Retention) uint64 {
+	if due := history.Due(c.oldestHistory); due != 0 && (c.due == 0 || due < c.due) {
+		return due
+	}
+	return c.due
+}
+
+// attachments returns those of the loaded core. If it fails, the actor is about to lose them.
+func (a *activation) attachments() (list []actor.Attachment, ok bool) {
+	o := a.shard.call(a.id, nil, func() error {
+		list = a.core.Attachments()
+		return nil
+	})
+	return list, a.shard.succeeded(a.id, o)
+}
+
+// Stuck returns the actors whose code does not end. Call it once a second, from one goroutine that is not the loop.
+func (y *System) Stuck() []string { return y.watch.Sample() }
+
+// Stacks returns the stacks of all goroutines that run an actor's code.
+func Stacks() string { return guard.Stacks() }

@@ -1,0 +1,99 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// deletion deletes a quarantined actor with its kind's actor.Deletion, in bounded batches: first its parked
+// steps, then its rows. Only the last batch marks the actor as deleted, so an interrupted request can be repeated.
+type deletion struct {
+	ask   *nodepb.Ask
+	from  []byte // the kind and suffix at which to go on
+	batch uint64 // the last one with changes of the actor's rows
+	busy  bool   // a worker reads rows
+}
+
+func (q *quarantine) continueDeletion(r *faultRecord) {
+	s, d := q.shard, r.deletion
+	if d.busy || d.batch > s.batches.settled || s.relay.outbox.full() || !s.actors.deactivate(r.id) {
+		return
+	}
+	if parked := r.owed.steps(); parked > 0 {
+		q.unpark(r, min(parked, limits.DeletedPage), r.owed.bytes)
+		if r.owed.steps() > 0 {
+			return
+		}
+	}
+
+	var page []actor.Row
+	var out actor.Output
+	d.busy = true
+	q.runAside(r, func(ctx actor.Context, rows *actorRows) (err error) {
+		if page, err = rows.page(d.from); len(page) > 0 {
+			out = deleteRows(ctx, r, page)
+		} else if err == nil {
+			out = r.kind.Deletion.Finish(ctx, r.id)
+		}
+		return out.Err
+	}, func() {
+		if len(page) == 0 {
+			q.finishDeletion(r, out)
+		} else if q.collect(r, nodepb.Traits{}, out) {
+			d.from, d.batch, d.busy = append(keyOf(page[len(page)-1]), 0), r.batch, false
+		}
+	})
+}
+
+func deleteRows(ctx actor.Context, r *faultRecord, page []actor.Row) (all actor.Output) {
+	for _, row := range page {
+		ctx.Scratch = new(any) // the outputs of all rows stay in use
+		keep, out := r.kind.Deletion.Row(ctx, r.id, row)
+		all.Mutations, all.Effects = append(all.Mutations, out.Mutations...), append(all.Effects, out.Effects...)
+		if !keep {
+			all.Mutations = append(all.Mutations, &storepb.Mutation{User: r.id, Op: &storepb.Mutation_Row{Row: &storepb.Row{Key: keyOf(row)}}})
+		}
+	}
+	return all
+}
+
+// finishDeletion answers the request. What is left of the actor then leaves the quarantine by a trial.
+func (q *quarantine) finishDeletion(r *faultRecord, out actor.Output) {
+	ask := r.deletion.ask
+	done := &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
+	out.Lazy, out.Effects = false, append(out.Effects, actor.ToConn{Msg: done})
+	if q.collect(r, ask.Traits(), out) {
+		q.shard.log.Warn("deleting a quarantined actor, with the steps that waited for it", "actor", r.id, "kind", r.kind.Name)
+		r.deletion, r.backoff = nil, 0
+		q.beginTrial(r)
+	}
+}
+
+// deactivate ends the activation that a trial has left, once it has no work under way. It reports whether there is none.
+func (t *actorTable) deactivate(id string) bool {
+	a := t.find(id)
+	if a != nil && a.state == running && a.batch <= t.shard.batches.settled {
+		a.stop()
+		t.vacate(a, nil, 0)
+		return true
+	}
+	return a == nil
+}
+
+func keyOf(row actor.Row) []byte { return slices.Concat([]byte{row.Kind}, row.Suffix) }
+
+// page copies some of the actor's rows of all kinds, from a kind and suffix on.
+func (r *actorRows) page(from []byte) (rows []actor.Row, err error) {
+	size := 0
+	err = r.scan(r.base, slices.Concat(r.base, from), func(key, value []byte) bool {
+		key = key[len(r.base):]
+		rows = append(rows, actor.Row{Kind: key[0], Suffix: slices.Clone(key[1:]), Value: slices.Clone(value)})
+		size += len(value)
+		return len(rows) < limits.DeletedPage && size < limits.BatchBytes
+	})
+	return rows, err
+}

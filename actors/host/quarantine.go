@@ -1,0 +1,232 @@
+package host
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// quarantine keeps the faults of the shard's actors, and answers for those that cannot run. It ends with the
+// term, because the next leader meets the same faults. Only the work that an actor owes is stored (parked.go).
+type quarantine struct {
+	shard   *Shard
+	byActor map[string]*faultRecord
+	records []*faultRecord // oldest first
+}
+
+// faultRecord is what the leader knows of an actor that has failed. Times are in milliseconds.
+type faultRecord struct {
+	id     string
+	kind   *actor.Kind
+	cause  string
+	at     uint64   // of the last fault
+	recent []uint64 // the faults within restartWindow
+
+	quarantined bool
+	since       uint64
+	backoff     uint64   // from the last fault to the next trial
+	followers   []uint64 // the gateways that wait for a channel
+
+	owed  owedWork
+	batch uint64 // the last one that the quarantine has written to for this actor
+
+	// At most one of these is set.
+	trial    *trial
+	deletion *deletion
+}
+
+// Fault describes an actor's last fault. Times are in Unix milliseconds.
+type Fault struct {
+	Actor, Kind, Cause string
+	At                 uint64
+	Quarantined        bool
+	// Since is the start of the quarantine, and RetryAt its next trial.
+	Since, RetryAt uint64
+	// Parked steps wait for the actor. Dropped ones did not fit into that queue.
+	Parked, Dropped int
+}
+
+func (r *faultRecord) describe() Fault {
+	f := Fault{Actor: r.id, Kind: r.kind.Name, Cause: r.cause, At: r.at, Parked: r.owed.steps(), Dropped: int(r.owed.dropped)}
+	if r.quarantined {
+		f.Quarantined, f.Since, f.RetryAt = true, r.since, r.at+r.backoff
+	}
+	return f
+}
+
+// Quarantined returns the quarantined actors, sorted by id.
+func (s *Shard) Quarantined() (list []Fault) {
+	for _, r := range s.quarantine.records {
+		if r.quarantined {
+			list = append(list, r.describe())
+		}
+	}
+	slices.SortFunc(list, func(a, b Fault) int { return cmp.Compare(a.Actor, b.Actor) })
+	return list
+}
+
+// LastFault returns an actor's last fault in this term, for limits.FaultMemory.
+func (s *Shard) LastFault(id string) (Fault, bool) {
+	if r := s.quarantine.byActor[id]; r != nil {
+		return r.describe(), true
+	}
+	return Fault{}, false
+}
+
+// of returns the record of an actor that is quarantined, or nil.
+func (q *quarantine) of(id string) *faultRecord {
+	if r := q.byActor[id]; r != nil && r.quarantined {
+		return r
+	}
+	return nil
+}
+
+// CountQuarantined returns the number of quarantined actors.
+func (s *Shard) CountQuarantined() (n int) {
+	for _, r := range s.quarantine.records {
+		if r.quarantined {
+			n++
+		}
+	}
+	return n
+}
+
+func (q *quarantine) recordOf(id string) *faultRecord {
+	r := q.byActor[id]
+	if r == nil {
+		r = &faultRecord{id: id, kind: q.shard.cfg.Kinds.Of(id)}
+		q.byActor[id], q.records = r, append(q.records, r)
+	}
+	return r
+}
+
+// note records a fault.
+func (q *quarantine) note(id string, f *guard.Fault) *faultRecord {
+	r, now := q.recordOf(id), q.shard.cfg.Now()
+	r.cause, r.at = f.Cause, now
+	r.recent = slices.DeleteFunc(r.recent, func(at uint64) bool { return elapsed(now, at, restartWindow) })
+	r.recent = append(r.recent, now)
+	return r
+}
+
+// begin quarantines an actor for the fault that was just noted, or ends its trial.
+func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
+	log := q.shard.log.With("actor", r.id, "kind", r.kind.Name, "cause", f.Cause)
+	if firstInTerm := r.backoff == 0; firstInTerm || !r.quarantined {
+		log.Error("quarantined an actor", "stack", f.Stack)
+	} else {
+		log.Debug("a quarantined actor has failed again")
+	}
+
+	if !r.quarantined {
+		r.quarantined, r.since = true, r.at
+	}
+	r.trial, r.recent = nil, nil
+	r.backoff = min(max(2*r.backoff, uint64(limits.FirstTrial.Milliseconds())), uint64(limits.LongestTrial.Milliseconds()))
+}
+
+// end lets an actor take inputs again.
+func (q *quarantine) end(r *faultRecord) {
+	s, followers := q.shard, r.followers
+	r.quarantined, r.trial, r.followers = false, nil, nil
+	s.log.Info("an actor has left its quarantine", "actor", r.id, "kind", r.kind.Name, "dropped", r.owed.dropped)
+
+	s.presence.rewatch(r.id, "")
+	for _, conn := range followers {
+		s.cfg.Gateway.Lost(conn, r.id)
+	}
+}
+
+// take handles an input in place of the actor. Its sessions were told to attach again, so their other inputs need no answer.
+func (q *quarantine) take(r *faultRecord, in actor.Input) {
+	traits, refusal := in.Traits(), fault.Quarantined(r.kind.Name)
+	switch m := in.(type) {
+	case *nodepb.Ask:
+		if r.kind.Deletion != nil && r.kind.Deletion.Asked(m) && r.deletion == nil {
+			r.trial, r.deletion = nil, &deletion{ask: m, batch: r.batch}
+			return
+		}
+	case *nodepb.Watch:
+		hidden := actor.AddWatch{Conn: traits.Conn, Watcher: m.GetOrigin().GetUser(), Again: m.GetAgain()}
+		q.answer(r, traits, hidden, actor.ToConn{Conn: traits.Conn, Msg: &nodepb.Presence{User: r.id, Ref: m.GetRef()}})
+	case *nodepb.Unwatch:
+		q.answer(r, traits, actor.DropWatch{Conn: traits.Conn})
+	case *nodepb.ReadChannel:
+		q.answer(r, traits, actor.ToConn{Conn: traits.Conn, Msg: &nodepb.ChannelPage{Tag: m.GetTag(), Fault: refusal}})
+	case *nodepb.FollowChannel:
+		if !slices.Contains(r.followers, traits.Conn) && len(r.followers) < limits.NodeNumber {
+			r.followers = append(r.followers, traits.Conn)
+		}
+	}
+
+	for _, awaited := range appendRequest(nil, r.id, traits) {
+		q.answer(r, traits, awaited.refusedWith(refusal))
+	}
+}
+
+// answer puts effects into the open batch, so that they follow those of the actor's last steps.
+func (q *quarantine) answer(r *faultRecord, traits nodepb.Traits, effects ...actor.Effect) {
+	b := q.shard.batches.open
+	for _, e := range effects {
+		b.effects = append(b.effects, pending{actor: r.id, effect: e})
+	}
+	b.requests, b.eager = appendRequest(b.requests, r.id, traits), true
+}
+
+// tick begins the trials that are due, and continues trials and deletions.
+func (q *quarantine) tick(now uint64) {
+	s, begun := q.shard, 0
+	for _, r := range q.records {
+		if !r.quarantined || !s.Leading() || s.batches.open.halfFull() {
+			continue
+		}
+		switch {
+		case r.deletion != nil:
+			q.continueDeletion(r)
+		case r.trial != nil:
+			q.continueTrial(r)
+		case begun < limits.TrialsPerTick && elapsed(now, r.at, r.backoff):
+			begun++
+			q.beginTrial(r)
+		}
+	}
+	q.forget(now)
+}
+
+// forget bounds the records. If it drops that of a quarantined actor, the actor's next input meets the fault again.
+func (q *quarantine) forget(now uint64) {
+	excess := len(q.records) - limits.FaultyActors
+	q.records = slices.DeleteFunc(q.records, func(r *faultRecord) bool {
+		outdated := !r.quarantined && elapsed(now, r.at, uint64(limits.FaultMemory.Milliseconds()))
+		if excess <= 0 && !outdated || q.needs(r) {
+			return false
+		}
+		delete(q.byActor, r.id)
+		excess--
+		return true
+	})
+}
+
+// needs reports whether a record holds more than the memory of a fault.
+func (q *quarantine) needs(r *faultRecord) bool {
+	if r.owed.any() || r.batch > q.shard.batches.settled {
+		return true
+	}
+	working := r.trial != nil || r.deletion != nil
+	return working || len(r.followers) > 0 || r.quarantined && q.shard.actors.find(r.id) != nil
+}
+
+// abandon ends the trials and deletions, because their batches may be lost.
+func (q *quarantine) abandon(out *notices) {
+	for _, r := range q.records {
+		if r.deletion != nil {
+			out.unknown(appendRequest(nil, r.id, r.deletion.ask.Traits()))
+		}
+		r.trial, r.deletion = nil, nil
+	}
+}

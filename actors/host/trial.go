@@ -1,0 +1,168 @@
+package host
+
+import (
+	"errors"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/guard"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// trial is one attempt to end a quarantine. The actor changes its era if it owes that, loads, runs its due tick,
+// and takes its parked steps. It gets no other input until all of that has succeeded.
+type trial struct {
+	// The steps below stored are in the rows once batch is settled. Those that were parked later are in late,
+	// or a busy actor would never catch up.
+	stored, batch uint64
+	late          []*storepb.Step
+
+	busy bool // a read or a page of inputs is under way
+}
+
+// trialInput is an input of a trial: a parked step, or else the end of a page of them.
+type trialInput struct {
+	record *faultRecord
+	trial  *trial
+	step   *storepb.Step
+	size   uint64
+}
+
+func (trialInput) Traits() nodepb.Traits { return nodepb.Traits{Essential: true, Brief: true} }
+
+func (in trialInput) current() bool { return in.record.trial == in.trial }
+
+func (q *quarantine) beginTrial(r *faultRecord) {
+	r.trial = &trial{stored: r.owed.next, batch: r.batch}
+	q.continueTrial(r)
+}
+
+func (q *quarantine) continueTrial(r *faultRecord) {
+	s, t := q.shard, r.trial
+	a := s.actors.find(r.id)
+	if stops := a != nil && a.state == stopping; stops || t.busy || t.batch > s.batches.settled {
+		return
+	}
+
+	t.busy = true
+	switch first := r.owed.first; {
+	case r.owed.era:
+		q.beginEra(r)
+	case first < t.stored:
+		var steps []*storepb.Step
+		q.runAside(r, func(ctx actor.Context, _ *actorRows) (err error) {
+			steps, err = readParked(ctx.Rows.Local(""), r.id, first, t.stored)
+			return err
+		}, func() { q.givePage(r, steps) })
+	default:
+		var steps []*storepb.Step
+		for size := 0; len(t.late) > 0 && len(steps) < limits.ParkedPage && size < limits.PageBytes; {
+			size += t.late[0].SizeVT()
+			steps = append(steps, shift(&t.late))
+		}
+		q.givePage(r, steps)
+	}
+}
+
+// givePage gives the actor its next parked steps, of which there may be none.
+func (q *quarantine) givePage(r *faultRecord, steps []*storepb.Step) {
+	t := r.trial
+	for _, step := range append(steps, nil) {
+		_ = q.shard.Tell(r.id, trialInput{r, t, step, uint64(step.SizeVT())}) // an error means that the term has ended
+	}
+}
+
+// stepInTrial is the last stage of a trialInput.
+func (a *activation) stepInTrial(in trialInput, now uint64) {
+	switch {
+	case !in.current():
+	case in.step != nil:
+		a.step(actor.Relayed{Step: in.step}, now)
+	case a.kind.Resumes:
+		a.step(actor.Resume{}, now)
+	}
+}
+
+// passed notes that the actor has taken an input of its trial.
+func (q *quarantine) passed(a *activation, in trialInput) {
+	switch r := in.record; {
+	case !in.current():
+	case in.step != nil:
+		q.unpark(r, 1, in.size)
+		a.batch = r.batch
+	case r.owed.any():
+		r.trial.busy = false
+	default:
+		q.end(r)
+	}
+}
+
+// beginEra does what a restore has skipped.
+func (q *quarantine) beginEra(r *faultRecord) {
+	var out actor.Output
+	redeliver := r.owed.redeliver
+	q.runAside(r, func(ctx actor.Context, _ *actorRows) (err error) {
+		if r.kind.BeginEra == nil {
+			return nil
+		}
+		if out, err = r.kind.BeginEra(ctx, r.id, redeliver); err != nil {
+			return err
+		}
+		if (&storepb.Batch{Mutations: out.Mutations}).SizeVT() > limits.BatchBytes/2 {
+			return errors.New("it is too large to finish its restore in a running node; take a backup, and restore that")
+		}
+		return nil
+	}, func() {
+		if q.collect(r, nodepb.Traits{}, out) {
+			owed := r.owed
+			owed.era, owed.redeliver = false, false
+			q.setOwed(r, owed)
+			r.trial.batch, r.trial.busy = r.batch, false
+		}
+	})
+}
+
+// runAside runs code of an actor's trial or deletion without an activation, perhaps on a worker. If the code
+// succeeds and that work is still under way, then follows on the loop.
+func (q *quarantine) runAside(r *faultRecord, code func(actor.Context, *actorRows) error, then func()) {
+	s, t, d := q.shard, r.trial, r.deletion
+	ctx := s.context(s.cfg.Now())
+	fetch(s, func(own *actorRows) (outcome, error) {
+		rows := s.rowsIn(own.reader, r.id)
+		ctx.Rows, ctx.Scratch = rows, new(any)
+		o := s.call(r.id, rows, func() error { return code(ctx, rows) })
+		return o, o.storeErr()
+	}, func(o outcome) {
+		if r.trial == t && r.deletion == d && q.survived(r, o) {
+			then()
+		}
+	})
+}
+
+// collect adds an output of runAside to the open batch, and reports whether it could be encoded.
+func (q *quarantine) collect(r *faultRecord, traits nodepb.Traits, out actor.Output) bool {
+	s := q.shard
+	author := &activation{shard: s, id: r.id, kind: r.kind}
+	o := s.call(r.id, nil, func() error {
+		s.batches.collect(author, traits, out)
+		return nil
+	})
+	r.batch = max(r.batch, author.batch)
+	return q.survived(r, o)
+}
+
+// survived reports whether a call has succeeded. Otherwise it ends the actor's trial or deletion.
+func (q *quarantine) survived(r *faultRecord, o outcome) bool {
+	f := guard.AsFault(o.err)
+	if f == nil {
+		return true
+	}
+	q.begin(q.note(r.id, f), f)
+	if d := r.deletion; d != nil {
+		r.deletion = nil
+		q.shard.log.Error("cannot delete a quarantined actor", "actor", r.id, "cause", f.Cause, "stack", f.Stack)
+		q.answer(r, d.ask.Traits(), actor.Refusal(nil, d.ask, internalError()))
+	}
+	return false
+}

@@ -1,0 +1,20 @@
+package limits
+
+import "time"
+
+// Faults of actors.
+const (
+	FirstTrial    = time.Second // after which a quarantined actor is tried again; each failure doubles it
+	LongestTrial  = time.Minute // the longest time between two trials
+	TrialsPerTick = 8           // that one shard begins
+	FaultMemory   = time.Hour   // for which a leader remembers the fault of an actor that works again
+	FaultyActors  = 1024        // that one shard remembers, besides those with parked steps
+	FaultCause    = 200         // characters of a fault's description
+
+	ParkedSteps = 65_536   // that wait for one quarantined actor
+	ParkedBytes = 64 << 20 // their size
+	ParkedPage  = 128      // that the actor takes in one tick
+	DeletedPage = 1024     // rows of a quarantined actor that one batch deletes
+
+	StuckSeconds = 5 // for which one call into an actor may compute, before the node is unhealthy
+)
