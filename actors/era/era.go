@@ -22,13 +22,14 @@
 //
 // Conversations, groups and devices may have begun after the backup, and left no row to raise.
 // The cores apply the floor to those when they give a number.
+//
+// An actor whose code fails is skipped (faults.go). It keeps its rows, and its steps are parked. The
+// running node quarantines it until its change of era succeeds.
 package era
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -36,10 +37,12 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
-	"github.com/rookery-im/rookery/actors/group/branch"
 	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/actors/internal/guard"
+	"github.com/rookery-im/rookery/actors/journal"
 	"github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/actors/user"
+	"github.com/rookery-im/rookery/actors/user/directory"
 	"github.com/rookery-im/rookery/actors/user/pushtoken"
 	"github.com/rookery-im/rookery/actors/user/vault"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -59,6 +62,8 @@ type Config struct {
 	// from a restore of an older backup, and so cover entries that they never got.
 	Redeliver bool
 	Takedowns Takedowns
+	// Skipped, if set, is told of each actor whose code fails.
+	Skipped func(Faulty)
 	// Yield is called between actors, when no scan is open. An error ends the work.
 	Yield func() error
 }
@@ -66,11 +71,15 @@ type Config struct {
 type converter struct {
 	Config
 	ctx     actor.Context
-	users   actor.Kind
-	media   actor.Kinds
+	kinds   actor.Kinds
 	shards  map[uint32]actor.ShardRows
 	pending []*storepb.Step   // relayed, and not delivered yet
 	given   map[uint32]uint64 // the last number in each shard's outbox to itself
+
+	call           guard.Call
+	skipped        map[place]*storepb.QuarantineRow
+	converted      bool            // all actors that are not skipped are in the new era
+	owesRedelivery map[string]bool // from an earlier restore
 }
 
 // Begin starts the era of cfg.Now. After an error the rows are unusable.
@@ -79,20 +88,19 @@ func Begin(cfg Config) error {
 	if !ok {
 		return wrongClock(cfg.Now)
 	}
-	now := uint64(cfg.Now.UnixMilli())
 	c := &converter{
-		Config: cfg, ctx: actor.Context{Now: now, Expiry: now, Level: feature.Newest, Era: era},
-		// The node's quotas are unknown here, so none may drop an entry.
-		users:  user.Kind(user.Settings{TimeToLive: limits.TimeToLive, MailboxEntries: math.MaxInt / 2, MailboxBytes: math.MaxInt / 2}),
-		media:  media.Kinds(media.Settings{}), // without a time to live, a hold renews nothing
-		shards: map[uint32]actor.ShardRows{}, given: map[uint32]uint64{},
+		Config: cfg, ctx: contextAt(cfg.Now), kinds: allKinds(cfg.ShardOf), shards: map[uint32]actor.ShardRows{}, given: map[uint32]uint64{},
+		skipped: map[place]*storepb.QuarantineRow{}, owesRedelivery: map[string]bool{},
 	}
+	c.ctx.Era = era
 	for n := uint32(1); n <= cfg.Shards; n++ {
-		c.shards[n] = host.StoredRows(cfg.Store, mailbox.Space{Shard: n})
+		c.shards[n] = host.GuardedRows(cfg.Store, mailbox.Space{Shard: n}, &c.call)
 	}
 	for _, step := range []func(uint32) error{
-		c.readOutbox, c.resetShard, c.eraseDerived, c.deliver, c.eachActor(c.convertGroup), c.eachActor(c.convertUser),
-		c.eachActor(c.eraseHolds), c.mergeTakedowns, c.eachActor(c.takeDown), c.eachActor(c.convertFile), c.eachActor(c.holdFiles),
+		c.readParked, c.readOutbox, c.resetShard, c.eraseDerived, c.deliver,
+		c.eachActor(c.loadGroup), c.eachActor(c.convertGroup), c.eachActor(c.convertUser),
+		c.eachActor(c.eraseHolds), c.mergeTakedowns, c.eachActor(c.takeDown), c.eachActor(c.convertFile),
+		c.endConversion, c.eachActor(c.holdFiles), c.storeSkipped,
 	} {
 		for n := uint32(1); n <= cfg.Shards; n++ {
 			if err := step(n); err != nil {
@@ -103,20 +111,45 @@ func Begin(cfg Config) error {
 	return nil
 }
 
+func (c *converter) endConversion(uint32) error {
+	c.converted = true
+	return nil
+}
+
+func contextAt(t time.Time) actor.Context {
+	now := uint64(t.UnixMilli())
+	return actor.Context{Now: now, Expiry: now, Level: feature.Newest}
+}
+
+func allKinds(shardOf func(id string) uint32) actor.Kinds {
+	// The node's quotas are unknown here, so none may drop an entry.
+	users := user.Kind(user.Settings{TimeToLive: limits.TimeToLive, MailboxEntries: math.MaxInt / 2, MailboxBytes: math.MaxInt / 2})
+	return slices.Concat(
+		actor.Kinds{users, directory.Kind(), pushtoken.Kind(), journal.Kind()},
+		group.Kinds(group.Settings{TimeToLive: limits.TimeToLive, ShardOf: shardOf}),
+		media.Kinds(media.Settings{}), // without a time to live, a hold renews nothing
+	)
+}
+
 func wrongClock(now time.Time) error {
 	return fmt.Errorf("this machine's clock shows %s, which is out of range or before the data's last restore; set the clock", now.Format(time.RFC3339))
 }
 
 func (c *converter) rowsOf(id string) actor.Rows { return c.shards[c.ShardOf(id)].Local(id) }
 
-// resetShard stores the era, and empties outbox and inbox. Jobs keep their numbers: a job's id includes its time.
+// resetShard stores the era, and empties outbox, inbox and quarantine. Jobs keep their numbers: a job's id includes its time.
 func (c *converter) resetShard(n uint32) error {
 	space := mailbox.Space{Shard: n}
 	if was, err := host.ReadEra(c.shards[n]); err != nil || was >= c.ctx.Era {
 		return cmp.Or(err, wrongClock(c.Now))
 	}
 	c.Store.Put(space.Key("", mailbox.Era), mailbox.U32(uint32(c.ctx.Era)))
-	return errors.Join(Erase(c.Store, space.Key("", mailbox.Outbox)), Erase(c.Store, space.Key("", mailbox.OutboxNumber)), Erase(c.Store, space.Key("", mailbox.Inbox)))
+	for _, kind := range []mailbox.Kind{mailbox.Outbox, mailbox.OutboxNumber, mailbox.Inbox, mailbox.Quarantine, mailbox.Parked} {
+		if err := Erase(c.Store, space.Key("", kind)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *converter) eraseDerived(n uint32) (err error) {
@@ -159,49 +192,6 @@ func (c *converter) eachActor(convert func(shard uint32, id string) error) func(
 	}
 }
 
-// convertGroup converts a group with its members' branches, or a branch that has no member in its group.
-func (c *converter) convertGroup(n uint32, id string) error {
-	if of, ok := branch.GroupOf(id); ok {
-		return c.convertBranch(n, of)
-	}
-	if !group.IsGroup(id) {
-		return nil
-	}
-	branches := map[uint32]bool{}
-	var unlisted []*storepb.Step
-	err := group.EachMember(c.rowsOf(id), func(m *storepb.GroupMember, channel bool) error {
-		if !channel {
-			branches[m.GetShard()] = true
-		}
-		listed, err := user.ListsGroup(c.rowsOf(m.GetUser()), id, m.GetAccount())
-		if !listed { // the user then lists the group, or leaves it if the account is gone
-			change := &storepb.MembershipChange{Group: id, Account: m.GetAccount()}
-			unlisted = append(unlisted, &storepb.Step{To: m.GetUser(), Body: &storepb.Step_MembershipChange{MembershipChange: change}})
-		}
-		return err
-	})
-	for _, shard := range slices.Sorted(maps.Keys(branches)) {
-		err = cmp.Or(err, c.convertBranch(shard, id))
-	}
-	c.pending = append(c.pending, unlisted...)
-	out, eraErr := group.BeginEra(c.ctx, id, c.rowsOf(id))
-	return cmp.Or(err, eraErr, c.write(n, out), c.forgetSessions(n, id), c.restoreKey(id))
-}
-
-func (c *converter) restoreKey(id string) error {
-	key, out, err := group.RestoreKey(id, c.rowsOf)
-	if key == "" {
-		return err
-	}
-	return c.write(c.ShardOf(key), out)
-}
-
-func (c *converter) convertBranch(n uint32, id string) error {
-	branchIn := func(shard uint32) actor.Rows { return c.shards[shard].Local(branch.ID(id)) }
-	out, err := group.BeginBranchEra(c.ctx, id, n, branchIn, c.rowsOf(id))
-	return cmp.Or(err, c.write(n, out))
-}
-
 // IsUser reports whether an actor is a user. The prefix of every kind but users and groups has a colon.
 func IsUser(id string) bool { return !group.IsGroup(id) && !strings.Contains(id, ":") }
 
@@ -209,60 +199,42 @@ func (c *converter) convertUser(n uint32, id string) error {
 	if !IsUser(id) {
 		return nil
 	}
-	_, err := c.loadUser(id)
-	return cmp.Or(err, c.forgetSessions(n, id), c.holdVault(id))
+	ctx := c.ctx
+	ctx.Rows = c.rowsOf(id)
+	beginEra := func() (actor.Output, error) { return c.kinds.Of(id).BeginEra(ctx, id, c.redelivers(id)) }
+	return cmp.Or(c.convert(n, id, beginEra), c.holdVault(n, id))
 }
 
-// load returns a media actor, a push token or a user.
+// load returns an actor that can take a step. A user must be in the new era for that.
 func (c *converter) load(id string) (actor.Core, error) {
-	if kind := c.media.Of(id); kind != nil {
-		return kind.Load(id, c.rowsOf(id), nil)
-	}
-	if isPushToken(id) {
-		return pushtoken.Kind().Load(id, c.rowsOf(id), nil)
-	}
-	return c.loadUser(id)
-}
-
-// loadUser returns a user that is in the new era.
-func (c *converter) loadUser(id string) (actor.Core, error) {
-	rows := c.rowsOf(id)
-	core, err := c.users.Load(id, rows, nil)
-	if err != nil {
-		return nil, err
-	}
-	out, err := core.(*user.State).BeginEra(c.ctx, rows, c.Redeliver)
-	if err = cmp.Or(err, c.write(c.ShardOf(id), out)); err != nil || !c.Redeliver {
+	kind, rows := c.kinds.Of(id), c.rowsOf(id)
+	core, err := kind.Load(id, rows, nil)
+	u, isUser := core.(*user.State)
+	if err != nil || !isUser {
 		return core, err
 	}
-	return c.users.Load(id, rows, nil)
+
+	out, err := u.BeginEra(c.ctx, rows, c.redelivers(id))
+	if err == nil {
+		err = c.write(c.ShardOf(id), out)
+	}
+	if err != nil || !c.redelivers(id) {
+		return core, err
+	}
+	return kind.Load(id, rows, nil)
 }
 
 // holdVault adds the holds that are lacking because a file's shard was captured before the user's.
-func (c *converter) holdVault(owner string) error {
-	ids, err := vault.Media(c.rowsOf(owner))
+func (c *converter) holdVault(n uint32, owner string) error {
+	var ids []string
+	err := c.try(n, owner, func() (_ actor.Output, err error) {
+		ids, err = vault.Media(c.rowsOf(owner))
+		ids = slices.DeleteFunc(ids, func(id string) bool { return ident.CheckMediaID(id) != nil })
+		return actor.Output{}, err
+	})
 	for _, id := range ids {
 		file := ident.ActorOfMedia(id)
-		out, holdErr := media.RestoreHold(c.rowsOf(file), id, owner)
-		if err = cmp.Or(err, holdErr, c.write(c.ShardOf(file), out)); err != nil {
-			break
-		}
+		err = cmp.Or(err, c.try(c.ShardOf(file), file, func() (actor.Output, error) { return media.RestoreHold(c.rowsOf(file), id, owner) }))
 	}
 	return err
-}
-
-// forgetSessions lets an actor accept sends from any session, because Raft terms begin again.
-func (c *converter) forgetSessions(n uint32, id string) error {
-	var out actor.Output
-	err := c.shards[n].Local(id).Scan(byte(mailbox.Sender), nil, nil, func(suffix, value []byte) error {
-		var row storepb.Sender
-		if err := row.UnmarshalVT(value); err != nil || row.GetSession() == 0 {
-			return err
-		}
-		row.Session, row.Number = 0, 0
-		m, err := mailbox.RowOf(id, mailbox.Sender, suffix, &row)
-		out.Mutations = append(out.Mutations, m)
-		return err
-	})
-	return cmp.Or(err, c.write(n, out))
 }

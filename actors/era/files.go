@@ -1,9 +1,9 @@
 package era
 
 import (
-	"cmp"
 	"strings"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/history"
 	"github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/internal/ident"
@@ -11,7 +11,7 @@ import (
 )
 
 func (c *converter) eraseHolds(n uint32, id string) error {
-	if c.media.Of(id) == nil {
+	if !strings.HasPrefix(id, ident.FilePrefix) && !strings.HasPrefix(id, ident.UploadsPrefix) {
 		return nil
 	}
 	return Erase(c.Store, mailbox.Space{Shard: n}.Key(id, media.Rebuilt))
@@ -21,16 +21,14 @@ func (c *converter) convertFile(n uint32, id string) error {
 	if !strings.HasPrefix(id, ident.FilePrefix) {
 		return nil
 	}
-	out, err := media.BeginEra(c.ctx, id, c.rowsOf(id))
-	return cmp.Or(err, c.write(n, out))
+	return c.convert(n, id, func() (actor.Output, error) { return media.BeginEra(c.ctx, id, c.rowsOf(id)) })
 }
 
 // holdFiles sends the holds of a user's or a group's history. A file's shard may have been captured
-// before a hold arrived, and the history's shard after it left.
+// before a hold arrived, and the history's shard after it left. A skipped actor's files must stay too.
 func (c *converter) holdFiles(n uint32, id string) error {
 	if strings.Contains(id, ":") {
 		return nil
 	}
-	out, err := history.AllHolds(c.ctx, id, c.rowsOf(id))
-	return cmp.Or(err, c.write(n, out))
+	return c.try(n, id, func() (actor.Output, error) { return history.AllHolds(c.ctx, id, c.rowsOf(id)) })
 }

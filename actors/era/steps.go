@@ -49,26 +49,33 @@ func (c *converter) deliverStep(step *storepb.Step) error {
 		put := &storepb.OutboxPut{Shard: n, Number: c.given[n], Step: step}
 		return c.write(n, actor.Output{Mutations: []*storepb.Mutation{{Op: &storepb.Mutation_OutboxPut{OutboxPut: put}}}})
 	}
-	core, err := c.load(id)
-	if err == nil {
-		err = core.Prepare(in, rows)
+
+	err := c.convert(n, id, func() (actor.Output, error) {
+		core, err := c.load(id)
+		if err != nil {
+			return actor.Output{}, err
+		}
+		return runStep(c.ctx, core, rows, in)
+	})
+	if err == nil && c.isSkipped(n, id) {
+		return c.park(n, step)
 	}
-	if err != nil {
-		return err
-	}
-	ctx := c.ctx
-	ctx.Rows = rows
-	out := core.Step(ctx, in)
-	if out.Err != nil {
-		return out.Err
-	}
-	return c.write(n, out)
+	return err
 }
 
-// write applies an actor's mutations, and keeps the steps that it relays. Its other effects are
+func runStep(ctx actor.Context, core actor.Core, rows actor.Rows, in actor.Input) (actor.Output, error) {
+	if err := core.Prepare(in, rows); err != nil {
+		return actor.Output{}, err
+	}
+	ctx.Rows = rows
+	out := core.Step(ctx, in)
+	return out, out.Err
+}
+
+// write applies all of an actor's mutations or none, and keeps the steps that it relays. Its other effects are
 // hints, notifications, or answers that no client waits for.
 func (c *converter) write(n uint32, out actor.Output) error {
-	expander := mailbox.NewExpander(mailbox.Space{Shard: n})
+	var all []mailbox.Mutation
 	for _, m := range out.Mutations {
 		data, err := m.MarshalVTStrict()
 		if err != nil {
@@ -78,7 +85,12 @@ func (c *converter) write(n uint32, out actor.Output) error {
 		if err != nil {
 			return err
 		}
-		expander.Expand(checked, rewriter{c.Store})
+		all = append(all, checked)
+	}
+
+	expander := mailbox.NewExpander(mailbox.Space{Shard: n})
+	for _, m := range all {
+		expander.Expand(m, rewriter{c.Store})
 	}
 	for _, e := range out.Effects {
 		if relay, ok := e.(actor.Relay); ok {

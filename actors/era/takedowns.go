@@ -2,9 +2,11 @@ package era
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/journal"
 	"github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/internal/ident"
@@ -31,19 +33,24 @@ func (c *converter) mergeTakedowns(n uint32) error {
 		return nil
 	}
 	for records := range slices.Chunk(c.Takedowns.Marks.Records(), limits.JournalPage) {
-		ctx := c.ctx
-		ctx.Rows = c.rowsOf(id)
-		core, err := journal.Kind().Load(id, ctx.Rows, nil)
-		if err != nil {
-			return err
-		}
-		out := core.Step(ctx, &nodepb.Ask{Body: &nodepb.Ask_Journal{Journal: &nodepb.JournalRequest{Entries: records}}})
-		if err := cmp.Or(out.Err, c.write(n, out), c.Yield()); err != nil {
+		err := c.convert(n, id, func() (actor.Output, error) {
+			core, err := c.load(id)
+			if err != nil {
+				return actor.Output{}, err
+			}
+			return runStep(c.ctx, core, c.rowsOf(id), &nodepb.Ask{Body: &nodepb.Ask_Journal{Journal: &nodepb.JournalRequest{Entries: records}}})
+		})
+		if err = cmp.Or(err, c.Yield()); err != nil {
 			return err
 		}
 	}
+
+	given := c.Takedowns.Marks
 	c.Takedowns.Marks = takedown.Marks{}
-	return journal.EachRecord(c.rowsOf(id), c.Takedowns.Marks.AddRecord)
+	maps.Copy(c.Takedowns.Marks, given) // they hold even if the journal fails
+	return c.try(n, id, func() (actor.Output, error) {
+		return actor.Output{}, journal.EachRecord(c.rowsOf(id), c.Takedowns.Marks.AddRecord)
+	})
 }
 
 func (c *converter) takeDown(n uint32, file string) error {
@@ -51,11 +58,19 @@ func (c *converter) takeDown(n uint32, file string) error {
 	if len(t.Marks) == 0 || !strings.HasPrefix(file, ident.FilePrefix) {
 		return nil
 	}
-	out, name, all, err := media.RemoveIDs(c.ctx, file, c.rowsOf(file), func(name, id string, row *storepb.MediaRow) bool {
+	covered := func(name, id string, row *storepb.MediaRow) bool {
 		return t.Marks.Cover(t.Cluster, t.Lineage, name, id, row)
-	})
-	if err == nil && len(out.Mutations) > 0 && t.Removed != nil {
-		err = t.Removed(name, all)
 	}
-	return cmp.Or(err, c.write(n, out))
+
+	var name string
+	var some, all bool
+	err := c.try(n, file, func() (out actor.Output, err error) {
+		out, name, all, err = media.RemoveIDs(c.ctx, file, c.rowsOf(file), covered)
+		some = err == nil && len(out.Mutations) > 0
+		return out, err
+	})
+	if err == nil && some && t.Removed != nil {
+		return t.Removed(name, all)
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group/branch"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/group/grouplog"
@@ -22,9 +23,14 @@ func EachMember(rows actor.Rows, visit func(m *storepb.GroupMember, channel bool
 	})
 }
 
-// BeginEra moves a restored group or channel into ctx.Era. Each of its branches needs
-// BeginBranchEra, after which nothing is left to transfer.
-func BeginEra(ctx actor.Context, id string, rows actor.Rows) (actor.Output, error) {
+// beginEraAlone implements actor.Kind.BeginEra.
+func beginEraAlone(ctx actor.Context, id string, _ bool) (actor.Output, error) {
+	return BeginEra(ctx, id, ctx.Rows, func(uint32) bool { return false })
+}
+
+// BeginEra moves a restored group or channel into ctx.Era. Nothing is left to transfer to the branches
+// that BeginBranchEra has converted. The others keep their cursors, and follow by transfers.
+func BeginEra(ctx actor.Context, id string, rows actor.Rows, converted func(shard uint32) bool) (actor.Output, error) {
 	var l grouplog.Log
 	var f fanout
 	if err := errors.Join(l.Load(rows), f.load(rows)); err != nil {
@@ -33,13 +39,18 @@ func BeginEra(ctx actor.Context, id string, rows actor.Rows) (actor.Output, erro
 	o := &core.Output{ID: id, Ctx: ctx}
 	l.SkipTo(o, ctx.Era.Floor())
 	if len(f.cursors) > 0 {
-		f.cursors = slices.DeleteFunc(f.cursors, func(c *cursor) bool { return c.until != 0 })
+		f.cursors = slices.DeleteFunc(f.cursors, func(c *cursor) bool { return c.until != 0 && converted(c.shard) })
 		for _, c := range f.cursors {
-			c.acked = l.Last
+			if converted(c.shard) {
+				c.acked = l.Last
+			}
 		}
 		f.save(o)
 	}
-	return o.Output, nil
+
+	senders, err := dedup.ForgetSessions(id, rows)
+	o.Mutations = append(o.Mutations, senders...)
+	return o.Output, err
 }
 
 // BeginBranchEra moves a restored group's branch in one shard into ctx.Era. See [branch.BeginEra].

@@ -24,6 +24,14 @@ func (c *copier) copyOwnRow(r row) error {
 		if _, isBranch := branch.GroupOf(string(r.suffix)); !isBranch {
 			c.put(c.ShardOf(string(r.suffix)), r)
 		}
+	case mailbox.Quarantine:
+		c.put(c.ShardOf(string(r.suffix)), r)
+	case mailbox.Parked:
+		id, _, err := mailbox.SplitPeer(r.suffix)
+		if err != nil {
+			return err
+		}
+		c.put(c.ShardOf(id), r)
 	case mailbox.Era:
 		for n := uint32(1); r.shard == 1 && n <= c.ToShards; n++ { // all shards have the same
 			c.put(n, r)

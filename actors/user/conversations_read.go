@@ -184,7 +184,7 @@ func (r *listReader) fillGroup(c *nodepb.ConversationSummary, w *storepb.Waterma
 	branch := r.rows.Local(group.BranchID(c.GetPeer()))
 	at, err := group.ReadStanding(branch, r.id, r.created)
 	if at == nil || err != nil {
-		return false, err // a channel, or a group that the user has left or not joined after all
+		return false, actor.Blame(branch, err) // a channel, or a group that the user has left or not joined after all
 	}
 	read := max(w.GetRead(), at.Joined)
 	described := max(read, w.GetDelivered(), r.lastRefs[c.GetPeer()])
@@ -197,7 +197,7 @@ func (r *listReader) fillGroup(c *nodepb.ConversationSummary, w *storepb.Waterma
 		dismissed = ranges.Insert(dismissed, order)
 	}
 	c.Time, c.Order, c.Unread = at.Time, at.Last, waiting+countUnread(neverUnread(w), dismissed, read, described)
-	return true, err
+	return true, actor.Blame(branch, err)
 }
 
 // neverUnread returns the orders that do not count, or that no device was or will be given.

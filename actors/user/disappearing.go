@@ -76,7 +76,7 @@ func (f disappearing) tellBranches() {
 		if branch := f.u.rows.Store.Local(group.BranchID(id)); branch != nil {
 			var err error
 			timed, err = group.Timed(branch)
-			f.u.rows.Err = cmp.Or(f.u.rows.Err, err)
+			f.u.rows.Err = cmp.Or(f.u.rows.Err, actor.Blame(branch, err))
 		}
 		if timed {
 			f.u.effect(actor.Notify{To: group.BranchID(id), Input: group.LoggedOut{}})

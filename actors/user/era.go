@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/actors/user/table"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -104,4 +105,20 @@ func (u *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 	pushTargetsOf(u).claimAgain()
 	keysOf(u).DiscardPrekeys()
 	return u.out, u.rows.Err
+}
+
+// beginEra implements actor.Kind.BeginEra.
+func (k *kind) beginEra(ctx actor.Context, id string, redeliver bool) (actor.Output, error) {
+	u, err := k.load(id, ctx.Rows, nil)
+	if err != nil {
+		return actor.Output{}, err
+	}
+	out, err := u.BeginEra(ctx, ctx.Rows, redeliver)
+	if err != nil {
+		return actor.Output{}, err
+	}
+
+	senders, err := dedup.ForgetSessions(id, ctx.Rows)
+	out.Mutations = append(out.Mutations, senders...)
+	return out, err
 }

@@ -123,8 +123,9 @@ func (g *groupInbox) catchUp(ids []string) {
 		if g.u.exists() {
 			var err error
 			if backlog, err = group.ReadBacklog(branch, g.u.id, g.u.account.GetCreated(), c.lastOrder, &budget); err != nil {
-				g.u.rows.Err = fmt.Errorf("user: read group %s: %w", id, err)
-				return
+				// The entries wait in the branch, for its next Push or the user's next activation.
+				g.u.rows.Err, caughtUp[id] = actor.Blame(branch, fmt.Errorf("user: read group %s: %w", id, err)), true
+				continue
 			}
 		}
 		caughtUp[id] = !backlog.More
@@ -154,7 +155,7 @@ func (g *groupInbox) lastOrder(c *conv, named uint64) uint64 {
 		return c.lastOrder
 	}
 	at, err := group.ReadStanding(branch, g.u.id, g.u.account.GetCreated())
-	if g.u.rows.Err = err; at == nil {
+	if g.u.rows.Err = actor.Blame(branch, err); at == nil || err != nil {
 		return c.lastOrder
 	}
 	return max(c.lastOrder, at.Last)

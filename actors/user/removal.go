@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/history"
@@ -329,7 +330,8 @@ func (f removals) dangles(it *item) (gone bool) {
 		return false
 	}
 	if branch := rows.Store.Local(group.BranchID(it.peer)); branch != nil {
-		gone, rows.Err = group.Erased(branch, it.order)
+		erased, err := group.Erased(branch, it.order)
+		gone, rows.Err = erased && err == nil, actor.Blame(branch, err)
 	}
 	return gone
 }

@@ -87,8 +87,11 @@ func load(id string, shardOf func(id string) uint32, rows actor.Rows) (*branch, 
 }
 
 // readWatermark reads a member's durable progress in a group, from the rows of a branch in its shard.
+// A member whose row is damaged has no progress, so the branch keeps its entries.
 func readWatermark(rows actor.Rows, user, group string) (*storepb.Watermark, error) {
-	return core.Get[storepb.Watermark](rows.Local(user), mailbox.Watermark, mailbox.Peer(group))
+	theirs := rows.Local(user)
+	w, err := core.Get[storepb.Watermark](theirs, mailbox.Watermark, mailbox.Peer(group))
+	return w, actor.Blame(theirs, err)
 }
 
 func (b *branch) hasFormer() bool { return len(b.members) > len(b.current) }
@@ -141,11 +144,12 @@ func (b *branch) findDeleted(rows actor.Rows) error {
 	}
 	for user, m := range b.members {
 		if !m.checked && m.open() == nil {
-			account, err := core.Get[storepb.AccountRow](rows.Local(user), mailbox.Account, nil)
-			if err != nil {
+			theirs := rows.Local(user)
+			account, err := core.Get[storepb.AccountRow](theirs, mailbox.Account, nil)
+			if actor.Blame(theirs, err) != nil {
 				return err
 			}
-			m.checked, m.deleted = true, account.GetCreated() != m.row.GetAccount()
+			m.checked, m.deleted = true, err == nil && account.GetCreated() != m.row.GetAccount()
 		}
 	}
 	return nil

@@ -88,8 +88,11 @@ func (b *branch) withoutAwaited(rows actor.Rows, list []*storepb.Range) ([]*stor
 // hasDevice reads a user's rows. It scans only for a user whose MailboxRow does not list the devices.
 func hasDevice(user actor.Rows) (found bool, err error) {
 	header, err := core.Get[storepb.MailboxRow](user, mailbox.Mailbox, nil)
-	if err != nil || header.GetHead() != 0 {
-		return len(header.GetCursors()) > 0, err
+	if err != nil {
+		return true, actor.Blame(user, err)
+	}
+	if header.GetHead() != 0 {
+		return len(header.GetCursors()) > 0, nil
 	}
 	err = user.Scan(byte(mailbox.Device), nil, nil, func(_, _ []byte) error {
 		found = true

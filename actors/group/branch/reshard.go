@@ -23,7 +23,7 @@ func NewSplit(group string, rows actor.Rows, shardOf func(string) uint32) (*Spli
 	s := &Split{shardOf: shardOf, after: map[uint32]uint64{}}
 	return s, core.Scan(rows, core.MemberRow, nil, nil, func(name []byte, m *storepb.BranchMemberRow) error {
 		user := string(name)
-		w, err := readWatermark(rows, user, group)
+		w, _ := readWatermark(rows, user, group) // a member whose row is damaged keeps all entries
 		done := w.GetDone()
 		if spans := m.GetSpans(); len(spans) > 0 {
 			done = max(done, spans[0].GetFirst()-1)
@@ -31,7 +31,7 @@ func NewSplit(group string, rows actor.Rows, shardOf func(string) uint32) (*Spli
 		if other, ok := s.after[shardOf(user)]; !ok || done < other {
 			s.after[shardOf(user)] = done
 		}
-		return err
+		return nil
 	})
 }
 

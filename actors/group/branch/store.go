@@ -21,6 +21,9 @@ func (b *branch) store(o *core.Output, f *storepb.Fanout) {
 		run.Entries = nil
 	}
 
+	if len(f.GetEntries()) == 0 {
+		b.log.SkipTo(o, o.Ctx.Era.Floor()) // a branch that a restore has skipped has caught up
+	}
 	for _, e := range f.GetEntries() {
 		if e.GetSeq() <= b.log.Last {
 			continue
@@ -31,6 +34,10 @@ func (b *branch) store(o *core.Output, f *storepb.Fanout) {
 			break // the group repeats the rest
 		}
 
+		if leavesEra := b.log.Last != 0 && !actor.SameEra(b.log.Last, e.GetSeq()); leavesEra {
+			endRun()
+			b.log.SkipTo(o, e.GetSeq()-1)
+		}
 		if changes {
 			endRun()
 			b.append(o, e)

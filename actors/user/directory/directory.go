@@ -111,8 +111,12 @@ func (q userQuery) Run(rows actor.Rows) (proto.Message, error) {
 		if list.Next = id; ident.CheckUser(id) != nil {
 			continue
 		}
-		account, err := table.ReadStored[storepb.AccountRow](rows.Local(id), mailbox.Account, nil)
+		theirs := rows.Local(id)
+		account, err := table.ReadStored[storepb.AccountRow](theirs, mailbox.Account, nil)
 		if err != nil {
+			account = &storepb.AccountRow{} // the list has only its id
+		}
+		if actor.Blame(theirs, err) != nil {
 			return nil, fmt.Errorf("rows of kind %q: %w", rune(mailbox.Account), err)
 		}
 		if account != nil && !account.GetDeleted() {

@@ -1,0 +1,112 @@
+package era
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+var home = mailbox.Space{Shard: 1}
+
+func inHome(string) uint32 { return 1 }
+
+func (r rowMap) set(key []byte, m proto.Message) { r[string(key)], _ = proto.Marshal(m) }
+
+func (r rowMap) restore(t *testing.T, years int) (skipped []string) {
+	t.Helper()
+	note := func(f Faulty) { skipped = append(skipped, f.Actor) }
+	if err := Begin(Config{Store: r, Shards: 1, ShardOf: inHome, Now: restoredAt.AddDate(years, 0, 0), Skipped: note, Yield: func() error { return nil }}); err != nil {
+		t.Fatal(err)
+	}
+	return skipped
+}
+
+// Bob's rows make no sense. Each restore keeps them and his steps, and the first one after the repair delivers those.
+func TestFaultyUserKeepsRowsAndSteps(t *testing.T) {
+	rows, device := rowMap{}, home.Key("bob", mailbox.Device, mailbox.U32(2)...)
+	rows.set(home.Key("bob", mailbox.Account), &storepb.AccountRow{Created: 1, LastDevice: 2})
+	rows.set(device, &storepb.DeviceRow{Device: 2, Start: 99})
+	before := maps.Clone(rows)
+
+	for year := range 2 {
+		message := &storepb.Message{From: "bob", Device: 1, Peer: "ann", Order: uint64(year + 1)}
+		rows.set(mailbox.OutboxKey(home, 1, 1), &storepb.Step{To: "bob", Body: &storepb.Step_Copy{Copy: message}})
+		skipped := rows.restore(t, year)
+		owing, _ := host.ReadOwing(host.StoredRows(rows, home))
+		if !slices.Equal(skipped, []string{"bob"}) || len(owing) != 1 || !owing[0].Row.GetOwesEra() || owing[0].Row.GetNext() != uint64(year+1) {
+			t.Fatalf("skipped %v, owing %v", skipped, owing)
+		}
+	}
+	for key, value := range rows {
+		if strings.HasPrefix(key, string(home.User("bob"))) && !bytes.Equal(value, before[key]) {
+			t.Errorf("row %q has changed", key)
+		}
+	}
+
+	rows.set(device, &storepb.DeviceRow{Device: 2})
+	rows.restore(t, 2)
+	era, _ := actor.EraAt(restoredAt.AddDate(2, 0, 0))
+	for order := uint64(1); order <= 2; order++ {
+		var e storepb.Entry
+		if err := e.UnmarshalVT(rows[string(home.Key("bob", mailbox.Entry, mailbox.U64(era.Floor()+order)...))]); err != nil || e.GetMessage().GetOrder() != order {
+			t.Errorf("entry %d is %v", order, &e)
+		}
+	}
+	if owing, _ := host.ReadOwing(host.StoredRows(rows, home)); len(owing) != 0 {
+		t.Errorf("still owing: %v", owing)
+	}
+}
+
+// No row of any kind of actor stops a restore, or gets another actor skipped. A skipped branch keeps its cursor.
+func TestNoRowStopsARestore(t *testing.T) {
+	const id = "g_1"
+	good, file := rowMap{}, ident.ActorOfMedia(ident.NewMediaID([]byte("photo")))
+	good.set(home.Key("ann", mailbox.Account), &storepb.AccountRow{Created: 1})
+	good.set(home.Key(id, 'G'), &storepb.GroupRow{})
+	good.set(home.Key(id, 'F'), &storepb.FanoutRow{Cursors: []*storepb.FanoutCursor{{Shard: 1}}})
+	good.set(home.Key(id, 'M', []byte("ann")...), &storepb.GroupMemberRow{Member: &storepb.GroupMember{User: "ann", Account: 1, Shard: 1}})
+	good.set(home.Key(group.BranchID(id), 'M', []byte("ann")...), &storepb.BranchMemberRow{Account: 1, Spans: []*storepb.Range{{First: 1}}})
+	good.set(home.Key("ann", mailbox.Watermark, mailbox.Peer(id)...), &storepb.Watermark{})
+	good.set(home.Key(file, 'F'), &storepb.MediaFile{})
+	good.set(home.Key(ident.TakedownJournal, '7', mailbox.U64(1)...), &storepb.JournalRecord{Key: "mark 1"})
+
+	for key := range good {
+		rows := maps.Clone(good)
+		rows[key] = []byte{0xff}
+		_, owner, _, _, _ := mailbox.Split([]byte(key))
+		if skipped := rows.restore(t, 0); !slices.Equal(skipped, []string{owner}) {
+			t.Errorf("with damage in %q, the restore has skipped %v", key, skipped)
+		}
+		if cursors := string(home.Key(id, 'F')); owner == group.BranchID(id) && !bytes.Equal(rows[cursors], good[cursors]) {
+			t.Error("the group has moved the cursor of a branch that did not catch up")
+		}
+	}
+}
+
+// A backup of several nodes mixes the rows of their shards.
+func TestCheckerNamesOnlyFaultyActors(t *testing.T) {
+	var found []string
+	c := NewChecker(restoredAt, inHome, func(f Faulty) { found = append(found, f.Actor) })
+	add := func(shard uint32, id string, kind mailbox.Kind, suffix []byte, m proto.Message) {
+		value, _ := proto.Marshal(m)
+		c.Row(mailbox.Space{Shard: shard}.Key(id, kind, suffix...), value)
+	}
+	add(1, "ann", mailbox.Device, mailbox.U32(1), &storepb.DeviceRow{Device: 1, Start: 5})
+	add(2, "bob", mailbox.Device, mailbox.U32(1), &storepb.DeviceRow{Device: 1, Start: 6})
+	add(1, "ann", mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: 5})
+	add(2, "bob", mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: 5})
+	if c.Finish(); !slices.Equal(found, []string{"bob"}) {
+		t.Errorf("found %v", found)
+	}
+}
