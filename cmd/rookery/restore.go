@@ -33,7 +33,7 @@ Usage:
   --apply-list CLUSTER     apply the takedowns of another restored cluster, whose list is beside the backup
   --ignore-list CLUSTER    ignore them, as for a test copy
   --skip-damaged-lists     go on if a list of takedowns beside the backup cannot be read
-  --check                  only read the whole backup and verify it
+  --check                  only read the whole backup, verify it, and name the actors that fail
 ` + backup.OptionsUsage
 
 const recoverUsage = `Make the data directory of a new one-node cluster from what is left of a cluster that has
@@ -150,10 +150,12 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	}
 	if *check {
 		outbound := &restore.Outbound{Sink: backup.Discard{}}
-		if err := read(outbound); err != nil {
+		faulty := &restore.FaultyActors{Sink: outbound, Now: time.Now()}
+		if err := read(faulty); err != nil {
 			return err
 		}
 		outbound.Report(std.out)
+		faulty.Report(std.out)
 		return nil
 	}
 	build.Redeliver = *redeliver
@@ -190,7 +192,7 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 	survivors.Report(std.out)
 	if *yes {
 		err = buildCluster(ctx, data, build, survivors.CopyTo, std.out)
-	} else if data != "" {
+	} else if err = survivors.ReportFaulty(std.out); err == nil && data != "" {
 		err = errors.New("nothing was written; add --yes to accept these losses")
 	}
 	return errors.Join(err, survivors.Close())

@@ -99,11 +99,17 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 			err = errors.Join(err, t.close())
 		}()
 		outbound := &Outbound{Sink: t, Drill: o.Drill}
-		if err := read(outbound); err != nil {
+		faulty := &FaultyActors{Sink: outbound, Now: now()}
+		if err := read(faulty); err != nil {
 			return err
 		}
 		takedowns := era.Takedowns{Cluster: t.source.Cluster, Lineage: t.lineage, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
-		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Takedowns: takedowns, Yield: t.yield}); err != nil {
+		if err := era.Begin(era.Config{
+			Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Takedowns: takedowns, Skipped: faulty.skipped, Yield: t.yield,
+		}); err != nil {
+			return err
+		}
+		if err := faulty.mayReshard(); err != nil && t.final != nil {
 			return err
 		}
 		if err := t.reshard(); err != nil {
@@ -117,6 +123,7 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 			}
 			fmt.Fprintln(o.Out, ".")
 			outbound.Report(o.Out)
+			faulty.Report(o.Out)
 			reportExpiry(o.Out, t.source.Started, now(), t.limits.TimeToLive)
 		}
 		cluster = dir.Cluster()

@@ -168,6 +168,26 @@ func (s *Survivors) copyFile(to io.Writer, file *storepb.MediaFile) error {
 
 // CopyTo gives the sink what a backup would. Absent files keep their records, since they may be in S3.
 func (s *Survivors) CopyTo(to backup.Sink) error {
+	err := s.copyRows(to)
+	for i := 0; i < len(s.files) && err == nil; i++ {
+		if err = s.copyFile(to, s.files[i]); err == nil {
+			err = to.EndFile(s.files[i].GetName(), true)
+		}
+	}
+	return err
+}
+
+// ReportFaulty names the actors that a recovered cluster would quarantine.
+func (s *Survivors) ReportFaulty(out io.Writer) error {
+	faulty := &FaultyActors{Sink: backup.Discard{}, Now: time.Now()}
+	err := s.copyRows(faulty)
+	if err == nil {
+		faulty.Report(out)
+	}
+	return err
+}
+
+func (s *Survivors) copyRows(to backup.Sink) error {
 	err := to.Begin(backup.Header{Cluster: s.view.Cluster, Shards: s.view.Shards, Level: s.view.Level})
 	for id := uint32(0); id <= s.view.Shards && err == nil; id++ {
 		put := func(key, value []byte) error { return to.Row(id, key, value) }
@@ -175,11 +195,6 @@ func (s *Survivors) CopyTo(to backup.Sink) error {
 			err = r.scan(put)
 		} else if id == placement.Control {
 			err = s.view.KeyRows(put)
-		}
-	}
-	for i := 0; i < len(s.files) && err == nil; i++ {
-		if err = s.copyFile(to, s.files[i]); err == nil {
-			err = to.EndFile(s.files[i].GetName(), true)
 		}
 	}
 	return err
