@@ -4104,6 +4104,7 @@ paths:
       tags: [node]
       operationId: healthz
       summary: Liveness probe
+      description: It fails with `unavailable` while a step of an actor does not end. A stalled disk does not make it fail.
       security: []
       responses:
         "200": { $ref: "#/components/responses/Status" }

@@ -71,7 +71,7 @@ func (n *Node) openAPI() error {
 	n.api, err = api.New(api.Config{ // startSettings adds the settings that can change
 		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.routing.endpoints, Origins: n.cfg.Origins,
 		Backend: n.requests, Tell: n.requests.Tell, Level: n.agent.Level, Now: n.clock.Earliest,
-		Ready: n, Serving: n.servingClients, Concurrent: n.cfg.ConcurrentRequests, Overload: &n.limiter,
+		Healthy: n.stuck.err, Ready: n, Serving: n.servingClients, Concurrent: n.cfg.ConcurrentRequests, Overload: &n.limiter,
 		Tokens: n.auth.tokens, Passwords: n.auth.passwords, APIKeys: n.apiKeys, Exchange: codes,
 		Invites: invites{n.cluster}, Registrar: registrar, Directory: n.users, Search: search,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams},

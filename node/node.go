@@ -97,6 +97,7 @@ type Node struct {
 	served    atomic.Bool // the node has been ready at least once
 	readiness atomic.Pointer[readiness]
 	failed    atomic.Pointer[readiness]
+	stuck     stuckActors
 }
 
 // Start opens the data directory, starts every shard and begins to serve. On error
@@ -251,6 +252,7 @@ func (n *Node) serve() error {
 	n.running.Go(func() { n.audit.Run(ctx) })
 	n.running.Go(func() { n.memberAudit.run(ctx, n.audit) })
 	n.running.Go(func() { n.timeSaver.run(ctx) })
+	n.running.Go(func() { n.stuck.watch(ctx, n.shardLoops, n.cfg.Log) })
 	if n.auth.issuerKeys != nil {
 		n.running.Go(func() { n.auth.issuerKeys.Run(ctx) })
 	}

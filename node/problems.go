@@ -26,6 +26,10 @@ type reporter struct {
 func (n *Node) openReports() {
 	overloaded := func() *status.Problem { return overloadProblem(&n.limiter) }
 	n.checks.Add(n.disk.problem, n.loops.storageProblem, n.serviceProblem, n.credentials.problem, overloaded)
+	n.checks.AddList(func() []status.Problem {
+		quarantined := n.loops.health().quarantined
+		return quarantined.problems(n.agent.Level())
+	})
 	n.agent.SetReplicas(reporter{
 		replicaSets: n.replicas, checks: &n.checks, warnings: &n.warnings,
 		backup: func() *controlpb.BackupReport { return n.backups.Report() }, // they are opened later

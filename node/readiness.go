@@ -54,7 +54,7 @@ func (n *Node) servingClients() error {
 
 // verdict adds to the loop's verdict what the loop does not know.
 func (n *Node) verdict(r readiness) error {
-	if err := cmp.Or(n.drain.reason(), n.Err(), r.err); err != nil {
+	if err := cmp.Or(n.stuck.err(), n.drain.reason(), n.Err(), r.err); err != nil {
 		return err
 	}
 	if !r.at.IsZero() && time.Since(r.at) > stallTimeout {
@@ -72,11 +72,12 @@ type loopHealth struct {
 	lag                time.Duration
 	groups             int
 	replaying          bool
+	quarantined        quarantinedActors
 	at                 time.Time
 }
 
 func (l *loop) measureHealth() *loopHealth {
-	return &loopHealth{l.replicas.Err(), l.replicas.CheckpointErr(), l.lag, len(l.replicas.RaftGroups()), l.store != nil && !l.replayed, time.Now()}
+	return &loopHealth{l.replicas.Err(), l.replicas.CheckpointErr(), l.lag, len(l.replicas.RaftGroups()), l.store != nil && !l.replayed, quarantinedIn(l.hosts), time.Now()}
 }
 
 func (l *loop) publishHealth() {
@@ -101,6 +102,7 @@ func (s loopSet) health() (all loopHealth) {
 		all.err, all.checkpointErr = cmp.Or(all.err, h.err), cmp.Or(all.checkpointErr, h.checkpointErr)
 		all.lag, all.groups = max(all.lag, h.lag), all.groups+h.groups
 		all.replaying = all.replaying || h.replaying
+		all.quarantined.add(h.quarantined.count, h.quarantined.named)
 		if all.at.IsZero() || h.at.Before(all.at) {
 			all.at = h.at
 		}

@@ -206,6 +206,14 @@ groups:
           summary: The node {{ $labels.instance }} has found corrupt data.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerydatadamaged
 
+      # An actor may leave its quarantine and return, and a new leader must first meet its fault.
+      - alert: RookeryActorsQuarantined
+        expr: max_over_time(rookery_host_quarantined_actors[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The node {{ $labels.instance }} has quarantined {{ $value }} actors.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryactorsquarantined
+
       - alert: RookeryErasureFailing
         expr: |
           increase(rookery_store_erasures_total{result="failed"}[1h]) > 0

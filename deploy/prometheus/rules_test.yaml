@@ -176,6 +176,7 @@ tests:
       - {series: 'rookery_store_erase_within_seconds', values: 3600+0x80}
       - {series: 'rookery_store_erasures_total{result="failed"}', values: _x70 1+0x10}
       - {series: 'rookery_jobs_drops_total{queue="webhook"}', values: _x70 1+0x10}
+      - {series: 'rookery_host_quarantined_actors', values: 0+0x70 1 0+0x9}
       - {series: 'rookery_media_missing_files', values: 0+0x10 3+0x70}
       - {series: 'rookery_backup_schedule_failed', values: 0+0x10 1+0x70}
       - {series: 'rookery_clock_expiry_stopped', values: 0+0x10 1+0x70}
@@ -188,6 +189,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="RookeryDiskFailing",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryDiskFailing",severity="critical"}', value: 1}
+          - {labels: '{alertname="RookeryActorsQuarantined",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryDataDamaged",severity="critical"}', value: 1}
           - {labels: '{alertname="RookeryErasureLate",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryErasureFailing",severity="warning"}', value: 1}

@@ -24,9 +24,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Config configures an API. All fields must be set.
+// Config configures an API. All fields but Healthy must be set.
 type Config struct {
 	Metrics prometheus.Gatherer
+	// Healthy returns why the process should be killed, or nil.
+	Healthy func() error
 	// Ready returns why the node does not serve, or nil.
 	Ready func() error
 	// Serving returns why a load balancer should not send clients to the node, or nil.

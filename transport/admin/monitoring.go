@@ -11,9 +11,10 @@ import (
 func Monitoring(cfg Config) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
-	})
+	if cfg.Healthy == nil {
+		cfg.Healthy = func() error { return nil }
+	}
+	mux.Handle("GET /healthz", probe("ok", cfg.Healthy, func() string { return "" }))
 	mux.Handle("GET /readyz", probe("ready", cfg.Ready, cfg.Warning))
 	mux.Handle("GET /servingz", probe("serving", cfg.Serving, cfg.Warning))
 	return mux

@@ -79,6 +79,8 @@ type Config struct {
 	Tokens    *auth.Tokens
 	Passwords *auth.Passwords
 	Ready     Readiness
+	// Healthy backs GET /healthz. Optional.
+	Healthy func() error
 	// Serving backs GET /servingz. If it is nil, Ready does.
 	Serving func() error
 

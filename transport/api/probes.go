@@ -18,8 +18,13 @@ func (a *API) probes() rest.Routes {
 	}
 }
 
-// healthy: GET /healthz, the process runs.
+// healthy: GET /healthz, the process needs no restart.
 func (a *API) healthy(*rest.Call) (rest.Reply, *nodepb.Fault) {
+	if a.cfg.Healthy != nil {
+		if err := a.cfg.Healthy(); err != nil {
+			return rest.Reply{}, fault.New(fault.Unavailable, "", "not healthy: %v", err)
+		}
+	}
 	return rest.Reply{Status: http.StatusOK, Body: []byte(`{"status":"ok"}`)}, nil
 }
 

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/feature"
+)
+
+// namedActors is the most quarantined actors that a node's status names.
+const namedActors = 10
+
+// quarantinedActors counts the quarantined actors of some shards, and describes the first of them.
+type quarantinedActors struct {
+	count int
+	named []host.Fault
+}
+
+func (q *quarantinedActors) add(count int, named []host.Fault) {
+	q.count += count
+	q.named = append(q.named, named[:min(len(named), namedActors-len(q.named))]...)
+}
+
+func quarantinedIn(hosts []*host.Shard) (q quarantinedActors) {
+	for _, h := range hosts {
+		var named []host.Fault
+		if len(q.named) < namedActors {
+			named = h.Quarantined()
+		}
+		q.add(h.CountQuarantined(), named)
+	}
+	return q
+}
+
+func (q *quarantinedActors) problems(level feature.Level) (list []status.Problem) {
+	next := "Run a version that fixes the fault, or delete the user or group (docs/operators/actors.md)."
+	if level < feature.ParkedSteps {
+		next += " Until you finalize the upgrade or roll it back, receipts and copies for other users of its shard can wait too."
+	}
+
+	for _, f := range q.named {
+		cause := fmt.Sprintf("the %s %q is quarantined (%s)", f.Kind, f.Actor, f.Cause)
+		if f.Dropped > 0 {
+			cause += fmt.Sprintf(", and its full queue has dropped %d steps", f.Dropped)
+		}
+		list = append(list, status.Problem{Kind: "quarantine", Cause: cause, Next: next})
+	}
+	if more := q.count - len(q.named); more > 0 {
+		list = append(list, status.Problem{Kind: "quarantine", Cause: fmt.Sprintf("further actors are quarantined: %d", more), Next: "Its log names them."})
+	}
+	return list
+}
+
+// stuckActors watches for actors whose code does not end. Go cannot stop such code, so the process must be killed.
+type stuckActors struct{ actor atomic.Pointer[string] }
+
+func (s *stuckActors) watch(ctx context.Context, loops loopSet, log *slog.Logger) {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+
+		var stuck []string
+		for _, l := range loops {
+			stuck = append(stuck, l.system.Stuck()...)
+		}
+		if len(stuck) == 0 {
+			s.actor.Store(nil)
+		} else if was := s.actor.Swap(&stuck[0]); was == nil || *was != stuck[0] {
+			log.Error("a step of an actor does not end; kill this process", "actor", stuck[0], "stack", host.Stacks())
+		}
+	}
+}
+
+// errStuck names no actor, because anyone can read the probes.
+var errStuck = errors.New("a step of an actor does not end; the node's log names the actor")
+
+// err is why /healthz fails, or nil.
+func (s *stuckActors) err() error {
+	if s.actor.Load() != nil {
+		return errStuck
+	}
+	return nil
+}
