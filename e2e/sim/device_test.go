@@ -24,6 +24,7 @@ type device struct {
 
 	outbox   []*outgoing
 	made     int
+	paused   map[string]micros // until when it sends nothing to a quarantined peer
 	settling bool
 	away     micros // it stays offline until then
 	stolen   *theft // nil for the devices that the judge knows
@@ -55,7 +56,7 @@ type outgoing struct {
 const window = 8 // sends that a device leaves unanswered
 
 func newDevice(w *world, me history.Device, peers []string) *device {
-	return &device{world: w, me: me, peers: peers, tops: map[string]uint64{}, ackedTops: map[string]uint64{}, ever: map[string]uint64{}}
+	return &device{world: w, me: me, peers: peers, paused: map[string]micros{}, tops: map[string]uint64{}, ackedTops: map[string]uint64{}, ever: map[string]uint64{}}
 }
 
 func (d *device) String() string {
@@ -262,6 +263,11 @@ func (d *device) refused(e *clientpb.Error) {
 	default:
 		d.see(history.Refused{Device: d.me, ID: e.GetId(), Code: e.GetCode(), Retryable: true})
 		d.answered(e.GetId())
+		for _, o := range d.outbox {
+			if o.id == e.GetId() && e.GetReason() == fault.ReasonQuarantined {
+				d.paused[o.to] = w.now + 2*second
+			}
+		}
 		d.hold = true
 		d.resume = max(d.resume, w.now+w.between(20*millisecond, 200*millisecond))
 	}
@@ -372,12 +378,12 @@ func (d *device) sendSome() {
 
 func (d *device) next() *outgoing {
 	for _, o := range d.outbox {
-		if !o.written {
+		if !o.written && d.world.now >= d.paused[o.to] {
 			return o
 		}
 	}
 	to := d.pick(d.world.quiet)
-	if to == "" {
+	if to == "" || d.world.now < d.paused[to] {
 		return nil
 	}
 	d.made++

@@ -88,6 +88,9 @@
 // TestShutOut adds devices that are unlinked, banned or deleted during the faults (theft_test.go).
 // Nothing that one of them sends after the answer is accepted.
 //
+// TestActorsFailAlone plants bugs in users, groups and branches (quarantine_test.go). All others are served
+// meanwhile. In every run, the fault of an actor without a planted bug is a failure.
+//
 // And what is promised in time (bounds_test.go), counted while a node is awake:
 //
 //   - a leader that no majority can answer leads for no longer than 2 s and two

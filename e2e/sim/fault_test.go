@@ -16,6 +16,7 @@ const (
 	clocks             // that leap, with no change of leader
 	oneMistake         // everything, and one node whose clock and limits are wrong
 	thefts             // devices are shut out while leaders change behind partial cuts
+	plantedBugs        // actors fail
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is
@@ -37,6 +38,9 @@ func (w *world) plan() {
 		kinds = []func(from, to micros){w.planIsland, w.planIsland, w.planIsland, w.planIsland, w.planIsland, w.planCrash, w.planEvidence, w.planSlowDisk}
 	case thefts:
 		kinds = []func(from, to micros){w.planTransfer, w.planCut, w.planLoss, w.planDelay, w.planPause}
+	case plantedBugs:
+		w.planBug(w.now+w.between(second, w.shape.chaos/2), 0)
+		kinds = []func(from, to micros){w.planBug, w.planBug, w.planBug, w.planCrash, w.planTransfer, w.planDrops, w.planLoss, w.planMove}
 	case clocks:
 		kinds = []func(from, to micros){w.planClock, w.planClock, w.planClock, w.planLoss}
 	}

@@ -45,7 +45,11 @@ func (n *node) kinds() actor.Kinds {
 	groups := func() *group.Settings {
 		return &group.Settings{TimeToLive: timeToLive(), Members: limits.GroupMembers, DeliveriesPerSecond: w.shape.deliveries}
 	}
-	return append(group.Kinds(group.Settings{ShardOf: w.shardOf, Current: groups}), user.LiveKind(users))
+	kinds := append(group.Kinds(group.Settings{ShardOf: w.shardOf, Current: groups}), user.LiveKind(users))
+	if w.bugs != nil {
+		w.bugs.plantIn(kinds)
+	}
+	return kinds
 }
 
 // chat is a group of users, as opposed to a Raft group. Its owner stays, and adds and

@@ -412,8 +412,8 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	var err error
 	r.host, err = host.New(host.Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: unreadable{n.rows, w}, Gateway: shardGateway{r}, Router: router{n.routing},
-		ShardOf: w.shardOf,
-		Loader:  loader{r}, OnLead: r.started, Cache: cache{n.rows, w}, Kinds: n.kinds(), Level: n.level, History: w.retention,
+		ShardOf: w.shardOf, Log: w.hostLog(),
+		Loader: loader{r}, OnLead: r.started, Cache: cache{n.rows, w}, Kinds: n.kinds(), Level: n.level, History: w.retention,
 		Now: n.latest, Expiry: n.expiry, MayLead: n.settled, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: w.idleTime(),
 		Metrics: w.fence.metrics.host, KnowsSessions: func(shard uint32) bool { return n.routing.hub.KnowsSessions(shard) },
 	})

@@ -64,7 +64,8 @@ type world struct {
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
 	theme    theme
-	quiet    int // a device that could send does so once in so many times
+	bugs     *bugs // nil unless the theme is plantedBugs
+	quiet    int   // a device that could send does so once in so many times
 	healed   bool
 	// dropping: one proposal in so many is dropped; gaps: one push in so many is
 	// lost on its way.
@@ -212,6 +213,9 @@ func (w *world) note(node int, format string, args ...any) {
 // see tells the judge.
 func (w *world) see(e history.Event) {
 	w.note(0, "%T %+v", e, e)
+	if w.bugs != nil {
+		w.bugs.see(e)
+	}
 	if w.judge == nil {
 		return
 	}
@@ -268,6 +272,9 @@ func (w *world) run() {
 	}
 	w.heal()
 	w.bounds.accept()
+	if w.bugs != nil {
+		w.outlastBug()
+	}
 	if w.awaitFanout(); len(w.faults) > 0 {
 		return
 	}
