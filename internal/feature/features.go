@@ -126,3 +126,7 @@ const (
 
 // ParkedSteps are the rows of the work that a quarantined actor owes.
 const ParkedSteps = Level10
+
+// ActorInspection is the level of the nodes that answer requests to measure, show and trace actors.
+// An older node refuses them without harm, so they are sent at any level.
+const ActorInspection = Level10

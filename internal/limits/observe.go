@@ -1,0 +1,27 @@
+package limits
+
+import "time"
+
+// Looking at actors. docs/reference/admin-api.md lists these for operators.
+const (
+	Observers      = 4               // traces on one node at once; also measurements, and inspections
+	ObserveTimeout = 4 * time.Second // for a node's answer
+
+	TopDefault     = 5 * time.Second
+	TopMax         = 20 * time.Second // below MediaStall, after which a silent tunnel is closed
+	TopRowsDefault = 10
+	TopRows        = 100     // of each list
+	TopActors      = 1 << 16 // that one node tells apart in one measurement; also senders
+
+	ShowRows         = 50_000   // after which an inspection stops counting
+	ShowBytes        = 32 << 20 // likewise
+	ShowBranchShare  = 16       // a branch gets this fraction of both
+	ShowShardsAtOnce = 8
+
+	TraceDefault = time.Minute
+	TraceMax     = time.Hour
+	TraceEvery   = 200 * time.Millisecond // a node passes on its events, or shows that it is alive
+	TraceEvents  = 1000                   // that it keeps until then; it drops and counts the others
+	TraceLookups = 256                    // entries that one step reads for their ids
+	TraceStall   = 10 * time.Second       // a reader that takes nothing for this long ends its trace
+)
