@@ -14,6 +14,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
+	"github.com/rookery-im/rookery/internal/observe"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -90,6 +91,8 @@ type Context struct {
 	// Webhooks selects the events to report with the Webhook effect. It is nil, and selects
 	// none, if webhooks are off or the feature level is too low.
 	Webhooks *hook.Filter
+	// Traced are the users about whose messages a step returns Output.Events.
+	Traced observe.Traced
 	// Unreachable reports whether a connection's node has stopped answering. It
 	// may be nil.
 	Unreachable func(conn uint64) bool

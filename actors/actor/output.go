@@ -3,6 +3,7 @@ package actor
 import (
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/observe"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -14,6 +15,9 @@ type Output struct {
 	// up to limits.RideDelay if the step has no effects but Notify and unhurried Posts.
 	Lazy    bool
 	Effects []Effect
+	// Events go to an operator's traces once the step's batch is durable. They are no Effects, so that
+	// a trace neither hurries nor fills a batch.
+	Events []observe.Event
 	// Displaced counts the messages that the step has deleted from a history at its quota.
 	Displaced int
 	// Err is a failed read of Context.Rows, which stops the node, or a row that makes no sense, which

@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/observe"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -90,6 +91,14 @@ func (t *step) answerDuplicate(device *dedup.Device, first dedup.Result, m *node
 	sent := first.Duplicate(m)
 	sent.Rewrite = t.rewrites.find(t, device, m)
 	t.output.Effect(actor.Acceptance(m, ask, sent))
+	t.trace(observe.Duplicate, m, sent.GetOrder())
+}
+
+// trace notes the answer to a send, if an operator traces its sender.
+func (t *step) trace(what observe.What, m *nodepb.Send, order uint64) {
+	if t.output.Ctx.Traced.Has(m.GetOrigin().GetUser()) {
+		t.output.Events = append(t.output.Events, observe.OfSend(what, t.id, m, order))
+	}
 }
 
 // checkSend returns why the group refuses a send, or nil.
@@ -171,6 +180,7 @@ func (t *step) accept(s newSend) {
 
 	// Once it is durable, the sender, the webhook and the members learn of it.
 	t.output.Effect(actor.Acceptance(m, s.ask, &nodepb.Sent{Tag: m.GetTag(), Order: order, Time: time}))
+	t.trace(observe.Accepted, m, order)
 	t.raiseAccepted(message)
 	t.publisher.Publish(&t.output, entry)
 }

@@ -152,6 +152,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 // context returns the part of a step's context that is the same for all actors.
 func (s *Shard) context(now uint64) actor.Context {
 	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), History: s.cfg.History()}
+	ctx.Traced = s.cfg.Tracer.Traced()
 	if ctx.Level >= feature.Jobs {
 		ctx.Webhooks = s.cfg.Webhooks
 	}
@@ -171,6 +172,7 @@ func (a *activation) load() {
 // start runs a task, and moves it to a worker if it needs the disk.
 func (a *activation) start(r *runner) {
 	s := a.shard
+	defer s.stopwatch().charge(a.id)
 	r.actor, r.source, r.rows.space, r.rows.base = a, s.memory(), &s.cfg.Space, a.base
 	if ended, _ := r.resume(); ended {
 		a.finish(r)

@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -22,6 +23,7 @@ type batch struct {
 	last     span   // the last accepted send in data
 	effects  []pending
 	requests []request
+	events   []observe.Event       // for traces
 	marks    []mark                // how far this batch takes the steps of other shards
 	trims    []*storepb.OutboxTrim // those in data
 	early    []earlyReceipt        // to be confirmed once the batch is durable

@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -123,6 +124,10 @@ type Config struct {
 	Resend time.Duration
 	// SweepEvery is the time between searches of the store for deadlines. Default: 12 h.
 	SweepEvery time.Duration
+
+	// Tracer and Meter serve an operator who looks at actors. Optional.
+	Tracer *observe.Tracer
+	Meter  *observe.Meter
 
 	Log     *slog.Logger // default: discards
 	Metrics *Metrics     // default: unregistered

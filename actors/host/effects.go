@@ -47,6 +47,8 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 	if b.count == count+1 && len(out.Mutations) == 1 && out.Mutations[0].GetAccept() != nil {
 		b.coalesce(a, data)
 	}
+	a.meterStep(&out, len(b.data)-data)
+	b.events = append(b.events, out.Events...)
 	if a.kind.Resumes && b.count > count {
 		s.resumes.add(a.id, false)
 	}
@@ -110,6 +112,7 @@ func (p *batcher) schedule(effects []pending, wrote, lazy, lowPriority bool) {
 // release carries out the effects of a durable batch, in the order of the steps.
 func (p *batcher) release(b *batch) {
 	s := p.shard
+	s.cfg.Tracer.Note(b.events...)
 	for i := range b.effects {
 		p.perform(&b.effects[i])
 		if s.failed != nil {

@@ -59,6 +59,7 @@ func (a *activation) startLoad(first actor.Input) {
 	if s.cfg.Loader == nil {
 		return
 	}
+	defer s.stopwatch().charge(a.id)
 	attachments := s.actors.records.attached(a.record, nil)
 	if a.cached = s.cfg.Cache != nil && s.cfg.Cache.Has(a.base); a.cached {
 		if a.adopt(a.tryLoad(s.cfg.Cache, attachments, first)); a.core != nil {

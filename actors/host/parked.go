@@ -9,6 +9,7 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -43,12 +44,14 @@ func (q *quarantine) park(r *faultRecord, x arrival) error {
 
 	if owed.steps() >= limits.ParkedSteps || owed.bytes+size > limits.ParkedBytes {
 		owed.dropped++
+		s.traceParking(observe.Discarded, x.step)
 		s.cfg.Metrics.dropStep.Inc()
 		if powerOfTwo := owed.dropped&(owed.dropped-1) == 0; powerOfTwo {
 			s.log.Error("dropping steps, because too many wait for a quarantined actor", "actor", r.id, "dropped", owed.dropped)
 		}
 	} else {
 		q.write(mailbox.RowOf("", mailbox.Parked, mailbox.ParkedSuffix(r.id, owed.next), x.step))
+		s.traceParking(observe.Parked, x.step)
 		owed.next++
 		owed.bytes += size
 		if r.trial != nil {

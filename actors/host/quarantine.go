@@ -166,6 +166,7 @@ func (q *quarantine) take(r *faultRecord, in actor.Input) {
 
 	for _, awaited := range appendRequest(nil, r.id, traits) {
 		q.answer(r, traits, awaited.refusedWith(refusal))
+		q.shard.meterRefusal(r.id, in)
 	}
 }
 

@@ -156,6 +156,7 @@ const (
 // try runs a query on the loop.
 func (q *queries) try(x pending, what actor.Query) (proto.Message, tried) {
 	s := q.shard
+	defer s.stopwatch().charge(x.actor)
 	switch msg, o := s.runQuery(s.memory(), x.actor, what); {
 	case o.storeErr() != nil && s.cfg.Cache != nil:
 		return nil, needsDisk

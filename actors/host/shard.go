@@ -96,6 +96,14 @@ func (s *Shard) Term() uint64 { return s.term }
 // actor needs the disk, is in a step already, or waits for a restart. An error means
 // that the input was not taken and changed nothing.
 func (s *Shard) Tell(id string, in actor.Input) error {
+	err := s.tell(id, in)
+	if errors.Is(err, ErrBusy) {
+		s.meterRefusal(id, in)
+	}
+	return err
+}
+
+func (s *Shard) tell(id string, in actor.Input) error {
 	if err := s.admit(in); err != nil {
 		return err
 	}

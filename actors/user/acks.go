@@ -66,6 +66,7 @@ func (ak *acks) ackUpTo(d *device, seq uint64) {
 	var timed []string
 	for i := from; i < len(ak.u.index.items) && ak.u.index.items[i].seq <= seq; i++ {
 		it := &ak.u.index.items[i]
+		tracingOf(ak.u).acked(d, it)
 		if it.acked || !d.gets(it) {
 			continue
 		}

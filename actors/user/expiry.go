@@ -44,13 +44,13 @@ func (cs *conversations) loadExpiring(now uint64) {
 // expire deletes the entries that have expired by a time.
 func (ix *index) expire(now uint64) {
 	ix.u.convs.loadExpiring(now)
-	ix.dropWhere(func(it item) bool {
+	ix.dropWhere(dropExpired, func(it item) bool {
 		return disappearingOf(ix.u).ended(&it, now) && !(ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked)
 	})
 }
 
 // dropWhere deletes entries, whose conversations must be in memory. Those that no device has acked are undelivered.
-func (ix *index) dropWhere(match func(item) bool) {
+func (ix *index) dropWhere(why dropReason, match func(item) bool) {
 	var gone []uint64
 	var moved []string
 	ix.items = slices.DeleteFunc(ix.items, func(it item) bool {
@@ -58,7 +58,7 @@ func (ix *index) dropWhere(match func(item) bool) {
 			return false
 		}
 		gone = append(gone, it.seq)
-		moved = ix.discard(it, moved)
+		moved = ix.discard(it, why, moved)
 		return true
 	})
 	for _, peer := range moved {

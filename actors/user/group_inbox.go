@@ -9,6 +9,7 @@ import (
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/observe"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -129,6 +130,7 @@ func (g *groupInbox) catchUp(ids []string) {
 			}
 		}
 		caughtUp[id] = !backlog.More
+		tracingOf(g.u).missed(id, backlog.Missed)
 		g.add(c, backlog.Entries)
 		if backlog.UpTo > c.lastOrder || len(backlog.Missed) > 0 {
 			c.lastOrder, c.undelivered = max(c.lastOrder, backlog.UpTo), ranges.Union(c.undelivered, backlog.Missed)
@@ -208,6 +210,7 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 		switch {
 		case group.OnlyErases(m):
 		case e.GetExpires() <= g.u.ctx.Expiry, disappearingOf(g.u).unawaited(e.GetDisappears()) && e.GetDisappears() <= g.u.ctx.Expiry:
+			tracingOf(g.u).message(observe.Discarded, m, 0, dropExpired)
 			if ref.GetReceipted() {
 				c.lose(e.GetSeq())
 			}

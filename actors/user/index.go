@@ -7,6 +7,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/internal/observe"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -48,6 +49,7 @@ type item struct {
 	exempt    bool // see byBackend
 	older     bool // an older change; see older_sdks.go
 	reaction  bool // its subject is its own id; see removal_reactions.go
+	traced    bool // it was added during a trace; the index does not know who wrote to a group
 
 	encryptedAt uint64 // see keyless.go
 	subject     uint64 // see subjectOf
@@ -123,6 +125,7 @@ func (x *usage) count(it item, by int) {
 // push is not nil, it is the memory for the first push.
 func (ix *index) add(e, shown *storepb.Entry, push *nodepb.Push) {
 	it := itemOf(ix.u.id, e)
+	it.traced = tracingOf(ix.u).message(observe.Stored, shown.GetMessage(), it.seq, "")
 	ix.items = append(ix.items, it)
 	ix.count(it, 1)
 	ix.u.soonest(disappearingOf(ix.u).end(&it))
@@ -203,7 +206,7 @@ func (ix *index) removeAll() {
 	var lost []string
 	for _, it := range ix.items {
 		gone = append(gone, it.seq)
-		lost = ix.discard(it, lost)
+		lost = ix.discard(it, dropAccount, lost)
 	}
 	ix.items = nil
 	for _, peer := range lost {
@@ -263,7 +266,7 @@ func (ix *index) sweep(from int, seq uint64) (gone []uint64, lost []string) {
 			continue
 		}
 		gone = append(gone, it.seq)
-		lost = ix.discard(it, lost)
+		lost = ix.discard(it, dropNoDevice, lost)
 	}
 	ix.items = slices.Delete(ix.items, kept, i)
 	return gone, lost
@@ -271,7 +274,8 @@ func (ix *index) sweep(from int, seq uint64) (gone []uint64, lost []string) {
 
 // discard forgets an entry. If it is a message that no device acked, its order is listed
 // as undelivered and its sender is added to lost.
-func (ix *index) discard(it item, lost []string) []string {
+func (ix *index) discard(it item, why dropReason, lost []string) []string {
+	tracingOf(ix.u).discarded(&it, why)
 	ix.forget(it)
 	if it.kind != itemInbound || it.acked {
 		return lost

@@ -54,7 +54,7 @@ func (f olderChanges) removeCopies(m *storepb.DropOlderChanges) {
 }
 
 func (f olderChanges) drop(kind itemKind, peer string, orders *storepb.Range) {
-	f.u.index.dropWhere(func(it item) bool {
+	f.u.index.dropWhere(dropRemoved, func(it item) bool {
 		return it.older && it.kind == kind && it.peer == peer && orders.Contains(it.order)
 	})
 }

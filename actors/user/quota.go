@@ -196,7 +196,7 @@ func (q *quota) drop(picked []int) {
 	for _, i := range picked {
 		it := q.u.index.items[i]
 		gone = append(gone, it.seq)
-		lost = q.u.index.discard(it, lost) // only a note to oneself can be lost: no other device has acked it
+		lost = q.u.index.discard(it, dropQuota, lost) // only a note to oneself can be lost: no other device has acked it
 		if it.group && it.order > q.u.convs.get(it.peer).delivered {
 			q.u.convs.get(it.peer).remember(it.order) // or a reload would read it from the branch again
 		}

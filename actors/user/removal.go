@@ -255,7 +255,7 @@ func (f removals) erase(notice *storepb.Message) {
 		return
 	}
 	peer, author, id := notice.GetPeer(), notice.GetFrom(), notice.GetReplyTo()
-	f.u.index.dropWhere(entriesOf(peer, author, id))
+	f.u.index.dropWhere(dropRemoved, entriesOf(peer, author, id))
 	if f.record(peer, author, id) != nil {
 		historyOf(f.u).keep(notice, 0, author != peer)
 	}
@@ -297,7 +297,7 @@ func (f removals) takeFormer(m *storepb.FormerNotice) {
 func (f removals) dropRefs(c *conv, orders []uint64) {
 	if len(orders) > 0 && len(c.group.refs) > 0 {
 		f.u.summary.open()
-		f.u.index.dropWhere(func(it item) bool { return it.group && it.peer == c.peer && slices.Contains(orders, it.order) })
+		f.u.index.dropWhere(dropRemoved, func(it item) bool { return it.group && it.peer == c.peer && slices.Contains(orders, it.order) })
 	}
 }
 
@@ -318,7 +318,7 @@ func (f removals) page(d *device, after uint64, maxEntries, maxBytes int) (upTo 
 			last++
 		}
 		from, to := ix.items[first].seq, ix.items[last].seq
-		ix.dropWhere(func(it item) bool { return from <= it.seq && it.seq <= to })
+		ix.dropWhere(dropRemoved, func(it item) bool { return from <= it.seq && it.seq <= to })
 	}
 }
 

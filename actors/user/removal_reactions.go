@@ -80,7 +80,7 @@ func (f removals) waitingReaction(peer, author string, id []byte) (m *storepb.Me
 // eraseControl is erase for a notice that removes a CONTROL message.
 func (f removals) eraseControl(notice *storepb.Message) {
 	peer, author := notice.GetPeer(), notice.GetFrom()
-	f.u.index.dropWhere(func(it item) bool { return it.order == notice.GetDeletes() && it.isFrom(peer, author) })
+	f.u.index.dropWhere(dropRemoved, func(it item) bool { return it.order == notice.GetDeletes() && it.isFrom(peer, author) })
 	historyOf(f.u).change(func(w *history.Writer) {
 		w.RemoveControl(peer, notice.GetReplyTo(), author, notice.GetRemovedControl())
 	})

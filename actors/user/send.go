@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/observe"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -62,6 +63,7 @@ func (in *intake) answerDuplicate(first dedup.Result) {
 	sent := first.Duplicate(in.m)
 	sent.Rewrite = rewritesOf(in.u).find(in.device, in.m)
 	in.u.effect(actor.Acceptance(in.m, in.ask, sent))
+	tracingOf(in.u).answered(in, observe.Duplicate, sent.GetOrder())
 }
 
 // check returns why the user refuses the send, or nil. A final refusal marks the send as decided, so
@@ -209,6 +211,7 @@ func (in *intake) accept() {
 	// "sent". A blocked sender gets it too, and so cannot tell.
 	out.sent.Tag, out.sent.Order, out.sent.Time = m.GetTag(), order, time
 	u.effect(actor.Acceptance(m, in.ask, &out.sent))
+	tracingOf(u).answered(in, observe.Accepted, order)
 
 	// The push.
 	if entry := rows.Accept.GetEntry(); entry != nil {

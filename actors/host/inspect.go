@@ -1,0 +1,115 @@
+package host
+
+import (
+	"errors"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/internal/guard"
+	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+)
+
+// Inspect describes an actor to done, on the loop. It returns false instead if the shard does not lead.
+// It activates nothing, decodes no row and runs no code of the actor, which may be what fails.
+// Counting rows stops at most.
+func (s *Shard) Inspect(id string, most observe.Size, done func(observe.Actor)) bool {
+	if !s.Leading() || !validID(id) {
+		return false
+	}
+
+	found := s.actors.describe(id)
+	if f, ok := s.LastFault(id); ok {
+		found.LastFault = new(f.shown())
+		if f.Quarantined {
+			found.State = observe.Quarantined
+		}
+	}
+
+	count := func(r Reader) {
+		var call guard.Call // the store may panic on a damaged table
+		err := call.Run(id, func() error {
+			return errors.Join(
+				countRows(r, s.cfg.Space.Key(id, mailbox.Entry), most, &found.Entries),
+				countRows(r, s.cfg.Space.User(id), most, &found.Size),
+			)
+		})
+		if err != nil {
+			found.ReadError = err.Error() // looking must not stop the node
+		}
+	}
+	if s.cfg.Loader == nil {
+		count(s.cfg.Store)
+		done(found)
+	} else {
+		s.cfg.Loader.Read(s.prefix, false, count, func() { done(found) })
+	}
+	return true
+}
+
+// describe returns what is in memory of an actor.
+func (t *actorTable) describe(id string) observe.Actor {
+	found := observe.Actor{Place: t.shard.placeOf(id), Term: t.shard.term, State: observe.Hibernated, Sessions: []observe.Session{}}
+	record := t.records.find(id)
+	if record == 0 {
+		return found
+	}
+
+	// The record has the attachments until a core takes them.
+	for _, attached := range t.records.attached(record, nil) {
+		found.Sessions = append(found.Sessions, observe.Session{Conn: attached.Conn})
+	}
+	a := t.of(record)
+	if a == nil {
+		return found
+	}
+	for _, conn := range a.conns {
+		found.Sessions = append(found.Sessions, observe.Session{Conn: conn})
+	}
+
+	found.Inputs = len(a.waiting)
+	switch a.state {
+	case running:
+		found.State = observe.Active
+	case loading:
+		found.State = observe.Loading
+	default:
+		found.State = observe.Restarting
+	}
+	return found
+}
+
+func countRows(r Reader, prefix []byte, most observe.Size, size *observe.Size) error {
+	return r.Scan(prefix, prefix, func(key, value []byte) bool {
+		if size.More = size.Rows >= most.Rows || size.Bytes >= most.Bytes; size.More {
+			return false
+		}
+		size.Rows++
+		size.Bytes += len(key) + len(value)
+		return true
+	})
+}
+
+// InspectQuarantine is Quarantined in the form of the admin API.
+func (s *Shard) InspectQuarantine() (list []observe.QuarantinedActor) {
+	for _, f := range s.Quarantined() {
+		list = append(list, observe.QuarantinedActor{Place: s.placeOf(f.Actor), Fault: f.shown()})
+	}
+	return list
+}
+
+func (s *Shard) placeOf(id string) observe.Place {
+	place := observe.Place{Actor: id, Shard: s.cfg.Shard}
+	if kind := s.cfg.Kinds.Of(id); kind != nil {
+		place.Kind = kind.Name
+	}
+	return place
+}
+
+func (f Fault) shown() observe.Fault {
+	at := func(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() }
+	shown := observe.Fault{Cause: f.Cause, At: at(f.At), Parked: f.Parked, Dropped: f.Dropped}
+	if f.Quarantined {
+		shown.Since, shown.RetryAt = at(f.Since), at(f.RetryAt)
+	}
+	return shown
+}
