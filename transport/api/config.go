@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/internal/overload"
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/moderation/review"
@@ -125,6 +126,8 @@ type Config struct {
 	Tell func(user string, from *nodepb.Origin, in nodepb.Input) bool
 	// Overload refuses sends that the cluster has no capacity for. Optional.
 	Overload *overload.Limiter
+	// Tracer is told of refused sends and written messages. Optional.
+	Tracer *observe.Tracer
 	// Hook judges the messages and status posts of users. Optional.
 	Hook review.Hook
 	// Concurrent requests served at once; 512 if zero. Past it they are

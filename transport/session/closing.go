@@ -130,6 +130,7 @@ func (g *Gateway) finishKick(s *session) {
 
 // closeUnsure closes a session that has a send whose outcome cannot be found out.
 func (g *Gateway) closeUnsure(s *session) {
+	g.traceUnsure(s)
 	if s.kick() != nil {
 		g.finishKick(s)
 		return

@@ -143,6 +143,7 @@ func (d *delivery) entry(s *session, e *storepb.Entry) {
 	}
 	if m := e.GetMessage(); m != nil {
 		s.after = max(s.after, m.GetTime())
+		d.tracer.Written(s.user, s.device, e)
 		d.metrics.Delivers.Inc()
 		if frames.IsGroup(m.GetPeer()) {
 			d.metrics.GroupDelivers.Inc()

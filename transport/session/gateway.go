@@ -6,6 +6,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/gauges"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/internal/overload"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -56,6 +57,7 @@ type env struct {
 	log      *slog.Logger
 	metrics  *Metrics
 	overload *overload.Limiter
+	tracer   *observe.Tracer
 	level    func() feature.Level
 	history  func() bool
 	now      func() time.Time

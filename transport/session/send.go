@@ -25,7 +25,10 @@ var behindRefused = fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder, 
 // send validates a send and passes it to the recipient's actor. broken is set if the frame has
 // been refused already.
 func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.Fault) {
-	refuse := func(f *nodepb.Fault) { sn.g.fault(s, ref, m.GetId(), f) }
+	refuse := func(f *nodepb.Fault) {
+		sn.tracer.RefusedFrame(s.user, s.device, m, f)
+		sn.g.fault(s, ref, m.GetId(), f)
+	}
 	var n *nodepb.Send
 	if broken == nil {
 		n, broken = sn.newSend(m)
@@ -244,6 +247,7 @@ func (sn *sender) refuse(s *session, tag uint32, f *nodepb.Fault) {
 		sn.metrics.FailedSends.Inc()
 	}
 	s.active.refused(c, &p, f)
+	sn.tracer.Refused(s.user, s.device, p.peer, p.id[:], f)
 	sn.g.fault(s, p.ref, ident.MessageIDString(p.id[:]), f)
 	sn.settle(s, &p)
 }

@@ -39,7 +39,7 @@ func readPage(c *rest.Call, list *nodepb.List) (Listing, *nodepb.Fault) {
 	if f != nil {
 		return Listing{}, f
 	}
-	return EncodePage(c, list.GetAfter(), answer)
+	return encodeMailbox(c, list.GetAfter(), answer)
 }
 
 func askForPage(c *rest.Call, list *nodepb.List) (*nodepb.Answer, *nodepb.Fault) {
@@ -63,7 +63,7 @@ func rereadPage(c *rest.Call, list *nodepb.List, old *nodepb.Answer) (Listing, *
 	if page := answer.GetPage(); page != nil {
 		page.Ephemeral = old.GetPage().GetEphemeral()
 	}
-	return EncodePage(c, list.GetAfter(), answer)
+	return encodeMailbox(c, list.GetAfter(), answer)
 }
 
 // Listing is an encoded page, without its closing fields.

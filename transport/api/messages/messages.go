@@ -37,7 +37,7 @@ const Path = "/v1/messages"
 
 func (a *API) Routes() rest.Routes {
 	return rest.Routes{
-		"POST " + Path:          rest.Authenticated(a.send),
+		"POST " + Path:          tracingRefusals(rest.Authenticated(a.send)),
 		"GET /v1/messages":      rest.Authenticated(a.listMessages),
 		"POST /v1/messages/ack": rest.Authenticated(ack),
 		"GET /v1/events":        rest.Authenticated(a.events),
@@ -58,6 +58,7 @@ func (a *API) send(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 
 // submit sends a message from the caller.
 func (a *API) submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault) {
+	c.Send = s
 	m, f := frames.NewSendAt(c.Level(), s, "")
 	if f != nil {
 		return rest.Reply{}, f

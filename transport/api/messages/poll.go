@@ -66,7 +66,7 @@ func await(ctx context.Context, c *rest.Call, list *nodepb.List) (rest.Reply, st
 			p, f := rereadPage(c, list, answer)
 			return p.Reply(), cmp.Or(f.GetCode(), "entries"), f
 		}
-		p, f := EncodePage(c, list.GetAfter(), answer)
+		p, f := encodeMailbox(c, list.GetAfter(), answer)
 		switch {
 		case f != nil:
 			return rest.Reply{}, "", f

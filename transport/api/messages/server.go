@@ -22,7 +22,10 @@ const (
 )
 
 func (a *API) ServerRoutes() rest.Routes {
-	return rest.WithAPIKey(rest.Routes{"POST " + ServerPath: a.sendAs, "POST " + ServerTypingPath: rest.FromLevel(feature.AppData, "typing by a backend")(a.typingAs)})
+	return rest.WithAPIKey(rest.Routes{
+		"POST " + ServerPath:       tracingRefusals(a.sendAs),
+		"POST " + ServerTypingPath: rest.FromLevel(feature.AppData, "typing by a backend")(a.typingAs),
+	})
 }
 
 // sendAs: POST /v1/server/messages.

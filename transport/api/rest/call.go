@@ -15,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -52,6 +53,8 @@ type Call struct {
 	apiKey      string            // the id of a backend's key
 	auditTarget map[string]string // see NoteTarget
 	callerField string            // the field in which a backend named the caller
+
+	Send *clientpb.Send // what the call sends, once its body is read; for traces
 
 	server      *Server
 	inputs      *destructive.Inputs // nil unless the route is destructive

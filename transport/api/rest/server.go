@@ -15,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/internal/destructive"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/moderation/review"
 	"github.com/rookery-im/rookery/moderation/rules"
@@ -28,6 +29,7 @@ type Env struct {
 	Backend    Backend
 	Hook       review.Hook // nil without a before-send hook
 	Rules      *rules.Checker
+	Tracer     *observe.Tracer
 	Directory  *directory.Directory
 	ExactIDs   bool                 // ids come from an identity provider, so another case is another person
 	Level      func() feature.Level // the cluster's active feature level
