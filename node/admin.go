@@ -26,6 +26,7 @@ func (n *Node) adminAPI() *admin.API {
 	a.HandleUsers(accounts)
 	a.HandleWebhooks(n.users)
 	n.credentials.handleJoinTokens(a, n.agent.Displaced)
+	a.HandleActors(n.observer)
 	a.HandleBackups(n.backups)
 	n.drain.handle(a)
 	settingsAdmin{live: &n.live, history: n.history, cluster: n.cluster, number: n.dir.Number}.handle(a)

@@ -48,6 +48,7 @@ func (n *Node) Drain() error {
 		l.conns.Post(func() { l.conns.CloseSome(math.MaxInt, session.CloseRestart, errDraining.Error()) })
 	}
 	n.first.conns.Post(func() { n.streams.CloseAll(session.CloseRestart, errDraining.Error()) })
+	n.observer.Stop()
 	n.servers.endRequests(until.Add(-n.cfg.DrainTimeout / 5))
 	n.drain.awaitIdle(until)
 	n.announceStop(until)

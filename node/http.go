@@ -78,7 +78,7 @@ func (n *Node) openAPI() error {
 		Media: api.Media{
 			Service: n.media, PublicURL: n.cfg.Media.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
 		},
-		Push: n.push, ICE: ice, History: n.history.On, Rules: n.rules, Hook: hookOf(n.hook), Audit: n.audit,
+		Push: n.push, ICE: ice, History: n.history.On, Rules: n.rules, Hook: hookOf(n.hook), Audit: n.audit, Tracer: &n.tracer,
 		Log: n.cfg.Log.With("part", "api"), Metrics: metrics, AuthMetrics: n.auth.metrics,
 	})
 	return err

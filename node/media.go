@@ -74,7 +74,7 @@ func (n *Node) openMedia() error {
 	}
 	n.media = media.Start(media.Config{
 		Node: n.dir.Node(), Dir: dir, Bucket: n.bucket, Ask: n.requests.Ask, Records: n.shardLoops.visitMedia,
-		View: n.agent.View, ShardOf: n.routing.shardOf, Tunnel: n.agent.Tunnel,
+		View: n.agent.View, ShardOf: n.routing.shardOf, Tunnel: n.agent.Tunnel, Actors: n.observer.Handler(),
 		Backup:         notForGateways(func(w http.ResponseWriter, r *http.Request) { n.backups.ServeRows(w, r) }),
 		StoreTakedowns: func(ctx context.Context) { n.backups.StoreTakedowns(ctx) },
 		ResumeWithin:   min(limits.MediaResumeWithin, n.cfg.TimeToLive),

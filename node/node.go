@@ -21,9 +21,11 @@ import (
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/internal/overload"
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/moderation/rules"
+	"github.com/rookery-im/rookery/node/internal/observer"
 	"github.com/rookery-im/rookery/outbound/jobs"
 	"github.com/rookery-im/rookery/outbound/push"
 	"github.com/rookery-im/rookery/outbound/webhooks"
@@ -73,6 +75,10 @@ type Node struct {
 	live     live                 // what is in force of cfg
 	history  *retention.History
 	time     *retention.Time
+
+	observer   *observer.Observer
+	tracer     observe.Tracer
+	actorMeter observe.Meter
 
 	servers     servers
 	auth        authenticator
@@ -137,7 +143,7 @@ func (n *Node) open() error {
 	}
 	steps := []func() error{
 		n.openBucket, n.openTransport, n.openCluster, n.openJobs, n.openWebhooks,
-		n.openShards, n.openMedia, n.openPush, n.openPurges, n.openSessions, n.openAPI, n.openServers,
+		n.openShards, n.openObserver, n.openMedia, n.openPush, n.openPurges, n.openSessions, n.openAPI, n.openServers,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -223,6 +229,7 @@ func (n *Node) openSessions() error {
 		g.UseRules(n.rules, l.conns.Post)
 		g.UseLevel(n.agent.Level)
 		g.UseHistory(n.history.On)
+		g.UseTracer(&n.tracer)
 		g.UseLimiter(&n.limiter)
 		g.UseID(func() uint64 { return l.idPrefix().Stream(0) }) // streams are numbered from 1
 		if n.hook != nil {

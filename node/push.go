@@ -8,9 +8,11 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/cluster/request"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/outbound/push"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -25,7 +27,7 @@ func (n *Node) openPush() error {
 	cfg.VAPIDPublicKey = func() []byte { return n.agent.View().VAPIDPublicKey() }
 	n.push = push.New(cfg)
 	p := pusher{
-		sender: n.push, actors: n.requests, level: n.agent.Level, log: n.cfg.Log,
+		sender: n.push, actors: n.requests, level: n.agent.Level, tracer: &n.tracer, log: n.cfg.Log,
 		claimTokens: func() { n.users.ClaimPushTokens() }, // the directory is opened later
 	}
 	n.jobs.Handle(job.Push, p.send)
@@ -38,6 +40,7 @@ type pusher struct {
 	actors      *request.Table
 	level       func() feature.Level
 	claimTokens func()
+	tracer      *observe.Tracer
 	log         *slog.Logger
 }
 
@@ -54,6 +57,7 @@ func (h pusher) send(ctx context.Context, j job.Job) job.Result {
 	}
 	target := view.GetTarget()
 	if target == nil {
+		h.trace(p, notDue)
 		return job.Result{}
 	}
 	r := h.sender.Send(ctx, target, push.Notification{
@@ -61,6 +65,7 @@ func (h pusher) send(ctx context.Context, j job.Job) job.Result {
 		Mention: p.GetMention(), Badge: view.GetBadge(), BadgeOnly: p.GetBadgeOnly(), Expires: time.UnixMilli(int64(p.GetExpires())),
 		AlertWaits: view.GetAlertWaits(),
 	})
+	h.trace(p, r.Outcome)
 	missing := r.Host == push.HostMissing && h.level() >= feature.PushClaims
 	foundAgain := r.Host == push.HostExists && target.GetUnresolved() != 0
 	if missing || foundAgain {
@@ -83,6 +88,25 @@ func (h pusher) send(ctx context.Context, j job.Job) job.Result {
 		h.log.Debug("dropped a dead push target", "err", r.Err)
 	}
 	return job.Result{}
+}
+
+// notDue is the outcome, in a trace, of a job that needs no attempt any more.
+const notDue push.Outcome = "not_due"
+
+// trace notes the outcome of a message's job. It leaves out the error, which may name the endpoint.
+func (h pusher) trace(p *storepb.PushJob, outcome push.Outcome) {
+	if p.GetCall() || p.GetBadgeOnly() {
+		return
+	}
+
+	e := observe.Event{What: observe.Pushed, From: p.GetConversation(), To: p.GetUser(), User: p.GetUser(), Device: p.GetDevice(), Seq: p.GetSeq()}
+	if group.IsGroup(p.GetConversation()) {
+		e.From, e.To = "", p.GetConversation()
+	}
+	if outcome != push.Sent {
+		e.What, e.Reason = observe.NotPushed, string(outcome)
+	}
+	h.tracer.Note(e)
 }
 
 // view asks whether a job is still due. A target whose token is not claimed yet may belong to

@@ -90,7 +90,7 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 			ShardOf: n.routing.shardOf, KnowsSessions: n.routing.hub.KnowsSessions,
 			Kinds: kinds, Loader: l.readers, Cache: l.store.Cache(), OnLead: l.port.BecameLeader, Level: n.agent.Level,
 			Jobs: n.jobs, Webhooks: n.live.Load().filter, WebhookQueue: n.live.Load().Events.QueueBytes,
-			Unreachable: n.routing.hub.Suspect, History: n.historyTerms,
+			Unreachable: n.routing.hub.Suspect, History: n.historyTerms, Tracer: &n.tracer, Meter: &n.actorMeter,
 			MayLead: func() bool { return l.mayLead && n.clock.Settled() },
 			Now:     times.LatestMillis, Expiry: times.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,

@@ -72,6 +72,12 @@ Commands:
        [--yes]               do not ask
   user delete ID             delete an account and its waiting messages permanently
        [--media]             also delete all its uploads
+  actor top [--json]         show the busiest actors, shards and senders of all nodes
+       [--for 5s]            how long to measure, 20s at most
+       [--limit 10]          how many of each, 100 at most
+  actor show ID [--json]     show where a user or group lives, what waits for it, and its last fault
+  trace USER [--json]        print what happens to a user's messages, without their content
+       [--for 1m]            for how long, 1h at most
   media delete ID            take a file down permanently, with every id of the same bytes
   media taken-down           print the list of takedowns, for --taken-down of restore and recover
   invite                     create an invitation for one user
@@ -128,6 +134,9 @@ type call struct {
 
 	until, about *string // --until and --user; nil without the flag, so that an empty value is an error
 
+	period  time.Duration // --for; 0 without the flag
+	limited bool          // --limit is given
+
 	passwordFile string
 	backup       backupFlags
 }
@@ -183,6 +192,10 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.setting(ctx, words[1:])
 	case len(words) > 0 && words[0] == "webhooks":
 		return c.webhooks(ctx, words[1:])
+	case len(words) > 0 && words[0] == "actor":
+		return c.actor(ctx, words[1:])
+	case len(words) > 0 && words[0] == "trace":
+		return c.trace(ctx, words[1:])
 	case line == "invite":
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":
@@ -221,6 +234,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.StringVar(&c.metrics, "metrics", "", "")
 	f.BoolVar(&c.allowAbsent, "allow-absent", false, "")
 	c.credentials.Flags(f)
+	f.Func("for", "", c.setPeriod)
 	waits := false
 	f.Func("wait", "", func(text string) (err error) {
 		waits = true
@@ -232,6 +246,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 			return nil, err
 		}
 		if f.NArg() == 0 {
+			f.Visit(func(given *flag.Flag) { c.limited = c.limited || given.Name == "limit" })
 			c.check = c.check || waits && slices.Equal(words, []string{"status"}) // a script must not go on unchecked
 			if !waits && !c.check {
 				c.wait = 10 * time.Minute
@@ -240,6 +255,13 @@ func (c *call) parse(args []string) (words []string, err error) {
 		}
 		words, args = append(words, f.Arg(0)), f.Args()[1:]
 	}
+}
+
+func (c *call) setPeriod(text string) (err error) {
+	if c.period, err = settings.Duration(text); err == nil && c.period <= 0 {
+		return errors.New("must be above 0")
+	}
+	return err
 }
 
 // checkFlags refuses a flag that would otherwise be ignored at a cost.
@@ -257,6 +279,8 @@ func (c *call) checkFlags(line string) error {
 		return errors.New("--until belongs to user ban")
 	case c.about != nil && !strings.HasPrefix(line, "audit"):
 		return errors.New("--user belongs to audit")
+	case c.period != 0 && line != "actor top" && !strings.HasPrefix(line, "trace"):
+		return errors.New("--for belongs to actor top and trace")
 	case c.whenSafe && line != "drain":
 		return errors.New("--when-safe belongs to drain")
 	case c.metrics != "" && (!c.check || c.json):

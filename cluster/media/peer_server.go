@@ -30,6 +30,7 @@ const offerBytes = 64 * offerBatch
 //	POST /uploads?request=       do this request about a resumable upload that you keep
 //	POST /backup                 see Config.Backup
 //	POST /takedowns              see Config.StoreTakedowns
+//	GET  /actors/...             see Config.Actors
 type peers struct {
 	replicas  *replicas
 	server    *http.Server
@@ -52,6 +53,9 @@ func startPeers(r *replicas, uploads http.Handler) *peers {
 	mux.Handle("POST /uploads", uploads)
 	if r.cfg.Backup != nil {
 		mux.Handle("POST /backup", r.cfg.Backup)
+	}
+	if r.cfg.Actors != nil {
+		mux.Handle("GET /actors/", r.cfg.Actors)
 	}
 	if r.cfg.StoreTakedowns != nil {
 		mux.HandleFunc("POST /takedowns", func(_ http.ResponseWriter, req *http.Request) { r.cfg.StoreTakedowns(req.Context()) })

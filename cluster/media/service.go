@@ -22,7 +22,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Config configures a Service. Every field but Bucket, Backup, StoreTakedowns and Registry must be set, and any goroutine may
+// Config configures a Service. Every field but Bucket, Backup, Actors, StoreTakedowns and Registry must be set, and any goroutine may
 // call the functions.
 type Config struct {
 	// Node is this node's id.
@@ -43,6 +43,8 @@ type Config struct {
 
 	// Backup, if set, answers CallBackup, which shares the tunnels.
 	Backup http.HandlerFunc
+	// Actors, if set, answers CallActors, which shares them too.
+	Actors http.Handler
 	// StoreTakedowns, if set, writes the list of takedowns beside this node's scheduled backups. A
 	// takedown calls it on every data node.
 	StoreTakedowns func(context.Context)
@@ -91,6 +93,12 @@ func (s *Service) Close() {
 
 // Tunneled serves a connection from another node.
 func (s *Service) Tunneled(conn net.Conn) { s.replicas.peers.accept(conn) }
+
+// CallActors returns the response of another node's Config.Actors to a path under /actors/. It fails
+// with fs.ErrNotExist if that node does not know the path.
+func (s *Service) CallActors(ctx context.Context, node, path string) (io.ReadCloser, error) {
+	return s.replicas.peers.call(ctx, node, http.MethodGet, path, nil, 0)
+}
 
 // ViewChanged starts a sweep, because files may now belong on other nodes.
 func (s *Service) ViewChanged() { s.sweeper.soon() }
