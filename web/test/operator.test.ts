@@ -75,6 +75,27 @@ test("a lookup shows an account, and its name stays text", async () => {
   assert.match(first.log(), /admin action.*users:bulk outcome=done/);
 });
 
+test("a measurement shows who is busy", async () => {
+  await card("Busiest actors").getByRole("button", { name: "Measure again" }).click();
+  await until("the user to be listed", async () => {
+    await (await fetch(`${first.adminUrl}/v1/users/busy`)).text();
+    return (await card("Busiest actors").getByRole("row", { name: /busy user/ }).count()) > 0;
+  });
+});
+
+// A release has no way to plant a fault, so the node's answer is replaced.
+test("quarantined actors are listed while there are any, and a cause stays text", async () => {
+  const time = new Date().toISOString();
+  const actors = [{ actor: "bob", kind: "user", shard: 3, node: 1, cause: "<b>damaged</b>", since: time, retryAt: time, parked: 12, dropped: 2 }];
+  const json = { actors, total: 1, unanswered: [{ node: 2, error: "no answer in time" }] };
+  await page.route(/actors:quarantined/, (route) => route.fulfill({ json }));
+  await shows(card("Quarantined actors"), /bob.*12 2 dropped<b>damaged<\/b>.*Node 2 did not answer/);
+  await checkAppearance("quarantine");
+
+  await page.unrouteAll();
+  await card("Quarantined actors").waitFor({ state: "detached" });
+});
+
 test("a report stays text, and can be resolved", async () => {
   const messages = [{ id: randomUUID(), payload: Buffer.from(`<i>é</i>${"x".repeat(200)}`).toString("base64") }];
   const sent = JSON.stringify({ ...messages[0], to: { user: "alice" } });

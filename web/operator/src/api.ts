@@ -97,6 +97,39 @@ export interface ReportPage {
   end: boolean;
 }
 
+/** Why a node has not answered. */
+export interface Failure {
+  node: number;
+  error: string;
+}
+
+interface Place {
+  actor: string;
+  kind: string;
+  shard: number;
+  node: number;
+}
+
+export interface Load extends Place {
+  steps: number;
+  loopTimeNs: number;
+  bytesWritten: number;
+  refusals: number;
+}
+
+export interface Top {
+  actors: Load[];
+  senders: { user: string; sends: number }[];
+  partial: boolean;
+  unanswered: Failure[];
+}
+
+export interface Quarantine {
+  actors: (Place & { cause: string; since: string; retryAt: string; parked: number; dropped: number })[];
+  total: number;
+  unanswered: Failure[];
+}
+
 export type Result<T> = { value: T; error?: undefined } | { value?: undefined; error: string };
 
 /** A node gives up after 5 s, and then says why. */

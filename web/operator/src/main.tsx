@@ -3,12 +3,14 @@
 import { render } from "preact";
 import "../../app/src/styles/base.css";
 import logo from "../../app/src/styles/logo.svg";
+import { Busiest } from "./Busiest";
 import { Charts } from "./Charts";
 import { Differences } from "./Differences";
 import { formatClock } from "./format";
 import { Health } from "./Health";
 import { Nodes } from "./Nodes";
 import "./operator.css";
+import { Quarantined } from "./Quarantined";
 import { Reports } from "./Reports";
 import { ShardMap } from "./ShardMap";
 import { SignIn } from "./SignIn";
@@ -32,10 +34,12 @@ function Page() {
         <Health />
         {last && (
           <div class={failure.value ? "stack stale" : "stack"}>
+            <Quarantined />
             {last.status.settingDifferences && <Differences settings={last.status.settingDifferences} />}
             <Charts members={last.status.members} />
             <Nodes members={last.status.members} self={last.node} />
             <ShardMap status={last.status} />
+            <Busiest />
           </div>
         )}
         <UserLookup />

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import type { Failure } from "./api";
 
 export function Card({ title, note, children }: { title: string; note?: ComponentChildren; children: ComponentChildren }) {
   return (
@@ -24,6 +25,10 @@ export function Table({ label, columns, children }: { label: string; columns: st
       </table>
     </div>
   );
+}
+
+export function Unanswered({ nodes }: { nodes: Failure[] }) {
+  return <>{nodes.map((f) => <p key={f.node} class="error-text result">Node {f.node} did not answer, so its actors are missing: {f.error}</p>)}</>;
 }
 
 export type Tone = "good" | "warn" | "bad";
