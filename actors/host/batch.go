@@ -2,6 +2,8 @@ package host
 
 import (
 	"encoding/binary"
+	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -85,6 +87,9 @@ func (b *batch) halfFull() bool {
 
 func (b *batch) add(m *storepb.Mutation) error {
 	before, size := len(b.data), m.SizeVT()
+	if size > limits.RowBytes && !hasOnlySmallRows(m.GetProgress()) {
+		return fmt.Errorf("a mutation has %d bytes, which the store cannot hold", size)
+	}
 	b.data = b.buffers.grow(b.data, 1+binary.MaxVarintLen64+size)
 	b.data = append(b.data, batchMutations<<3|byte(protowire.BytesType))
 	b.data = protowire.AppendVarint(b.data, uint64(size))
@@ -101,6 +106,12 @@ func (b *batch) add(m *storepb.Mutation) error {
 	}
 	b.count++
 	return nil
+}
+
+// hasOnlySmallRows reports whether a mutation is large only because it changes many rows. p may be nil.
+func hasOnlySmallRows(p *storepb.Progress) bool {
+	tooLarge := func(w *storepb.Watermark) bool { return w.SizeVT() > limits.RowBytes }
+	return p != nil && p.GetMailbox().SizeVT() <= limits.RowBytes && !slices.ContainsFunc(p.GetWatermarks(), tooLarge)
 }
 
 // coalesce shortens the previous mutation if the accepted send at offset from writes the

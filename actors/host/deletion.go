@@ -23,6 +23,10 @@ func (q *quarantine) continueDeletion(r *faultRecord) {
 	if d.busy || d.batch > s.batches.settled || s.relay.outbox.full() || !s.actors.deactivate(r.id) {
 		return
 	}
+	if d.ask.ShutsOut() && !s.cfg.KnowsSessions(s.cfg.Shard) {
+		return // a session of an earlier term could send after the answer
+	}
+
 	if parked := r.owed.steps(); parked > 0 {
 		q.unpark(r, min(parked, limits.DeletedPage), r.owed.bytes)
 		if r.owed.steps() > 0 {
@@ -47,6 +51,10 @@ func (q *quarantine) continueDeletion(r *faultRecord) {
 			d.from, d.batch, d.busy = append(keyOf(page[len(page)-1]), 0), r.batch, false
 		}
 	})
+}
+
+func asksDeletion(kind *actor.Kind, ask *nodepb.Ask) bool {
+	return kind.Deletion != nil && kind.Deletion.Asked(ask)
 }
 
 func deleteRows(ctx actor.Context, r *faultRecord, page []actor.Row) (all actor.Output) {

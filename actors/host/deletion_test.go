@@ -57,7 +57,7 @@ func TestDeleteQuarantinedUser(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			c.must(c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_ManageUser{ManageUser: &nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}}}))
+			c.must(c.ask("bob2", operatorsDeletion()))
 			c.after(2 * time.Second)
 			c.expectQuarantined()
 			c.expectNoSecret()
@@ -78,6 +78,32 @@ func TestDeleteQuarantinedUser(t *testing.T) {
 				t.Errorf("the next owner has device %d and orders %v", next.origin.GetDevice(), next.orders)
 			}
 		})
+	}
+}
+
+func operatorsDeletion() *nodepb.Ask {
+	return &nodepb.Ask{Body: &nodepb.Ask_ManageUser{ManageUser: &nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}}}
+}
+
+type panicsInEveryStep struct{ actor.Core }
+
+func (panicsInEveryStep) Step(actor.Context, actor.Input) actor.Output { panic("a bug") }
+
+// The deletion itself may be what panics. Like any other, it waits until no unknown session can send.
+func TestDeletionThatPanics(t *testing.T) {
+	c := chatKeeping(t, 0)
+	c.register("bob")
+	r, known := c.shards[1], false
+	r.log, r.cfg.KnowsSessions = slog.New(slog.DiscardHandler), func(uint32) bool { return known }
+	r.actors.find("bob").core = panicsInEveryStep{}
+
+	request := c.start("bob", operatorsDeletion())
+	if c.rest(); c.answers[request] != nil {
+		t.Fatalf("answered early: %v", c.answers[request])
+	}
+	known = true
+	if c.rest(); c.answers[request].GetDone() == nil || c.stored(1, "bob", mailbox.Device) != 0 {
+		t.Errorf("the answer is %v", c.answers[request])
 	}
 }
 

@@ -147,7 +147,7 @@ func (q *quarantine) take(r *faultRecord, in actor.Input) {
 	traits, refusal := in.Traits(), fault.Quarantined(r.kind.Name)
 	switch m := in.(type) {
 	case *nodepb.Ask:
-		if r.kind.Deletion != nil && r.kind.Deletion.Asked(m) && r.deletion == nil {
+		if asksDeletion(r.kind, m) && r.deletion == nil {
 			r.trial, r.deletion = nil, &deletion{ask: m, batch: r.batch}
 			return
 		}

@@ -240,3 +240,11 @@ func TestWatchesAndFeedsOutlastAQuarantine(t *testing.T) {
 		8 < presence of bob: online true
 	`)
 }
+
+// A row that has outgrown the store must not reach the log, where it would stop every replica at every start.
+func TestOversizedRowFailsItsInput(t *testing.T) {
+	w := quarantineWorld(t)
+	w.tell("bob", sendTo(7, 1, strings.Repeat("x", limits.RowBytes)))
+	w.settle()
+	w.expect("7 < refused 1 internal")
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/invariant"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // An actor is restarted up to restartsAllowed times within restartWindow. The
@@ -54,7 +55,9 @@ func (a *activation) failsOnlyInput(f *guard.Fault) bool {
 	if failed := a.stage - 1; failed != stageAck && failed != stageInput {
 		return false // the load or the tick would fail before every other input too
 	}
-	switch a.input.(type) {
+	switch in := a.input.(type) {
+	case *nodepb.Ask:
+		return !asksDeletion(a.kind, in) // the quarantine has its own way to delete
 	case actor.Resume:
 		return false
 	case actor.Relayed:

@@ -91,6 +91,7 @@ const (
 const (
 	BatchMutations = 4096
 	BatchBytes     = 4 << 20
+	RowBytes       = 1<<20 - 64           // the value of one row
 	BatchBuffers   = 8 << 20              // pooled batch buffers, all shards together
 	OutboxSteps    = 65_536               // unconfirmed outbox messages from one shard to another
 	ActorQueue     = 256                  // inputs that wait for one actor while it restarts or reads

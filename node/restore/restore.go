@@ -21,6 +21,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/files"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -32,7 +33,7 @@ const (
 	// flushBytes is the size of the overlay at which it is written.
 	flushBytes = 32 << 20
 	// No row in a store has a longer key or value.
-	maxKey, maxValue = 1 << 10, 1<<20 - 64
+	maxKey, maxValue = 1 << 10, limits.RowBytes
 )
 
 // storage is the open media of a data directory, with one shard loop's log and store.
