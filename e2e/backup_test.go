@@ -148,8 +148,12 @@ func (r *restoreStory) claims(want string) {
 func offline(t *testing.T, code int, want string, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), binary(t), args...)
-	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
 		t.Fatalf("%q: %v, want exit code %d and %q:\n%s", args, err, code, want, out)
+	}
+	if strings.Contains(string(out), "these actors fail") {
+		t.Errorf("%q:\n%s", args, out)
 	}
 }
 

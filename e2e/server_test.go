@@ -58,6 +58,10 @@ func newServerIn(t *testing.T, data string, more ...string) *server {
 			s.expectNoReadsOnLoops()
 			s.kill()
 		}
+		// A node survives an actor's fault, so no other check may notice one.
+		if _, line, found := strings.Cut(s.logged(), "quarantined an actor"); found && !strings.Contains(t.Name(), "Quarantine") {
+			t.Errorf("the node has quarantined an actor: %.2000s", line)
+		}
 		if t.Failed() {
 			s.showLog()
 		}

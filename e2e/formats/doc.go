@@ -2,5 +2,5 @@
 // released format and check its contents through the REST API.
 //
 // The archives in testdata were written by the commits in their names, with
-// testdata/generate.sh. Never change one. A new format or feature level adds one.
+// the generate.sh beside them. Never change one. A new format or feature level adds one.
 package formats

@@ -1,0 +1,92 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// An operator meets a bug in two actors: the restore names them, one is deleted, and a step that
+// never ends fails the liveness probe.
+func TestQuarantineFromRestoreToDeletion(t *testing.T) {
+	program, bugs, saved := filepath.Join(t.TempDir(), "rookery"), t.TempDir(), filepath.Join(t.TempDir(), "backup")
+	run := func(name string, args ...string) string {
+		cmd := exec.CommandContext(t.Context(), name, args...)
+		cmd.Env = append(os.Environ(), "PLANTED_BUGS="+bugs)
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+		}
+		return string(out)
+	}
+	plant := func(id, where string) {
+		if err := os.WriteFile(filepath.Join(bugs, id), []byte(where), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run("testdata/plant-bugs", program)
+
+	old, restored := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	s := newServerIn(t, old, "--shards", "2")
+	s.restart()
+	key := s.apiKey()
+	s.backend(t, key).addUsers("alice", "bob", "carol")
+	s.ctl("backup", "--to", saved)
+	s.stop()
+
+	plant("bob", "load")
+	plant("carol", "load")
+	for _, args := range [][]string{
+		{"restore", "--from", saved, "--check"},
+		{"restore", "--from", saved, "--data", restored, "--shards", "3"},
+		{"recover", "--from", old},
+		{"recover", "--from", old, "--data", t.TempDir(), "--yes"},
+	} {
+		if out := run(program, args...); !strings.Contains(out, `"bob": panic at user/planted.go`) || strings.Contains(out, "alice") {
+			t.Errorf("%v says:\n%s", args, out)
+		}
+	}
+
+	s = newServerIn(t, restored)
+	s.begin = func(cmd *exec.Cmd) error {
+		cmd.Path, cmd.Env = program, append(os.Environ(), "PLANTED_BUGS="+bugs)
+		return cmd.Start()
+	}
+	s.restart()
+	eventually(t, "the check fails and names bob", func() error {
+		if out, err := s.operator([]string{"status", "--check"}); err == nil || !strings.Contains(out, `the user "bob" is quarantined`) {
+			return errors.New(out)
+		}
+		return nil
+	})
+	s.ctl("user", "delete", "bob")
+
+	plant("bob", "")
+	plant("carol", "")
+	s.ctl("status", "--check", "--wait", "2m")
+	backend := s.backend(t, key)
+	backend.call(404, "GET /users/bob", "")
+	backend.call(200, "GET /users/carol", "")
+
+	plant("carol", "spin")
+	_, _ = s.operator([]string{"user", "show", "carol"}) // it times out
+	eventually(t, "/healthz fails, and the log has the actor and the stack", func() error {
+		response, err := s.admin().Get("http://admin/healthz")
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		_, line, _ := strings.Cut(s.logged(), "does not end")
+		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(line, "carol") || !strings.Contains(line, "user.planted") {
+			return fmt.Errorf("%s, and the log has %q", response.Status, line)
+		}
+		return nil
+	})
+}
