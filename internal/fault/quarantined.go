@@ -15,3 +15,15 @@ func Quarantined(kind string) *nodepb.Fault {
 	f.RetryAfterMs = uint32(QuarantineWait.Milliseconds())
 	return f
 }
+
+// IsQuarantined reports whether a quarantined actor has refused a request. That can last for hours, so a
+// caller that asks many actors goes on with the others.
+func IsQuarantined(f *nodepb.Fault) bool { return f.GetReason() == ReasonQuarantined }
+
+// UnlessQuarantined returns f, or nil if IsQuarantined.
+func UnlessQuarantined(f *nodepb.Fault) *nodepb.Fault {
+	if IsQuarantined(f) {
+		return nil
+	}
+	return f
+}

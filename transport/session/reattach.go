@@ -244,7 +244,7 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 	}
 	switch {
 	case f == nil:
-	case f.GetCode() == string(fault.Unauthenticated):
+	case f.GetCode() == string(fault.Unauthenticated), fault.IsQuarantined(f):
 		r.g.close(s, closeOf(f), f.GetMessage())
 		return
 	case f.GetRetryable():

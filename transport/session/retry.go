@@ -70,8 +70,9 @@ func (r *retrier) moved(s *session, affected func(user string) bool) {
 // takes reports whether it has dealt with the refusal of a send, which then gets no error.
 func (r *retrier) takes(s *session, p *pending, f *nodepb.Fault) bool {
 	moved := f.GetReason() == fault.ReasonShardMoved
-	transient := fault.Code(f.GetCode()) == fault.Unavailable || f.GetReason() == fault.ReasonOutOfOrder
-	p.hopeless = fault.Code(f.GetCode()) == fault.Unavailable && !moved
+	shardUnavailable := fault.Code(f.GetCode()) == fault.Unavailable && !fault.IsQuarantined(f)
+	transient := shardUnavailable || f.GetReason() == fault.ReasonOutOfOrder
+	p.hopeless = shardUnavailable && !moved
 	switch {
 	case p.unsure && !transient:
 		r.g.closeUnsure(s)

@@ -33,7 +33,7 @@ type subscriptions struct {
 type subscriber struct {
 	byGroup map[string]*subscription
 	queue   []*subscription // wait for their turn to read
-	failed  []*subscription // return to the queue at the next sweep
+	failed  []*subscription // return to the queue at the first sweep after their retryAt
 
 	reading *subscription
 	tag     uint32 // of its ReadChannel
@@ -50,6 +50,7 @@ type subscription struct {
 	ref      uint32
 	answered bool
 	reread   reread
+	retryAt  int64 // see env.clock
 
 	// Set while it is in a feed.
 	feed     *feed
@@ -228,11 +229,23 @@ func (c *subscriptions) sweep() {
 		if r.reading != nil && c.clock()-r.askedAt > c.cfg.Answer.Microseconds() {
 			c.lost(s, r.reading.group)
 		}
-		r.queue, r.failed = append(r.queue, r.failed...), nil
+		r.requeueFailed(c.clock())
 		c.wake(s)
-		r.behind = r.reading != nil || len(r.queue) > 0
+		r.behind = r.reading != nil || len(r.queue)+len(r.failed) > 0
 		return !r.behind
 	}))
+}
+
+func (r *subscriber) requeueFailed(now int64) {
+	failed := r.failed
+	r.failed = nil
+	for _, sub := range failed {
+		if sub.retryAt <= now {
+			r.queue = append(r.queue, sub)
+		} else {
+			r.failed = append(r.failed, sub)
+		}
+	}
 }
 
 // page writes the answer to a ReadChannel.
@@ -243,6 +256,11 @@ func (c *subscriptions) page(s *session, m *nodepb.ChannelPage) {
 	r := s.active.channels
 	sub := r.reading
 	if sub == nil || m.GetTag() != r.tag {
+		return
+	}
+	if sub.answered && fault.IsQuarantined(m.GetFault()) { // the client no longer expects an answer to its frame
+		sub.retryAt = c.clock() + fault.QuarantineWait.Microseconds()
+		c.lost(s, sub.group)
 		return
 	}
 	if m.GetFault() != nil {
