@@ -1644,6 +1644,7 @@ paths:
                 required: [groups, next, end]
                 properties:
                   groups: { type: array, items: { $ref: "#/components/schemas/Group" } }
+                  quarantined: { type: array, items: { $ref: "#/components/schemas/GroupId" }, description: "Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none." }
                   next: { type: string, description: The `after` of the next page. }
                   end: { type: boolean, description: This is the last page. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -3593,6 +3594,7 @@ paths:
                 required: [groups, next, end]
                 properties:
                   groups: { type: array, items: { $ref: "#/components/schemas/Group" } }
+                  quarantined: { type: array, items: { $ref: "#/components/schemas/GroupId" }, description: "Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none." }
                   next: { type: string }
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }

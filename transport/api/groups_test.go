@@ -311,3 +311,17 @@ func TestOnlyTheHashOfAnInvitationLeavesTheAPI(t *testing.T) {
 		t.Errorf("the log is %q", w.log)
 	}
 }
+
+// A quarantined group neither fails the list, nor looks like one that the user has left.
+func TestGroupListNamesQuarantined(t *testing.T) {
+	w := newGroupWorld(t, nil)
+	w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {
+		if q.GetUser() == "g_gone" {
+			return refused(fault.Unavailable, fault.ReasonQuarantined, "no"), nil
+		}
+		return groupScript(q)
+	}
+	if out := w.do("GET", "/v1/groups", "").Body.String(); !strings.Contains(out, `"group":"g_1"`) || !strings.Contains(out, `"quarantined":["g_gone"]`) {
+		t.Error(out)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -120,7 +121,7 @@ func withoutDeleted[O owner](c *rest.Call, after string, page []O) (users []stri
 		if generation <= page[i].GetGeneration() {
 			users[i] = page[i].GetUser()
 		}
-		return f
+		return fault.UnlessQuarantined(f) // such a user stays in the list
 	})
 	return withoutEmpty(users), after, f
 }

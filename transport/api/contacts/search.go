@@ -54,7 +54,7 @@ func searchUsers(c *rest.Call, s *directory.Search) (rest.Reply, *nodepb.Fault) 
 	found := make([]match, len(ids))
 	if f := c.InParallel(len(ids), func(i int) *nodepb.Fault {
 		answer, f := c.Ask(rest.Reads, &nodepb.Ask{User: ids[i], Asker: c.Caller.User, Device: c.Caller.Device, Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}}})
-		if rest.HasCode(f, fault.NotFound) {
+		if rest.HasCode(f, fault.NotFound) || fault.IsQuarantined(f) {
 			return nil
 		}
 		if name := answer.GetProfile().GetProfile().GetName(); words.NameOf(ids[i], name).Begins(query) {
@@ -74,7 +74,7 @@ func inAnyCase(c *rest.Call, users, registered []string) ([]string, *nodepb.Faul
 		if spellings[i] = users[i : i+1]; !slices.Contains(registered, users[i]) {
 			spellings[i], f = c.Directory.Twins(c.Context(), users[i])
 		}
-		return f
+		return fault.UnlessQuarantined(f)
 	})
 	found := []string{}
 	for _, user := range slices.Concat(spellings...) {

@@ -107,6 +107,11 @@ func readStatuses(c *rest.Call, s *statusSource) *nodepb.Fault {
 	answer, f := c.Ask(rest.Reads, &nodepb.Ask{User: s.author.GetUser(), Asker: c.Caller.User, Body: &nodepb.Ask_ReadStatuses{
 		ReadStatuses: &nodepb.ReadStatuses{Generation: s.author.GetGeneration(), After: s.after, UpTo: s.upTo},
 	}})
+	if fault.IsQuarantined(f) {
+		s.posts = nil
+		return nil
+	}
+
 	s.posts = answer.GetStatuses().GetPosts()
 	if len(s.posts) > 0 && s.upTo == 0 {
 		if f = c.Check(rules.GetPost, s.author.GetUser()); rest.HasCode(f, fault.PermissionDenied) {

@@ -237,7 +237,7 @@ func deleteGroup(g *groupCall) (rest.Reply, *nodepb.Fault) {
 }
 
 // listGroups: GET /v1/groups. The caller's actor lists the ids, and each group says whether
-// the caller is a member now.
+// the caller is a member now. A quarantined group cannot, and is named apart.
 func listGroups(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	list := &nodepb.ListGroups{Limit: rest.ListDefault}
 	query := rest.Parameters{"after": rest.IDParameter(&list.After, ident.CheckGroup), "limit": rest.LimitParameter(&list.Limit, limits.PageEntries)}
@@ -262,9 +262,14 @@ func listGroups(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if len(ids) > 0 {
 		next = ids[len(ids)-1]
 	}
-	views := make([]*groupView, len(ids))
+
+	views, quarantined := make([]*groupView, len(ids)), make([]string, len(ids))
 	if f := c.ForEach(len(ids), func(i int) (f *nodepb.Fault) {
 		views[i], f = readGroup(&groupCall{Call: c, group: ids[i], account: page.GetAccount()})
+		if fault.IsQuarantined(f) {
+			quarantined[i] = ids[i]
+			return nil
+		}
 		if rest.HasCode(f, fault.NotFound, fault.PermissionDenied) {
 			return nil
 		}
@@ -272,9 +277,13 @@ func listGroups(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	}); f != nil {
 		return rest.Reply{}, f
 	}
+
+	views = slices.DeleteFunc(views, func(v *groupView) bool { return v == nil })
+	quarantined = slices.DeleteFunc(quarantined, func(id string) bool { return id == "" })
 	return rest.Object(http.StatusOK, struct {
-		Groups []*groupView `json:"groups"`
-		Next   string       `json:"next"`
-		End    bool         `json:"end"`
-	}{slices.DeleteFunc(views, func(v *groupView) bool { return v == nil }), next, page.GetEnd()})
+		Groups      []*groupView `json:"groups"`
+		Quarantined []string     `json:"quarantined,omitempty"`
+		Next        string       `json:"next"`
+		End         bool         `json:"end"`
+	}{views, quarantined, next, page.GetEnd()})
 }

@@ -15,7 +15,7 @@ func clearGroup(c *rest.Call, m *nodepb.ClearHistory) (rest.Reply, *nodepb.Fault
 	return c.Confirm(c.GroupRequest(m.GetConversation(), account, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ClearHistory{ClearHistory: m}}))
 }
 
-// groupLast sets Last of each group.
+// groupLast sets Last of each group that is not quarantined.
 func groupLast(c *rest.Call, groups []*nodepb.ConversationSummary) *nodepb.Fault {
 	if len(groups) == 0 {
 		return nil
@@ -33,7 +33,7 @@ func groupLast(c *rest.Call, groups []*nodepb.ConversationSummary) *nodepb.Fault
 		if HasLeft(groups[i].GetPeer(), f) {
 			return nil
 		}
-		return f
+		return fault.UnlessQuarantined(f)
 	})
 }
 

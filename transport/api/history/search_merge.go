@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -175,7 +176,9 @@ func (s *search) read(c *chat, effort int) *nodepb.Fault {
 		m.Search.Latest--
 	}
 	page, f := ReadAs(s.call, s.account, m)
-	if c.found = page.GetFound(); s.only == "" && HasLeft(c.name, f) {
+	c.found = page.GetFound()
+	isQuarantinedGroup := frames.IsGroup(c.name) && fault.IsQuarantined(f)
+	if s.only == "" && (HasLeft(c.name, f) || isQuarantinedGroup) {
 		return nil
 	}
 	return f

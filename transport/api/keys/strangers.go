@@ -118,7 +118,7 @@ func (s *strangers) dropMembersOf(group string) *nodepb.Fault {
 		Body: &nodepb.GroupRequest_ListMembers{ListMembers: &nodepb.ListMembers{Limit: limits.GroupMembersMax}},
 	})
 	answer, f := s.c.Ask(rest.Reads, q)
-	if rest.HasCode(f, fault.NotFound, fault.PermissionDenied) {
+	if rest.HasCode(f, fault.NotFound, fault.PermissionDenied) || fault.IsQuarantined(f) {
 		return nil
 	}
 	isMember := map[string]bool{}

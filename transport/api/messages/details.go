@@ -18,7 +18,7 @@ type details struct {
 }
 
 // fillDetails gives the items of a page their details. It leaves out those of a user or group that
-// is gone, or that the caller may not see.
+// is gone or quarantined, or that the caller may not see.
 func fillDetails(c *rest.Call, page []conversationJSON) *nodepb.Fault {
 	account, f := c.Account()
 	if f != nil {
@@ -33,7 +33,7 @@ func fillDetails(c *rest.Call, page []conversationJSON) *nodepb.Fault {
 		if rest.HasCode(f, fault.NotFound, fault.PermissionDenied) {
 			return nil
 		}
-		return f
+		return fault.UnlessQuarantined(f)
 	})
 }
 

@@ -19,13 +19,13 @@ func (c *Call) ChargeLookup(users []string) *nodepb.Fault {
 	return f
 }
 
-// Registered divides ids into those with an account and those without.
+// Registered divides ids into those with an account and those without. A quarantined user counts as having one.
 func (c *Call) Registered(users []string) (found, missing []string, f *nodepb.Fault) {
 	exists := make([]bool, len(users))
 	f = c.InParallel(len(users), func(i int) *nodepb.Fault {
 		answer, f := c.Ask(Reads, &nodepb.Ask{User: users[i], Body: &nodepb.Ask_GetName{GetName: &nodepb.GetName{}}})
-		exists[i] = answer.GetNameInfo().GetExists()
-		return f
+		exists[i] = answer.GetNameInfo().GetExists() || fault.IsQuarantined(f)
+		return fault.UnlessQuarantined(f)
 	})
 	found = []string{}
 	for i, user := range users {

@@ -356,6 +356,8 @@ export type CreateGroupType = "GROUP" | "CHANNEL";
 
 export interface ListGroupsResult {
   groups: Group[];
+  /** Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none. */
+  quarantined?: string[];
   next: string;
   end: boolean;
 }

@@ -411,6 +411,8 @@ CreateGroupType = Literal["GROUP", "CHANNEL"]
 @dataclass(frozen=True, kw_only=True)
 class ListGroupsResult(Model):
     groups: list[Group]
+    quarantined: list[str] = field(default_factory=list)
+    """Groups of this page that are out of service, and therefore not in `groups`. Absent if there are none."""
     next: str
     end: bool
 
