@@ -35,7 +35,9 @@ func (s *sweeper) discard(ctx context.Context, v *control.View, ended map[string
 }
 
 // eachID removes several ids at a time. It stops at a fault, unless the id is gone already.
+// It goes on after a quarantined file, and returns that fault at the end.
 func eachID(ids []string, remove func(id string) *nodepb.Fault) *nodepb.Fault {
+	var quarantined *nodepb.Fault
 	for some := range slices.Chunk(ids, limits.MediaDeletions) {
 		var running sync.WaitGroup
 		faults := make([]*nodepb.Fault, len(some))
@@ -43,11 +45,15 @@ func eachID(ids []string, remove func(id string) *nodepb.Fault) *nodepb.Fault {
 			running.Go(func() { faults[i] = unlessGone(remove(id)) })
 		}
 		running.Wait()
-		if f := cmp.Or(faults...); f != nil {
-			return f
+
+		for _, f := range faults {
+			if fault.UnlessQuarantined(f) != nil {
+				return f
+			}
+			quarantined = cmp.Or(quarantined, f)
 		}
 	}
-	return nil
+	return quarantined
 }
 
 func unlessGone(f *nodepb.Fault) *nodepb.Fault {

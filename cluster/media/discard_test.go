@@ -2,10 +2,13 @@ package media
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -25,5 +28,21 @@ func TestDiscardWaitsForEveryShard(t *testing.T) {
 		if discarded != (down == 0) {
 			t.Errorf("with shard %d down, discarded is %v", down, discarded)
 		}
+	}
+}
+
+// A quarantined file keeps no other from being removed, and the caller learns that it is left.
+func TestRemovalPassesQuarantine(t *testing.T) {
+	var removed atomic.Int64
+	ids := append([]string{"quarantined"}, make([]string, limits.MediaDeletions)...)
+	f := eachID(ids, func(id string) *nodepb.Fault {
+		if id == "quarantined" {
+			return fault.Quarantined("file")
+		}
+		removed.Add(1)
+		return nil
+	})
+	if !fault.IsQuarantined(f) || removed.Load() != limits.MediaDeletions {
+		t.Errorf("removed %d, with the fault %v", removed.Load(), f)
 	}
 }

@@ -126,16 +126,18 @@ func (s *Service) DeleteUploads(ctx context.Context, scope *storepb.PurgeScope) 
 		}
 		return f
 	}
+	var quarantined *nodepb.Fault
 	for after := ""; ; {
 		find := &nodepb.UploadsRequest_Find{All: true, After: after, Limit: limits.MediaPage}
 		page, f := s.records.uploads(ctx, user, &nodepb.UploadsRequest{Account: account, Body: &nodepb.UploadsRequest_Find_{Find: find}})
 		ids := page.GetIds()
-		if f = cmp.Or(f, eachID(ids, deleteID)); f != nil {
+		if f = cmp.Or(f, eachID(ids, deleteID)); fault.UnlessQuarantined(f) != nil {
 			return int(deleted.Load()), f
 		}
+		quarantined = cmp.Or(quarantined, f)
 		if len(ids) == 0 {
 			s.storeLists(ctx)
-			return int(deleted.Load()), nil
+			return int(deleted.Load()), quarantined
 		}
 		after = ids[len(ids)-1]
 	}

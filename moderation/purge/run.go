@@ -1,7 +1,6 @@
 package purge
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -31,11 +30,33 @@ type run struct {
 	user   string
 	number uint32
 	// The position, as in storepb.Purge. It changes only while no chat is being purged.
-	shard uint32
-	after string
-	done  bool
+	shard   uint32
+	after   string
+	done    bool
+	skipped *skipped // nil until an actor is quarantined
 
 	unsaved atomic.Uint64 // removals that the stored count lacks
+}
+
+// skipped is the first quarantined actor of a run. The run goes on with the others, but the stored
+// position stays here, so that the next attempt returns to it.
+type skipped struct {
+	shard uint32
+	after string
+	cause *nodepb.Fault
+}
+
+// skipQuarantined returns the first fault that must end the run.
+func (r *run) skipQuarantined(faults ...*nodepb.Fault) *nodepb.Fault {
+	for _, f := range faults {
+		if fault.UnlessQuarantined(f) != nil {
+			return f
+		}
+		if f != nil && r.skipped == nil {
+			r.skipped = &skipped{r.shard, r.after, f}
+		}
+	}
+	return nil
 }
 
 // Handle is a job.Handler. The job's key is the user.
@@ -59,7 +80,7 @@ func (r *run) finish(ctx context.Context, scope *storepb.PurgeScope) *nodepb.Fau
 	if r.shard == 0 {
 		n, f := r.DeleteUploads(ctx, scope)
 		r.unsaved.Add(uint64(n))
-		if f != nil {
+		if r.skipQuarantined(f) != nil {
 			_, _ = r.save(ctx) // only for the count
 			return f
 		}
@@ -67,12 +88,20 @@ func (r *run) finish(ctx context.Context, scope *storepb.PurgeScope) *nodepb.Fau
 	}
 
 	for r.shard <= shards {
-		if f := r.nextPart(ctx); f != nil {
+		f := r.nextPart(ctx)
+		if r.skipQuarantined(f) != nil {
 			return f
 		}
+		if f != nil { // the shard's recipients cannot be listed
+			r.shard, r.after = r.shard+1, ""
+		}
 	}
-	r.done = true
+
+	r.done = r.skipped == nil
 	_, f := r.save(ctx)
+	if !r.done {
+		return r.skipped.cause
+	}
 	return f
 }
 
@@ -92,7 +121,7 @@ func (r *run) nextPart(ctx context.Context) *nodepb.Fault {
 	}
 	list := answer.GetRecipients()
 	purgeOne := func(recipient string) *nodepb.Fault { return r.purgeRecipient(ctx, recipient) }
-	if f := cmp.Or(inParallel(list.GetRecipients(), limits.PurgeChats, purgeOne)...); f != nil {
+	if f := r.skipQuarantined(inParallel(list.GetRecipients(), limits.PurgeChats, purgeOne)...); f != nil {
 		return f
 	}
 
@@ -136,6 +165,9 @@ func (r *run) scope(ctx context.Context) (*storepb.PurgeScope, *nodepb.Fault) {
 // save stores the position. A count whose outcome is unknown is not sent again, so the total is never too high.
 func (r *run) save(ctx context.Context) (*storepb.PurgeScope, *nodepb.Fault) {
 	progress := &storepb.Purge{Run: r.number, Shard: r.shard, After: r.after, Done: r.done, Removed: r.unsaved.Swap(0)}
+	if r.skipped != nil {
+		progress.Shard, progress.After = r.skipped.shard, r.skipped.after
+	}
 	return r.askScope(ctx, &nodepb.PurgeRequest{Progress: progress})
 }
 

@@ -18,13 +18,14 @@ import (
 
 // cluster has two shards, each with a group that holds one message of the spammer at order 1.
 type cluster struct {
-	mu      sync.Mutex
-	state   *storepb.Purge
-	down    uint32            // a shard that does not answer
-	leaving bool              // a member leaves after the next list
-	leaver  map[string]uint64 // by group: the order at which a member has left
-	uploads int               // calls of DeleteUploads
-	removed []string          // each group, with the former members that were told
+	mu          sync.Mutex
+	state       *storepb.Purge
+	down        uint32 // a shard that does not answer
+	quarantined string
+	leaving     bool              // a member leaves after the next list
+	leaver      map[string]uint64 // by group: the order at which a member has left
+	uploads     int               // calls of DeleteUploads
+	removed     []string          // each group, with the former members that were told
 }
 
 func shardOf(id string) uint32 { return uint32(id[len(id)-1]-'0')%2 + 1 }
@@ -40,6 +41,8 @@ func (c *cluster) Ask(_ context.Context, q *nodepb.Ask) (*nodepb.Answer, error) 
 			c.state = p
 		}
 		a.Body = &nodepb.Answer_Purge{Purge: c.state}
+	case id == c.quarantined:
+		a.Body = &nodepb.Answer_Fault{Fault: fault.Quarantined("actor")}
 	case shardOf(id) == c.down:
 		return nil, context.DeadlineExceeded
 	case q.GetListRecipients() != nil:
@@ -88,4 +91,21 @@ func TestPurgeContinues(t *testing.T) {
 			t.Errorf("removed %q and deleted the uploads %d times, want %q and once", c.removed, c.uploads, want)
 		}
 	})
+}
+
+// A purge goes on behind a quarantined actor, and is done only once it has returned to it.
+func TestPurgePassesQuarantine(t *testing.T) {
+	for _, id := range []string{"g_0", ident.DirectoryOf(1, shardOf)} {
+		c := &cluster{state: &storepb.Purge{Run: 1, Shard: 1}, quarantined: id}
+		w := Worker{Actors: c, Shards: func() uint32 { return 2 }, ShardOf: shardOf}
+		attempt := func() job.Outcome { return w.Handle(t.Context(), job.Job{Job: &storepb.Job{Key: "mallory"}}).Outcome }
+
+		if got := attempt(); got != job.Retry || !c.state.Running() || !slices.Equal(c.removed, []string{"g_1"}) {
+			t.Fatalf("with %s quarantined: outcome %d, state %v, removed %q", id, got, c.state, c.removed)
+		}
+		c.quarantined = ""
+		if got := attempt(); got != job.Done || !slices.Contains(c.removed, "g_0") {
+			t.Errorf("after %s has recovered: outcome %d, removed %q", id, got, c.removed)
+		}
+	}
 }

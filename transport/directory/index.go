@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -57,8 +58,6 @@ func (d *Directory) Run(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	retry := time.NewTicker(indexRetry)
-	defer retry.Stop()
 	for after := ""; ; {
 		f := d.index(ctx, &after)
 		if f == nil {
@@ -67,11 +66,15 @@ func (d *Directory) Run(ctx context.Context) {
 		}
 		d.cfg.Log.Debug("cannot index user names yet", "err", f.GetMessage())
 		select {
-		case <-retry.C:
+		case <-time.After(retryDelay(f)):
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+func retryDelay(f *nodepb.Fault) time.Duration {
+	return max(indexRetry, time.Duration(f.GetRetryAfterMs())*time.Millisecond)
 }
 
 // index continues the pass behind the account after, which it moves on.
@@ -108,17 +111,21 @@ func nameReport(u *nodepb.UserSummary) *nodepb.Ask {
 }
 
 // askEach sends the accounts their requests side by side. It skips those whose request is nil.
+// It returns the fault of a quarantined account only if there is no other.
 func (d *Directory) askEach(ctx context.Context, users []*nodepb.UserSummary, request func(*nodepb.UserSummary) *nodepb.Ask) *nodepb.Fault {
 	var asks sync.WaitGroup
-	var first atomic.Pointer[nodepb.Fault]
+	var first, quarantined atomic.Pointer[nodepb.Fault]
 	for _, u := range users {
 		if q := request(u); q != nil {
 			asks.Go(func() {
-				_, f := d.ask(ctx, q)
-				first.CompareAndSwap(nil, f)
+				if _, f := d.ask(ctx, q); fault.IsQuarantined(f) {
+					quarantined.Store(f)
+				} else {
+					first.CompareAndSwap(nil, f)
+				}
 			})
 		}
 	}
 	asks.Wait()
-	return first.Load()
+	return cmp.Or(first.Load(), quarantined.Load())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -35,12 +36,13 @@ func (d *Directory) runClaims(ctx context.Context) {
 				}
 				return &nodepb.Ask{User: u.GetUser(), Body: &nodepb.Ask_ClaimPush{ClaimPush: &nodepb.ClaimPush{}}}
 			})
+			f = fault.UnlessQuarantined(f) // such a user's next notification claims its token
 		}
 		switch {
 		case f != nil:
 			d.cfg.Log.Debug("cannot claim push tokens yet", "err", f.GetMessage())
 			select {
-			case <-time.After(indexRetry):
+			case <-time.After(retryDelay(f)):
 			case <-ctx.Done():
 			}
 		case end:
