@@ -78,6 +78,7 @@ Commands:
   actor show ID [--json]     show where a user or group lives, what waits for it, and its last fault
   trace USER [--json]        print what happens to a user's messages, without their content
        [--for 1m]            for how long, 1h at most
+  group delete ID [--yes]    delete a group or channel and its history permanently
   media delete ID            take a file down permanently, with every id of the same bytes
   media taken-down           print the list of takedowns, for --taken-down of restore and recover
   invite                     create an invitation for one user
@@ -170,6 +171,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.remove(ctx, words[2])
 	case len(words) == 3 && strings.HasPrefix(line, "media delete "):
 		return c.deleteMedia(ctx, words[2])
+	case len(words) == 3 && strings.HasPrefix(line, "group delete "):
+		return c.deleteGroup(ctx, words[2])
 	case line == "media taken-down":
 		return c.printTakedowns(ctx)
 	case line == "drain":

@@ -65,7 +65,7 @@ type UserDevice struct {
 	Waiting  uint32    `json:"waiting"`
 }
 
-// HandleUsers adds the routes that list, inspect and change accounts, and that remove their files.
+// HandleUsers adds the routes that list, inspect and change accounts, and that remove their files and groups.
 func (a *API) HandleUsers(accounts Accounts) {
 	handle := func(pattern string, status int, h Handler) {
 		a.Handle(pattern, status, func(r *http.Request) (any, error) {
@@ -95,6 +95,7 @@ func (a *API) HandleUsers(accounts Accounts) {
 	change("DELETE /v1/users/{id}", func(r *http.Request) (*nodepb.ManageUser, error) {
 		return &nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}, accounts.deleteUploads(r)
 	})
+	handle("DELETE /v1/groups/{group}", http.StatusNoContent, accounts.deleteGroup)
 	handle("DELETE /v1/media/{id}", http.StatusNoContent, accounts.takeDown)
 	change("PUT /v1/users/{id}/ban", accounts.readBan)
 	change("DELETE /v1/users/{id}/ban", fixed(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}}))
