@@ -334,3 +334,34 @@ func TestRefusedRegistration(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A handler that waited for a quarantine to end would in time stop the whole bot.
+func TestBotLeavesQuarantinedRepliesQueued(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, seen := newFakeServer(t), &notes{}
+		c := connectTo(t, s, Config{Store: linked(t), Logger: (&notes{}).logger()})
+		stop := startBot(t, c, func(ctx context.Context, m *Incoming) error {
+			_, err := m.Reply(ctx, m.Text())
+			fmt.Fprintln(seen, m.Text(), err)
+			return err
+		})
+		conn := s.greet()
+		conn.send(messageFrom("bob", 1, "one"), messageFrom("bob", 2, "two"))
+		conn.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{
+			Id: conn.receive().GetSend().GetId(), Code: "unavailable", Reason: "quarantined", Retryable: new(true), RetryAfterMs: 5000,
+		}}})
+		if got, acked := seen.settled(), conn.lastAck(); got != "one <nil>\ntwo <nil>\n" || acked != 2 {
+			t.Fatalf("handled %q, and acked %d", got, acked)
+		}
+
+		<-time.After(5 * time.Second)
+		for _, want := range []string{"one", "two"} {
+			if got := conn.receive(); string(got.GetSend().GetPayload()) != want {
+				t.Errorf("sent %v, want %q", got, want)
+			}
+		}
+		if err := errors.Join(stop(), c.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -121,7 +121,7 @@ func (c *cipher) Flush() (w core.Flushed) {
 
 func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 	refuse := func(code Code, reason, message string) (*clientpb.Send, *clientpb.Error) {
-		return nil, &clientpb.Error{Id: s.GetId(), Code: string(code), Reason: reason, Message: message, Retryable: new(bool)}
+		return nil, &clientpb.Error{Id: s.GetId(), Code: string(code), Reason: reason, Message: message, Retryable: new(reason == ReasonQuarantined)}
 	}
 	switch {
 	case c.machine == nil:
@@ -166,7 +166,7 @@ func refusalError(r *e2ee.Refusal) *Error {
 	if r.Code != "" && r.Reason == e2ee.ReasonFailed {
 		return &Error{Code: Code(r.Code), Message: r.Message}
 	}
-	return &Error{Code: cmp.Or(Code(r.Code), ErrFailedPrecondition), Reason: r.Reason, Message: r.Message}
+	return &Error{Code: cmp.Or(Code(r.Code), ErrFailedPrecondition), Reason: r.Reason, Message: r.Message, Retryable: r.Reason == ReasonQuarantined}
 }
 
 func (c *cipher) ReadLimit(conv *clientpb.Conversation, order uint64) uint64 {

@@ -92,7 +92,7 @@ func (c *Client) tryCipherCall(call e2ee.Call, in any) (status int, body []byte,
 	case err == nil:
 		return http.StatusOK, answer, 0
 	case !errors.As(err, &refusal): // no answer, or a proxy's
-	case refusal.Retryable && !isLookupLimit(call.Path, refusal) || refusal.Code == ErrUnavailable || refusal.Code == ErrUnauthenticated || refusal.Code == ErrInternal:
+	case mustRepeat(call.Path, refusal):
 		wait = refusal.RetryAfter
 	default:
 		body, _ = json.Marshal(map[string]string{"code": string(refusal.Code), "reason": refusal.Reason, "detail": refusal.Message})
@@ -172,6 +172,14 @@ func (b *broadcast) notify() {
 		close(b.waiting)
 		b.waiting = nil
 	}
+}
+
+// mustRepeat reports whether a refused request is repeated without telling the machine.
+func mustRepeat(path string, refusal *Error) bool {
+	if refusal.Reason == ReasonQuarantined || isLookupLimit(path, refusal) {
+		return false
+	}
+	return refusal.Retryable || refusal.Code == ErrUnavailable || refusal.Code == ErrUnauthenticated || refusal.Code == ErrInternal
 }
 
 // isLookupLimit reports whether identities were refused for the rest of the day. Waiting for that

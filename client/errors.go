@@ -45,6 +45,7 @@ const (
 	ReasonTooManyMembers     = "too_many_members"
 	ReasonTooManyGroups      = "too_many_groups"
 	ReasonOutcomeUnknown     = "outcome_unknown"
+	ReasonQuarantined        = "quarantined" // one user or group is out of service; its messages wait
 )
 
 // Error is an error that the server sent. Use errors.As to get it.

@@ -19,6 +19,8 @@ import (
 // A reply's id is derived from the message and from the reply's place among those of the call.
 // So a handler that runs again does not send its replies twice, and gets Sent.Duplicate. The
 // server remembers a device's last 64 ids in each conversation.
+//
+// A reply does not wait for a quarantined conversation. It stays queued, and returns without an order.
 type Incoming struct {
 	*Message
 	// Client is the bot's client, for all other calls.
@@ -113,7 +115,12 @@ func (r *Reply) Send(ctx context.Context) (Sent, error) {
 // this reply in the queue, it returns at once, with Sent.Duplicate and without an order.
 func (r *Reply) SendDraft(ctx context.Context, d Draft) (Sent, error) {
 	d.ID, d.To = r.ID, r.to.Conversation
-	sent, err := r.to.Client.Send(ctx, d)
+	var sent Sent
+	sending, err := r.to.Client.startSend(ctx, d, core.Queue{Reply: true})
+	if err == nil {
+		sent, err = sending.Wait(ctx)
+	}
+
 	if errors.Is(err, core.ErrDuplicate) {
 		sent, err = Sent{ID: d.ID, To: d.To, Duplicate: true}, nil
 	}

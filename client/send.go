@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/rookery-im/rookery/client/internal/core"
@@ -31,8 +32,12 @@ type Sending struct {
 // StartSend is the first half of Send: it stores the message, which fixes its place in the
 // conversation. The caller must then call Wait once, and may start other messages before.
 func (c *Client) StartSend(ctx context.Context, d Draft) (*Sending, error) {
+	return c.startSend(ctx, d, core.Queue{})
+}
+
+func (c *Client) startSend(ctx context.Context, d Draft, in core.Queue) (*Sending, error) {
 	result := make(chan core.Result, 1)
-	id, err := c.queue(ctx, d, result)
+	id, err := c.queue(ctx, d, in, result)
 	if err != nil {
 		return nil, fmt.Errorf("client: send: %w", err)
 	}
@@ -64,6 +69,8 @@ func (s *Sending) decided(f core.Result) (Sent, error) {
 		return sentOf(f), nil
 	case f.Refusal != nil:
 		return Sent{}, fmt.Errorf("client: send: %w", errorOf(f.Refusal))
+	case errors.Is(f.Err, core.ErrQuarantined): // only a bot's reply
+		return Sent{ID: f.ID, To: conversation(f.To)}, nil
 	default:
 		return Sent{}, fmt.Errorf("client: send: %s %w: %w", s.ID, ErrStillQueued, s.client.translate(f.Err))
 	}
@@ -74,18 +81,19 @@ func (s *Sending) decided(f core.Result) (Sent, error) {
 // conversation. Its result arrives as a Settled event, so a program that queues must
 // also receive.
 func (c *Client) Queue(ctx context.Context, d Draft) (id string, err error) {
-	if id, err = c.queue(ctx, d, nil); err != nil {
+	if id, err = c.queue(ctx, d, core.Queue{}, nil); err != nil {
 		return "", fmt.Errorf("client: queue: %w", err)
 	}
 	return id, nil
 }
 
-func (c *Client) queue(ctx context.Context, d Draft, result chan core.Result) (string, error) {
+func (c *Client) queue(ctx context.Context, d Draft, in core.Queue, result chan core.Result) (string, error) {
 	s, err := d.proto()
 	if err != nil {
 		return "", err
 	}
-	e, err := c.request(ctx, request{in: core.Queue{Send: s}, result: result})
+	in.Send = s
+	e, err := c.request(ctx, request{in: in, result: result})
 	if err != nil {
 		return "", err
 	}

@@ -17,6 +17,8 @@ type Tick struct{}
 type Queue struct {
 	Send *clientpb.Send
 	Call uint64
+	// Reply marks a bot's reply. Its caller gets ErrQuarantined instead of waiting for a quarantine to end.
+	Reply bool
 }
 
 // Abandon reports that the caller no longer waits for the result.

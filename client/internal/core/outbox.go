@@ -3,6 +3,7 @@ package core
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -17,6 +18,7 @@ type entry struct {
 	pos       uint64 // position in the queue; its key in the store
 	send      *clientpb.Send
 	call      uint64 // the waiting caller; 0 if an event reports the result
+	reply     bool   // see Queue
 	inFlight  bool   // sent on this connection, not answered
 	settled   bool   // its result waits to be taken
 	own       bool   // the cipher sent it, so the application does not know of it
@@ -28,14 +30,15 @@ type entry struct {
 
 // lane is the undecided messages of one conversation, in order.
 type lane struct {
-	key      string
-	list     []*entry
-	inFlight int
-	held     bool      // after a retryable error: wait for all answers, then resend from the start
-	resume   time.Time // and not before
-	tries    int
-	queued   bool // in outbox.runnable
-	sealing  bool // it waits for the cipher
+	key         string
+	list        []*entry
+	inFlight    int
+	held        bool      // after a retryable error: wait for all answers, then resend from the start
+	resume      time.Time // and not before
+	tries       int
+	queued      bool // in outbox.runnable
+	sealing     bool // it waits for the cipher
+	quarantined bool // that is why it was last held
 	// alone is set while the last message sent has a payload for each device, or mentions that the server
 	// may not know. The server lets later messages pass one that it refuses for those, so they wait for its answer.
 	alone bool
@@ -87,7 +90,7 @@ func (o *outbox) queue(in Queue) {
 		return
 	}
 	o.next++
-	e := &entry{pos: o.next, send: in.Send, call: in.Call}
+	e := &entry{pos: o.next, send: in.Send, call: in.Call, reply: in.Reply}
 	value, err := pendingValue(in.Send, nil)
 	if err != nil {
 		o.env.do(Queued{ID: in.Send.GetId(), Err: err})
@@ -96,6 +99,7 @@ func (o *outbox) queue(in Queue) {
 	o.env.write(true, Record{Key: outKey(e.pos), Value: value})
 	o.add(e)
 	o.env.do(Queued{ID: in.Send.GetId()})
+	o.releaseReplies(o.lanes[laneKey(in.Send.GetTo())])
 	if o.conn.state == online {
 		o.inbox.ack() // piggybacked: the message's sync covers the cursor too
 	}
@@ -220,6 +224,11 @@ func (o *outbox) transmit(l *lane, e *entry) {
 		if wire, refusal = o.env.cfg.Cipher.Seal(e.send); wire != nil {
 			refusal = o.tooLarge(wire)
 		}
+	}
+	if refusal.GetRetryable() {
+		l.held, o.waiting = true, append(o.waiting, l)
+		o.delay(l, e, refusal)
+		return
 	}
 	if refusal != nil {
 		o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: refusal}})
@@ -347,9 +356,16 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 		l.held, e.blocks = true, true
 		o.waiting = append(o.waiting, l)
 	}
-	if o.membersChanged(e, x) {
-		return
+	if !o.membersChanged(e, x) {
+		o.delay(l, e, x)
 	}
+}
+
+// delay sets when a held lane resumes, and tells the application why.
+func (o *outbox) delay(l *lane, e *entry, x *clientpb.Error) {
+	l.quarantined = x.GetReason() == "quarantined"
+	o.releaseReplies(l)
+
 	wait := time.Duration(x.GetRetryAfterMs()) * time.Millisecond
 	if wait == 0 || x.GetCode() != "rate_limited" {
 		bound := min(o.env.cfg.MaxBackoff, o.env.cfg.Backoff<<min(l.tries, 20))
@@ -363,6 +379,23 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 		return
 	}
 	o.inbox.ephemeralEvent(&Delay{ID: x.GetId(), To: e.send.GetTo(), Refusal: x, Until: l.resume})
+}
+
+// ErrQuarantined answers the caller of a reply that stays queued for a quarantined conversation.
+var ErrQuarantined = errors.New("the conversation is quarantined")
+
+// releaseReplies ends the wait of a bot's handlers for a quarantined conversation. After MaxLent further
+// events, they would hold up all others.
+func (o *outbox) releaseReplies(l *lane) {
+	if !l.held || !l.quarantined {
+		return
+	}
+	for _, e := range l.list {
+		if e.reply && e.call != 0 {
+			o.env.do(Answer{Call: e.call, Result: Result{ID: e.send.GetId(), To: e.send.GetTo(), Err: ErrQuarantined}})
+			e.call = 0
+		}
+	}
 }
 
 // settle takes a message out of its lane, with its result.

@@ -100,8 +100,14 @@ func (ad *admins) groupEvent(group string, c MemberChange) {
 }
 
 func (ad *admins) lookUpNext() {
-	for len(ad.due) > 0 && ad.account.hasDirectory() && ad.groups.listed(ad.due[0]) {
-		ad.learn(ad.due[0])
+	for len(ad.due) > 0 && ad.account.hasDirectory() {
+		switch group := ad.due[0]; {
+		case ad.groups.listed(group):
+			ad.learn(group)
+		case ad.groups.state(group).quarantined: // its postponed request ends in learn
+		default:
+			return
+		}
 		ad.due = ad.due[1:]
 	}
 }

@@ -91,10 +91,10 @@ type Opened struct {
 func (m *Machine) EncryptSignal(user string, signal []byte) Sealed {
 	to := Conversation{User: user}
 	if m.account.setUp() && !m.directory.fresh(user, keylessRecheck) { // the server checks no device list here
-		return Sealed{Wait: true}
+		return Sealed{Wait: true, quarantined: m.directory.lookup(user).quarantined}.refuseIfQuarantined()
 	}
 	if sealed := m.sender.prepare(target{To: to, theirs: true, signal: true}, toSend); !sealed.Encrypted {
-		return sealed
+		return sealed.refuseIfQuarantined()
 	}
 	box, key, err := sealBox(signal)
 	if err != nil {
@@ -157,6 +157,9 @@ func (m *Machine) DecryptSignal(from Address, signal []byte) Opened {
 		l.signalled = m.env.tick()
 	}
 	protection, known := m.directory.judge(from, d.signer, l.signalled)
+	if !known && l.quarantined { // the inbox would wait behind it
+		return Opened{Protection: Unreadable}
+	}
 	if !known {
 		return Opened{Wait: true}
 	}
@@ -197,12 +200,14 @@ func (m *Machine) EncryptStatus(audience []string, kind int32, payload []byte) S
 		return Sealed{}
 	}
 	users := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(audience), m.env.self.User))))
-	wait := !m.account.setUp()
+	wait, quarantined := !m.account.setUp(), false
 	for _, user := range users {
-		wait = !m.directory.fresh(user, plainGroupRecheck) || wait
+		if !m.directory.fresh(user, plainGroupRecheck) && !m.directory.keyMayFollow(user) {
+			wait, quarantined = true, quarantined || m.directory.lookup(user).quarantined
+		}
 	}
 	if wait {
-		return Sealed{Wait: true}
+		return Sealed{Wait: true, quarantined: quarantined}.refuseIfQuarantined()
 	}
 
 	// The limit of lookups and the rules refuse only contacts who cannot get the post.

@@ -127,6 +127,7 @@ type lookup struct {
 	answeredAt   time.Time
 	failure      *failure // of that request
 	wanted, busy bool
+	quarantined  bool      // the last request about this user or group is postponed
 	signalled    uint64    // the tick at which a signal began to wait for this lookup
 	hadKeys      bool      // the user has no device, and had one with keys
 	changedAt    time.Time // when an answer last had other devices than the one before
@@ -212,13 +213,19 @@ func (dr *directory) lookUp(users []string) {
 		Devices         []listedDevice
 		HadKeys, Hidden []string
 	}
-	dr.env.call("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
-		blamesOne := f != nil && (f.Code == "invalid_argument" || f.Code == "rate_limited")
+	dr.env.try("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
+		blamesOne := f != nil && (f.Code == "invalid_argument" || f.Code == "rate_limited" || f.quarantined())
 		if blamesOne && len(users) > 1 { // one bad id or stranger must not fail the others
 			dr.lookUp(users[:len(users)/2])
 			dr.lookUp(users[len(users)/2:])
 			return
 		}
+		if f.quarantined() {
+			dr.lookups[users[0]].quarantined = true
+			dr.env.postpone(func() { dr.lookUp(users) })
+			return
+		}
+
 		byUser := map[string][]listedDevice{}
 		for _, d := range answer.Devices {
 			byUser[d.User] = append(byUser[d.User], d)
@@ -226,6 +233,7 @@ func (dr *directory) lookUp(users []string) {
 		for _, user := range users {
 			l := dr.lookups[user]
 			l.busy, l.asked, l.answeredAt, l.failure = false, asked, dr.env.now(), f
+			l.quarantined = false
 			if slices.Contains(answer.Hidden, user) { // as if it had been asked for alone
 				l.failure = &failure{Code: "permission_denied", Reason: reasonHidden, Detail: "users of this server cannot look people up"}
 			}

@@ -10,7 +10,7 @@
 //     device: a ciphertext, an ack or a Call. That is why a crash cannot reuse a key or lose a message.
 //   - It adds Sends to its outbox in that same write. The application never sees them.
 //   - It makes Calls with the device's token, repeats each until the answer is not retryable, and
-//     passes that answer to Answer.
+//     passes that answer to Answer. It passes a refusal with ReasonQuarantined at once.
 //   - It calls Flush again at Wake.
 //
 // # Sending
@@ -18,7 +18,8 @@
 // The outbox holds plaintext. The SDK calls Encrypt before every transmission of a message, also a
 // repeated one, in the order of its conversation. If the result is Wait, the conversation pauses
 // until the next Answer or Resume. The SDK passes a devices_mismatch or members_changed to Mismatch
-// and then treats it as a retryable refusal. It reports every final result to Settle.
+// and then treats it as a retryable refusal. It reports every final result to Settle. A Refusal with
+// ReasonQuarantined is retryable too.
 //
 // In a direct conversation, the machine's own messages pass those that were never transmitted. A
 // group message waits for them, because they carry its key.
@@ -42,6 +43,7 @@
 // the other parts that it uses. None of them calls the Machine.
 //
 //	env         env.go                  the clock, the records, calls and effects
+//	            quarantine.go           calls that a quarantined user or group has refused
 //	ownAccount  account.go              the device's keys and the account key
 //	directory   directory.go, pins.go   users' devices and pinned account keys
 //	            authors.go              which messages a new account key may change

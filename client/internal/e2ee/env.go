@@ -13,10 +13,11 @@ type env struct {
 	counter uint64 // the last tick
 	secrets uint64 // grows when the result of Secrets changes
 
-	effects  Effects
-	resumeAt time.Time // when a send that waits for time should try again
-	lastCall uint64
-	calls    map[uint64]func(status int, body []byte)
+	effects   Effects
+	resumeAt  time.Time // when a send that waits for time should try again
+	lastCall  uint64
+	calls     map[uint64]func(status int, body []byte)
+	postponed []postponed // oldest first
 }
 
 // waitUntil makes a send wait, and try again at t or before.
@@ -28,8 +29,19 @@ func (en *env) waitUntil(t time.Time) Sealed {
 // failure is why a call has failed.
 type failure struct{ Code, Reason, Detail string }
 
-// call makes a request. done gets nil if it succeeded and its answer was decoded into answer.
+// call is try, and repeats the request for as long as it meets a quarantine.
 func (en *env) call(method, path string, request, answer any, done func(*failure)) {
+	en.try(method, path, request, answer, func(f *failure) {
+		if f.quarantined() {
+			en.postpone(func() { en.call(method, path, request, answer, done) })
+			return
+		}
+		done(f)
+	})
+}
+
+// try makes a request. done gets nil if it succeeded and its answer was decoded into answer.
+func (en *env) try(method, path string, request, answer any, done func(*failure)) {
 	en.lastCall++
 	c := Call{ID: en.lastCall, Method: method, Path: path}
 	if request != nil {

@@ -35,7 +35,8 @@ type groupState struct {
 
 	drafts []string // the ids of the latest messages that had drafts
 
-	flagFailure *failure
+	flagFailure   *failure
+	flagPostponed bool
 	// checked is the revision at which every member's devices were last known to have our sender key,
 	// or the group was known to be plain.
 	checked   uint64
@@ -158,11 +159,16 @@ func (gs *groups) flagNext() {
 	for len(gs.unflagged) > 0 && !gs.flagging && gs.account.hasDirectory() {
 		id := gs.unflagged[0]
 		state := gs.state(id)
-		if gs.unflagged = gs.unflagged[1:]; state.flagged {
+		if gs.unflagged = gs.unflagged[1:]; state.flagged || state.flagPostponed {
 			continue
 		}
 		gs.flagging = true
-		gs.env.call("PATCH", groupPath(id), map[string]bool{"encrypted": true}, nil, func(f *failure) {
+		gs.env.try("PATCH", groupPath(id), map[string]bool{"encrypted": true}, nil, func(f *failure) {
+			if f.quarantined() {
+				gs.flagging, state.flagPostponed = false, true
+				gs.env.postpone(func() { state.flagPostponed, gs.unflagged = false, append(gs.unflagged, id) })
+				return
+			}
 			gs.flagging, state.flagged, state.flagFailure = false, f == nil, f
 			if f == nil {
 				state.epoch = 0 // the epoch of a plain group may have missed changes of devices
@@ -188,20 +194,26 @@ func (gs *groups) prepare(id string, s stage) Sealed {
 		return gs.awaitKey(state, s)
 	case !gs.directory.current(&state.lookup, groupRecheck):
 		gs.listMembers(id, state)
-		return Sealed{Wait: true}
+		return Sealed{Wait: true, quarantined: state.quarantined}
 	case state.failure != nil:
 		return gs.unlisted(*state.failure, encrypted)
 	}
 
 	members := slices.Sorted(maps.Keys(gs.members(id)))
-	wait, allHaveKeys := false, true
+	wait, lacksQuarantined, allHaveKeys := false, false, true
 	for _, user := range members {
 		maxAge := groupRecheck
 		if gs.directory.peer(user).Key == nil {
 			maxAge = recheck
 		}
-		wait = !gs.directory.fresh(user, maxAge) || wait
-		allHaveKeys = allHaveKeys && gs.directory.memberEncrypts(user)
+		switch {
+		case gs.directory.fresh(user, maxAge), gs.directory.keyMayFollow(user):
+			allHaveKeys = allHaveKeys && gs.directory.memberEncrypts(user)
+		case gs.directory.lookup(user).quarantined:
+			lacksQuarantined = true
+		default:
+			wait = true
+		}
 	}
 	if wait {
 		return Sealed{Wait: true}
@@ -212,6 +224,9 @@ func (gs *groups) prepare(id string, s stage) Sealed {
 	if !encrypted && !allHaveKeys {
 		state.checked, state.checkedAt = gs.directory.revision, gs.env.now()
 		return Sealed{Epoch: state.epoch}
+	}
+	if lacksQuarantined {
+		return Sealed{Wait: true, quarantined: true}
 	}
 	if len(members) > 1 || s == toSend { // a group's creator may yet add a bot
 		gs.markEncrypted(id)
@@ -232,14 +247,14 @@ func (gs *groups) prepareEncrypted(id string, members []string, s stage) Sealed 
 			return f.refusal("the server does not let the group be encrypted")
 		}
 		gs.unflagged = append([]string{id}, slices.DeleteFunc(gs.unflagged, func(other string) bool { return other == id })...)
-		return Sealed{Wait: true}
+		return Sealed{Wait: true, quarantined: state.flagPostponed}
 	}
 	if gs.record(id).Encrypted {
 		gs.rosters.reportMembers(id, members)
 	}
 	wait := s == toSend && gs.backlog.await().Wait
 	for _, user := range members {
-		if s >= toConnect && !gs.sessions.connected(user, gs.directory.peer(user).recipients(), false) {
+		if s >= toConnect && !gs.directory.keyMayFollow(user) && !gs.sessions.connected(user, gs.directory.peer(user).recipients(), false) {
 			wait = true
 		}
 	}
@@ -278,6 +293,13 @@ func (gs *groups) listMembers(id string, state *groupState) {
 	var group listedGroup
 	var members []listedMember
 	finish := func(f *failure) {
+		if state.quarantined = f.quarantined(); state.quarantined {
+			gs.env.postpone(func() {
+				state.busy = false
+				gs.listMembers(id, state)
+			})
+			return
+		}
 		state.busy, state.asked, state.answeredAt, state.failure = false, asked, gs.env.now(), f
 		if f == nil && !state.channel {
 			gs.update(id, group, members)
@@ -292,7 +314,7 @@ func (gs *groups) listMembers(id string, state *groupState) {
 			Next    string
 			End     bool
 		}
-		gs.env.call("GET", groupPath(id)+"/members?"+pageQuery(after, 1024), nil, &answer, func(f *failure) {
+		gs.env.try("GET", groupPath(id)+"/members?"+pageQuery(after, 1024), nil, &answer, func(f *failure) {
 			switch members = append(members, answer.Members...); {
 			case f != nil:
 				finish(f)
@@ -305,7 +327,7 @@ func (gs *groups) listMembers(id string, state *groupState) {
 			}
 		})
 	}
-	gs.env.call("GET", groupPath(id), nil, &group, func(f *failure) {
+	gs.env.try("GET", groupPath(id), nil, &group, func(f *failure) {
 		state.channel = f == nil && gs.isChannel(id, group)
 		if f != nil || state.channel {
 			finish(f)

@@ -108,6 +108,7 @@ func (m *Machine) Flush() Effects {
 	m.repairer.requestResends()
 	m.repairer.sendConfirmations()
 	wake := earlier(m.inbox.release(), m.resender.reportUnconfirmed())
+	wake = earlier(wake, m.env.repeatPostponed())
 	m.sweep()
 	m.groups.flagNext()
 	m.admins.lookUpNext()
@@ -144,12 +145,12 @@ func (m *Machine) Answer(id uint64, status int, body []byte) {
 
 // Calling reports whether a Call has no answer yet. If none has after a Flush, the device's keys are
 // published, or the directory has refused them.
-func (m *Machine) Calling() bool { return len(m.env.calls) > 0 }
+func (m *Machine) Calling() bool { return len(m.env.calls)+len(m.env.postponed) > 0 }
 
 // Checking reports whether a received message waits for the directory to name its sender's key. An
-// SDK holds a drained frame back meanwhile, so that the backlog comes first.
+// SDK holds a drained frame back meanwhile, so that the backlog comes first. A wait for a quarantine to end does not count.
 func (m *Machine) Checking() bool {
-	return slices.ContainsFunc(m.inbox.waiting, func(e *entry) bool { return e.checking })
+	return slices.ContainsFunc(m.inbox.waiting, func(e *entry) bool { return e.checking && !m.inbox.awaitsQuarantined(e) })
 }
 
 // sweep deletes expired records, once an hour.

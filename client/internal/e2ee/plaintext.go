@@ -30,11 +30,12 @@ func (m *Machine) LookupDraft(c Conversation, id string) Sealed {
 			m.groups.invalidate(c.Group)
 		}
 	}
-	return m.Lookup(c)
+	return m.Lookup(c).refuseIfQuarantined()
 }
 
 // Knows reports whether the device has asked the server what IsEncrypted depends on. If not, it asks,
-// and the SDK tries again after the next Answer.
+// and the SDK tries again after the next Answer. A quarantine counts as an answer, like any other refusal,
+// because one page may have the messages of many conversations.
 func (m *Machine) Knows(c Conversation) bool {
 	switch {
 	case m.IsEncrypted(c):
@@ -42,7 +43,7 @@ func (m *Machine) Knows(c Conversation) bool {
 	case !m.account.setUp():
 		return false
 	case c.Group != "":
-		return m.groups.listed(c.Group)
+		return m.groups.listed(c.Group) || m.groups.state(c.Group).quarantined
 	}
-	return m.directory.fresh(c.User, forever)
+	return m.directory.fresh(c.User, forever) || m.directory.lookup(c.User).quarantined
 }

@@ -56,7 +56,7 @@ func (sn *sender) prepareAllowed(t target, s stage) Sealed {
 	user := t.To.User
 	theirsKnown, oursKnown := sn.directory.freshForSending(user), sn.directory.freshForSending(sn.env.self.User)
 	if !theirsKnown || !oursKnown {
-		return Sealed{Wait: true}
+		return Sealed{Wait: true, quarantined: sn.directory.lookup(user).quarantined}
 	}
 	switch {
 	case !sn.directory.encrypts(user):
@@ -92,7 +92,7 @@ func (sn *sender) prepareAllowed(t target, s stage) Sealed {
 			wait = true
 		}
 	}
-	return Sealed{Wait: wait, Encrypted: !wait}
+	return Sealed{Wait: wait, Encrypted: !wait, quarantined: sn.directory.lookup(user).quarantined}
 }
 
 func keyChanged(user string) Sealed {

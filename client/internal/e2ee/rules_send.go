@@ -22,6 +22,13 @@ func (dr *directory) memberEncrypts(user string) bool {
 	return user == dr.env.self.User && dr.account.hasDirectory()
 }
 
+// keyMayFollow reports whether a group message or a status post goes out before a user's devices are
+// confirmed. Its key then waits in the direct conversation, which confirms them. A user without a pinned
+// key would get none, and would not be entitled to a repair.
+func (dr *directory) keyMayFollow(user string) bool {
+	return dr.lookup(user).quarantined && dr.peer(user).Key != nil
+}
+
 // withheld reports whether a failed lookup only leaves a user out of a status post, instead of failing the post.
 func (dr *directory) withheld(user string) bool {
 	switch f := dr.lookup(user).failure; {

@@ -20,7 +20,7 @@ type sender struct {
 }
 
 // Encrypt returns what to transmit for a message. Every call uses new message keys.
-func (m *Machine) Encrypt(o Outgoing) Sealed { return m.sender.encrypt(o) }
+func (m *Machine) Encrypt(o Outgoing) Sealed { return m.sender.encrypt(o).refuseIfQuarantined() }
 
 func (sn *sender) encrypt(o Outgoing) Sealed {
 	id := canonicalID(o.ID)

@@ -142,12 +142,18 @@ func (ss *sessions) startClaims() {
 
 func (ss *sessions) claimPrekeys(devices []Address, signal bool) {
 	var answer struct{ Devices []listedDevice }
-	ss.env.call("POST", "/v1/prekeys/claim", map[string]any{"devices": devices}, &answer, func(*failure) {
+	ss.env.try("POST", "/v1/prekeys/claim", map[string]any{"devices": devices}, &answer, func(f *failure) {
+		if f.quarantined() {
+			ss.isolateQuarantined(devices, signal)
+			return
+		}
+
 		prekeys := map[Address][]prekey{}
 		for _, d := range answer.Devices {
 			prekeys[d.Address] = d.Prekeys
 		}
 		for _, a := range devices {
+			ss.directory.lookup(a.User).quarantined = false
 			s, ok := ss.startSession(a, prekeys[a])
 			ss.claims[peerSession{a, signal}] = &claim{failed: !ok, answeredAt: ss.env.now()}
 			if !ok {
@@ -160,6 +166,17 @@ func (ss *sessions) claimPrekeys(devices []Address, signal bool) {
 			ss.save(a, r)
 		}
 	})
+}
+
+// isolateQuarantined divides a refused claim, whose devices are sorted, until it names one user.
+func (ss *sessions) isolateQuarantined(devices []Address, signal bool) {
+	if user := devices[0].User; user == devices[len(devices)-1].User {
+		ss.directory.lookup(user).quarantined = true
+		ss.env.postpone(func() { ss.claimPrekeys(devices, signal) })
+		return
+	}
+	ss.claimPrekeys(devices[:len(devices)/2], signal)
+	ss.claimPrekeys(devices[len(devices)/2:], signal)
 }
 
 // startSession makes a session from a prekey that the device's verified identity has signed.

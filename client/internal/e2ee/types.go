@@ -57,6 +57,8 @@ type Sealed struct {
 	ReplyTo string `json:"replyTo,omitempty"`
 	// Silent means that the message must not cause a push notification.
 	Silent bool `json:"silent,omitempty"`
+
+	quarantined bool // Wait is for a quarantined user or group
 }
 
 // DevicePayload is the payload for one device.
@@ -84,6 +86,8 @@ const (
 	ReasonNoReader     = "no_readable_device"
 	ReasonCannotResend = "cannot_resend"
 	ReasonForbidden    = "encrypt"
+	// ReasonQuarantined alone is retryable: the message stays in the outbox.
+	ReasonQuarantined = "quarantined"
 )
 
 func refused(reason, message string) Sealed {

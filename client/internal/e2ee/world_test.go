@@ -36,6 +36,8 @@ type world struct {
 	list    func([]listedDevice) []listedDevice
 	deliver func(to *device, in Incoming) []Incoming
 	refuse  func(Call) bool
+
+	quarantined string // a user or group
 }
 
 type device struct {
@@ -233,7 +235,7 @@ func (d *device) transmitAt(i int) bool {
 	o := d.outbox[i]
 	sealed := d.Encrypt(o)
 	switch {
-	case sealed.Wait:
+	case sealed.Wait, sealed.Refusal != nil && sealed.Refusal.Reason == ReasonQuarantined:
 		return false
 	case sealed.Refusal != nil:
 		if !d.Internal(o.ID) {
@@ -306,6 +308,9 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 	}
 	if w.refuse != nil && w.refuse(c) {
 		return 400, map[string]string{"code": "failed_precondition", "detail": "refused"}
+	}
+	if w.quarantined != "" && (strings.Contains(c.Path, w.quarantined) || strings.Contains(c.Body, strconv.Quote(w.quarantined))) {
+		return 503, failure{"unavailable", ReasonQuarantined, "quarantined"}
 	}
 	var devices []listedDevice
 	var hadKeys, hidden []string

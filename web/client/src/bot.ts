@@ -7,7 +7,7 @@ import { register, type LoginOptions } from "./login.js";
 import { nodeProcess } from "./network.js";
 import { withReply, type BotMessage, type Sender } from "./reply.js";
 import { backoff, sleep } from "./timer.js";
-import type { ClientEvent, ConnectionState, Conversation, IncomingEvent, Message, StoredEvent } from "./types.js";
+import type { ConnectionState, Conversation, IncomingEvent, Message, StoredEvent } from "./types.js";
 
 const conversationsAtOnce = 16;
 /** The most events that are taken, from the oldest unfinished one on. */
@@ -20,9 +20,7 @@ const longestLoginPause = 5000;
 const signals = ["SIGINT", "SIGTERM"];
 
 export interface BotClient extends Sender {
-  readonly user: string;
   readonly state: ConnectionState;
-  onAny(listener: (event: ClientEvent) => void): () => void;
   close(): Promise<void>;
 }
 

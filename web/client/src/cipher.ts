@@ -1,4 +1,4 @@
-import { errorOf, hasCode, problem, problemOf, RookeryError, type Problem } from "./errors.js";
+import { errorOf, hasCode, isQuarantined, problem, problemOf, RookeryError, type Problem } from "./errors.js";
 import type { Login } from "./login.js";
 import { loadMachine, type Machine, type Op, type Plaintext, type Request, type Response, type RestCall, type Result } from "./machine.js";
 import { newOwnRecord } from "./outbox-record.js";
@@ -75,6 +75,7 @@ export class Cipher {
         if (response.wait) answered = this.#nextAnswer(signal);
         return response;
       });
+      if (refusal && isQuarantined(refusal)) throw new RookeryError("unavailable", refusal.message, { reason: refusal.reason, retryable: true });
       if (refusal?.code) throw new RookeryError(refusal.code, refusal.message, { reason: refusal.reason === "encryption_failed" ? "" : refusal.reason });
       if (refusal) throw new RookeryError("failed_precondition", refusal.message, { reason: refusal.reason });
       if (!answered) return result as Result<O>;
@@ -181,7 +182,8 @@ export class Cipher {
         const { code, reason, retryable, retryAfterMs, message } = problemOf(e);
         // Waiting for the next day's lookups would hold back the messages to all users in the call.
         const overLimit = path === "/v1/identities" && e instanceof RookeryError && e.reason === "too_many_lookups";
-        if (e instanceof RookeryError && (!retryable || overLimit) && !hasCode(e, "unavailable", "unauthenticated", "internal", "protocol", "store")) {
+        const final = e instanceof RookeryError && (!retryable || overLimit) && !hasCode(e, "unavailable", "unauthenticated", "internal", "protocol", "store");
+        if (final || isQuarantined({ reason })) {
           return this.tell({ op: "answer", call: id, status: 400, body: JSON.stringify({ code, reason, detail: message }) });
         }
         await sleep(Math.max(retryAfterMs, backoff(failures)), pause);

@@ -52,6 +52,11 @@ export function hasCode(thrown: unknown, ...codes: string[]): thrown is RookeryE
   return thrown instanceof RookeryError && codes.includes(thrown.code);
 }
 
+/** Reports whether one user or group is out of service. That can last for hours, and must hold up no other. */
+export function isQuarantined({ reason }: { reason: string }): boolean {
+  return reason === "quarantined";
+}
+
 export function storageReason(thrown: unknown): string {
   return thrown instanceof Error && thrown.name === "QuotaExceededError" ? "storage_full" : "";
 }

@@ -3,7 +3,7 @@ import type { Cipher } from "./cipher.js";
 import { present } from "./content.js";
 import { conversationOf, stampOf } from "./convert.js";
 import { peerOf, plaintextOf, sealedSend } from "./envelopes.js";
-import { problem, problemOf, type Problem } from "./errors.js";
+import { isQuarantined, problem, problemOf, type Problem } from "./errors.js";
 import { SendSchema, type Send, type Sent } from "./gen/rookery/client/v1/client_pb.js";
 import type { Context, Inbox } from "./inbox.js";
 import { outgoingOf, type OutboxRecord } from "./outbox-record.js";
@@ -44,6 +44,8 @@ interface Lane {
   /** Set after a temporary refusal. The lane waits for this time and for all answers, and then starts over. */
   heldUntil?: number;
   failures: number;
+  /** Set if it was last held for a quarantine. */
+  quarantine?: Problem;
   /** Set while the cipher works on the first waiting message. It ends the cipher's wait for the server. */
   sealing?: AbortController;
 }
@@ -100,7 +102,8 @@ export class Outbox {
     }
     this.#byId.set(entry.send.id, entry);
     if (record.sent ?? record.error) return this.#report(entry);
-    const { entries } = this.#lane(entry);
+    const { entries, heldUntil, quarantine } = this.#lane(entry);
+    if (quarantine && heldUntil) this.#reportDelay(entry, heldUntil - performance.now(), quarantine);
     // Keys must not wait behind a long queue, so they pass the messages that the server cannot have seen.
     const passed = record.own && entry.send.to?.peer.case === "user" ? entries.findIndex((other, i) => i > 0 && !other.form && !other.record.own && other.state === "waiting") : -1;
     entries.splice(passed < 0 ? entries.length : passed, 0, entry);
@@ -194,7 +197,9 @@ export class Outbox {
       if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed), sealed.encrypted);
     } catch (e) {
       if (cipher?.stopped) return;
-      if (!signal.aborted) this.#settle(entry, { error: problemOf(e) });
+      const error = problemOf(e);
+      if (!signal.aborted && isQuarantined(error)) this.#hold(lane, entry, error);
+      else if (!signal.aborted) this.#settle(entry, { error });
     }
     lane.sealing = undefined;
     this.#sealing--;
@@ -249,11 +254,23 @@ export class Outbox {
       lane.heldUntil ??= 0;
     } else if (lane.heldUntil === undefined) {
       entry.blocks = true;
-      const wait = error.code === "rate_limited" && error.retryAfterMs > 0 ? error.retryAfterMs : Math.max(error.retryAfterMs, backoff(lane.failures++));
-      lane.heldUntil = performance.now() + wait;
-      if (!entry.record.own) this.#context.publish({ type: "delayed", id, conversation: conversationOf(entry.send.to), until: Date.now() + Math.round(wait), error });
+      this.#hold(lane, entry, error);
     }
     this.pump();
+  }
+
+  #hold(lane: Lane, refused: Entry, error: Problem): void {
+    const wait = error.code === "rate_limited" && error.retryAfterMs > 0 ? error.retryAfterMs : Math.max(error.retryAfterMs, backoff(lane.failures++));
+    lane.heldUntil = performance.now() + wait;
+    lane.quarantine = isQuarantined(error) ? error : undefined;
+
+    // A bot stops waiting for each reply that a quarantine delays.
+    const delayed = lane.quarantine ? lane.entries.filter((entry) => entry.state !== "answered") : [refused];
+    for (const entry of delayed) this.#reportDelay(entry, wait, error);
+  }
+
+  #reportDelay({ record, send }: Entry, wait: number, error: Problem): void {
+    if (!record.own) this.#context.publish({ type: "delayed", id: send.id, conversation: conversationOf(send.to), until: Date.now() + Math.round(wait), error });
   }
 
   #settle(entry: Entry, result: Pick<OutboxRecord, "sent" | "error">): void {

@@ -1,8 +1,9 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8 } from "./content.js";
-import { invalid, RookeryError } from "./errors.js";
+import { stampOf } from "./convert.js";
+import { invalid, isQuarantined, RookeryError } from "./errors.js";
 import { toHex } from "./ids.js";
-import type { Content, Conversation, Message, SendOptions } from "./types.js";
+import type { ClientEvent, Content, Conversation, Message, SendOptions } from "./types.js";
 
 /** Ends an endless stream. No server takes a message this long. */
 const longestText = 1 << 20;
@@ -18,11 +19,15 @@ export interface BotMessage extends Message {
    * Sends to the message's conversation, and resolves once the server has it. Pieces are shown as a draft, and then sent as one text.
    * The id follows from the message and the number of earlier replies, so a handler that is repeated sends nothing twice.
    * A reaction applies to the message. Other content quotes it only with the option `replyTo`.
+   * It does not wait for a quarantined conversation: the reply stays queued, and resolves with the `order` 0.
    */
   reply(answer: Content | string | Pieces, options?: Omit<SendOptions, "id">): Promise<Message>;
 }
 
 export interface Sender {
+  readonly user: string;
+  readonly device: number;
+  onAny(listener: (event: ClientEvent) => void): () => void;
   send(to: Conversation, content: Content | string, options: SendOptions): Promise<Message>;
   draft(conversation: Conversation, id: string, text: string): void;
   typing(conversation: Conversation, on: boolean): void;
@@ -39,9 +44,9 @@ export function replyId({ conversation, from, id }: Message, place: number): str
 export function withReply(sender: Sender, message: Message, replies: Promise<Message>[]): BotMessage {
   const { conversation, content } = message;
   const send = async (answer: Content | string | Pieces, options: SendOptions & { id: string }): Promise<Message> => {
-    if (isPieces(answer)) return sender.send(conversation, await stream(sender, conversation, options.id, answer), options);
+    if (isPieces(answer)) return sendOrLeaveQueued(sender, conversation, await stream(sender, conversation, options.id, answer), options);
     const reacts = typeof answer === "object" && answer?.type === "reaction";
-    return sender.send(conversation, answer, { ...(reacts && { replyTo: message.id }), ...options });
+    return sendOrLeaveQueued(sender, conversation, answer, { ...(reacts && { replyTo: message.id }), ...options });
   };
   return {
     ...message,
@@ -53,6 +58,19 @@ export function withReply(sender: Sender, message: Message, replies: Promise<Mes
       return sent;
     },
   };
+}
+
+/** A handler that waited for a quarantine to end would in time hold up all other conversations. */
+function sendOrLeaveQueued(sender: Sender, conversation: Conversation, answer: Content | string, options: SendOptions & { id: string }): Promise<Message> {
+  return new Promise((resolve, reject) => {
+    const stopListening = sender.onAny((event) => {
+      if (event.type !== "delayed" || event.id !== options.id || !isQuarantined(event.error)) return;
+      stopListening();
+      const content: Content = typeof answer === "string" ? { type: "text", text: answer } : answer;
+      resolve({ id: options.id, conversation, from: { user: sender.user, device: sender.device }, order: 0, ...stampOf(0n), content });
+    });
+    void sender.send(conversation, answer, options).then(resolve, reject).finally(stopListening);
+  });
 }
 
 function isPieces(answer: unknown): answer is Pieces {

@@ -201,3 +201,19 @@ test("a bot that cannot log in or register says both", async (t) => {
   const ended = Client.run({ url: "http://127.0.0.1:1", user: "echo", password: "correct horse" }, () => undefined);
   await assert.rejects(ended, { code: "permission_denied", message: /wrong password.*registration is closed/ });
 });
+
+test("replies to a quarantined conversation stay queued in order, and hold up neither the bot nor other conversations", async (t) => {
+  const { client, pass, ended } = await startBot(t, (message) => message.reply(message.text ?? ""));
+  await socket().say(deliver(1, "one"), deliver(2, "two"));
+  const [{ ref, send }] = socket().frames.splice(0).filter((frame) => "send" in frame);
+  await socket().say({ ref, error: { id: send.id, code: "unavailable", reason: "quarantined", retryable: true, retryAfterMs: 5000 } });
+  await socket().say(deliver(3, "other", newId(), "carol"));
+  assert.deepEqual(payloads(await accept()), ["other"]);
+  await pass(100);
+  assert.deepEqual(socket().take("ack").at(-1), { seq: "3" });
+
+  await pass(5000);
+  assert.deepEqual(payloads(await accept()), ["one", "two"]);
+  await client.close();
+  await ended;
+});

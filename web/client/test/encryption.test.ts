@@ -318,3 +318,19 @@ test("an encrypted group has mentions and an admin's deletion, but no drafts in 
   await alice.send(group, { type: "delete" }, { replyTo: id });
   assert.equal((await bob.next("message")).message.removedBy, alice.user);
 });
+
+test("a message waits for the keys of a quarantined user, and holds up no other", async (t) => {
+  const [alice, bob, carol] = [await signUp(t), await signUp(t), await signUp(t)];
+  const { fetch } = globalThis;
+  const refusal = { code: "unavailable", reason: "quarantined", detail: "quarantined", retryable: true, retryAfterMs: 5000 };
+  const quarantine = t.mock.method(globalThis, "fetch", async (url: string, init?: RequestInit) =>
+    typeof init?.body === "string" && init.body.includes(bob.user) ? Response.json(refusal, { status: 503, headers: { "Content-Type": "application/problem+json" } }) : fetch(url, init),
+  );
+  await alice.queue(bob.user, "one");
+  await alice.queue(bob.user, "two");
+  await alice.send(carol.user, "other");
+  await alice.next("delayed", ({ error }) => error.reason === "quarantined");
+
+  quarantine.mock.restore();
+  assert.deepEqual(await shown(bob, 2), ["encrypted one", "encrypted two"]);
+});

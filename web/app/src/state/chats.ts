@@ -258,27 +258,38 @@ export const syncChats = coalesce(async () => {
   try {
     if (allGroupsStale) await loadAllGroups();
     allGroupsStale = false;
-    for (const id of staleGroups) {
+    for (const id of [...staleGroups]) {
       staleGroups.delete(id);
       await refreshGroup(id).catch((error: unknown) => {
         staleGroups.add(id);
-        throw error;
+        skipQuarantined(error);
       });
     }
     await adoptConversations().finally(finishRequests);
   } catch {
-    syncTimer = setTimeout(() => void syncChats(), 3000);
+    syncAfter(3000);
   }
 });
+
+function syncAfter(ms: number): void {
+  clearTimeout(syncTimer);
+  syncTimer = setTimeout(() => void syncChats(), ms);
+}
+
+/** Leaves a quarantined conversation to a later sync, so that this one goes on with the others. */
+function skipQuarantined(error: unknown): void {
+  if (!(error instanceof RookeryError) || error.reason !== "quarantined") throw error;
+  syncAfter(30_000);
+}
 
 /** Makes the requests that the stored conversations still need. */
 async function finishRequests(): Promise<void> {
   await loadChanged();
   for (const chat of everyChat()) {
-    if (chat.timerOwed) await fetchTimers(chat.id, chat.timerOwed);
-    await removeFromServer(chat);
+    if (chat.timerOwed) await fetchTimers(chat.id, chat.timerOwed).catch(skipQuarantined);
+    await removeFromServer(chat).catch(skipQuarantined);
   }
-  await checkTimers();
+  await checkTimers().catch(skipQuarantined);
   await loadChanged();
   untoldGroups.value = everyChat().flatMap((chat) => (chat.group && untoldTimer(chat) ? chat.group : []));
 }

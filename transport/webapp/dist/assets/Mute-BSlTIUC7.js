@@ -1,1 +1,0 @@
-export{t as MuteDialog}from"./Mute-Dz7bl2RI.js";

@@ -1,1 +1,0 @@
-export{t as ChatSearch,n as SearchResults}from"./Search-MtPmAJ0s.js";

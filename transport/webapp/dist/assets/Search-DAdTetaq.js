@@ -1,0 +1,1 @@
+export{t as ChatSearch,n as SearchResults}from"./Search-Cc96FOt5.js";

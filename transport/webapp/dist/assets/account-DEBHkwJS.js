@@ -1,1 +1,0 @@
-export{n as Devices}from"./account-CXN_sb9l.js";

@@ -1,0 +1,1 @@
+export{n as Devices}from"./account-CEzDveUW.js";

@@ -1,1 +1,0 @@
-import{t}from"./account-CXN_sb9l.js";import{Tn as e,mr as r}from"./app-DxtQgwGl.js";import{n,t as i}from"./provider-C1v6ODLb.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

@@ -1,0 +1,1 @@
+export{n as UserLink}from"./userLinks-6CFh2pLh.js";

@@ -1,1 +1,0 @@
-export{n as UserLink}from"./userLinks-B3zTT7tQ.js";
