@@ -75,6 +75,8 @@ func run(ctx context.Context, c *client.Client, words []string) (string, error) 
 		}
 		_, err = c.Send(ctx, client.Draft{To: client.InGroup(words[1]), Kind: client.KindControl, ReplyTo: said.ID, Payload: []byte(`{"delete":{}}`)})
 		return "", err
+	case "queue":
+		return c.Queue(ctx, client.Text(words[1], words[2]))
 	case "unsent":
 		return fmt.Sprint(len(c.Unsent())), nil
 	case "create":
