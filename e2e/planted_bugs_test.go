@@ -67,6 +67,12 @@ func TestQuarantineFromRestoreToDeletion(t *testing.T) {
 		return nil
 	})
 	s.ctl("user", "delete", "bob")
+	eventually(t, "the status says that the deletion was no cure", func() error {
+		if out := s.ctlOutput("status"); !strings.Contains(out, "it fails even after its deletion") {
+			return errors.New(out)
+		}
+		return nil
+	})
 
 	plant("bob", "")
 	plant("carol", "")
@@ -89,4 +95,5 @@ func TestQuarantineFromRestoreToDeletion(t *testing.T) {
 		}
 		return nil
 	})
+	s.ctlFails(`the actor "carol" does not end`, "actor", "top", "--for", "1s")
 }

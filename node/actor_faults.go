@@ -52,7 +52,7 @@ func (q *quarantinedActors) problems(level feature.Level) (list []status.Problem
 		list = append(list, status.Problem{Kind: "quarantine", Cause: cause, Next: next})
 	}
 	if more := q.count - len(q.named); more > 0 {
-		list = append(list, status.Problem{Kind: "quarantine", Cause: fmt.Sprintf("further actors are quarantined: %d", more), Next: "Its log names them."})
+		list = append(list, status.Problem{Kind: "quarantine", Cause: fmt.Sprintf("further actors are quarantined: %d", more), Next: "The operator's page and the node's log name them."})
 	}
 	return list
 }
@@ -89,6 +89,13 @@ var errStuck = errors.New("a step of an actor does not end; the node's log names
 func (s *stuckActors) err() error {
 	if s.actor.Load() != nil {
 		return errStuck
+	}
+	return nil
+}
+
+func (s *stuckActors) errForOperator() error {
+	if id := s.actor.Load(); id != nil {
+		return fmt.Errorf("a step of the actor %q does not end (docs/reference/quarantine.md)", *id)
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func TestNoRowStopsARestore(t *testing.T) {
 		if skipped := rows.restore(t, 0); !slices.Equal(skipped, []string{owner}) {
 			t.Errorf("with damage in %q, the restore has skipped %v", key, skipped)
 		}
-		if cursors := string(home.Key(id, 'F')); owner == group.BranchID(id) && !bytes.Equal(rows[cursors], good[cursors]) {
+		if cursors := home.Key(id, 'F'); owner == group.BranchID(id) && !bytes.Equal(rows[string(cursors)], good[string(cursors)]) {
 			t.Error("the group has moved the cursor of a branch that did not catch up")
 		}
 	}

@@ -76,7 +76,7 @@ func (q *quarantine) finishDeletion(r *faultRecord, out actor.Output) {
 	out.Lazy, out.Effects = false, append(out.Effects, actor.ToConn{Msg: done})
 	if q.collect(r, ask.Traits(), out) {
 		q.shard.log.Warn("deleting a quarantined actor, with the steps that waited for it", "actor", r.id, "kind", r.kind.Name)
-		r.deletion, r.backoff = nil, 0
+		r.deletion, r.deleted, r.backoff = nil, true, 0
 		q.beginTrial(r)
 	}
 }

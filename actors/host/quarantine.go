@@ -28,6 +28,7 @@ type faultRecord struct {
 	recent []uint64 // the faults within restartWindow
 
 	quarantined bool
+	deleted     bool // in this quarantine
 	since       uint64
 	backoff     uint64   // from the last fault to the next trial
 	followers   []uint64 // the gateways that wait for a channel
@@ -109,6 +110,9 @@ func (q *quarantine) recordOf(id string) *faultRecord {
 func (q *quarantine) note(id string, f *guard.Fault) *faultRecord {
 	r, now := q.recordOf(id), q.shard.cfg.Now()
 	r.cause, r.at = f.Cause, now
+	if r.deleted {
+		r.cause = "it fails even after its deletion: " + f.Cause
+	}
 	r.recent = slices.DeleteFunc(r.recent, func(at uint64) bool { return elapsed(now, at, restartWindow) })
 	r.recent = append(r.recent, now)
 	return r
@@ -133,7 +137,7 @@ func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
 // end lets an actor take inputs again.
 func (q *quarantine) end(r *faultRecord) {
 	s, followers := q.shard, r.followers
-	r.quarantined, r.trial, r.followers = false, nil, nil
+	r.quarantined, r.deleted, r.trial, r.followers = false, false, nil, nil
 	s.log.Info("an actor has left its quarantine", "actor", r.id, "kind", r.kind.Name, "dropped", r.owed.dropped)
 
 	s.presence.rewatch(r.id, "")

@@ -75,6 +75,8 @@ func (c *call) noResponse(err error) error {
 		return fmt.Errorf("%w to %s: %w; name its CA with --admin-ca, or its certificate with --admin-tls-cert", errTLS, c.admin, untrusted)
 	}
 	switch {
+	case errors.Is(err, context.Canceled):
+		return fmt.Errorf("stopped waiting for the node: %w", context.Canceled)
 	case errors.Is(err, adminkey.ErrOtherCertificate):
 		return fmt.Errorf("%w to %s: %w", errTLS, c.admin, adminkey.ErrOtherCertificate)
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):

@@ -63,7 +63,11 @@ func (c *call) drain(ctx context.Context) error {
 		fmt.Fprintf(c.out, "It still leads %d Raft groups that no other node took over. Stopping it interrupts them.\n", left.Leads)
 	}
 	if left.Sessions+left.Leads == 0 {
-		fmt.Fprintln(c.out, "It has no sessions and leads no shard. You can stop it if `rookery ctl status` said OK before.")
+		advice := "You can stop it if `rookery ctl status` said OK before."
+		if c.whenSafe {
+			advice = "You can stop it."
+		}
+		fmt.Fprintln(c.out, "It has no sessions and leads no shard.", advice)
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ func (c *call) trace(ctx context.Context, words []string) error {
 // followTrace prints events up to the last, which it makes itself after Ctrl-C.
 func (c *call) followTrace(ctx context.Context, body io.Reader) error {
 	lines, dropped := json.NewDecoder(body), 0
+	var missing []uint16 // nodes
 	for {
 		var e observe.Event
 		switch err := lines.Decode(&e); {
@@ -51,13 +52,16 @@ func (c *call) followTrace(ctx context.Context, body io.Reader) error {
 		}
 
 		dropped += e.Lines
-		if err := c.printEvent(e); err != nil || e.What == observe.Ended {
+		if e.What == observe.Unanswered {
+			missing = append(missing, e.Node)
+		}
+		if err := c.printEvent(e, missing); err != nil || e.What == observe.Ended {
 			return err
 		}
 	}
 }
 
-func (c *call) printEvent(e observe.Event) error {
+func (c *call) printEvent(e observe.Event, missing []uint16) error {
 	if c.json {
 		return json.NewEncoder(c.out).Encode(e) // an event has no text of a user but valid ids
 	}
@@ -67,11 +71,14 @@ func (c *call) printEvent(e observe.Event) error {
 	case observe.Started:
 		line = fmt.Sprintf("Tracing the messages of %s for %v. Times are UTC. Ctrl-C ends it.", shown(e.User), c.period)
 	case observe.Unanswered:
-		line = fmt.Sprintf("Node %d does not answer, so its events are missing from here on: %s", e.Node, shown(e.Reason))
+		line = fmt.Sprintf("Node %d does not answer, so its events are missing until you start the trace again: %s", e.Node, shown(e.Reason))
 	case observe.Dropped:
 		line = fmt.Sprintf("Node %d dropped %d lines.", e.Node, e.Lines)
 	case observe.Ended:
 		line = fmt.Sprintf("The trace has ended. %d lines were dropped.", e.Lines)
+		for _, node := range missing {
+			line += fmt.Sprintf(" It lacks events of node %d.", node)
+		}
 	default:
 		line = shown(messageLine(e))
 	}

@@ -1,6 +1,7 @@
 package observer
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -13,7 +14,14 @@ type local struct {
 	Shards
 	*observe.Meter
 	tracer      *observe.Tracer
+	stuck       func() error
 	inspections chan struct{} // slots, because they share the store's readers with actors
+}
+
+// Measure fails during an endless step. Only steps that end are counted, so the node would look idle.
+func (l local) Measure(ctx context.Context, period time.Duration) (observe.Top, error) {
+	top, err := l.Meter.Measure(ctx, period)
+	return top, cmp.Or(err, l.stuck())
 }
 
 func (l local) Inspect(ctx context.Context, id string) ([]observe.Actor, error) {

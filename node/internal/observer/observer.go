@@ -32,6 +32,8 @@ type Config struct {
 	Meter  *observe.Meter
 	Shards Shards
 	View   func() *control.View
+	// Stuck returns an error that names the actor, while a step on this node does not end.
+	Stuck func() error
 	// Call gets a path from another node's Handler. It fails with fs.ErrNotExist if that node has none.
 	Call func(ctx context.Context, node, path string) (io.ReadCloser, error)
 }
@@ -61,7 +63,7 @@ type Observer struct {
 
 // New returns an Observer. It has no goroutines between calls.
 func New(cfg Config) *Observer {
-	o := &Observer{cfg: cfg, local: local{cfg.Shards, cfg.Meter, cfg.Tracer, make(chan struct{}, limits.Observers)}}
+	o := &Observer{cfg: cfg, local: local{cfg.Shards, cfg.Meter, cfg.Tracer, cfg.Stuck, make(chan struct{}, limits.Observers)}}
 	o.serving, o.stop = context.WithCancel(context.Background())
 	return o
 }

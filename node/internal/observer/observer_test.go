@@ -57,7 +57,7 @@ func newCluster(first, second leads) (one, two *Observer) {
 	}
 	open := func(node string, shards leads) *Observer {
 		return New(Config{
-			Node: node, Tracer: &observe.Tracer{}, Meter: &observe.Meter{}, Shards: shards, Call: call,
+			Node: node, Tracer: &observe.Tracer{}, Meter: &observe.Meter{}, Shards: shards, Call: call, Stuck: func() error { return nil },
 			View: func() *control.View { return view },
 		})
 	}
