@@ -27,7 +27,16 @@ func TestParkedStepsAndOwedErasOpen(t *testing.T) {
 	for _, dir := range []string{dir, recovered} {
 		s := start(t, dir)
 		s.expectCtl("status --check --wait 1m", "")
-		s.expectMailbox(s.login("alice", 2), "alice 1: parked", "bob has 1")
+		tablet := s.login("alice", 2)
+		s.expectMailbox(tablet, "alice 1: parked", "bob has 1")
+
+		var page struct {
+			Next uint64 `json:",string"`
+		}
+		check(t, json.Unmarshal(s.expect(tablet, "GET /v1/messages", ""), &page))
+		if !actor.IsFloor(page.Next - 2) {
+			t.Errorf("the two entries end at seq %d", page.Next)
+		}
 
 		var sent struct {
 			Order uint64 `json:",string"`

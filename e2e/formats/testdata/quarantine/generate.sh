@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Writes a fixture with quarantined actors: generate.sh OUT.tar.gz. Needs Go, curl, jq, fallocate and GNU tar.
 #
-# A restore has skipped alice and bob's group, so both owe their change of era. The copy of her message
+# A restore has skipped alice and bob's group, and she still owes her change of era. The copy of her message
 # to bob and its receipt are parked. The archive holds data/, and the group's id in the file group.
 set -euo pipefail
 out=$(realpath "$1") address=127.0.0.1:${PORT:-18431} work=$(mktemp -d) pid=
