@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -15,6 +16,17 @@ func (s *server) expectCtl(command, want string) {
 	if err != nil || !strings.Contains(out.String(), want) {
 		s.t.Errorf("ctl %s: %v, want %q in:\n%s", command, err, want, &out)
 	}
+}
+
+// awaitOK waits until the status has no problem. The time since the fixture was written would be one.
+func (s *server) awaitOK() {
+	s.t.Helper()
+	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+s.AdminAddr()+"/v1/clock:accept", nil)
+	check(s.t, err)
+	response, err := http.DefaultClient.Do(request)
+	check(s.t, err)
+	check(s.t, response.Body.Close())
+	s.expectCtl("status --check --wait 1m", "")
 }
 
 func expectFormat(t *testing.T, dir, format string) {

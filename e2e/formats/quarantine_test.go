@@ -26,7 +26,7 @@ func TestParkedStepsAndOwedErasOpen(t *testing.T) {
 	toGroup := strings.Replace(message(string(read(t, dir, "group")), 2), `"user"`, `"group"`, 1)
 	for _, dir := range []string{dir, recovered} {
 		s := start(t, dir)
-		s.expectCtl("status --check --wait 1m", "")
+		s.awaitOK()
 		tablet := s.login("alice", 2)
 		s.expectMailbox(tablet, "alice 1: parked", "bob has 1")
 
