@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -94,48 +96,85 @@ type authenticator struct {
 	metrics     *auth.Metrics
 	tokens      *auth.Tokens
 	passwords   *auth.Passwords
-	issuerKeys  *keyset.Source     // nil without an external issuer
 	benchTokens *admin.BenchTokens // nil outside benchmarks
+
+	issuerKeys atomic.Pointer[keyset.Source] // nil unless the node checks an external issuer's tokens
+	endReloads context.CancelFunc            // of issuerKeys
+	registrar  api.Registrar                 // nil unless the node can ask a registration webhook
+
+	// A node has these metrics from the first use of their part on.
+	keyMetrics       func() *keyset.Metrics
+	registrarMetrics func() *webhook.Metrics
 }
 
-// openIssuer returns the verifier of an external issuer's tokens, or nil if there is
-// none. A key set at a URL is fetched later, by serve.
-func (a *authenticator) openIssuer(cfg *Config, registry prometheus.Registerer) (*auth.Issuer, error) {
-	i := cfg.Issuer
+// absentKeys stands in for the keys of an issuer on a node that does not have them. Clients then try again.
+type absentKeys struct{}
+
+func (absentKeys) Lookup(string) (*keyset.Key, error) { return nil, keyset.ErrUndecided }
+func (absentKeys) Trusts(*keyset.Key) bool            { return false }
+
+// buildTokens sets the issuer and the life of tokens. Passwords stay off even if the issuer's keys are missing.
+func (n *Node) buildTokens(c *liveConfig) error {
+	a, i := &n.auth, c.Issuer
+	a.useKeys(nil, nil)
 	if i.Name == "" {
-		return nil, nil
+		return a.tokens.Update(nil, c.TokenLife)
 	}
-	log := cfg.Log.With("part", "issuer")
+
+	log := c.Log.With("part", "issuer")
 	if i.Audience == "" {
 		log.Warn("issuer-audience is not set: the issuer's tokens for other services are accepted too")
 	}
-	var err error
-	a.issuerKeys, err = keyset.New(context.Background(), keyset.Config{
-		From: i.Keys, MaxStale: i.KeysMaxStale, Log: log, Metrics: keyset.NewMetrics(registry),
-	})
-	if err != nil {
-		return nil, fmt.Errorf("issuer-keys: %w", err)
+	issuer := &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, UserID: i.UserID, DeviceClaim: i.DeviceClaim, Keys: absentKeys{}}
+	if needsKeys := c.Place.isGateway() || n.cfg.Issuer.Name != ""; !needsKeys || i.Keys == "" {
+		return a.tokens.Update(issuer, c.TokenLife)
 	}
-	return &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, UserID: i.UserID, DeviceClaim: i.DeviceClaim, Keys: a.issuerKeys}, nil
+
+	keys, err := keyset.New(context.Background(), keyset.Config{From: i.Keys, MaxStale: i.KeysMaxStale, Log: log, Metrics: a.keyMetrics()})
+	if err == nil {
+		issuer.Keys = keys
+		a.useKeys(keys, n.running.Go)
+	}
+	return errors.Join(settingError("issuer-keys", err), a.tokens.Update(issuer, c.TokenLife))
 }
 
-// registrar returns the registration webhook, or nil if there is none.
-func (c *Config) registrar(registry prometheus.Registerer) (api.Registrar, error) {
-	if c.Registration != "webhook" {
-		return nil, nil
+// useKeys replaces the issuer's key set, and keeps it current. It may be nil.
+func (a *authenticator) useKeys(keys *keyset.Source, spawn func(func())) {
+	if a.issuerKeys.Swap(keys) != nil {
+		a.endReloads()
 	}
-	w, err := webhook.New(webhook.Config{
-		URL: c.Webhook.URL, SecretFile: c.Webhook.SecretFile, Metrics: webhook.NewMetrics(registry),
-	})
-	if err != nil {
-		return nil, fmt.Errorf("registration-webhook: %w", err)
+	if keys != nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		a.endReloads = cancel
+		spawn(func() { keys.Run(ctx) })
 	}
-	return w, nil
+}
+
+func (n *Node) buildRegistrar(c *liveConfig) error {
+	if n.auth.registrar = nil; c.Webhook.URL == "" || c.Webhook.SecretFile == "" {
+		return nil
+	}
+	w, err := webhook.New(webhook.Config{URL: c.Webhook.URL, SecretFile: c.Webhook.SecretFile, Metrics: n.auth.registrarMetrics()})
+	if err == nil {
+		n.auth.registrar = w
+	}
+	return settingError("registration-webhook", err)
+}
+
+// settingError names the setting of an error, which may be nil.
+func settingError(setting string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", setting, err)
 }
 
 // open builds password hashing and tokens.
 func (a *authenticator) open(cfg *Config, cluster *agent.Agent, now *clock.Clock, registry prometheus.Registerer) error {
 	a.metrics = auth.NewMetrics(registry)
+	a.keyMetrics = sync.OnceValue(func() *keyset.Metrics { return keyset.NewMetrics(registry) })
+	a.registrarMetrics = sync.OnceValue(func() *webhook.Metrics { return webhook.NewMetrics(registry) })
+
 	var err error
 	a.passwords, err = auth.NewPasswords(auth.PasswordsConfig{
 		Workers: cfg.PasswordWorkers, Hasher: cfg.Hasher, Metrics: a.metrics,
@@ -144,12 +183,8 @@ func (a *authenticator) open(cfg *Config, cluster *agent.Agent, now *clock.Clock
 	if err != nil {
 		return err
 	}
-	issuer, err := a.openIssuer(cfg, registry)
-	if err != nil {
-		return err
-	}
 	a.tokens, err = auth.NewTokens(auth.TokensConfig{
-		Cluster: ownIssuer, Keys: clusterKeys{cluster}, Complete: cluster.Fresh, Issuer: issuer, Life: cfg.TokenLife,
+		Cluster: ownIssuer, Keys: clusterKeys{cluster}, Complete: cluster.Fresh, Life: cfg.TokenLife,
 		Now: now.Earliest, Stamp: now.Latest, Metrics: a.metrics,
 	})
 	if err != nil {

@@ -20,7 +20,7 @@ func (n *Node) adminAPI() *admin.API {
 	a := admin.New(n.monitoring())
 	accounts := admin.Accounts{
 		Actors: n.requests, Tokens: n.auth.tokens, HashPassword: n.auth.passwords.HashForOperator, Level: n.agent.Level, Bench: n.auth.benchTokens,
-		Directory: n.users, Media: n.media, External: n.auth.tokens.External(),
+		Directory: n.users, Media: n.media, External: n.auth.tokens.External,
 	}
 	a.HandleBulkUsers(accounts)
 	a.HandleUsers(accounts)

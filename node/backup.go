@@ -16,18 +16,15 @@ import (
 	"github.com/rookery-im/rookery/cluster/status"
 )
 
-func (n *Node) openBackups(plan *backup.Schedule) {
-	if plan != nil {
-		n.live.backupKey = plan.KeyName()
-		n.guardBackupDisk(plan)
-	}
+func (n *Node) openBackups() {
 	n.backups = backup.Start(backup.Config{
-		Node: n.dir.Node(), Cluster: n.cluster, Media: n.media, Schedule: plan, Terms: n.backupTerms,
+		Node: n.dir.Node(), Cluster: n.cluster, Media: n.media, Terms: n.backupTerms,
 		Export: func(ctx context.Context) (map[uint32]shard.Snapshot, error) {
 			return n.shardLoops.export(ctx, n.history)
 		},
 		NewLister: func() backup.FileLister { return &records.FileLister{} }, Log: n.cfg.Log.With("part", "backup"), Registry: n.registry,
 	})
+	n.warnings.Add(n.backupDiskWarning)
 	n.checks.Add(func() *status.Problem {
 		cause := n.backups.Report().GetError()
 		if cause == "" {

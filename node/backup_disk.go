@@ -56,7 +56,8 @@ func (n *Node) guardBackupDisk(plan *backup.Schedule) {
 		Room:     func(bytes int) error { return DataDisk{n.cfg.Data, n.disk.keepFree()}.Room(plan.To, bytes) },
 		Present: func() {
 			if _, shared := (DataDisk{Data: n.cfg.Data}).sharedWith(plan.To); shared {
-				n.warn(&sameDiskWarning)
+				logWarning(n.cfg.Log, sameDiskWarning)
+				n.onDataDisk.Store(plan)
 			}
 		},
 	}
@@ -66,4 +67,11 @@ var sameDiskWarning = status.Problem{
 	Kind:  "backup-disk",
 	Cause: "backup-to is on the same disk as its data, and would be lost with it",
 	Next:  "Choose another disk or S3, or copy the backups elsewhere.",
+}
+
+func (n *Node) backupDiskWarning() *status.Problem {
+	if plan := n.onDataDisk.Load(); plan == nil || plan != n.backups.Schedule() {
+		return nil
+	}
+	return &sameDiskWarning
 }

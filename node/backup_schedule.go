@@ -12,6 +12,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/media"
+	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -52,17 +53,43 @@ func (c BackupConfig) check(check func(ok bool, settings, problem string, args .
 		"these settings have no effect without backup-s3-endpoint")
 }
 
-// backupSchedule reads the files that the settings name, and looks at the destination. It
-// returns nil if this node makes no backups.
+// buildSchedule makes no backups on a node that lacks one of their files: without the key they would not be encrypted.
+func (n *Node) buildSchedule(c *liveConfig) error {
+	n.schedule, n.live.backupKey = nil, ""
+	if !c.Place.isDataNode() && n.cfg.Backup.To != "" {
+		c.Log.Warn("this node ignores backup-to, because only data nodes make scheduled backups")
+	}
+	if !c.Place.isDataNode() || c.Backup.To == "" || c.lacks.Stops("backup-to") {
+		return nil
+	}
+
+	plan, err := c.backupSchedule()
+	if err != nil {
+		return err
+	}
+	n.guardBackupDisk(plan)
+	n.schedule, n.live.backupKey = plan, plan.KeyName()
+	return nil
+}
+
+// followSchedule starts no schedule before the first view, which may tell of a drill or a key.
+func (n *Node) followSchedule() {
+	if n.parts != nil && n.live.Load().hasView {
+		n.backups.SetSchedule(n.schedule)
+	}
+}
+
+func (n *Node) backupTerms() backup.Terms {
+	b := n.live.Load().Backup
+	return backup.Terms{
+		Every: b.Every, Keep: b.Keep,
+		WrongClock: n.clock.Overruled(), KeepAll: n.clock.Compare().Standing != clock.Agreed,
+	}
+}
+
+// backupSchedule reads the files that the settings name.
 func (c Config) backupSchedule() (*backup.Schedule, error) {
 	b := c.Backup.withDefaults()
-	if b.To == "" {
-		return nil, nil
-	}
-	if !c.Place.isDataNode() {
-		c.Log.Warn("this node ignores backup-to, because only data nodes make scheduled backups")
-		return nil, nil
-	}
 	fault := func(err error) error { return &Fault{[]string{"backup-to"}, err.Error()} }
 	dir, err := backup.ParseLocation(b.To)
 	if err != nil {
@@ -84,7 +111,7 @@ func (c Config) backupSchedule() (*backup.Schedule, error) {
 	if plan.Folder, plan.Key, err = o.Resolve(b.To); err != nil {
 		return nil, err
 	}
-	return plan, c.probeBackups(plan)
+	return plan, nil
 }
 
 // probeBackups fails if the destination is wrong, but not if it is down or full, because messages do not need it.

@@ -17,10 +17,12 @@ const firstNode = 1
 // openCluster loads the last known view and starts listening for other nodes.
 func (n *Node) openCluster() error {
 	c := n.cfg.Place
+	n.live.stated = n.cfg.statements()
 	var err error
 	n.agent, err = agent.New(agent.Config{
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(),
 		Name: n.cfg.nodeName(n.dir.Path()), Limits: n.cfg.ownLimits(), Light: n.light(),
+		Stated: n.live.stated, ChangesAtFinalize: n.cfg.changesAtFinalize,
 		Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
 		ReplaceAfter: c.ReplaceAfter, RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter,
 		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, UnexpectedTLS: n.calledWithTLS,

@@ -187,6 +187,13 @@ func (f *Fault) Error() string { return strings.Join(f.Settings, ", ") + ": " + 
 
 // Validate reports every fault. Those that a setting can fix are of type *Fault.
 func (c Config) Validate() error {
+	if c.mayInherit() {
+		c.dropSpareFiles()
+	}
+	return c.validate()
+}
+
+func (c Config) validate() error {
 	var errs []error
 	check := func(ok bool, settings, problem string, args ...any) {
 		if !ok {

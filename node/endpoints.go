@@ -17,7 +17,7 @@ func (n *Node) load() route.Load {
 	wrongClock := n.clock.Jump() != 0 || n.clock.Overruled() // on a node that leads nothing, this call detects a jump
 	draining, health := n.drain.reason() != nil, n.loops.health()
 	// A node whose checkpoints fail will soon refuse writes.
-	degraded := draining || wrongClock || health.checkpointErr != nil
+	degraded := draining || wrongClock || health.checkpointErr != nil || n.live.Load().holdsUpJobs()
 	load := route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
 	if n.agent.Level() >= feature.OverloadSignals {
 		load.Overload = n.loops.overload()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,24 +19,43 @@ import (
 
 // erasers erase the deleted data of a node, one for each shard loop.
 type erasers struct {
-	within  time.Duration
 	started time.Time
 	passes  *prometheus.CounterVec
-	all     []*erasure.Eraser
+
+	mu     sync.Mutex // the first loop sets within while Start adds to all
+	within time.Duration
+	all    []*erasure.Eraser
 }
 
-func newErasers(within time.Duration) *erasers {
-	e := &erasers{within: cmp.Or(within, erasure.DefaultWithin), started: time.Now()}
+func (e *erasers) setWithin(within time.Duration) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.within = cmp.Or(within, erasure.DefaultWithin)
+	for _, one := range e.all {
+		one.SetWithin(e.within)
+	}
+}
+
+func (e *erasers) limit() time.Duration {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.within
+}
+
+// open precedes the first start.
+func (e *erasers) open() {
+	e.started = time.Now()
 	e.passes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result: done or failed.",
 	}, []string{"result"})
 	e.passes.WithLabelValues("done")
 	e.passes.WithLabelValues("failed")
-	return e
 }
 
 // start starts the eraser of a loop, whose store is in dir.
 func (e *erasers) start(ctx context.Context, l *loop, dir string, purge func(context.Context) error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	one := erasure.New(erasure.Config{
 		Within: e.within, File: filepath.Join(dir, "ERASED"), Log: l.log, Replicas: l.replicas, Purge: purge,
 		Done: e.count, Logger: l.logger("erasure"),
@@ -60,7 +80,7 @@ func (e *erasers) register(r prometheus.Registerer) {
 	}
 	r.MustRegister(e.passes,
 		seconds("deleted_data_age_seconds", "Upper bound of the age of the oldest deleted data that is still on disk.", e.age),
-		seconds("erase_within_seconds", "The setting erase-within, which limits the age of deleted data.", func() time.Duration { return e.within }))
+		seconds("erase_within_seconds", "The setting erase-within, which limits the age of deleted data.", e.limit))
 }
 
 func (e *erasers) age() (oldest time.Duration) {
@@ -74,11 +94,11 @@ func (e *erasers) age() (oldest time.Duration) {
 const erasureGrace = 15 * time.Minute
 
 func (e *erasers) problem() *status.Problem {
-	if e.age() <= e.within || time.Since(e.started) < erasureGrace {
+	if e.age() <= e.limit() || time.Since(e.started) < erasureGrace {
 		return nil
 	}
 	return &status.Problem{
-		Kind: "erasure", Cause: fmt.Sprintf("deleted data has stayed on its disk for longer than erase-within (%v)", e.within),
+		Kind: "erasure", Cause: fmt.Sprintf("deleted data has stayed on its disk for longer than erase-within (%v)", e.limit()),
 		Next: "Fix the cause that its log names. If there is none, raise erase-within or use a faster disk.",
 	}
 }

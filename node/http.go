@@ -39,14 +39,6 @@ func (n *Node) openAPI() error {
 	if err := n.auth.open(&n.cfg, n.agent, n.clock, n.registry); err != nil {
 		return err
 	}
-	registrar, err := n.cfg.registrar(n.registry)
-	if err != nil {
-		return err
-	}
-	ice, err := n.cfg.Web.ice()
-	if err != nil {
-		return err
-	}
 
 	n.apiKeys = agent.NewAPIKeys(n.cluster)
 	n.users = directory.New(directory.Config{
@@ -57,28 +49,21 @@ func (n *Node) openAPI() error {
 		Journals: n.journals(), StoredLevel: n.dir.Level(), Node: n.dir.Node(), Dir: n.cfg.Data, KeyName: n.apiKeys.Name,
 		Now: n.clock.Latest, Log: n.cfg.Log.With("part", "audit"),
 	})
-	codes, err := n.cfg.codeExchange()
-	if err != nil {
-		return err
-	}
-	var search *directory.Search
-	if n.cfg.Directory {
-		search = directory.NewSearch(n.users.List)
-	}
 	metrics := api.NewMetrics(n.registry)
 	n.meter.Watch(metrics.Requests())
 
+	var err error
 	n.api, err = api.New(api.Config{ // startSettings adds the settings that can change
 		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.routing.endpoints, Origins: n.cfg.Origins,
 		Backend: n.requests, Tell: n.requests.Tell, Level: n.agent.Level, Now: n.clock.Earliest,
 		Healthy: n.stuck.err, Ready: n, Serving: n.servingClients, Concurrent: n.cfg.ConcurrentRequests, Overload: &n.limiter,
-		Tokens: n.auth.tokens, Passwords: n.auth.passwords, APIKeys: n.apiKeys, Exchange: codes,
-		Invites: invites{n.cluster}, Registrar: registrar, Directory: n.users, Search: search,
+		Tokens: n.auth.tokens, Passwords: n.auth.passwords, APIKeys: n.apiKeys,
+		Invites: invites{n.cluster}, Directory: n.users,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams},
 		Media: api.Media{
-			Service: n.media, PublicURL: n.cfg.Media.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
+			Service: n.media, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
 		},
-		Push: n.push, ICE: ice, History: n.history.On, Rules: n.rules, Hook: hookOf(n.hook), Audit: n.audit, Tracer: &n.tracer,
+		Push: n.push.Load(), History: n.history.On, Rules: n.rules, Audit: n.audit, Tracer: &n.tracer,
 		Log: n.cfg.Log.With("part", "api"), Metrics: metrics, AuthMetrics: n.auth.metrics,
 	})
 	return err
@@ -90,20 +75,17 @@ func (n *Node) journals() moderation.Journals {
 
 // openServers builds the servers for clients and for administration.
 func (n *Node) openServers() error {
-	handler, err := n.cfg.withWebApp(&clientHandler{
+	n.site.api = &clientHandler{
 		gateway: n.cfg.Place.isGateway(), echo: n.cfg.Echo, rest: n.api, loops: n.loops,
 		drain: &n.drain, settings: &n.live, history: n.history, displaced: n.agent.Displaced,
-	})
-	if err != nil {
-		return err
 	}
 
 	s := &n.servers
 	s.cfg, s.checks = &n.cfg, &n.checks
-	s.client = s.newServer(handler)
+	s.client = s.newServer(&n.site.withApp)
 	n.first.conns.Gate.ExemptBackends(n.apiKeys.WasValid)
 	n.first.conns.Gate.Guard(s.client, api.BodyMax)
-	s.client.Handler = n.api.ForBrowsers(s.client.Handler)
+	n.site.guarded, s.client.Handler = s.client.Handler, &n.site.withCORS
 	if n.TLS() {
 		if err := s.openClientTLS(n.cluster, n.registry); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -25,40 +26,42 @@ const settingsHold = 5 * time.Second
 type live struct {
 	atomic.Pointer[liveConfig]
 	own       *Config
-	self      string        // the node's id
-	backupKey string        // names the key of scheduled backups; empty without a schedule
-	confirmed chan struct{} // closed once no change from before this start can be missing
+	stated    service.Values // of own
+	self      string         // the node's id
+	backupKey string         // names the key of scheduled backups; empty without a schedule
+	confirmed chan struct{}  // closed once no change from before this start can be missing
 	holdUntil time.Time
 	level     atomic.Pointer[slog.Level] // nil unless the cluster sets one
 }
 
+// HasIssuer reports whether an identity provider manages the accounts, by the node's settings or the cluster's.
+func (n *Node) HasIssuer() bool { return n.live.Load().Issuer.Name != "" }
+
 // Registration returns the mode in force, which the cluster may have set.
 func (n *Node) Registration() string { return n.live.Load().Registration }
 
-func (v *live) longestLimits(view *control.View) control.Limits {
-	return view.LongestLimits(v.self, v.own.ownLimits())
-}
-
-// outdated reports whether a view has other settings or limits than those in force.
+// outdated reports whether a view has other settings or statements than those in force.
 func (v *live) outdated(view *control.View) bool {
 	c := v.Load()
-	return view.Settings().GetVersion() != c.stored.GetVersion() || v.longestLimits(view) != c.longest
+	return !c.hasView || view.Settings().GetVersion() != c.stored.GetVersion() || !maps.Equal(v.inheritance(view), c.inherited)
 }
 
-// replace makes a view's settings and limits the configuration in force. The view may be nil.
+// replace makes a view's settings and statements the configuration in force. The view may be nil.
 func (v *live) replace(view *control.View) (was, c *liveConfig) {
-	c = overlay(*v.own, view.Settings(), v.longestLimits(view))
+	self, _ := view.Node(v.self)
+	c = overlay(*v.own, sources{stated: v.stated, inherited: v.inheritance(view), stored: view.Settings(), hasView: view != nil, number: self.Number})
+	values := c.fromCluster()
 	if c.Settings != nil {
-		c.shared = c.Settings.SharedWith(c.applied)
+		c.shared = c.Settings.SharedWith(values)
 	} else {
 		c.shared = maps.Clone(c.Place.SharedSettings)
-		maps.DeleteFunc(c.shared, func(name, _ string) bool { return c.applied[name] != "" })
+		maps.DeleteFunc(c.shared, func(name, _ string) bool { return values[name] != "" })
 	}
 	c.warnings = c.settingWarnings(v.own)
 	was = cmp.Or(v.Swap(c), &liveConfig{Config: *v.own})
 
 	log := v.own.Log
-	if !maps.Equal(c.applied, was.applied) { // the stored times change each hour
+	if !maps.Equal(values, was.fromCluster()) { // the stored times change each hour
 		log.Info("using the cluster's settings", "version", c.stored.GetVersion(), "settings", c.describeApplied())
 	}
 	v.logNewWarnings(was, c)
@@ -66,6 +69,9 @@ func (v *live) replace(view *control.View) (was, c *liveConfig) {
 		v.level.Store(&c.logLevel)
 	} else {
 		v.level.Store(nil)
+	}
+	if len(c.lacks) > 0 && !slices.Equal(c.lacks, was.lacks) {
+		log.Error("this node lacks files that the service needs; restart it with them", "settings", c.lacks.String())
 	}
 	for name, problem := range c.problems {
 		log.Error("cannot apply a setting of the cluster", "setting", name, "why", problem)
@@ -96,11 +102,15 @@ func (v *live) hold(ctx context.Context) {
 
 // known reports whether shards may run actors. With the saved settings alone, they could accept
 // messages without the history that was turned on meanwhile.
-func (v *live) known() bool { return v.isConfirmed() || !time.Now().Before(v.holdUntil) }
+func (v *live) known() bool {
+	return v.isConfirmed() || v.Load().hasView && !time.Now().Before(v.holdUntil)
+}
 
 // Check implements agent.Settings.
 func (v *live) Check(values map[string]string) string {
-	return overlay(*v.own, &controlpb.Settings{Values: values}, control.Limits{}).newProblem(v.Load())
+	from := v.Load().sources
+	from.stored = &controlpb.Settings{Values: values, Drill: from.stored.GetDrill()}
+	return overlay(*v.own, from).newProblem(v.Load())
 }
 
 // Shared implements agent.Settings.
@@ -110,7 +120,7 @@ func (v *live) Shared() map[string]string {
 	if key := v.backupKey; key != "" {
 		shared["backup-key-file"] = key // whichever node makes a backup, the operator's copy must open it
 	}
-	if c := v.own; c.Place.isDataNode() { // a node without it cannot take over the schedule
+	if c := v.Load(); c.Place.isDataNode() { // a node without it cannot take over the schedule
 		shared["backup-to"] = map[bool]string{true: "set"}[c.Backup.To != ""]
 	}
 	return shared

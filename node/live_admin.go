@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/retention"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/service"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
@@ -50,9 +52,17 @@ func (h settingsAdmin) handle(a *admin.API) {
 
 func (h settingsAdmin) list() []admin.Setting {
 	c := h.live.Load()
-	all := c.Settings.List(c.applied)
+	values := c.fromCluster()
+	if v := h.cluster.View(); v != nil && v.Shards != c.Shards {
+		values["shards"] = strconv.FormatUint(uint64(v.Shards), 10)
+	}
+
+	all := c.Settings.List(values)
 	for i := range all {
-		all[i].Problem = c.problems[all[i].Name]
+		all[i].Origin, all[i].Problem = c.origin(all[i].Name), c.problems[all[i].Name]
+		if c.lacks.Has(all[i].Name) {
+			all[i].Problem = "the service needs this file, and the node was started without it"
+		}
 		if why := h.history.WhyOff(); why != "" && all[i].Name == retention.HistorySetting {
 			all[i].Value, all[i].Problem = "off", why
 		}
@@ -77,6 +87,8 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 		pending, err = h.history.Set(r.Context(), value, confirmed)
 	case name == retention.QuotaSetting && value != "":
 		pending, err = h.history.SetQuota(r.Context(), value, confirmed)
+	case value == "" && !confirmed && h.live.Load().unsetDeletes(name):
+		err = fmt.Errorf("without the remembered %s, the cluster permanently deletes what is beyond a lower one; %w", name, retention.ErrUnconfirmed)
 	default:
 		pending, err = h.cluster.SetSetting(r.Context(), name, value)
 	}
@@ -109,7 +121,7 @@ func (h settingsAdmin) readChange(r *http.Request) (name, value string, err erro
 	if name, err = c.Settings.Name(typed); err != nil {
 		return "", "", admin.WithStatus(http.StatusNotFound, err)
 	}
-	if c.LiveField(name) == nil {
+	if endsRemembered := unset && c.stored.GetRemembered()[name] != nil; c.LiveField(name) == nil && !endsRemembered {
 		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s needs a restart: change it in each node's flags, variables or file", typed))
 	}
 	if unset {
@@ -122,5 +134,14 @@ func (h settingsAdmin) readChange(r *http.Request) (name, value string, err erro
 	if value, err = c.Settings.Encode(name, text); err != nil {
 		return "", "", admin.WithStatus(http.StatusBadRequest, fmt.Errorf("%s: %w", typed, err))
 	}
+	if c.stored.GetDrill() && len(service.Drill(service.Values{name: value})) > 0 {
+		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s: this cluster is a drill, which calls no other service", typed))
+	}
 	return name, value, nil
+}
+
+// unsetDeletes reports whether unsetting a setting ends a remembered limit that deletes.
+func (c *liveConfig) unsetDeletes(name string) bool {
+	isRemembered := c.stored.GetRemembered()[name] != nil && c.stored.GetValues()[name] == ""
+	return isRemembered && service.Settings[name].Deletes && name != retention.QuotaSetting // that one outlives an unset
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/retention"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	"github.com/rookery-im/rookery/transport/api"
 )
@@ -56,15 +57,28 @@ func SetLiveField(field any, value string) error {
 	return nil
 }
 
-// liveConfig is a node's own configuration with the cluster's settings over it. It is immutable.
+// sources are what decides the configuration in force, besides the node's own.
+type sources struct {
+	stated    service.Values
+	inherited service.Inheritance
+	stored    *controlpb.Settings
+	hasView   bool
+	number    uint16 // of the node in that view
+}
+
+// liveConfig is a node's own configuration, with the inherited values and then the stored ones over it. It is immutable.
 type liveConfig struct {
 	Config
-	stored   *controlpb.Settings
+	sources
+	inForce  service.Values
+	taken    map[string]string // the values in Config that are inherited, or a drill's
+	origins  map[string]string // of those
 	applied  map[string]string // the stored values that are in Config
 	problems map[string]string // why each other one is not
 	shared   map[string]string // what `ctl status` compares
-	longest  control.Limits
-	raised   []string // describes each own limit that is below the longest
+	lacks    service.Needs
+	spare    []string // the files that Config lacks because nothing uses them
+	ownQuota int64    // the history-quota that the node offers
 	warnings []settingWarning
 
 	users  user.Settings
@@ -72,10 +86,22 @@ type liveConfig struct {
 	filter *hook.Filter // nil without a webhook
 }
 
-// overlay applies the stored values that suit the node's own configuration, and the longest limits of all data nodes.
-func overlay(own Config, stored *controlpb.Settings, longest control.Limits) *liveConfig {
-	c := &liveConfig{stored: stored, applied: map[string]string{}, problems: map[string]string{}}
+// overlay applies the inherited values, and the stored ones that suit them.
+func overlay(own Config, from sources) *liveConfig {
+	stored := from.stored
+	c := &liveConfig{
+		Config: own, sources: from, inForce: control.InForce(from.stated, from.inherited, stored),
+		taken: map[string]string{}, origins: map[string]string{}, applied: map[string]string{}, problems: map[string]string{},
+	}
 	maps.Copy(c.applied, stored.GetValues())
+	c.lacks = service.Lacks(own.Place.serviceRoles(), c.stated, c.inForce)
+
+	if c.inherit(); stored.GetDrill() {
+		c.turnOffCalls()
+	}
+	c.spare, c.ownQuota = c.dropSpareFiles(), c.HistoryQuota
+	own = c.Config
+
 	for dropped := true; dropped; dropped = c.dropFaulty() {
 		c.Config = own
 		for name, value := range c.applied {
@@ -98,7 +124,8 @@ func overlay(own Config, stored *controlpb.Settings, longest control.Limits) *li
 	if quota := retention.QuotaOf(stored, own.HistoryQuota); quota > 0 && quota == stored.GetHistoryQuota() {
 		c.HistoryQuota, c.applied[retention.QuotaSetting] = quota, strconv.FormatInt(quota, 10)
 	}
-	c.obeyLongest(longest)
+
+	c.Events.QueueBytes, c.Backup = cmp.Or(c.Events.QueueBytes, limits.WebhookQueue), c.Backup.withDefaults()
 	c.Media, c.users = c.Media.withDefaults(), c.Config.users()
 	c.groups = group.Settings{Members: cmp.Or(c.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(c.GroupDeliveries, limits.GroupDeliveries)}
 	c.groups.HistoryBytes, c.groups.TimeToLive = c.users.HistoryBytes, c.TimeToLive
@@ -107,12 +134,13 @@ func overlay(own Config, stored *controlpb.Settings, longest control.Limits) *li
 
 // describeApplied lists the cluster's values in force, without secrets. Without a table it has only their names.
 func (c *liveConfig) describeApplied() string {
+	values := c.fromCluster()
 	if c.Settings == nil {
-		return strings.Join(slices.Sorted(maps.Keys(c.applied)), " ")
+		return strings.Join(slices.Sorted(maps.Keys(values)), " ")
 	}
 	var all []string
-	for _, s := range c.Settings.List(c.applied) {
-		if c.applied[s.Name] != "" {
+	for _, s := range c.Settings.List(values) {
+		if values[s.Name] != "" {
 			all = append(all, s.Name+"="+s.Value)
 		}
 	}
@@ -138,7 +166,7 @@ func (c *liveConfig) dropFaulty() (found bool) {
 		used.Events = EventsConfig{SecretFile: used.Events.SecretFile}
 	}
 	var all interface{ Unwrap() []error }
-	if len(c.applied) == 0 || !errors.As(used.Validate(), &all) {
+	if len(c.applied) == 0 || !errors.As(used.validate(), &all) {
 		return false
 	}
 	for _, err := range all.Unwrap() {
@@ -167,6 +195,7 @@ func (c *liveConfig) newProblem(was *liveConfig) string {
 // configureAPI sets the fields of the REST API that the cluster can change.
 func (c *Config) configureAPI(to *api.Config) {
 	to.Mode, to.GroupMembers = api.Mode(c.Registration), c.GroupMembers
+	to.Media.PublicURL = c.Media.PublicURL
 	to.AccountsPerSecond, to.AccountsBurst = c.Login.PerSecond, c.Login.Burst
 	to.RequestsPerSecond, to.RequestsBurst, to.ServerRate = c.Requests.PerSecond, c.Requests.Burst, api.Rate(c.ServerRequests)
 	to.Typing, to.Signals = api.Rate(c.Session.Limits.Typing), api.Rate(c.Session.Limits.Signals)

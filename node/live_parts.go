@@ -20,6 +20,7 @@ func (n *Node) openSettings() {
 	n.openHistory()
 	n.applySettings(n.agent.View())
 	n.checks.Add(n.live.problem)
+	n.checks.AddList(n.live.lackProblems)
 	n.warnings.AddList(n.live.warnings)
 	n.openTime()
 }
@@ -33,7 +34,8 @@ func (n *Node) startSettings() {
 		n.live.holdUntil = time.Now().Add(settingsHold)
 	}
 	n.directWebhooks()
-	n.live.configure(n.api, n.live.isConfirmed())
+	n.followSchedule()
+	n.configureAPI(n.live.isConfirmed())
 }
 
 // followView takes a new view. One that lists this run of the node was made after it started.
@@ -63,7 +65,7 @@ func (n *Node) becameReady() {
 	}
 }
 
-// applySettings puts a view's settings and limits in force. The view may be nil.
+// applySettings puts a view's settings and statements in force. The view may be nil.
 func (n *Node) applySettings(v *control.View) {
 	was, now := n.live.replace(v)
 	n.history.Apply(now.stored, now.applied[retention.HistorySetting] != "")
@@ -73,27 +75,46 @@ func (n *Node) applySettings(v *control.View) {
 	if now.Events.URL != was.Events.URL {
 		n.directWebhooks()
 	}
-	n.live.configure(n.api, n.live.isConfirmed())
+	n.agent.SetTimeouts(now.Place.ReplaceAfter, now.Bootstrap.RemoveGatewaysAfter)
+	n.erasers.setWithin(now.EraseWithin)
+	n.parts.follow(now)
+	n.followSchedule()
+	if n.served.Load() && sessionsOutdated(was, now) {
+		n.drain.disconnectClients()
+	}
+	n.configureAPI(n.live.isConfirmed())
 	n.loops.wake()
 }
 
 // confirmSettings notes that no change from before this start can be missing.
 func (n *Node) confirmSettings() {
 	if !n.live.isConfirmed() {
-		n.live.configure(n.api, true) // before the held requests go on
+		n.configureAPI(true) // before the held requests go on
 		close(n.live.confirmed)
 		n.loops.wake()
 	}
 }
 
-// configure gives the REST API the configuration in force. It refuses registrations until that is confirmed.
-func (v *live) configure(rest *api.API, confirmed bool) {
-	if rest == nil {
-		return // it is not open yet, and startSettings follows
+// sessionsOutdated reports whether open sessions rest on an issuer that is no longer trusted, or lack
+// what a hook needs from their hello.
+func sessionsOutdated(was, now *liveConfig) bool {
+	return was.Issuer.Name != "" && was.Issuer != now.Issuer || was.BeforeSend.URL == "" && now.BeforeSend.URL != ""
+}
+
+// configureAPI gives the REST API the configuration in force. It refuses registrations until that is confirmed.
+func (n *Node) configureAPI(confirmed bool) {
+	if n.parts == nil {
+		return // they are not open yet, and startSettings follows
 	}
-	rest.Update(func(to *api.Config) {
-		if v.Load().configureAPI(to); !confirmed {
+	n.api.Update(func(to *api.Config) {
+		n.live.Load().configureAPI(to)
+		to.Registrar, to.Hook, to.Push = n.auth.registrar, *n.hook.inForce.Load(), n.push.Load()
+		to.ICE, to.Exchange, to.Search = n.site.ice, n.site.codes, n.site.search
+
+		if !confirmed {
 			to.Mode = api.Pending
+		} else if to.Mode == api.Webhook && to.Registrar == nil {
+			to.Mode = api.Closed
 		}
 	})
 }
@@ -102,6 +123,10 @@ func (v *live) configure(rest *api.API, confirmed bool) {
 func (l *loop) followSettings() {
 	if !l.mayLead && l.node.live.known() {
 		l.mayLead, l.ticked = true, 0
+	}
+	if hook := l.node.hook.inForce.Load(); hook != l.hook {
+		l.hook = hook
+		l.sessions.UseHook(*hook, l.conns.Post)
 	}
 	c := l.node.live.Load()
 	if c == l.settings.Load() {

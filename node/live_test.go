@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rookery-im/rookery/cluster/control"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -29,7 +28,7 @@ func TestOverlay(t *testing.T) {
 	} {
 		own := DefaultConfig()
 		c.own(&own)
-		got := overlay(own, &controlpb.Settings{Values: map[string]string{c.setting: c.value, "mailbox-entries": "8"}}, control.Limits{})
+		got := overlay(own, sources{stored: &controlpb.Settings{Values: map[string]string{c.setting: c.value, "mailbox-entries": "8"}}})
 		if problem := got.problems[c.setting]; !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
 			t.Errorf("%s: the problem is %q, want %q", name, problem, c.problem)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/moderation/review"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 	"github.com/rookery-im/rookery/persistence/store"
 	"github.com/rookery-im/rookery/transport/conns"
@@ -83,6 +84,7 @@ type loop struct {
 	ticked      int           // hosts that have had the current tick
 	lag         time.Duration // the longest recent round
 	replayed    bool          // every replica has applied the log it started with
+	hook        *review.Hook  // the one that its sessions have
 	mayLead     bool          // see live.known
 	scanning    bool          // a deadline scan is in progress
 	scanned     int           // hosts that have finished a scan

@@ -22,7 +22,8 @@ func (n *Node) startMaintenance(ctx context.Context) {
 	}
 	n.running.Go(func() { n.history.Run(ctx) })
 	n.running.Go(func() { n.time.Run(ctx) })
-	e := newErasers(n.cfg.EraseWithin)
+	e := &n.erasers
+	e.open()
 	if !n.light() {
 		for i, l := range n.shardLoops {
 			e.start(ctx, l, n.dir.StoreOf(i), l.startMaintenance(ctx))

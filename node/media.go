@@ -68,20 +68,19 @@ func (n *Node) openMedia() error {
 	if err != nil {
 		return wrap("open media", err)
 	}
-	plan, err := n.cfg.backupSchedule()
-	if err != nil {
-		return err
+	atMostTimeToLive := func(d time.Duration) func() time.Duration {
+		return func() time.Duration { return min(d, n.live.Load().TimeToLive) }
 	}
 	n.media = media.Start(media.Config{
-		Node: n.dir.Node(), Dir: dir, Bucket: n.bucket, Ask: n.requests.Ask, Records: n.shardLoops.visitMedia,
+		Node: n.dir.Node(), Dir: dir, Bucket: n.bucketInForce, Ask: n.requests.Ask, Records: n.shardLoops.visitMedia,
 		View: n.agent.View, ShardOf: n.routing.shardOf, Tunnel: n.agent.Tunnel, Actors: n.observer.Handler(),
 		Backup:         notForGateways(func(w http.ResponseWriter, r *http.Request) { n.backups.ServeRows(w, r) }),
 		StoreTakedowns: func(ctx context.Context) { n.backups.StoreTakedowns(ctx) },
-		ResumeWithin:   min(limits.MediaResumeWithin, n.cfg.TimeToLive),
-		SweepEvery:     min(c.SweepEvery, n.cfg.TimeToLive), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
+		ResumeWithin:   atMostTimeToLive(limits.MediaResumeWithin),
+		SweepEvery:     atMostTimeToLive(c.SweepEvery), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
 	})
 	n.disk.media = n.media
-	n.openBackups(plan)
+	n.openBackups()
 	n.agent.SetMedia(n.media)
 	return nil
 }

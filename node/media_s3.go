@@ -40,27 +40,45 @@ func (c S3Config) check(check func(ok bool, settings, problem string, args ...an
 		"a bucket needs both files; credentials are never taken from the environment")
 }
 
-// openBucket fails if S3 refuses the settings, but not if S3 is down, because messages do not need it.
-func (n *Node) openBucket() (err error) {
-	c := n.cfg.Media.withDefaults().S3
-	if c.URL == "" {
-		return nil
+// buildBucket replaces the bucket. Without one, files go to the data nodes, which move them there when they can.
+func (n *Node) buildBucket(c *liveConfig) (err error) {
+	var next *media.Bucket
+	if c.Media.S3.URL != "" && !c.lacks.Stops("media-store") {
+		next, err = c.Media.S3.bucket()
 	}
+	if last := n.bucket.Swap(next); last != nil {
+		last.Close()
+	}
+	return err
+}
+
+func (c S3Config) bucket() (*media.Bucket, error) {
 	key, keyErr := readCredential("media-s3-access-key-file", c.AccessKeyFile)
 	secret, secretErr := readCredential("media-s3-secret-file", c.SecretFile)
 	if err := errors.Join(keyErr, secretErr); err != nil {
-		return err
+		return nil, err
 	}
-	n.bucket, err = media.NewBucket(media.BucketConfig{URL: c.URL, Endpoint: c.Endpoint, Region: c.Region, Style: c.Style, AccessKey: key, Secret: secret})
-	if err != nil {
-		return fmt.Errorf("media-s3-endpoint, media-s3-style: %w", err)
-	}
-	if err := n.bucket.Check(context.Background()); errors.Is(err, media.ErrRefused) {
-		return fmt.Errorf("media-store: %s at %s: %w", c.URL, c.Endpoint, err)
+	bucket, err := media.NewBucket(media.BucketConfig{URL: c.URL, Endpoint: c.Endpoint, Region: c.Region, Style: c.Style, AccessKey: key, Secret: secret})
+	return bucket, settingError("media-s3-endpoint, media-s3-style", err)
+}
+
+// probeBucket fails if S3 refuses the settings, but not if S3 is down, because messages do not need it.
+func (c *Config) probeBucket(bucket *media.Bucket) error {
+	s3 := c.Media.S3
+	if err := bucket.Check(context.Background()); errors.Is(err, media.ErrRefused) {
+		return fmt.Errorf("media-store: %s at %s: %w", s3.URL, s3.Endpoint, err)
 	} else if err != nil {
-		n.cfg.Log.Warn("cannot reach the bucket; media is unavailable until it answers", "store", c.URL, "endpoint", c.Endpoint, "err", err)
+		c.Log.Warn("cannot reach the bucket; media is unavailable until it answers", "store", s3.URL, "endpoint", s3.Endpoint, "err", err)
 	}
 	return nil
+}
+
+// bucketInForce returns no bucket before the first view, which may tell of a drill.
+func (n *Node) bucketInForce() *media.Bucket {
+	if c := n.live.Load(); !c.hasView || c.stored.GetDrill() {
+		return nil
+	}
+	return n.bucket.Load()
 }
 
 // readCredential reads a file with one key. Its errors never quote the content.

@@ -59,9 +59,11 @@ type Node struct {
 	cluster  *agent.Client
 	requests *request.Table
 	media    *media.Service
-	bucket   *media.Bucket // nil without media-store
-	push     *push.Sender
+	bucket   atomic.Pointer[media.Bucket] // nil without media-store
+	push     atomic.Pointer[push.Sender]
 	backups  *backup.Service
+	schedule *backup.Schedule // nil if this node makes no backups
+	erasers  erasers
 
 	streams *events.Streams
 	api     *api.API
@@ -70,9 +72,11 @@ type Node struct {
 	apiKeys *agent.APIKeys
 	audit   *moderation.Audit
 
-	webhooks *webhooks.Sender     // nil without webhook-secret-file
-	hook     *webhooks.BeforeSend // nil without before-send-url
-	live     live                 // what is in force of cfg
+	webhooks *webhooks.Sender // nil without webhook-secret-file
+	hook     beforeSend
+	site     site
+	parts    serviceParts
+	live     live // what is in force of cfg
 	history  *retention.History
 	time     *retention.Time
 
@@ -104,6 +108,8 @@ type Node struct {
 	readiness atomic.Pointer[readiness]
 	failed    atomic.Pointer[readiness]
 	stuck     stuckActors
+
+	onDataDisk atomic.Pointer[backup.Schedule] // the last schedule that was found to share the data's disk
 }
 
 // Start opens the data directory, starts every shard and begins to serve. On error
@@ -142,8 +148,9 @@ func (n *Node) open() error {
 		return datadir.Explain(n.cfg.Data, err)
 	}
 	steps := []func() error{
-		n.openBucket, n.openTransport, n.openCluster, n.openJobs, n.openWebhooks,
+		n.openTransport, n.openCluster, n.openJobs, n.openWebhooks,
 		n.openShards, n.openObserver, n.openMedia, n.openPush, n.openPurges, n.openSessions, n.openAPI, n.openServers,
+		n.openServiceParts,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -217,9 +224,6 @@ func (n *Node) openSessions() error {
 	metrics := n.sessionMetrics()
 	misled := misledClients{clock: n.clock, cluster: n.cluster, live: &n.live}
 	n.rules = rules.New(n.requests, misled, func() rules.Config { return n.live.Load().Rules }, n.agent.Level, n.registry)
-	if n.hook != nil {
-		n.rules.UseHook()
-	}
 	var gateways []*session.Gateway
 	for _, l := range n.loops {
 		g, err := session.New(n.cfg.Session.Named(n.dir.Node()), sockets{l.conns, n.streams, n.clock}, l.port, n, time.Now, l.logger("session"), metrics)
@@ -232,9 +236,6 @@ func (n *Node) openSessions() error {
 		g.UseTracer(&n.tracer)
 		g.UseLimiter(&n.limiter)
 		g.UseID(func() uint64 { return l.idPrefix().Stream(0) }) // streams are numbered from 1
-		if n.hook != nil {
-			g.UseHook(n.hook, l.conns.Post)
-		}
 		var requests route.Requests
 		if l == n.first {
 			requests = n.requests
@@ -260,9 +261,6 @@ func (n *Node) serve() error {
 	n.running.Go(func() { n.memberAudit.run(ctx, n.audit) })
 	n.running.Go(func() { n.timeSaver.run(ctx) })
 	n.running.Go(func() { n.stuck.watch(ctx, n.shardLoops, n.cfg.Log) })
-	if n.auth.issuerKeys != nil {
-		n.running.Go(func() { n.auth.issuerKeys.Run(ctx) })
-	}
 	return n.join()
 }
 
@@ -310,8 +308,9 @@ func (n *Node) close() error {
 	if n.jobs != nil {
 		n.jobs.Close()
 	}
-	if n.hook != nil {
-		n.hook.Close()
+	n.auth.useKeys(nil, nil)
+	if n.hook.caller != nil {
+		n.hook.caller.Close()
 	}
 	if n.webhooks != nil {
 		n.webhooks.Close()
@@ -320,8 +319,8 @@ func (n *Node) close() error {
 		n.media.Close()
 		n.backups.Close()
 	}
-	if n.bucket != nil {
-		n.bucket.Close()
+	if bucket := n.bucket.Load(); bucket != nil {
+		bucket.Close()
 	}
 	if n.mux != nil {
 		n.mux.Close()
@@ -335,8 +334,8 @@ func (n *Node) close() error {
 		}
 	}
 	n.running.Wait()
-	if n.push != nil {
-		n.push.Close()
+	if sender := n.push.Load(); sender != nil {
+		sender.Close()
 	}
 	n.timeSaver.save()
 	for _, l := range n.loops {

@@ -12,7 +12,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/enroll"
 	"github.com/rookery-im/rookery/persistence/datadir"
-	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
 
 // Look checks the configuration against this machine: its files must be readable,
@@ -24,15 +23,12 @@ func (c Config) Look() error {
 		errs = append(errs, &Fault{strings.Split(settings, ","), fmt.Sprintf(problem, args...)})
 	}
 	files := map[string]string{
-		"tls-cert": c.TLSCert, "tls-key": c.TLSKey, "registration-webhook-secret-file": c.Webhook.SecretFile, "webhook-secret-file": c.Events.SecretFile,
+		"tls-cert": c.TLSCert, "tls-key": c.TLSKey,
 		"cluster-key": c.Place.Key, "node-cert": c.Place.Cert, "node-key": c.Place.CertKey, "node-ca": c.Place.CA, "cluster-secret-file": c.Place.SecretFile,
-		"push-apns-key-file": c.Push.APNsKeyFile, "push-fcm-credentials-file": c.Push.FCMCredentialsFile,
 		"admin-token-file": c.AdminLock.TokenFile, "admin-tls-cert": c.AdminLock.TLSCert, "admin-tls-key": c.AdminLock.TLSKey,
-		"backup-key-file": c.Backup.KeyFile, "backup-s3-access-key-file": c.Backup.S3.AccessKeyFile, "backup-s3-secret-file": c.Backup.S3.SecretFile,
-		"issuer-client-secret-file": c.Web.ClientSecretFile,
 	}
-	if !keyset.IsURL(c.Issuer.Keys) {
-		files["issuer-keys"] = c.Issuer.Keys
+	for setting := range c.serviceFiles() {
+		files[setting] = c.filePath(setting)
 	}
 	for _, setting := range slices.Sorted(maps.Keys(files)) {
 		if err := readable(files[setting]); err != nil {

@@ -13,30 +13,40 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/observe"
+	"github.com/rookery-im/rookery/internal/service"
 	"github.com/rookery-im/rookery/outbound/push"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 func (n *Node) openPush() error {
-	cfg, err := n.cfg.Push.senders()
-	if err != nil {
-		return err
-	}
-	cfg.Registry, cfg.VAPIDKey = n.registry, func() *ecdsa.PrivateKey { return n.agent.View().VAPIDKey() }
-	cfg.VAPIDPublicKey = func() []byte { return n.agent.View().VAPIDPublicKey() }
-	n.push = push.New(cfg)
+	n.push.Store(push.New(push.Config{Registry: n.registry})) // buildPush follows
 	p := pusher{
-		sender: n.push, actors: n.requests, level: n.agent.Level, tracer: &n.tracer, log: n.cfg.Log,
+		sender: n.push.Load, settings: &n.live, actors: n.requests, level: n.agent.Level, tracer: &n.tracer, log: n.cfg.Log,
 		claimTokens: func() { n.users.ClaimPushTokens() }, // the directory is opened later
 	}
 	n.jobs.Handle(job.Push, p.send)
 	return nil
 }
 
+// buildPush replaces the sender. The notifications of a service whose key is missing or wrong wait.
+func (n *Node) buildPush(c *liveConfig) error {
+	cfg, err := c.Push.senders()
+	if err != nil {
+		cfg.APNs, cfg.FCM = nil, nil
+	}
+	cfg.AwaitsAPNs, cfg.AwaitsFCM = c.Push.APNsKeyID != "", c.inForce["push-fcm-credentials-file"] == service.File
+	cfg.VAPIDKey = func() *ecdsa.PrivateKey { return n.agent.View().VAPIDKey() }
+	cfg.VAPIDPublicKey = func() []byte { return n.agent.View().VAPIDPublicKey() }
+
+	n.push.Swap(n.push.Load().With(cfg)).Close()
+	return err
+}
+
 // pusher carries out push jobs.
 type pusher struct {
-	sender      *push.Sender
+	sender      func() *push.Sender
+	settings    *live
 	actors      *request.Table
 	level       func() feature.Level
 	claimTokens func()
@@ -56,11 +66,11 @@ func (h pusher) send(ctx context.Context, j job.Job) job.Result {
 		return job.Result{Outcome: job.Retry, Err: wrap("look up the target", err)}
 	}
 	target := view.GetTarget()
-	if target == nil {
+	if target == nil || h.settings.Load().stored.GetDrill() {
 		h.trace(p, notDue)
 		return job.Result{}
 	}
-	r := h.sender.Send(ctx, target, push.Notification{
+	r := h.sender().Send(ctx, target, push.Notification{
 		User: p.GetUser(), Device: p.GetDevice(), Conversation: p.GetConversation(), Call: p.GetCall(), Urgent: p.GetUrgent(),
 		Mention: p.GetMention(), Badge: view.GetBadge(), BadgeOnly: p.GetBadgeOnly(), Expires: time.UnixMilli(int64(p.GetExpires())),
 		AlertWaits: view.GetAlertWaits(),

@@ -49,7 +49,7 @@ func (n *Node) servingClients() error {
 	if !n.cfg.Place.isGateway() {
 		return errNoGateway
 	}
-	return n.serving()
+	return cmp.Or(n.serving(), n.live.Load().refusesClients())
 }
 
 // verdict adds to the loop's verdict what the loop does not know.
@@ -60,10 +60,10 @@ func (n *Node) verdict(r readiness) error {
 	if !r.at.IsZero() && time.Since(r.at) > stallTimeout {
 		return errStalled
 	}
-	if n.auth.issuerKeys == nil {
-		return nil
+	if keys := n.auth.issuerKeys.Load(); keys != nil {
+		return keys.Ready()
 	}
-	return n.auth.issuerKeys.Ready()
+	return nil
 }
 
 // loopHealth is what a loop publishes about itself four times a second.

@@ -72,7 +72,7 @@ type settingWarning struct {
 
 // settingWarnings judges a configuration in force.
 func (c *liveConfig) settingWarnings(own *Config) []settingWarning {
-	return slices.Concat(c.hiddenSettings(own), c.offeredHistory(own), c.raisedLimits(), c.shortRetentions())
+	return slices.Concat(c.hiddenSettings(own), c.offeredHistory(own), c.serviceWarnings(own), c.shortRetentions())
 }
 
 // hiddenSettings finds the values that the node was given, and that the cluster's replace with others.
@@ -85,7 +85,7 @@ func (c *liveConfig) hiddenSettings(own *Config) (found []settingWarning) {
 		name, value := cmp.Or(given.Alias, given.Name), inForce[i].Value
 		// The values as shown leave out the secrets of a URL.
 		differs := value != given.Value || given.Name == "webhook-url" && c.Events.URL != own.Events.URL
-		if !differs || given.Source == "default" || c.problems[given.Name] != "" {
+		if !differs || given.Source == "default" || c.problems[given.Name] != "" || c.origin(given.Name) != "" {
 			continue
 		}
 
@@ -109,12 +109,20 @@ func (c *liveConfig) offeredHistory(own *Config) []settingWarning {
 	if by == 0 || own.History > 0 || c.History == 0 || !own.Place.isDataNode() { // hiddenSettings has a shorter own value
 		return nil
 	}
+	if _, stated := c.inherited[retention.HistorySetting]; stated && c.joinedAfter(by) {
+		return nil
+	}
 	value := retention.Text(c.History)
 	return []settingWarning{{retention.HistorySetting, status.Problem{
 		Kind:  "history",
 		Cause: fmt.Sprintf("it keeps history (%s) that its own settings do not ask for, because node %d once started with that value", value, by),
 		Next:  fmt.Sprintf("Run `rookery ctl setting set history %s` to confirm that, or set it to off.", value),
 	}}}
+}
+
+// joinedAfter reports whether the node found another's value in force, as far as their numbers tell.
+func (c *liveConfig) joinedAfter(number uint32) bool {
+	return uint32(c.number) > number || c.inherited[retention.HistorySetting].Node == 0
 }
 
 // shortRetentions finds the settings that delete data within an hour.

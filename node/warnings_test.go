@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/rookery-im/rookery/cluster/control"
 )
 
 // Only the address that is listened on counts: the setting may be a name, or lack a host.
@@ -55,7 +53,7 @@ func TestShortBackupRetention(t *testing.T) {
 	for keep, want := range map[int]int{59: 1, 60: 0} {
 		own := DefaultConfig()
 		own.Backup = BackupConfig{To: "backups", Every: time.Minute, Keep: keep}
-		if got := overlay(own, nil, control.Limits{}).shortRetentions(); len(got) != want {
+		if got := overlay(own, sources{}).shortRetentions(); len(got) != want {
 			t.Errorf("%d backups: %+v", keep, got)
 		}
 	}

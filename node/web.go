@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/transport/api"
+	"github.com/rookery-im/rookery/transport/auth/exchange"
+	"github.com/rookery-im/rookery/transport/directory"
 	"github.com/rookery-im/rookery/transport/webapp"
 )
 
@@ -43,17 +46,53 @@ func (c WebConfig) check(check func(ok bool, settings, problem string, args ...a
 	check(c.TURNLife >= 0, "turn-credential-life", "%v is negative", c.TURNLife)
 }
 
-// ice reads the TURN secret.
-func (c WebConfig) ice() (ice api.ICE, err error) {
-	ice = api.ICE{Servers: c.ICEServers, Life: cmp.Or(c.TURNLife, defaultTURNLife)}
-	if c.TURNSecretFile != "" {
-		ice.Secret, err = readCredential("turn-secret-file", c.TURNSecretFile)
+// site has the parts that serve browsers. A request passes withCORS, guarded, withApp and api.
+type site struct {
+	withCORS, withApp replaceable
+	guarded, api      http.Handler
+
+	ice    api.ICE
+	codes  *exchange.Client  // nil unless the web app logs in at an issuer
+	search *directory.Search // nil without the setting directory
+}
+
+// buildICE leaves out the TURN servers if the node lacks their secret.
+func (n *Node) buildICE(c *liveConfig) (err error) {
+	ice := api.ICE{Servers: c.Web.ICEServers, Life: cmp.Or(c.Web.TURNLife, defaultTURNLife)}
+	if c.Web.TURNSecretFile != "" {
+		ice.Secret, err = readCredential("turn-secret-file", c.Web.TURNSecretFile)
 	}
-	return ice, err
+	if ice.Secret == "" {
+		ice.Servers = slices.DeleteFunc(slices.Clone(ice.Servers), api.IsTURN)
+	}
+	n.site.ice = ice
+	return err
+}
+
+func (n *Node) buildSite(c *liveConfig) error {
+	s := &n.site
+	if s.search = nil; c.Directory {
+		s.search = directory.NewSearch(n.users.List)
+	}
+
+	handler, appErr := c.withWebApp(s.api)
+	if appErr != nil {
+		handler = s.api
+	}
+	s.withApp.set(handler)
+
+	var loginErr error
+	s.codes, loginErr = c.codeExchange()
+	return errors.Join(appErr, loginErr)
+}
+
+func (n *Node) buildCORS(c *liveConfig) error {
+	n.site.withCORS.set(n.api.ForOrigins(c.Origins, n.site.guarded))
+	return nil
 }
 
 // ServesWebApp reports whether the node answers / with the web app.
-func (n *Node) ServesWebApp() bool { return n.cfg.servesWebApp() }
+func (n *Node) ServesWebApp() bool { return n.live.Load().servesWebApp() }
 
 func (c Config) servesWebApp() bool { return c.Web.App && c.Place.isGateway() }
 

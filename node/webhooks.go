@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
+	"time"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/ident"
@@ -12,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/moderation/review"
 	"github.com/rookery-im/rookery/outbound/webhooks"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // EventsConfig configures the webhooks that report events. Config.Webhook, in contrast,
@@ -53,12 +57,38 @@ func (c Config) checkBeforeSend(check func(ok bool, settings, problem string, ar
 	}
 }
 
-// hookOf keeps a nil pointer out of the interface.
-func hookOf(h *webhooks.BeforeSend) review.Hook {
-	if h == nil {
-		return nil
+// beforeSend is the node's before-send hook.
+type beforeSend struct {
+	caller  *webhooks.BeforeSend        // nil until the node first has a URL and the secret
+	inForce atomic.Pointer[review.Hook] // points to nil without before-send-url
+}
+
+// unsignedHook refuses every message for now, on a node that lacks the secret with which to ask.
+type unsignedHook struct{}
+
+func (unsignedHook) Timeout() time.Duration { return 0 }
+
+func (unsignedHook) Ask(_ string, _ uint32, _ *nodepb.Send, _ review.Older, done func(review.Verdict)) {
+	done(review.Verdict{Refusal: fault.Unchecked()})
+}
+
+func (n *Node) buildHook(c *liveConfig) error {
+	var next review.Hook
+	switch h := &n.hook; {
+	case c.BeforeSend.URL == "":
+	case n.webhooks == nil:
+		next = unsignedHook{}
+	case h.caller == nil:
+		h.caller = n.webhooks.BeforeSend(c.BeforeSend, n.registry)
+		next = h.caller
+	default:
+		h.caller.Update(c.BeforeSend)
+		next = h.caller
 	}
-	return h
+
+	n.rules.UseHook(next != nil)
+	n.hook.inForce.Store(&next)
+	return nil
 }
 
 // openWebhooks reads the secret. A node may have one without a URL, which the cluster can set later.
@@ -66,9 +96,6 @@ func (n *Node) openWebhooks() (err error) {
 	if file := n.cfg.Events.SecretFile; file != "" {
 		if n.webhooks, err = webhooks.New(webhooks.Config{SecretFile: file, Log: n.cfg.Log.With("part", "webhooks")}); err != nil {
 			return fmt.Errorf("webhook-secret-file: %w", err)
-		}
-		if n.cfg.BeforeSend.URL != "" {
-			n.hook = n.webhooks.BeforeSend(n.cfg.BeforeSend, n.registry)
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ func (c *call) listSettings(ctx context.Context) error {
 			if s.Live {
 				changes = "live"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", cmp.Or(s.Alias, s.Name), s.Source, changes, shown(s.Value))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", cmp.Or(s.Alias, s.Name), source(s), changes, shown(s.Value))
 		}
 	})
 	for _, s := range list.Settings {
@@ -61,6 +61,13 @@ func (c *call) listSettings(ctx context.Context) error {
 	return nil
 }
 
+func source(s admin.Setting) string {
+	if s.Origin == "" {
+		return s.Source
+	}
+	return s.Source + " (" + s.Origin + ")"
+}
+
 func (c *call) changeSetting(ctx context.Context, method, name string, body any) error {
 	var s admin.SettingChange
 	if err := c.sendConfirmed(ctx, method, settingsPath+"/"+url.PathEscape(plaintext.Trim(name)), body, &s); err != nil {
@@ -69,11 +76,16 @@ func (c *call) changeSetting(ctx context.Context, method, name string, body any)
 	if c.json {
 		return c.printEscaped(s)
 	}
-	if name = cmp.Or(s.Alias, s.Name); method == http.MethodPut {
+	switch name = cmp.Or(s.Alias, s.Name); {
+	case method == http.MethodPut:
 		fmt.Fprintf(c.out, "%s is %q for the whole cluster.\n", name, s.Value)
-	} else if s.Source == "cluster" {
+	case s.Origin == admin.OriginRemembered:
+		fmt.Fprintf(c.out, "%s is %q again, which the cluster remembers from a former node. Unset it once more to end that too.\n", name, s.Value)
+	case s.Source == "cluster" && s.Origin == "":
 		fmt.Fprintf(c.out, "%s stays %q, and nothing is deleted. A node's own value can now lengthen it.\n", name, s.Value)
-	} else {
+	case s.Origin != "":
+		fmt.Fprintf(c.out, "Here %s is %q, from the %s.\n", name, s.Value, source(s.Setting))
+	default:
 		fmt.Fprintf(c.out, "Each node uses its own %s. Here that is %q (%s).\n", name, s.Value, s.Source)
 	}
 	for _, warning := range s.Warnings {

@@ -37,6 +37,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -90,6 +91,10 @@ type Config struct {
 	Addresses     Addresses
 	// Limits are those by which this node would delete.
 	Limits control.Limits
+	// Stated has the service's settings that this node was started with.
+	Stated service.Values
+	// ChangesAtFinalize is upgrade.Config.Changes.
+	ChangesAtFinalize func(v *control.View, stated map[string]service.Values, m control.Member) []string
 	// Light means that the node is a gateway without storage.
 	Light bool
 	// ReplaceAfter is how long a member may be down before it is marked as lost.
@@ -227,7 +232,7 @@ func (a *Agent) makeParts() {
 		Admitted: func() bool { return a.dir.Number() != 0 },
 		SendAll:  a.network.sendAll, SendUnreliable: a.network.sendUnreliable, Log: a.log,
 	})
-	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Log: a.log, Metrics: cfg.Registry})
+	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Changes: cfg.ChangesAtFinalize, Log: a.log, Metrics: cfg.Registry})
 	a.collector = collector{rpc: a.rpc, views: a.views, network: a.network}
 
 	a.election = election{
@@ -286,6 +291,11 @@ type Replicas interface {
 	Report(done func(*controlpb.Report))
 }
 
+// SetTimeouts replaces Config.ReplaceAfter and Config.RemoveGatewaysAfter.
+func (a *Agent) SetTimeouts(replaceAfter, removeGatewaysAfter time.Duration) {
+	a.reconciler.replaceAfter, a.reconciler.removeGatewaysAfter = replaceAfter, removeGatewaysAfter
+}
+
 // SetReplicas gives the Agent the node's Raft replicas, on which it reports.
 func (a *Agent) SetReplicas(s Replicas) { a.replicas = s }
 
@@ -305,7 +315,7 @@ func (a *Agent) DetachMeta(m *control.Control) {
 func (a *Agent) Self() control.Member {
 	return control.Member{
 		Node: a.node, Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Supports: feature.Newest,
-		Name: a.cfg.Name, Zone: a.cfg.Zone, Roles: a.cfg.Roles, Limits: a.cfg.Limits,
+		Name: a.cfg.Name, Zone: a.cfg.Zone, Roles: a.cfg.Roles, Limits: a.cfg.Limits, Stated: a.cfg.Stated,
 	}
 }
 

@@ -71,6 +71,7 @@ type lastRun struct {
 // scheduler is one node's part in the schedule. One goroutine runs it.
 type scheduler struct {
 	*Service
+	ctx      context.Context // ends with the schedule
 	plan     Schedule
 	hidden   map[string]bool // see series
 	last     lastRun

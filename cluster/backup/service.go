@@ -83,6 +83,10 @@ type Service struct {
 	reading sync.RWMutex // read-locked while snapshots are open
 	report  atomic.Pointer[controlpb.BackupReport]
 
+	plan        atomic.Pointer[Schedule]
+	endSchedule context.CancelFunc
+	scheduled   sync.Mutex // held while the goroutines of one schedule run
+
 	listError   atomic.Pointer[string] // see TakedownError
 	listWaiters chan chan struct{}     // see StoreTakedowns
 }
@@ -97,16 +101,48 @@ func Start(cfg Config) *Service {
 	}, func() float64 { return float64(min(1, len(s.Report().GetError()))) }))
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.running.Go(s.watchSuccess)
-	if cfg.Schedule != nil {
-		s.report.Store(&controlpb.BackupReport{})
-		s.running.Go((&scheduler{Service: s, plan: *cfg.Schedule, hidden: map[string]bool{}}).run)
-		s.running.Go(func() { s.copyTakedowns(cfg.Schedule) })
-	}
+	s.SetSchedule(cfg.Schedule)
 	return s
 }
 
+// SetSchedule replaces the schedule, which may be nil, and ends a backup by the last one. It does not
+// block. Calls must not overlap each other, or Close.
+func (s *Service) SetSchedule(plan *Schedule) {
+	if s.plan.Swap(plan) == plan {
+		return
+	}
+	if s.endSchedule != nil {
+		s.endSchedule()
+	}
+	if plan == nil {
+		return
+	}
+
+	ctx, end := context.WithCancel(s.ctx)
+	s.endSchedule = end
+	s.report.Store(&controlpb.BackupReport{})
+	s.running.Go(func() {
+		s.scheduled.Lock()
+		defer s.scheduled.Unlock()
+		s.listError.Store(nil)
+
+		var both sync.WaitGroup
+		both.Go((&scheduler{Service: s, ctx: ctx, plan: *plan, hidden: map[string]bool{}}).run)
+		both.Go(func() { s.copyTakedowns(ctx, plan) })
+		both.Wait()
+	})
+}
+
+// Schedule returns the current schedule, or nil.
+func (s *Service) Schedule() *Schedule { return s.plan.Load() }
+
 // Report describes the schedule for the cluster's status, or is nil without one. It does not block.
-func (s *Service) Report() *controlpb.BackupReport { return s.report.Load() }
+func (s *Service) Report() *controlpb.BackupReport {
+	if s.plan.Load() == nil {
+		return nil
+	}
+	return s.report.Load()
+}
 
 // Close ends all streams, and waits until their snapshots are closed.
 func (s *Service) Close() {

@@ -17,7 +17,8 @@ const listPoll, listRefresh, directoryRefresh = time.Second, time.Hour, 10 * tim
 // StoreTakedowns returns once every takedown so far is beside the scheduled backups, or TakedownError
 // says why not. It does not wait for a destination that has already failed.
 func (s *Service) StoreTakedowns(ctx context.Context) {
-	if s.cfg.Schedule == nil || s.TakedownError() != "" {
+	plan := s.plan.Load()
+	if plan == nil || s.TakedownError() != "" {
 		return
 	}
 	timeout := time.After(limits.TakedownListWait)
@@ -26,7 +27,7 @@ func (s *Service) StoreTakedowns(ctx context.Context) {
 		case queue <- done:
 			queue = nil
 		case <-timeout:
-			s.listFailed(fmt.Errorf("the write has taken more than %v", limits.TakedownListWait))
+			s.listFailed(s.ctx, plan, fmt.Errorf("the write has taken more than %v", limits.TakedownListWait))
 			return
 		case <-done:
 			return
@@ -40,26 +41,26 @@ func (s *Service) StoreTakedowns(ctx context.Context) {
 
 // copyTakedowns keeps the list beside the scheduled backups. Every node does, because each may have
 // a directory of its own.
-func (s *Service) copyTakedowns(plan *Schedule) {
+func (s *Service) copyTakedowns(ctx context.Context, plan *Schedule) {
 	list := takedown.List{Marks: takedown.Marks{}}
 	var known uint64
 	var due time.Time
 	for {
-		waiters := s.nextListWaiters()
-		if s.ctx.Err() != nil {
+		waiters := s.nextListWaiters(ctx)
+		if ctx.Err() != nil {
 			return
 		}
-		last, err := s.updateList(s.ctx, &list, known)
+		last, err := s.updateList(ctx, &list, known)
 		if err == nil && (last != known || s.TakedownError() != "" || !time.Now().Before(due)) {
 			known, due = last, time.Time{}
-			if err := SaveTakedowns(s.ctx, plan.Disk.forList(plan.Folder), s.cfg.Node, list); err != nil {
-				s.listFailed(err)
+			if err := SaveTakedowns(ctx, plan.Disk.forList(plan.Folder), s.cfg.Node, list); err != nil {
+				s.listFailed(ctx, plan, err)
 			} else {
 				due = time.Now().Add(refreshAfter(plan.Folder, list))
 				s.listError.Store(nil)
 			}
 		} else if err != nil && len(waiters) > 0 { // otherwise nothing is known to be missing
-			s.listFailed(err)
+			s.listFailed(ctx, plan, err)
 		}
 		for _, done := range waiters {
 			close(done)
@@ -68,9 +69,9 @@ func (s *Service) copyTakedowns(plan *Schedule) {
 }
 
 // nextListWaiters waits for the next poll, or for calls of StoreTakedowns, which then share one write.
-func (s *Service) nextListWaiters() (waiters []chan struct{}) {
+func (s *Service) nextListWaiters(ctx context.Context) (waiters []chan struct{}) {
 	select {
-	case <-s.ctx.Done():
+	case <-ctx.Done():
 		return nil
 	case <-time.After(listPoll):
 		return nil
@@ -87,8 +88,8 @@ func (s *Service) nextListWaiters() (waiters []chan struct{}) {
 	}
 }
 
-func (s *Service) listFailed(err error) {
-	if cause := brief(fmt.Errorf("%s: %w", s.cfg.Schedule.To, err)); s.ctx.Err() == nil && s.listError.Swap(&cause) == nil {
+func (s *Service) listFailed(ctx context.Context, plan *Schedule, err error) {
+	if cause := brief(fmt.Errorf("%s: %w", plan.To, err)); ctx.Err() == nil && s.listError.Swap(&cause) == nil {
 		s.cfg.Log.Error("cannot store the list of takedowns", "err", cause)
 	}
 }
@@ -103,7 +104,7 @@ func refreshAfter(folder Folder, list takedown.List) time.Duration {
 
 // TakedownError says why the list beside the scheduled backups is out of date, or is empty.
 func (s *Service) TakedownError() string {
-	if cause := s.listError.Load(); cause != nil {
+	if cause := s.listError.Load(); cause != nil && s.plan.Load() != nil {
 		return *cause
 	}
 	return ""

@@ -44,7 +44,8 @@ func startCopier(t *testing.T, journal *listScene, to Folder) *Service {
 		Cluster: newFakeCluster(t, feature.Newest), Media: journal, Log: slog.New(slog.DiscardHandler), Schedule: &Schedule{Folder: to},
 	}}
 	s.ctx, s.stop = context.WithCancel(t.Context())
-	s.running.Go(func() { s.copyTakedowns(s.cfg.Schedule) })
+	s.plan.Store(s.cfg.Schedule)
+	s.running.Go(func() { s.copyTakedowns(s.ctx, s.cfg.Schedule) })
 	t.Cleanup(s.Close)
 	return s
 }

@@ -19,6 +19,9 @@ func (v *View) restrict(p *controlpb.View, node string) *controlpb.View {
 	m, member := v.Node(node)
 	if !member {
 		p.Keys, p.VapidKey, p.Settings = nil, nil, nil // a URL among the settings may hold a secret
+		for _, other := range p.GetMembers() {
+			other.Stated = nil
+		}
 	}
 	if !member || m.Has(RoleData) || v.Level < feature.GatewayStar {
 		return p

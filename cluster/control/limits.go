@@ -1,13 +1,15 @@
 package control
 
 import (
+	"strconv"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// Limits are the settings by which a data node deletes. They are part of its description from
-// feature.MemberLimits on, so that every node can go by the longest, also while their owner is down.
+// Limits are the settings by which a data node would delete on its own, defaults included. They are
+// part of its description from feature.MemberLimits on.
 type Limits struct {
 	TimeToLive time.Duration
 	// A mailbox or a queue of webhook events that is beyond these drops entries.
@@ -17,19 +19,18 @@ type Limits struct {
 	BackupKeep  int
 }
 
-// LongestLimits returns the largest of each limit among the members. The limits of node self are
-// own, because the view may still describe its last run. The view may be nil.
-func (v *View) LongestLimits(self string, own Limits) Limits {
-	if v == nil {
-		return own
-	}
-	longest := own
-	for i := range v.Members {
-		if m := &v.Members[i]; m.Node != self {
-			longest = longest.Max(m.Limits)
+// Values returns the limits that are not 0 as settings.
+func (l Limits) Values() service.Values {
+	values := service.Values{}
+	for name, limit := range map[string]int64{
+		"time-to-live": int64(l.TimeToLive), "mailbox-entries": int64(l.MailboxEntries), "mailbox-size": int64(l.MailboxBytes),
+		"webhook-queue-size": int64(l.WebhookQueueBytes), "backup-every": int64(l.BackupEvery), "backup-keep": int64(l.BackupKeep),
+	} {
+		if limit != 0 {
+			values[name] = strconv.FormatInt(limit, 10)
 		}
 	}
-	return longest
+	return values
 }
 
 // Max returns the larger of each limit.

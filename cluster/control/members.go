@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
@@ -58,6 +59,7 @@ func (m Member) Validate() error {
 	check(len(m.Zone) <= maxLabel && len(m.Version) <= maxLabel, "zone or version is longer than %d bytes", maxLabel)
 	check(len(m.Name) <= MaxName, "the name is longer than %d bytes", MaxName)
 	check(len(m.PublicKey) <= maxKey, "the public key is longer than %d bytes", maxKey)
+	check(proto.Size(statedProto(m.Stated)) <= maxStated, "the service's settings have more than %d bytes", maxStated)
 	check(len(m.Roles) > 0, "no roles")
 	for i, r := range m.Roles {
 		check(r == RoleData || r == RoleGateway, "role %q is neither %s nor %s", r, RoleData, RoleGateway)
@@ -72,7 +74,7 @@ func (m Member) Proto() *controlpb.Member {
 		Node: m.Node, Number: uint32(m.Number), Incarnation: m.Incarnation, Peer: m.Peer, Gossip: m.Gossip, Clients: m.Clients,
 		Roles: m.Roles, Zone: m.Zone, Version: m.Version, State: controlpb.MemberState(m.State), Since: uint64(m.Since.UnixMilli()), //nolint:gosec // after 1970
 		SupportedLevel: uint32(m.Supports), Name: m.Name, Expired: m.expired, Base: m.Base, Limits: m.Limits.proto(),
-		PublicKey: m.PublicKey,
+		PublicKey: m.PublicKey, Stated: statedProto(m.Stated), Withdrawn: m.withdrawn,
 	}
 }
 
@@ -82,7 +84,7 @@ func MemberOf(p *controlpb.Member) (Member, error) {
 		Node: p.GetNode(), Number: uint16(p.GetNumber()), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
 		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())), //nolint:gosec // checked below
 		Name: p.GetName(), expired: p.GetExpired(), Base: p.GetBase(), Limits: limitsOf(p.GetLimits()),
-		PublicKey: p.GetPublicKey(),
+		PublicKey: p.GetPublicKey(), Stated: StatedOf(p.GetStated()), withdrawn: p.GetWithdrawn(),
 	}
 	if n := p.GetNumber(); n == 0 && m.State != Removed || n > math.MaxUint16 {
 		return m, fmt.Errorf("control: member with number %d", n)
@@ -99,7 +101,7 @@ func Candidate(p *controlpb.Member) Member {
 	return Member{
 		Node: p.GetNode(), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
 		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), Supports: feature.Level(p.GetSupportedLevel()), Name: p.GetName(),
-		Limits: limitsOf(p.GetLimits()), PublicKey: p.GetPublicKey(),
+		Limits: limitsOf(p.GetLimits()), PublicKey: p.GetPublicKey(), Stated: StatedOf(p.GetStated()),
 	}
 }
 
@@ -145,6 +147,12 @@ func (s *state) byNumber(number uint16) (Member, bool) {
 
 func (d *draft) putMember(m Member) {
 	m.Supports = 0
+	if m.State == Removed {
+		d.keepStatements(m)
+		m.Stated, m.withdrawn = nil, nil
+	} else {
+		d.takeStatements(m)
+	}
 	d.members[m.Node] = m
 	d.put(kindMember, []byte(m.Node), m.Proto())
 	d.viewChanged = true
@@ -170,11 +178,19 @@ func (d *draft) admit(m Member) (Member, error) {
 	if d.level() < feature.MemberLimits {
 		m.Limits = Limits{}
 	}
+	if d.level() < feature.StatedSettings {
+		m.Stated = nil
+	}
 	was, known := d.members[m.Node]
+	m.withdrawn = d.withdrawals(was, m)
 	if !known {
+		if err := d.checkFiles(m); err != nil {
+			return Member{}, err
+		}
 		if err := d.assignNumber(&m); err != nil {
 			return Member{}, err
 		}
+		d.holdDefaults(m)
 		m.State, m.Since = Joining, time.UnixMilli(int64(d.now)) //nolint:gosec // a Unix time
 		d.putMember(m)
 		d.endEnrollment(m.Node)
@@ -213,7 +229,7 @@ func (d *draft) admit(m Member) (Member, error) {
 func same(a, b Member) bool {
 	return a.Incarnation == b.Incarnation && a.Peer == b.Peer && a.Gossip == b.Gossip && a.Clients == b.Clients &&
 		slices.Equal(a.Roles, b.Roles) && a.Zone == b.Zone && a.Version == b.Version && a.Name == b.Name &&
-		a.Limits == b.Limits && bytes.Equal(a.PublicKey, b.PublicKey)
+		a.Limits == b.Limits && a.StatesAs(b) && bytes.Equal(a.PublicKey, b.PublicKey)
 }
 
 // checkMember fails unless the node is a member.

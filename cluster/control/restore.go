@@ -2,12 +2,14 @@ package control
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -31,37 +33,56 @@ func LineageOfRow(key, value []byte) (string, error) {
 	return v.Lineage(), err
 }
 
-// LimitsOfRow returns the limits in the row of a member, and none for any other row or a damaged
-// one. The key lacks the key space.
-func LimitsOfRow(key, value []byte) Limits {
+// Setup collects how a cluster was set up from the rows of its meta group, for the cluster that replaces it.
+type Setup struct {
+	members  []Member
+	settings controlpb.Settings
+}
+
+// Take notes the row of a member or of the settings, and ignores others. The key lacks the key space.
+func (s *Setup) Take(key, value []byte) error {
+	if bytes.Equal(key, settingsKey) {
+		return proto.Unmarshal(value, &s.settings)
+	}
+	if !bytes.HasPrefix(key, []byte{0, kindMember}) {
+		return nil
+	}
+
 	row := &controlpb.Member{}
-	isMember := bytes.HasPrefix(key, []byte{0, kindMember}) && proto.Unmarshal(value, row) == nil
-	if !isMember || row.GetState() == controlpb.MemberState_REMOVED {
-		return Limits{}
+	if err := proto.Unmarshal(value, row); err != nil || row.GetState() == controlpb.MemberState_REMOVED {
+		return err
 	}
-	return limitsOf(row.GetLimits())
+	m, err := MemberOf(row)
+	s.members = append(s.members, m)
+	slices.SortFunc(s.members, func(a, b Member) int { return cmp.Compare(a.Number, b.Number) })
+	return err
 }
 
-// EditSettingsRow returns the row of the settings after edit has changed its values, and any other
-// row as it is. The key lacks the key space.
-func EditSettingsRow(key, value []byte, edit func(values map[string]string)) ([]byte, error) {
-	if !bytes.Equal(key, []byte{0, kindSettings}) {
-		return value, nil
-	}
-	row := &controlpb.Settings{}
-	if err := proto.Unmarshal(value, row); err != nil {
-		return nil, err
-	}
-	edit(row.GetValues())
-	return proto.Marshal(row)
+// Inheritance returns what a node without settings of its own would have taken from the old cluster.
+func (s *Setup) Inheritance() service.Inheritance {
+	return service.Inherit(nil, statementsOf(s.members, &s.settings, ""))
 }
 
-// KeyRows gives the view's keys and settings as rows, for a cluster that has lost its meta group.
+// Settings returns the old cluster's settings.
+func (s *Setup) Settings() *controlpb.Settings { return &s.settings }
+
+var settingsKey = []byte{0, kindSettings}
+
+// SettingsRow returns the row of the settings. The key lacks the key space.
+func SettingsRow(settings *controlpb.Settings) (key, value []byte, err error) {
+	value, err = proto.Marshal(settings)
+	return settingsKey, value, err
+}
+
+// KeyRows gives the view's keys, members and settings as rows, for a cluster that has lost its meta group.
 func (v *View) KeyRows(put func(key, value []byte) error) error {
 	p, d := v.Proto(), &draft{}
 	d.put(kindCluster, nil, &controlpb.Cluster{VapidKey: p.GetVapidKey()})
 	for _, k := range p.GetKeys() {
 		d.put(kindKey, []byte(k.GetId()), k)
+	}
+	for _, m := range p.GetMembers() {
+		d.put(kindMember, []byte(m.GetNode()), m)
 	}
 	if v.settings != nil {
 		d.put(kindSettings, nil, v.settings)

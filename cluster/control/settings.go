@@ -34,14 +34,18 @@ func (c *Control) PutSettings(next *controlpb.Settings, done func(error)) {
 		switch {
 		case d.level() < feature.ClusterSettings:
 			return fmt.Errorf("%w: %s", ErrSettings, d.level().Require(feature.ClusterSettings, "it").GetMessage())
-		case proto.Size(next) > MaxSettings:
+		case proto.Size(&controlpb.Settings{Values: next.GetValues()}) > MaxSettings:
 			return fmt.Errorf("%w: all settings together may have %d bytes", ErrSettings, MaxSettings)
 		case next.GetVersion() == d.settings.GetVersion()+1:
-			d.settings, d.viewChanged = next, true
-			d.put(kindSettings, nil, next)
+			d.putSettings(next)
 		case !proto.Equal(next, d.settings):
 			return ErrSettingsChanged
 		}
 		return nil
 	}})
+}
+
+func (d *draft) putSettings(next *controlpb.Settings) {
+	d.settings, d.viewChanged = next, true
+	d.put(kindSettings, nil, next)
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -83,6 +84,9 @@ type Member struct {
 	Name string
 	// Limits are zero on a node without the data role, and below feature.MemberLimits.
 	Limits Limits
+	// Stated has the service's settings that the node was started with. It is nil below feature.StatedSettings.
+	Stated    service.Values
+	withdrawn []string // see withdrawals
 	// PublicKey is that of the node's certificate, in PKIX form. Only a cluster with join tokens
 	// records it, from feature.NodeKeys on.
 	PublicKey []byte

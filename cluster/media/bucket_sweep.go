@@ -20,7 +20,7 @@ import (
 const sweepObjects = 100_000
 
 // sweepBucket is the sweep of a node that keeps its files in S3.
-func (s *sweeper) sweepBucket(ctx context.Context, v *control.View, report *controlpb.MediaReport) error {
+func (s *sweeper) sweepBucket(ctx context.Context, bucket *Bucket, v *control.View, report *controlpb.MediaReport) error {
 	recorded, err := s.recorded(ctx, v)
 	if err != nil {
 		return err
@@ -30,10 +30,10 @@ func (s *sweeper) sweepBucket(ctx context.Context, v *control.View, report *cont
 	report.UnderReplicated = uint64(left)
 	s.last.Store(report)
 	hasShards := slices.ContainsFunc(v.Members, func(m control.Member) bool { return m.Node == s.cfg.Node && m.Has(control.RoleData) })
-	if !hasShards || time.Since(s.listedAt) < s.cfg.SweepEvery {
+	if !hasShards || time.Since(s.listedAt) < s.cfg.SweepEvery() {
 		return err
 	}
-	return errors.Join(err, s.deleteOrphans(ctx, v, recorded, sweepObjects))
+	return errors.Join(err, s.deleteOrphans(ctx, bucket, v, recorded, sweepObjects))
 }
 
 // emptyFolder moves the files in the data directory to the bucket. It returns the first error.
@@ -50,14 +50,14 @@ func (s *sweeper) emptyFolder(ctx context.Context) error {
 
 // deleteOrphans lists the next objects in turn, and deletes those without a record. It asks
 // only about names in this node's shards that its replicas do not have.
-func (s *sweeper) deleteOrphans(ctx context.Context, v *control.View, recorded map[string]int64, limit int) error {
-	names, err := s.cfg.Bucket.list(ctx, v.Cluster, s.listed, limit)
+func (s *sweeper) deleteOrphans(ctx context.Context, bucket *Bucket, v *control.View, recorded map[string]int64, limit int) error {
+	names, err := bucket.list(ctx, v.Cluster, s.listed, limit)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
 		if _, used := recorded[name]; !used && ident.IsFileName(name) && slices.Contains(s.replicas.homes(v, name), s.cfg.Node) {
-			err = s.deleteIfOrphan(ctx, v, name)
+			err = s.deleteIfOrphan(ctx, bucket, v, name)
 		}
 		// An object that keeps failing must not hold up those behind it.
 		if s.listed = name; err != nil {
@@ -70,10 +70,10 @@ func (s *sweeper) deleteOrphans(ctx context.Context, v *control.View, recorded m
 	return nil
 }
 
-func (s *sweeper) deleteIfOrphan(ctx context.Context, v *control.View, name string) error {
+func (s *sweeper) deleteIfOrphan(ctx context.Context, bucket *Bucket, v *control.View, name string) error {
 	file, err := s.records.describe(ctx, name)
 	if err == nil && file == nil {
-		if err = s.cfg.Bucket.remove(ctx, v.Cluster, name); err == nil {
+		if err = bucket.remove(ctx, v.Cluster, name); err == nil {
 			s.replicas.repairs.done.WithLabelValues(repairUnused).Inc()
 		}
 	}
@@ -81,11 +81,11 @@ func (s *sweeper) deleteIfOrphan(ctx context.Context, v *control.View, name stri
 }
 
 // move puts this node's copy of a file into the bucket, unless another node has, and deletes it.
-func (p *repairs) move(ctx context.Context, file *storepb.MediaFile) error {
+func (p *repairs) move(ctx context.Context, bucket *Bucket, file *storepb.MediaFile) error {
 	cfg := &p.replicas.cfg
-	moved, err := cfg.Bucket.has(ctx, cfg.View().Cluster, file)
+	moved, err := bucket.has(ctx, cfg.View().Cluster, file)
 	if err == nil && !moved {
-		err = p.putCopy(ctx, file)
+		err = p.putCopy(ctx, bucket, file)
 	}
 	if err != nil {
 		return fmt.Errorf("move %s to the bucket: %w", file.GetName(), err)
@@ -93,7 +93,7 @@ func (p *repairs) move(ctx context.Context, file *storepb.MediaFile) error {
 	return cfg.Dir.Remove(file.GetName())
 }
 
-func (p *repairs) putCopy(ctx context.Context, file *storepb.MediaFile) error {
+func (p *repairs) putCopy(ctx context.Context, bucket *Bucket, file *storepb.MediaFile) error {
 	if !p.intact(file) {
 		if err := p.fetch(ctx, file, repairDamaged); err != nil && !errors.Is(err, errElsewhere) {
 			return err
@@ -105,14 +105,14 @@ func (p *repairs) putCopy(ctx context.Context, file *storepb.MediaFile) error {
 		return err
 	}
 	defer f.Close()
-	return cfg.Bucket.put(ctx, cfg.View().Cluster, file, io.NewSectionReader(f, 0, int64(file.GetSize())))
+	return bucket.put(ctx, cfg.View().Cluster, file, io.NewSectionReader(f, 0, int64(file.GetSize())))
 }
 
 // serveObject sends a file from the bucket to a node that lacks the setting, as it does
 // during a rolling restart.
-func (p *peers) serveObject(ctx context.Context, w io.Writer, name string, offset int64) error {
+func (p *peers) serveObject(ctx context.Context, bucket *Bucket, w io.Writer, name string, offset int64) error {
 	cfg := &p.replicas.cfg
-	body, err := cfg.Bucket.get(ctx, cfg.View().Cluster, name, offset)
+	body, err := bucket.get(ctx, cfg.View().Cluster, name, offset)
 	if err != nil {
 		return err
 	}

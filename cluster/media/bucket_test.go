@@ -81,7 +81,7 @@ func TestSweepAsksOnlyAboutUnrecordedObjects(t *testing.T) {
 	used, pending, unanswered, orphan, elsewhere := name("a"), name("b"), name("c"), name("d"), name("e")
 	var mu sync.Mutex
 	var deleted, asked []string
-	cfg := Config{Node: "here", Bucket: fakeBucket(t, func(w http.ResponseWriter, r *http.Request) {
+	bucket := fakeBucket(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodDelete {
 			mu.Lock()
 			defer mu.Unlock()
@@ -96,7 +96,8 @@ func TestSweepAsksOnlyAboutUnrecordedObjects(t *testing.T) {
 			}
 		}
 		_, _ = io.WriteString(w, "<ListBucketResult>"+listing+"</ListBucketResult>")
-	})}
+	})
+	cfg := Config{Node: "here"}
 	cfg.ShardOf = func(actor string) uint32 {
 		if actor == ident.ActorOfFile(elsewhere) {
 			return 2
@@ -118,7 +119,7 @@ func TestSweepAsksOnlyAboutUnrecordedObjects(t *testing.T) {
 	s.replicas.repairs = newRepairs(s.replicas)
 	v := &control.View{Cluster: "c", Shards: 2, Members: []control.Member{{Number: 1, Node: "here"}}, Replicas: [][]uint16{{1}, {1}, {2}}}
 	for _, want := range []string{pending, unanswered, elsewhere, ""} {
-		if err := s.deleteOrphans(t.Context(), v, map[string]int64{used: 1}, 2); s.listed != want || (err != nil) != (want == unanswered) {
+		if err := s.deleteOrphans(t.Context(), bucket, v, map[string]int64{used: 1}, 2); s.listed != want || (err != nil) != (want == unanswered) {
 			t.Fatalf("the sweep stopped at %q with %v, want %q", s.listed, err, want)
 		}
 	}

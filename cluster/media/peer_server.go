@@ -140,8 +140,8 @@ func (p *peers) serveGet(w http.ResponseWriter, r *http.Request, name string) er
 		return err
 	}
 	f, err := p.replicas.cfg.Dir.Open(name, offset)
-	if errors.Is(err, fs.ErrNotExist) && p.replicas.cfg.Bucket != nil && p.replicas.cfg.View() != nil {
-		return p.serveObject(r.Context(), w, name, offset)
+	if bucket := p.replicas.cfg.Bucket(); errors.Is(err, fs.ErrNotExist) && bucket != nil && p.replicas.cfg.View() != nil {
+		return p.serveObject(r.Context(), bucket, w, name, offset)
 	}
 	if err != nil {
 		return err

@@ -101,15 +101,15 @@ func (p *repairs) repair(ctx context.Context, name string, verify bool) error {
 	r := p.replicas
 	file, err := p.records.describe(ctx, name)
 	size, stored := r.cfg.Dir.Size(name)
-	switch {
+	switch bucket := r.cfg.Bucket(); {
 	case err != nil:
 		return fmt.Errorf("ask for the record of %s: %w", name, err)
 	case file == nil && stored:
 		p.done.WithLabelValues(repairUnused).Inc()
 		return r.cfg.Dir.Remove(name)
-	case r.cfg.Bucket != nil && stored:
-		return p.move(ctx, file)
-	case r.cfg.Bucket != nil || file == nil || !r.belongsHere(name):
+	case bucket != nil && stored:
+		return p.move(ctx, bucket, file)
+	case bucket != nil || file == nil || !r.belongsHere(name):
 		return nil
 	case !stored:
 		return p.fetch(ctx, file, repairMissing)

@@ -119,9 +119,9 @@ func (r *replicas) store(name string, spool *files.Spool) error {
 // put returns nil once a majority of the file's homes has synced it, or the bucket has it. It
 // closes the spool.
 func (r *replicas) put(ctx context.Context, file *storepb.MediaFile, spool *files.Spool) (err error) {
-	if r.cfg.Bucket != nil {
+	if bucket := r.cfg.Bucket(); bucket != nil {
 		defer spool.Close()
-		return r.cfg.Bucket.put(ctx, r.cfg.View().Cluster, file, spool.Content())
+		return bucket.put(ctx, r.cfg.View().Cluster, file, spool.Content())
 	}
 	copying, cancel := context.WithCancel(r.ctx)
 	var copies sync.WaitGroup
@@ -192,12 +192,12 @@ func (r *replicas) sources(ctx context.Context, name string) []files.Source {
 		}
 	}
 	sources := []files.Source{r.local(name, func(err error) {
-		if !errors.Is(err, fs.ErrNotExist) || r.cfg.Bucket == nil && r.belongsHere(name) {
+		if !errors.Is(err, fs.ErrNotExist) || r.cfg.Bucket() == nil && r.belongsHere(name) {
 			r.repairs.add(name)
 		}
 	})}
-	if r.cfg.Bucket != nil {
-		sources = append(sources, r.cfg.Bucket.sources(ctx, v.Cluster, name)...)
+	if bucket := r.cfg.Bucket(); bucket != nil {
+		sources = append(sources, bucket.sources(ctx, v.Cluster, name)...)
 	}
 	for _, node := range r.peers.reachableFirst(nodes) {
 		if node == r.cfg.Node {
@@ -228,8 +228,8 @@ func (r *replicas) local(name string, failed func(error)) files.Source {
 // forget has the copies of a file without ids deleted now. A node that misses this deletes
 // its copy at its next sweep.
 func (r *replicas) forget(name string) {
-	if r.cfg.Bucket != nil {
-		r.background(func() { _ = r.cfg.Bucket.remove(r.ctx, r.cfg.View().Cluster, name) }) // a sweep tries again, and logs the error
+	if bucket := r.cfg.Bucket(); bucket != nil {
+		r.background(func() { _ = bucket.remove(r.ctx, r.cfg.View().Cluster, name) }) // a sweep tries again, and logs the error
 	}
 	for _, node := range r.homes(r.cfg.View(), name) {
 		r.askToCheck(node, name)

@@ -92,7 +92,7 @@ func (u *resumable) expired() bool {
 // save stores a record, and restarts the upload's lifetime.
 func (u *resumable) save(record resumableRecord) error {
 	cfg := &u.all.service.cfg
-	record.Expires = cfg.Now().Add(cfg.ResumeWithin)
+	record.Expires = cfg.Now().Add(cfg.ResumeWithin())
 	data, err := json.Marshal(record)
 	if err == nil {
 		err = u.disk.Save(data)

@@ -77,7 +77,7 @@ func (all *resumables) sweep() {
 		select {
 		case <-all.ctx.Done():
 			return
-		case <-time.After(all.service.cfg.SweepEvery):
+		case <-time.After(all.service.cfg.SweepEvery()):
 		}
 	}
 }

@@ -28,8 +28,8 @@ type Config struct {
 	// Node is this node's id.
 	Node string
 	Dir  *files.Dir
-	// Bucket, if set, keeps the files instead of Dir.
-	Bucket *Bucket
+	// Bucket returns what keeps the files instead of Dir, or nil. It may change.
+	Bucket func() *Bucket
 
 	// Ask sends a request to an actor. After an error the outcome is unknown.
 	Ask func(context.Context, *nodepb.Ask) (*nodepb.Answer, error)
@@ -50,9 +50,9 @@ type Config struct {
 	StoreTakedowns func(context.Context)
 
 	// ResumeWithin is how long a resumable upload is kept after its last change.
-	ResumeWithin time.Duration
+	ResumeWithin func() time.Duration
 
-	SweepEvery time.Duration
+	SweepEvery func() time.Duration
 	Now        func() time.Time
 	Log        *slog.Logger
 	Registry   prometheus.Registerer
@@ -72,6 +72,10 @@ type Service struct {
 
 // Start starts a Service, which the caller must close.
 func Start(cfg Config) *Service {
+	if cfg.Bucket == nil {
+		cfg.Bucket = func() *Bucket { return nil }
+	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Service{cfg: cfg, records: records{cfg.Ask}, stop: stop, running: &sync.WaitGroup{}}
 	s.sweeper = &sweeper{cfg: cfg, records: s.records, wake: make(chan struct{}, 1)}

@@ -56,7 +56,7 @@ func (s *sweeper) run(ctx context.Context) {
 		case <-time.After(retryMin):
 		}
 		version := s.last.Load().GetView()
-		wait := s.cfg.SweepEvery
+		wait := s.cfg.SweepEvery()
 		if s.sweep(ctx) {
 			delay = retryMin
 		} else {
@@ -81,11 +81,12 @@ func (s *sweeper) sweep(ctx context.Context) (complete bool) {
 		return true // the next view starts a sweep
 	}
 	report := &controlpb.MediaReport{View: v.Version}
-	sweep := s.sweepFolder
-	if s.cfg.Bucket != nil {
-		sweep = s.sweepBucket
+	var err error
+	if bucket := s.cfg.Bucket(); bucket != nil {
+		err = s.sweepBucket(ctx, bucket, v, report)
+	} else {
+		err = s.sweepFolder(ctx, v, report)
 	}
-	err := sweep(ctx, v, report)
 	if err != nil && ctx.Err() == nil && time.Since(s.warnedAt) >= time.Minute {
 		s.warnedAt = time.Now()
 		s.cfg.Log.Warn("the sweep of media files is incomplete, and will be repeated", "missing", report.GetMissing(), "underReplicated", report.GetUnderReplicated(), "err", err)
@@ -193,7 +194,7 @@ func (s *sweeper) spread(ctx context.Context, v *control.View, stored map[string
 
 // scrub reads the next files in turn, once in a period, to find damage that no download has met.
 func (s *sweeper) scrub(ctx context.Context, stored map[string]int64) {
-	if time.Since(s.scrubbedAt) < s.cfg.SweepEvery {
+	if time.Since(s.scrubbedAt) < s.cfg.SweepEvery() {
 		return
 	}
 	s.scrubbedAt = time.Now()

@@ -94,15 +94,16 @@ func (a *Admission) Tick(now time.Time) {
 	}
 }
 
-// Complete describes this node again if the view lacks its limits or its key: the cluster left them out
-// below feature.MemberLimits. Call it after Tick. The view may be nil.
+// Complete describes this node again if the view lacks its limits, its key or its statements, which the
+// cluster leaves out below their feature levels. Call it after Tick. The view may be nil.
 func (a *Admission) Complete(v *control.View) {
 	if a.stage != joined || a.busy || a.now.Before(a.next) || v == nil || v.Level < feature.MemberLimits {
 		return
 	}
 	m, member := v.Node(a.self.Node)
 	hasKey := a.self.PublicKey == nil || bytes.Equal(m.PublicKey, a.self.PublicKey)
-	if !member || hasKey && m.Limits == a.self.Limits {
+	hasStatements := v.Level < feature.StatedSettings || m.StatesAs(a.self)
+	if !member || hasKey && hasStatements && m.Limits == a.self.Limits {
 		return
 	}
 

@@ -232,7 +232,7 @@ var refusals = []struct {
 	{"no_api_key", control.ErrNoAPIKey}, {"too_many_api_keys", control.ErrTooManyAPIKeys}, {"api_key_level", control.ErrAPIKeyLevel},
 	{"record", control.ErrRecord}, {"record_level", control.ErrRecordLevel},
 	{"settings", control.ErrSettings}, {"settings_changed", control.ErrSettingsChanged},
-	{"public_key", control.ErrPublicKey},
+	{"public_key", control.ErrPublicKey}, {"lacking", control.ErrLacking},
 }
 
 // Response converts the result of an operation to a response.

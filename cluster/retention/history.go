@@ -25,7 +25,7 @@ const holdMax, holdPoll = 5 * time.Second, 10 * time.Millisecond
 type HistoryConfig struct {
 	// Own and OwnQuota are the node's own values of history and history-quota.
 	Own      time.Duration
-	OwnQuota int64
+	OwnQuota func() int64 // it may be inherited, and so change
 	DataNode bool
 	// Number returns the node's number in the cluster.
 	Number func() uint16
@@ -249,7 +249,7 @@ func (h *History) store(ctx context.Context) bool {
 	done := h.change(ctx, func(next *controlpb.Settings) bool {
 		history, quota := next.GetHistory(), next.GetHistoryQuota()
 		changed := offerHistory(next, h.cfg.Own, stopped, now)
-		changed = offerQuota(next, h.cfg.OwnQuota) || changed
+		changed = offerQuota(next, h.cfg.OwnQuota()) || changed
 
 		raised = nil
 		if next.GetHistory() > history {
@@ -287,7 +287,7 @@ func (h *History) SetQuota(ctx context.Context, value string, confirmed bool) (p
 		return nil, err
 	}
 	return h.cfg.Cluster.ChangeSettings(ctx, func(next *controlpb.Settings) error {
-		if next.GetHistory() > 0 && quota < QuotaOf(next, h.cfg.OwnQuota) && !confirmed {
+		if next.GetHistory() > 0 && quota < QuotaOf(next, h.cfg.OwnQuota()) && !confirmed {
 			return fmt.Errorf("in each history above the lower history-quota, "+
 				"every new message permanently deletes old ones; %w", ErrUnconfirmed)
 		}

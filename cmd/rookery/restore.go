@@ -26,7 +26,7 @@ Usage:
 
   --data DIR               a new or empty directory
   --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
-  --drill                  make a test copy, without the cluster settings, jobs and push targets that call outside
+  --drill                  make a test copy, which never calls webhooks, push services or buckets
   --redeliver              give devices all waiting messages again; needed after they have used an older backup
   --taken-down PATH        also leave out the files that this names: a stopped node's data directory, the output
                            of ctl media taken-down, or a file with one media id on each line
@@ -56,8 +56,8 @@ Start it at an address that clients do not use:
 
   rookery serve --data %[1]s
 
-It obeys its own flags, variables and file. So do not give it the real cluster's webhook-url,
-before-send-url, registration-webhook or backup-to.
+It stays a drill: whatever its settings, it calls no webhook, sends no push notification,
+and writes to no bucket or scheduled backup.
 `
 
 // parseRestoreFlags adds the flags that restore and recover share, and parses all.
@@ -221,7 +221,7 @@ func buildCluster(ctx context.Context, data string, o restore.Options, read func
 	}
 	fmt.Fprintf(out, `
 %s is the first node of the new cluster %s.
-Stop every node of the old cluster, then start this one with your usual settings:
+Stop every node of the old cluster, then start this one with its addresses and secrets:
 
   rookery serve --data %[1]s
 

@@ -169,7 +169,7 @@ func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
 	}
 	var text strings.Builder
 	defer func() { _, _ = io.WriteString(w, text.String()) }() // standard output may be closed
-	firstUse := n.Registration() == "open" && cfg.Issuer.Name == "" && len(cfg.Place.Join) == 0
+	firstUse := n.Registration() == "open" && !n.HasIssuer() && len(cfg.Place.Join) == 0
 	text.WriteString("Rookery is up.\n\n")
 	if n.ServesWebApp() {
 		fmt.Fprintf(&text, "  Open %s://%s/ in a browser.\n", scheme, browserAddress(address))

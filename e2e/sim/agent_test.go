@@ -49,7 +49,7 @@ func newAgent(n *node) *agent {
 func (n *node) member() control.Member {
 	return control.Member{
 		Node: n.name, Incarnation: uint64(max(n.incarnation, 1)), Peer: fmt.Sprintf("n%d:1", n.number), Roles: []string{control.RoleData, control.RoleGateway}, //nolint:gosec // small
-		Supports: newestLevel(), Limits: n.limits(),
+		Supports: newestLevel(), Limits: n.limits(), Stated: n.stated(),
 	}
 }
 

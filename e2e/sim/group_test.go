@@ -36,7 +36,7 @@ func (w *world) idleTime() time.Duration {
 // kinds returns the actor kinds, with the limits of this run.
 func (n *node) kinds() actor.Kinds {
 	w := n.world
-	timeToLive := func() time.Duration { return n.agent.view.LongestLimits(n.name, n.limits()).TimeToLive }
+	timeToLive := n.timeToLive()
 	users := func() user.Settings {
 		s := user.DefaultSettings()
 		s.MailboxEntries, s.TimeToLive = w.shape.mailbox, timeToLive()

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"log/slog"
 	"os"
+	"strconv"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -10,7 +12,9 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/service"
 )
 
 // mistaken is the number of the node whose clock and limits are wrong.
@@ -91,3 +95,28 @@ func (n *node) expiry() uint64 {
 }
 
 func (n *node) settled() bool { return n.clock == nil || n.clock.Settled() }
+
+// stated has the mistaken node's limits. The others have the defaults, and so state nothing.
+func (n *node) stated() service.Values {
+	if n.limits().TimeToLive == limits.TimeToLive {
+		return service.Values{}
+	}
+	return n.limits().Values()
+}
+
+// timeToLive returns a function that gives the value in force on the node.
+func (n *node) timeToLive() func() time.Duration {
+	var seen *control.View
+	inForce := n.limits().TimeToLive
+	return func() time.Duration {
+		if v := n.agent.view; v != seen {
+			own := n.stated()
+			if v.Level < feature.StatedSettings {
+				own = n.limits().Values()
+			}
+			nanos, _ := strconv.ParseInt(service.Inherit(own, v.Statements(n.name))["time-to-live"].Value, 10, 64)
+			seen, inForce = v, cmp.Or(time.Duration(nanos), n.limits().TimeToLive)
+		}
+		return inForce
+	}
+}

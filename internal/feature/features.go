@@ -130,3 +130,6 @@ const ParkedSteps = Level10
 // ActorInspection is the level of the nodes that answer requests to measure, show and trace actors.
 // An older node refuses them without harm, so they are sent at any level.
 const ActorInspection = Level10
+
+// StatedSettings are the service's settings in each member's row, the remembered ones, and the mark of a drill.
+const StatedSettings = Level10

@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -37,7 +38,7 @@ import (
 type olderSDKs struct {
 	policy  *policy
 	cluster Cluster
-	hooked  bool // the server has a before-send hook
+	hooked  atomic.Bool // the server has a before-send hook
 }
 
 const (
@@ -53,9 +54,8 @@ type Cluster interface {
 	NoteMisled(ctx context.Context) error
 }
 
-// UseHook makes Check find the older devices for the before-send hook, also without a rule. It must
-// precede all other calls.
-func (k *Checker) UseHook() { k.older.hooked = true }
+// UseHook makes Check find the older devices for the before-send hook, also without a rule.
+func (k *Checker) UseHook(on bool) { k.older.hooked.Store(on) }
 
 // GuardsOlderSDKs reports whether an older SDK may be wrong about a user's keys.
 func (k *Checker) GuardsOlderSDKs() bool { return k != nil && k.older.anyMayBeMisled() }
@@ -71,7 +71,7 @@ func (o *olderSDKs) senderMayBeMisled(a Action, p Pair) bool {
 
 // hookNeedsDevices is the second fault: the hook must be told the recipient's older devices.
 func (o *olderSDKs) hookNeedsDevices(p Pair) bool {
-	return o.hooked && p.betweenUsers() && o.policy.level() >= feature.HookRecords
+	return o.hooked.Load() && p.betweenUsers() && o.policy.level() >= feature.HookRecords
 }
 
 // concernSend reports whether a message needs a check only because of older SDKs.

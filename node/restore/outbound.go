@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -9,10 +8,8 @@ import (
 	"github.com/rookery-im/rookery/actors/era"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/internal/job"
-	"github.com/rookery-im/rookery/internal/redact"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
@@ -20,43 +17,30 @@ import (
 // the rows on.
 type Outbound struct {
 	backup.Sink
-	// Drill leaves those rows out.
+	// Drill leaves those jobs and push targets out.
 	Drill bool
 
-	settings    []string
+	setup       setup
 	jobs        [job.Queues]int
 	pushDevices int
+}
+
+// Begin implements backup.Sink.
+func (o *Outbound) Begin(h backup.Header) error {
+	o.setup.level = h.Level
+	return o.Sink.Begin(h)
 }
 
 // Row implements backup.Sink.
 func (o *Outbound) Row(group uint32, key, value []byte) error {
 	if group == placement.Control {
-		edited, err := control.EditSettingsRow(key, value, o.takeSettings)
-		if err != nil {
+		if err := o.setup.Take(key, value); err != nil {
 			return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
-		}
-		if o.Drill {
-			value = edited
 		}
 	} else if o.takeRow(key) && o.Drill {
 		return nil
 	}
 	return o.Sink.Row(group, key, value)
-}
-
-// takeSettings notes the settings that call outside, and turns them off.
-func (o *Outbound) takeSettings(values map[string]string) {
-	var url string
-	if json.Unmarshal([]byte(values["webhook-url"]), &url) == nil && url != "" {
-		o.settings = append(o.settings, "webhook-url="+redact.URL(url))
-		delete(values, "webhook-url")
-		delete(values, "webhook-events") // these two are a fault without a URL
-		delete(values, "webhook-users")
-	}
-	if values["registration"] == `"webhook"` {
-		o.settings = append(o.settings, "registration=webhook")
-		values["registration"] = `"closed"` // the node's own mode may admit anyone
-	}
 }
 
 // takeRow counts a shard's row, and reports whether it belongs to a job queue or a push target.
@@ -86,7 +70,7 @@ func (o *Outbound) takeRow(key []byte) bool {
 // Report lists what was found.
 func (o *Outbound) Report(out io.Writer) {
 	var found []string
-	for _, s := range o.settings {
+	for _, s := range o.setup.calling() {
 		found = append(found, "the cluster setting "+s)
 	}
 	count := func(what string, n int) {
@@ -106,6 +90,7 @@ func (o *Outbound) Report(out io.Writer) {
 		fmt.Fprintf(out, "Left out what would call outside:\n  %s\n", list)
 	default:
 		fmt.Fprintf(out, "A cluster with this data calls outside:\n  %s\n", list)
-		fmt.Fprintln(out, "A cluster setting wins over a node's flags. For a test copy, add --drill, which leaves these out.")
+		fmt.Fprintln(out, "For a test copy, add --drill, which leaves these out.")
 	}
+	o.setup.report(out, o.Drill)
 }

@@ -110,6 +110,9 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		}); err != nil {
 			return err
 		}
+		if err := outbound.setup.store(t, o.Drill); err != nil {
+			return err
+		}
 		if err := faulty.mayReshard(); err != nil && t.final != nil {
 			return err
 		}
@@ -194,9 +197,6 @@ func (t *target) Row(group uint32, key, value []byte) error {
 		if t.lineage, err = control.LineageOfRow(key, value); err != nil {
 			return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
 		}
-	}
-	if group == placement.Control {
-		t.limits = t.limits.Max(control.LimitsOfRow(key, value))
 	}
 	if group != placement.Control || control.Restorable(key) {
 		t.store.Put(full, value)

@@ -11,13 +11,13 @@ import (
 
 func acme() []Setting {
 	return []Setting{{
-		Name: "acme-domain", Doc: "Domains to get certificates for, which turns on TLS for clients and accepts the authority's terms of service. Their port 443 must lead to the listen address (see docs/operators/serving.md)",
+		Name: "acme-domain", Scope: Machine, Doc: "Domains to get certificates for, which turns on TLS for clients and accepts the authority's terms of service. Their port 443 must lead to the listen address (see docs/operators/serving.md)",
 		kind: list(func(c *Config) *[]string { return &c.Node.ACME.Domains }, form[string]{"a list of domains such as chat.example.org", certificateDomain, identity}),
 	}, {
-		Name: "acme-email", Doc: "Contact address, given to the authority when the account is created",
+		Name: "acme-email", Scope: Machine, Doc: "Contact address, given to the authority when the account is created",
 		kind: quoted(scalar(func(c *Config) *string { return &c.Node.ACME.Email }, form[string]{"an address such as ops@example.org", emailAddress, identity})),
 	}, {
-		Name: "acme-directory", Doc: "Directory URL of the ACME authority",
+		Name: "acme-directory", Scope: Machine, Doc: "Directory URL of the ACME authority",
 		kind: endpoint(func(c *Config) *string { return &c.Node.ACME.Directory }, "an https:// URL", "https"),
 	}}
 }

@@ -8,7 +8,7 @@ type ignored struct{ heapFloor int64 }
 // deprecated lists released settings that no longer have an effect.
 func deprecated() []Setting {
 	return []Setting{{
-		Name: "heap-floor", Doc: "Ignored. To trade memory for CPU, use Go's GOGC and GOMEMLIMIT variables",
+		Name: "heap-floor", Scope: Machine, Doc: "Ignored. To trade memory for CPU, use Go's GOGC and GOMEMLIMIT variables",
 		kind: scalar(func(c *Config) *int64 { return &c.ignored.heapFloor }, within(size[int64](), 1<<20, 1<<40)),
 	}}
 }

@@ -37,6 +37,9 @@ Read that output before you share it.
 **Changes** to these sources need a restart; SIGTERM shuts down gracefully. A setting marked **live** can also be
 [set for the whole cluster](../operators/settings.md) while it runs, and that value wins over all three sources. Some files are reloaded while the node runs, as their rows say.
 
+**Scope.** A **machine** setting concerns one node. A node that is not given a **service** setting
+[uses the value of its cluster](../operators/settings.md#what-a-node-inherits). A **service file** stays on each machine, and the cluster knows only that it is needed.
+
 **Two names.** Where a row has two names, both work, and 'rookery config' prints the second. Giving them different values in
 one source is an error.
 
@@ -66,7 +69,7 @@ func Markdown() string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(intro, "'", "`"))
 	for _, t := range Topics() {
-		fmt.Fprintf(&b, "\n## %s\n\n| setting | default | values | meaning |\n|---|---|---|---|\n", t.Title)
+		fmt.Fprintf(&b, "\n## %s\n\n| setting | scope | default | values | meaning |\n|---|---|---|---|---|\n", t.Title)
 		for _, s := range t.Settings {
 			value := s.Default()
 			if value != "" {
@@ -76,7 +79,7 @@ func Markdown() string {
 			if s.Live() {
 				meaning = "**Live.** " + meaning
 			}
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", strings.Join(s.names(), "`, `"), value, cell(strings.TrimPrefix(strings.TrimPrefix(s.kind.values, "a "), "an ")), meaning)
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", strings.Join(s.names(), "`, `"), s.Scope, value, cell(strings.TrimPrefix(strings.TrimPrefix(s.kind.values, "a "), "an ")), meaning)
 		}
 	}
 	return b.String()

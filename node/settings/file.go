@@ -223,7 +223,7 @@ func (r *fileReader) entry(key, value *yaml.Node) {
 	r.seen[key.Value] = key.Line
 	texts, ok := r.texts(s, key.Value, value)
 	if ok {
-		r.settings = append(r.settings, given{s, texts, where{key.Value, r.at(key.Line), key.Line}})
+		r.settings = append(r.settings, given{s, texts, where{key.Value, r.at(key.Line), key.Line, strings.HasSuffix(strings.TrimSpace(key.HeadComment), fromDefault)}})
 	}
 }
 

@@ -16,6 +16,8 @@ type where struct {
 	spelling string // --drain-timeout, ROOKERY_DRAIN_TIMEOUT, drain-timeout
 	place    string // rookery.yaml:12; empty for flags and the environment
 	line     int    // 12
+
+	printedDefault bool // the line follows fromDefault
 }
 
 func (w where) String() string {

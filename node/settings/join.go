@@ -4,10 +4,10 @@ import "strings"
 
 func joining() []Setting {
 	return []Setting{{
-		Name: "init-cluster", Doc: "Make this node the first of a cluster that others join with tokens, at this address. Gossip uses port 7946 or the given one, and peer the next. Needed at one start only (see docs/operators/cluster.md)",
+		Name: "init-cluster", Scope: Machine, Doc: "Make this node the first of a cluster that others join with tokens, at this address. Gossip uses port 7946 or the given one, and peer the next. Needed at one start only (see docs/operators/cluster.md)",
 		kind: text(func(c *Config) *string { return &c.Node.Place.Init }, "an IP address such as 10.0.0.1"),
 	}, {
-		Name: "join-token", Doc: "Join a cluster with a token from rookery ctl join-token. Needed at the first start only, and never printed or logged",
+		Name: "join-token", Scope: Machine, Doc: "Join a cluster with a token from rookery ctl join-token. Needed at the first start only, and never printed or logged",
 		kind: hidden(func(c *Config) *string { return &c.Node.Place.JoinToken }, "a token"),
 	}}
 }

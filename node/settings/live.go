@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -74,7 +75,7 @@ func (*Effective) Encode(name, text string) (string, error) {
 func (e *Effective) with(cluster map[string]string) *Effective {
 	with := *e
 	for name, value := range cluster {
-		_ = node.SetLiveField(with.Config.liveField(name), value) // the node has done the same
+		_ = node.SetLiveField(cmp.Or(with.Config.liveField(name), with.Config.Node.ServiceField(name)), value) // the node has done the same
 	}
 	return &with
 }
@@ -92,6 +93,7 @@ func (e *Effective) List(cluster map[string]string) (all []admin.Setting) {
 		switch w, given := e.from[s.Name]; {
 		case cluster[s.Name] != "":
 			source = "cluster"
+		case e.repeatsDefault(s):
 		case w.place != "":
 			source = "file"
 		case strings.HasPrefix(w.spelling, prefix):
@@ -101,7 +103,7 @@ func (e *Effective) List(cluster map[string]string) (all []admin.Setting) {
 		case lines(s, c) != s.Default() && !e.fitted[s.Name]:
 			source = "program"
 		}
-		all = append(all, admin.Setting{Name: s.Name, Alias: s.Alias, Value: forDisplay(s, c), Source: source, Live: s.Live()})
+		all = append(all, admin.Setting{Name: s.Name, Alias: s.Alias, Value: forDisplay(s, c), Source: source, Scope: string(s.Scope), Live: s.Live()})
 	}
 	return all
 }

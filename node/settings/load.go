@@ -163,11 +163,16 @@ func each(err error) []error {
 // Switch reports whether a command's own flag was given.
 func (e *Effective) Switch(name string) bool { return e.switches[name] }
 
+// repeatsDefault reports whether the file has one of the service's settings only because `rookery config` prints them all.
+func (e *Effective) repeatsDefault(s Setting) bool {
+	return e.from[s.Name].printedDefault && s.Scope != Machine && lines(s, &e.Config) == s.Default()
+}
+
 // origin describes the source of a value.
 func (e *Effective) origin(s Setting) string {
 	w, given := e.from[s.Name]
 	switch {
-	case !given:
+	case !given, e.repeatsDefault(s):
 		return "default"
 	case w.place != "":
 		return w.place

@@ -12,43 +12,43 @@ const styleDoc = "Where a request names the bucket: in the path, or in the host.
 
 func media() []Setting {
 	return []Setting{{
-		Name: "media-size", Doc: "Largest image, video or audio file",
+		Name: "media-size", Scope: Service, Doc: "Largest image, video or audio file",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.MaxBytes }, within(size[int64](), 1, limits.MediaBytesMax)),
 	}, {
-		Name: "media-document-size", Doc: "Largest document",
+		Name: "media-document-size", Scope: Service, Doc: "Largest document",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.DocumentMaxBytes }, within(size[int64](), 1, limits.MediaBytesMax)),
 	}, {
-		Name: "media-quota", Doc: "What one user may upload on one day (UTC). Give every data node the same value",
+		Name: "media-quota", Scope: Service, Doc: "What one user may upload on one day (UTC)",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.Quota }, within(size[int64](), 1, 1<<50)),
 	}, {
-		Name: "vault-size", Doc: "Total size of the media files that one user's vault may keep from expiring",
+		Name: "vault-size", Scope: Service, Doc: "Total size of the media files that one user's vault may keep from expiring",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.VaultBytes }, within(size[int64](), 1, 1<<50)),
 	}, {
-		Name: "media-reserve", Doc: "Disk space that media leaves free for messages, in addition to disk-reserve",
+		Name: "media-reserve", Scope: Machine, Doc: "Disk space that media leaves free for messages, in addition to disk-reserve",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.Reserve }, within(size[int64](), 1<<20, 1<<50)),
 	}, {
-		Name: "media-public-url", Doc: "Where signed links point, such as a CDN that forwards /v1/media/ to the nodes. By default, the host that the client asked",
+		Name: "media-public-url", Scope: Service, Doc: "Where signed links point, such as a CDN that forwards /v1/media/ to the nodes. By default, the host that the client asked",
 		kind: endpoint(func(c *Config) *string { return &c.Node.Media.PublicURL }, "an http:// or https:// URL", "http", "https"),
 	}, {
-		Name: "media-sweep-every", Doc: "Interval at which a node deletes unused media files, and repairs missing and damaged ones",
+		Name: "media-sweep-every", Scope: Machine, Doc: "Interval at which a node deletes unused media files, and repairs missing and damaged ones",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.Media.SweepEvery }, least(duration(), time.Second)),
 	}, {
-		Name: "media-store", Doc: "Bucket that keeps the media files. By default, they are in the data directory. Give every node the same value",
+		Name: "media-store", Scope: Service, Doc: "Bucket that keeps the media files. By default, they are in the data directory",
 		kind: respelled(text(func(c *Config) *string { return &c.Node.Media.S3.URL }, "s3://bucket/prefix"), withoutCredentials),
 	}, {
-		Name: "media-s3-endpoint", Doc: "Address of the S3 service, without the bucket",
+		Name: "media-s3-endpoint", Scope: Service, Doc: "Address of the S3 service, without the bucket",
 		kind: respelled(endpoint(func(c *Config) *string { return &c.Node.Media.S3.Endpoint }, "an http:// or https:// URL", "http", "https"), withoutCredentials),
 	}, {
-		Name: "media-s3-region", Doc: "Region of the bucket",
+		Name: "media-s3-region", Scope: Service, Doc: "Region of the bucket",
 		kind: required(func(c *Config) *string { return &c.Node.Media.S3.Region }, "a name"),
 	}, {
-		Name: "media-s3-style", Doc: styleDoc,
+		Name: "media-s3-style", Scope: Service, Doc: styleDoc,
 		kind: choice(func(c *Config) *string { return &c.Node.Media.S3.Style }, "auto", "path", "host"),
 	}, {
-		Name: "media-s3-access-key-file", Doc: "Access key id for the bucket. Read at start",
+		Name: "media-s3-access-key-file", Scope: ServiceFile, Doc: "Access key id for the bucket. Read at start",
 		kind: file(func(c *Config) *string { return &c.Node.Media.S3.AccessKeyFile }),
 	}, {
-		Name: "media-s3-secret-file", Doc: "Secret access key for the bucket. Read at start",
+		Name: "media-s3-secret-file", Scope: ServiceFile, Doc: "Secret access key for the bucket. Read at start",
 		kind: file(func(c *Config) *string { return &c.Node.Media.S3.SecretFile }),
 	}}
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/rookery-im/rookery/internal/redact"
 )
 
+// fromDefault ends the comment above a default. A file that repeats it in this way does not state the setting.
+const fromDefault = "# From: default"
+
 // YAML returns a file that reproduces the configuration. Comments give each setting's meaning and
 // source.
 func (e *Effective) YAML() (string, error) {
@@ -82,6 +85,9 @@ func sentence(s Setting) string {
 	text := s.Doc + ". Values: " + s.kind.values
 	if d := s.Default(); d != "" {
 		text += "; default " + d
+	}
+	if s.Scope == Service {
+		text += ". A node without it uses its cluster's"
 	}
 	if s.Alias != "" {
 		text += ". " + s.Alias + " and " + s.Name + " are the same setting"

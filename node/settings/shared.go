@@ -7,47 +7,26 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/service"
 )
 
-// sharedByAll lists the settings that should be the same on all nodes, and sharedByRole those that
-// only the nodes with one role use.
-var (
-	sharedByAll = []string{
-		"time-to-live", "group-members", "media-store", "media-size", "media-document-size",
-		"push-allow-networks", "push-apns-key-file", "push-apns-team-id", "push-apns-topic", "push-fcm-credentials-file",
-	}
-	sharedByRole = map[string][]string{
-		control.RoleData: {
-			"replace-after", "remove-gateways-after", "erase-within", "mailbox-entries", "mailbox-size", "history-quota", "group-deliveries", "media-quota", "push-delay",
-			"webhook-url", "webhook-events", "webhook-users", "webhook-queue-size",
-		},
-		control.RoleGateway: {
-			"users-cannot", "strangers-per-day", "strangers-per-day-new",
-			"registration", "registration-webhook", "token-life", "cors-origin", "rate-sends", "rate-login", "vault-size",
-			"issuer", "issuer-audience", "issuer-user-claim", "issuer-user-id", "issuer-device-claim", "directory",
-			"issuer-client-id", "issuer-client-secret-file",
-			"before-send-url", "before-send-timeout", "before-send-on-failure",
-		},
-	}
-)
+// comparedElsewhere lists the service's settings that the node reports in its own way.
+var comparedElsewhere = []string{"backup-to", "backup-key-file", "history"}
 
 // maxSharedValue is the longest value that is sent to other nodes as it is.
 const maxSharedValue = 200
 
 // Shared returns this node's values of the settings that `rookery ctl status` compares.
 func (e *Effective) Shared() map[string]string {
-	names := sharedByAll
-	for _, role := range e.Config.Node.Place.Roles {
-		names = slices.Concat(names, sharedByRole[role])
-	}
+	roles := control.Member{Roles: e.Config.Node.Place.Roles}.ServiceRoles()
 	values := map[string]string{}
 	for _, s := range Settings() {
-		if !slices.Contains(names, s.Name) {
+		if service.Settings[s.Name].UsedBy&roles == 0 || slices.Contains(comparedElsewhere, s.Name) {
 			continue
 		}
 		value := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.kind.show(&e.Config)))), ",")
 		switch {
-		case s.kind.path && value != "":
+		case s.kind.path && value != "" && !strings.Contains(value, "://"):
 			value = "a file" // each machine may keep it elsewhere
 		case len(value) > maxSharedValue || strings.ContainsAny(value, "@?"): // a URL may hold a password
 			value = fmt.Sprintf("sha256:%.4x", sha256.Sum256([]byte(value)))

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -19,11 +18,6 @@ func TestSharedSettings(t *testing.T) {
 	one := shared("--time-to-live 2d --cors-origin https://a,https://b --zone a")
 	if two := shared("--time-to-live 48h --cors-origin https://b,https://a --zone b"); !maps.Equal(one, two) {
 		t.Errorf("%v differs from %v", one, two)
-	}
-	for _, name := range slices.Concat(sharedByAll, sharedByRole["data"], sharedByRole["gateway"]) {
-		if _, ok := one[name]; !ok {
-			t.Errorf("%s is not a setting", name)
-		}
 	}
 	if value, ok := shared("--roles data")["registration"]; ok {
 		t.Errorf("a node without clients reports registration %s", value)

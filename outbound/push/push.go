@@ -34,6 +34,9 @@ type Config struct {
 	// APNs and FCM are off if they are nil.
 	APNs *APNsConfig
 	FCM  *FCMConfig
+	// AwaitsAPNs and AwaitsFCM mean that the cluster uses a service. Without its key, this node still
+	// takes its targets, and their notifications wait.
+	AwaitsAPNs, AwaitsFCM bool
 
 	Timeout  time.Duration  // of one attempt
 	RootCAs  *x509.CertPool // default: the system's
@@ -137,20 +140,7 @@ type Sender struct {
 
 // New returns a Sender. It opens no connection before the first notification.
 func New(cfg Config) *Sender {
-	cfg.Contact, cfg.Timeout = cmp.Or(cfg.Contact, DefaultContact), cmp.Or(cfg.Timeout, limits.PushTimeout)
-	if cfg.Now == nil {
-		cfg.Now = time.Now
-	}
-	if cfg.VAPIDKey == nil {
-		cfg.VAPIDKey = func() *ecdsa.PrivateKey { return nil }
-	}
-	s := &Sender{cfg: cfg, web: newWebPush(cfg)}
-	if cfg.APNs != nil {
-		s.apns = newAPNs(cfg)
-	}
-	if cfg.FCM != nil {
-		s.fcm = newFCM(cfg)
-	}
+	s := &Sender{}
 	s.attempts = promauto.With(cfg.Registry).NewCounterVec(prometheus.CounterOpts{
 		Name: "rookery_push_attempts_total", Help: "Attempts to send a push notification, by service (webpush, apns or fcm) and outcome.",
 	}, []string{"service", "outcome"})
@@ -159,7 +149,26 @@ func New(cfg Config) *Sender {
 			s.attempts.WithLabelValues(service, string(outcome))
 		}
 	}
-	return s
+	return s.With(cfg)
+}
+
+// With returns a Sender with another configuration, and the same metrics.
+func (s *Sender) With(cfg Config) *Sender {
+	cfg.Contact, cfg.Timeout = cmp.Or(cfg.Contact, DefaultContact), cmp.Or(cfg.Timeout, limits.PushTimeout)
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	if cfg.VAPIDKey == nil {
+		cfg.VAPIDKey = func() *ecdsa.PrivateKey { return nil }
+	}
+	next := &Sender{cfg: cfg, web: newWebPush(cfg), attempts: s.attempts}
+	if cfg.APNs != nil {
+		next.apns = newAPNs(cfg)
+	}
+	if cfg.FCM != nil {
+		next.fcm = newFCM(cfg)
+	}
+	return next
 }
 
 // Send makes one attempt. If the service refuses this node's token, that includes a request with a new one.
@@ -176,6 +185,8 @@ func (s *Sender) Send(ctx context.Context, target *storepb.PushTarget, n Notific
 		r = Result{Outcome: Refused, Err: err}
 	case !n.Expires.After(s.cfg.Now()):
 		r = Result{Outcome: Expired}
+	case service == serviceAPNs && s.apns == nil, service == serviceFCM && s.fcm == nil:
+		r = Result{Outcome: Retry, Err: errors.New(service + ": this node lacks the key")}
 	case service == serviceWebPush:
 		r = s.web.send(ctx, target.GetWebPush(), n)
 	case service == serviceAPNs:
@@ -191,7 +202,7 @@ func (s *Sender) Send(ctx context.Context, target *storepb.PushTarget, n Notific
 	return r
 }
 
-// Close closes the connections. No call of Send may be in progress.
+// Close closes the connections that no call of Send is using.
 func (s *Sender) Close() {
 	for _, client := range s.web.clients {
 		client.CloseIdleConnections()

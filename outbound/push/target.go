@@ -65,9 +65,9 @@ func (s *Sender) Check(t *storepb.PushTarget) error {
 // Configured returns an error if the target's service lacks its settings on this node.
 func (s *Sender) Configured(t *storepb.PushTarget) error {
 	switch service := serviceOf(t); {
-	case service == serviceAPNs && s.apns == nil:
+	case service == serviceAPNs && s.apns == nil && !s.cfg.AwaitsAPNs:
 		return errors.New("apns: the operator has not set push-apns-key-file on this node")
-	case service == serviceFCM && s.fcm == nil:
+	case service == serviceFCM && s.fcm == nil && !s.cfg.AwaitsFCM:
 		return errors.New("fcm: the operator has not set push-fcm-credentials-file on this node")
 	}
 	return nil

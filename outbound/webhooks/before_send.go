@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,7 +34,7 @@ type BeforeSendConfig struct {
 
 // BeforeSend is the review.Hook that asks the operator's backend. Each open call has a goroutine.
 type BeforeSend struct {
-	cfg       BeforeSendConfig
+	cfg       atomic.Pointer[BeforeSendConfig]
 	sender    *Sender
 	transport *http.Transport // its own, so that a backlog of events delays no message
 	results   *prometheus.CounterVec
@@ -50,18 +51,24 @@ type BeforeSend struct {
 
 // BeforeSend returns a hook that signs with the Sender's secrets.
 func (s *Sender) BeforeSend(cfg BeforeSendConfig, reg prometheus.Registerer) *BeforeSend {
-	h := &BeforeSend{cfg: cfg, sender: s, transport: newTransport(limits.BeforeSendConnections), byUser: map[string]int{}}
+	h := &BeforeSend{sender: s, transport: newTransport(limits.BeforeSendConnections), byUser: map[string]int{}}
 	h.results = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "rookery_before_send_total", Help: "Messages given to the before-send hook, by result: allowed, rewritten, refused, failed, busy or throttled."}, []string{"result"})
 	h.seconds = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "rookery_before_send_seconds", Help: "Duration of calls to the before-send hook.", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14)})
 	reg.MustRegister(h.results, h.seconds)
 	h.ctx, h.stop = context.WithCancel(context.Background())
+	h.Update(cfg)
 	return h
 }
 
+// Update replaces the configuration of later calls.
+func (h *BeforeSend) Update(cfg BeforeSendConfig) { h.cfg.Store(&cfg) }
+
 // Timeout implements review.Hook.
-func (h *BeforeSend) Timeout() time.Duration { return cmp.Or(h.cfg.Timeout, limits.BeforeSendTimeout) }
+func (h *BeforeSend) Timeout() time.Duration {
+	return cmp.Or(h.cfg.Load().Timeout, limits.BeforeSendTimeout)
+}
 
 // Ask implements review.Hook.
 func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, older review.Older, done func(review.Verdict)) {
@@ -141,7 +148,7 @@ func (h *BeforeSend) call(e envelope) (a answer, err error) {
 	}
 	ctx, cancel := context.WithTimeout(h.ctx, h.Timeout())
 	defer cancel()
-	request, err := h.sender.request(ctx, h.cfg.URL, job.EventPrefix+rand.Text(), body)
+	request, err := h.sender.request(ctx, h.cfg.Load().URL, job.EventPrefix+rand.Text(), body)
 	if err != nil {
 		return a, err
 	}
@@ -177,9 +184,9 @@ func (h *BeforeSend) failed(result string, err error) review.Verdict {
 	}
 	h.mu.Unlock()
 	if warn {
-		h.sender.cfg.Log.Warn("no verdict from before-send-url; check that backend", "onFailure", h.cfg.OnFailure, "err", err)
+		h.sender.cfg.Log.Warn("no verdict from before-send-url; check that backend", "onFailure", h.cfg.Load().OnFailure, "err", err)
 	}
-	if h.cfg.OnFailure == "allow" && h.ctx.Err() == nil {
+	if h.cfg.Load().OnFailure == "allow" && h.ctx.Err() == nil {
 		return review.Verdict{}
 	}
 	return review.Verdict{Refusal: fault.Unchecked()}

@@ -19,6 +19,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/persistence/raftlog"
@@ -73,13 +74,40 @@ type Eraser struct {
 	cfg   Config
 	saved bool // File existed
 	clean cleanMark
+
+	within  atomic.Int64
+	changed chan struct{} // ends the wait for the next pass
 }
 
 // New returns an Eraser that does not run yet.
 func New(cfg Config) *Eraser {
-	e := &Eraser{cfg: cfg}
+	e := &Eraser{cfg: cfg, changed: make(chan struct{}, 1)}
+	e.within.Store(int64(cfg.Within))
 	e.clean.at, e.saved = readMark(cfg.File)
 	return e
+}
+
+// Within returns the current Config.Within.
+func (e *Eraser) Within() time.Duration { return time.Duration(e.within.Load()) }
+
+// SetWithin replaces Config.Within. Any goroutine may call it.
+func (e *Eraser) SetWithin(within time.Duration) {
+	if e.within.Swap(int64(within)) > int64(within) {
+		select {
+		case e.changed <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// awaitPass reports whether the next pass became due before ctx ended.
+func (e *Eraser) awaitPass(ctx context.Context, wait time.Duration) bool {
+	select {
+	case <-time.After(wait):
+	case <-e.changed:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }
 
 // Run erases until ctx ends.
@@ -88,7 +116,7 @@ func (e *Eraser) Run(ctx context.Context) {
 	if !e.saved {
 		e.saveMark()
 	}
-	for wait := e.pause(); sleep(ctx, wait); {
+	for wait := e.pause(); e.awaitPass(ctx, wait); {
 		begun, changes := time.Now(), c.Replicas.Changes()
 		if since, current := e.cleanAt(); !current {
 			err := e.pass(ctx)
@@ -97,25 +125,25 @@ func (e *Eraser) Run(ctx context.Context) {
 			}
 			if err != nil {
 				c.Done(err)
-				wait = max(c.Within/pauseDivisor, time.Second)
+				wait = max(e.Within()/pauseDivisor, time.Second)
 				c.Logger.Error("cannot erase deleted data from the disk; will retry", "err", err, "retry_in", wait)
 				continue
 			}
 			e.clean.set(begun, changes)
 			c.Done(nil)
 			c.Logger.Debug("erased deleted data from the disk", "took", time.Since(begun))
-			if age := time.Since(since); since.After(started) && age > c.Within {
-				c.Logger.Warn("erasing deleted data took longer than erase-within allows; raise it, or use a faster disk", "took", age, "erase-within", c.Within)
+			if age := time.Since(since); since.After(started) && age > e.Within() {
+				c.Logger.Warn("erasing deleted data took longer than erase-within allows; raise it, or use a faster disk", "took", age, "erase-within", e.Within())
 			}
 		}
 		e.saveMark()
-		wait = c.Within/2 - time.Since(begun)
+		wait = e.Within()/2 - time.Since(begun)
 	}
 }
 
 func (e *Eraser) pause() time.Duration {
-	pause := e.cfg.Within / pauseDivisor
-	if e.Age() > e.cfg.Within/2+2*pause {
+	pause := e.Within() / pauseDivisor
+	if e.Age() > e.Within()/2+2*pause {
 		return min(pause, shortPause)
 	}
 	return pause
@@ -124,7 +152,7 @@ func (e *Eraser) pause() time.Duration {
 // pass gives the store as long as it needs.
 func (e *Eraser) pass(ctx context.Context) error {
 	c, pause := e.cfg, e.pause()
-	limited, cancel := context.WithTimeout(ctx, max(c.Within, minTimeout))
+	limited, cancel := context.WithTimeout(ctx, max(e.Within(), minTimeout))
 	defer cancel()
 	// A disk too full for a new segment must not keep the store from returning its space.
 	segment, logErr := c.Log.Rotate(limited)

@@ -65,8 +65,8 @@ type Accounts struct {
 	Bench        *BenchTokens
 	Directory    *directory.Directory
 	Media        Media
-	// External is set if an identity provider chooses the ids. They are then taken as they are.
-	External bool
+	// External, if set, reports whether an identity provider chooses the ids. They are then taken as they are.
+	External func() bool
 }
 
 // HandleBulkUsers adds POST /v1/users:bulk, which creates users and their devices
@@ -201,7 +201,7 @@ func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc, r
 
 func (a Accounts) register(ctx context.Context, u bulkUser, hash string) *bulkError {
 	names := a.Directory
-	if a.External {
+	if a.hasIssuer() {
 		names = nil // an issuer's ids may differ only in case
 	}
 	q, f := names.Registration(ctx, u.User, u.Name, hash)

@@ -10,11 +10,22 @@ type Setting struct {
 	Value string `json:"value"`
 	// Source is cluster, flag, variable, file or default; or program, for a node inside one.
 	Source string `json:"source"`
+	// Origin says how the cluster came by a value that no operator has set: "node 2" for a member that
+	// states it, OriginRemembered or OriginDrill.
+	Origin string `json:"origin,omitempty"`
+	// Scope is "machine", "service" or "service file".
+	Scope string `json:"scope"`
 	// Live means that the setting can change while the node runs.
 	Live bool `json:"live"`
 	// Problem says why the node does not use the cluster's value.
 	Problem string `json:"problem,omitempty"`
 }
+
+// The values of Setting.Origin that name no member.
+const (
+	OriginRemembered = "remembered"
+	OriginDrill      = "drill"
+)
 
 // SettingList is the response to GET /v1/settings.
 type SettingList struct {

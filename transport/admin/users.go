@@ -156,7 +156,7 @@ func readSmallJSON(r *http.Request, into any) error {
 }
 
 func (a Accounts) readPassword(r *http.Request) (*nodepb.ManageUser, error) {
-	if a.External {
+	if a.hasIssuer() {
 		return nil, WithStatus(http.StatusConflict, errors.New("passwords are off: this server uses an external identity provider"))
 	}
 	var in struct {
@@ -244,3 +244,5 @@ func NewUserDetails(u *nodepb.UserDetails) UserDetails {
 	}
 	return out
 }
+
+func (a Accounts) hasIssuer() bool { return a.External != nil && a.External() }

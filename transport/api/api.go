@@ -10,6 +10,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/outbound/push"
 	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/api/accounts"
 	"github.com/rookery-im/rookery/transport/api/contacts"
@@ -23,6 +24,8 @@ import (
 	"github.com/rookery-im/rookery/transport/api/reports"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/api/vault"
+	"github.com/rookery-im/rookery/transport/auth/exchange"
+	"github.com/rookery-im/rookery/transport/directory"
 )
 
 // API serves the REST calls. No goroutine of it outlives its call.
@@ -71,8 +74,9 @@ func New(cfg Config) (*API, error) {
 	a.media = media.New(func() Media { return live().Media }, a.ownURL, cfg.Metrics.media)
 	a.accounts = &accounts.API{
 		Tokens: cfg.Tokens, Passwords: cfg.Passwords, Addresses: l.addresses, Users: l.users,
-		Mode: func() Mode { return live().Mode }, Invites: cfg.Invites, Registrar: cfg.Registrar, HoldPicture: a.media.HoldPicture,
-		DeletingUploads: a.media.DeletingUploads, VAPIDPublicKey: cfg.Push.VAPIDPublicKey, Exchange: cfg.Exchange,
+		Mode: func() Mode { return live().Mode }, Invites: cfg.Invites, HoldPicture: a.media.HoldPicture,
+		DeletingUploads: a.media.DeletingUploads, VAPIDPublicKey: cfg.Push.VAPIDPublicKey,
+		Registrar: func() Registrar { return live().Registrar }, Exchange: func() *exchange.Client { return live().Exchange },
 	}
 	a.messages = &messages.API{
 		Polls: make(chan struct{}, cfg.Waiting.polls()), Streams: cfg.Waiting.Streams, Metrics: cfg.Metrics.polls,
@@ -80,7 +84,7 @@ func New(cfg Config) (*API, error) {
 	}
 	a.groups = &groups.API{MaxMembers: func() int { return live().GroupMembers }, HoldPicture: a.media.HoldPicture}
 	a.vault = &vault.API{Files: cfg.Media.Service, MaxBytes: func() int64 { return live().Media.VaultBytes }}
-	a.push = &notifications.API{Sender: cfg.Push}
+	a.push = &notifications.API{Sender: func() *push.Sender { return live().Push }}
 	for pattern, h := range a.routes() {
 		a.server.Handle(pattern, h)
 	}
@@ -100,7 +104,7 @@ func (a *API) routes() rest.Routes {
 		a.media.Routes(), a.media.TusRoutes(), a.media.ServerRoutes(),
 		contacts.Routes(), contacts.ServerRoutes(),
 		contacts.BlockRoutes(),
-		contacts.SearchRoutes(a.cfg.Search),
+		contacts.SearchRoutes(func() *directory.Search { return a.live.Load().Search }),
 		contacts.StatusRoutes(),
 		history.Routes(), history.ServerRoutes(),
 		keys.Routes(),
@@ -109,7 +113,7 @@ func (a *API) routes() rest.Routes {
 		history.RemovalRoutes(),
 		export.New(a.cfg.Media.Service, a.limiters.exports).Routes(),
 		a.push.Routes(),
-		a.cfg.ICE.routes(),
+		{"GET /v1/ice": rest.Authenticated(a.iceServers)},
 		{"GET /v1/nodes": a.nodes},
 	} {
 		for pattern, h := range feature {

@@ -21,14 +21,19 @@ import (
 // ForBrowsers adds CORS and the retries of event streams and tus to a handler. The caller puts it in
 // front of everything that can refuse a request, since they apply to refusals too.
 func (a *API) ForBrowsers(next http.Handler) http.Handler {
-	return a.withCORS(retryStreams(media.RetryTus(next)))
+	return a.ForOrigins(a.cfg.Origins, next)
+}
+
+// ForOrigins is ForBrowsers with other origins than Config.Origins.
+func (a *API) ForOrigins(origins []string, next http.Handler) http.Handler {
+	return a.withCORS(origins, retryStreams(media.RetryTus(next)))
 }
 
 // preflightLogEvery limits the warnings about refused preflights, which any client can cause.
 const preflightLogEvery = time.Minute
 
-// withCORS answers preflights, and lets the pages of Config.Origins read responses.
-func (a *API) withCORS(next http.Handler) http.Handler {
+// withCORS answers preflights, and lets the pages of the origins read responses.
+func (a *API) withCORS(origins []string, next http.Handler) http.Handler {
 	methods := []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
 	headers := []string{
 		"Authorization", "Cache-Control", "Content-Encoding", "Content-Type", "Idempotency-Key", "Last-Event-ID",
@@ -41,7 +46,7 @@ func (a *API) withCORS(next http.Handler) http.Handler {
 		"Tus-Extension", "Tus-Max-Size", "Tus-Resumable", "Tus-Version", "Upload-Expires", "Upload-Length", "Upload-Metadata", "Upload-Offset",
 	}
 	rules := cors.New(cors.Options{
-		AllowedOrigins: a.cfg.Origins, AllowedMethods: methods, AllowedHeaders: headers, ExposedHeaders: exposed,
+		AllowedOrigins: origins, AllowedMethods: methods, AllowedHeaders: headers, ExposedHeaders: exposed,
 		MaxAge: 600, OptionsPassthrough: true,
 	})
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -55,7 +60,7 @@ func (a *API) withCORS(next http.Handler) http.Handler {
 			return
 		}
 		f := fault.New(fault.PermissionDenied, "", "Origin: pages of %.100q may not call this server; the operator can allow them with --cors-origin", origin)
-		if len(a.cfg.Origins) > 0 && rules.OriginAllowed(r) {
+		if len(origins) > 0 && rules.OriginAllowed(r) {
 			f.Message = "Origin: --cors-origin allows it, but only the methods " + strings.Join(methods, ", ") + " and the headers " + strings.Join(headers, ", ")
 		}
 		// A browser does not show the body of a preflight, so the operator is told too.
@@ -66,7 +71,7 @@ func (a *API) withCORS(next http.Handler) http.Handler {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		rest.WriteProblem(w, f, http.StatusForbidden)
 	})
-	if len(a.cfg.Origins) == 0 { // the library would allow all
+	if len(origins) == 0 { // the library would allow all
 		return h
 	}
 	return rules.Handler(h)

@@ -56,12 +56,9 @@ type iceServer struct {
 	Credential string   `json:"credential,omitempty"`
 }
 
-func (ice ICE) routes() rest.Routes {
-	return rest.Routes{"GET /v1/ice": rest.Authenticated(ice.list)}
-}
-
-// list: GET /v1/ice.
-func (ice ICE) list(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+// iceServers: GET /v1/ice.
+func (a *API) iceServers(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	ice := a.live.Load().ICE
 	if _, f := c.Linked(); f != nil {
 		return rest.Reply{}, f
 	}

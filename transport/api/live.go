@@ -9,8 +9,8 @@ import (
 	"github.com/rookery-im/rookery/transport/auth"
 )
 
-// Update changes the configuration while the API serves. Mode, the rates, GroupMembers and the
-// sizes of Media take effect. Calls must not overlap.
+// Update changes the configuration while the API serves. The service's settings take effect, and so do the
+// parts that are built from them. For the origins, see ForOrigins. Calls must not overlap.
 func (a *API) Update(change func(*Config)) {
 	c := a.cfg
 	change(&c)
@@ -21,6 +21,7 @@ func (a *API) Update(change func(*Config)) {
 	a.limiters.keys.SetRate(c.ServerRate.PerSecond, c.ServerRate.Burst)
 	a.limiters.typings.SetRate(c.Typing.PerSecond, c.Typing.Burst)
 	a.limiters.signals.SetRate(c.Signals.PerSecond, c.Signals.Burst)
+	a.server.Update(func(env *rest.Env) { env.Hook, env.ExactIDs = c.Hook, c.Tokens.External() })
 	a.live.Store(&c)
 }
 

@@ -454,7 +454,7 @@ func BenchmarkOutsideToken(b *testing.B) {
 		token := mint(b, method, o.private[kid], map[string]any{"kid": kid}, claims())
 		b.Run(method.Alg(), func(b *testing.B) {
 			for b.Loop() {
-				if _, err := tokens.external.verify(token); err != nil {
+				if _, err := tokens.external.Load().verify(token); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -125,11 +126,12 @@ func (c TokensConfig) Validate() error {
 // Tokens issues and verifies tokens.
 type Tokens struct {
 	// immutable
-	cfg      TokensConfig
-	parser   *jwt.Parser
-	external *external // nil without an external issuer
+	cfg    TokensConfig
+	parser *jwt.Parser
 
-	cache *cache
+	external atomic.Pointer[external] // nil without an external issuer
+	life     atomic.Int64
+	cache    *cache
 }
 
 // NewTokens makes a Tokens.
@@ -149,10 +151,26 @@ func NewTokens(cfg TokensConfig) (*Tokens, error) {
 		),
 		cache: newCache(cfg.Cache),
 	}
-	if cfg.Issuer != nil {
-		t.external = newExternal(*cfg.Issuer, cfg.Now, cfg.Stamp)
+	return t, t.Update(cfg.Issuer, cfg.Life)
+}
+
+// Update replaces the external issuer, which may be nil, and the life of new tokens. Give another
+// issuer new Keys, or the cache keeps the tokens of the last.
+func (t *Tokens) Update(issuer *Issuer, life time.Duration) error {
+	cfg := t.cfg
+	cfg.Issuer, cfg.Life = issuer, life
+	cfg.fill()
+	if err := cfg.Validate(); err != nil {
+		return err
 	}
-	return t, nil
+
+	var next *external
+	if cfg.Issuer != nil {
+		next = newExternal(*cfg.Issuer, cfg.Now, cfg.Stamp)
+	}
+	t.external.Store(next)
+	t.life.Store(int64(cfg.Life))
+	return nil
 }
 
 // wireClaims is the JSON form of the claims.
@@ -177,7 +195,7 @@ func (t *Tokens) Issue(user string, device uint32) (string, time.Time, error) {
 		return "", time.Time{}, ErrNoKey
 	}
 	now := t.cfg.Stamp().Truncate(time.Second)
-	expires := now.Add(t.cfg.Life)
+	expires := now.Add(time.Duration(t.life.Load()))
 	jti, err := uuid.NewRandom()
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("issue token: %w", err)
@@ -202,7 +220,7 @@ func (t *Tokens) Issue(user string, device uint32) (string, time.Time, error) {
 }
 
 // External reports whether an external issuer manages accounts and passwords.
-func (t *Tokens) External() bool { return t.external != nil }
+func (t *Tokens) External() bool { return t.external.Load() != nil }
 
 // Verify returns the user and device of a token. The error is ErrTokenExpired, ErrUndecided or
 // ErrNoDevice, or wraps ErrTokenInvalid. Its text is safe to show to the client and quotes nothing
@@ -303,20 +321,21 @@ func misspelled(token string) string {
 // stillValid reports whether a cached token's key is still trusted and the token has not expired.
 func (t *Tokens) stillValid(v verified) bool {
 	if v.external != nil {
-		return t.external.stillValid(v)
+		issuer := t.external.Load()
+		return issuer != nil && issuer.stillValid(v)
 	}
 	_, trusted := t.cfg.Keys.Lookup(v.key)
 	return trusted && t.cfg.Now().Before(v.claims.Expires)
 }
 
 func (t *Tokens) verifyUncached(token string) (verified, error) {
-	if t.external != nil {
+	if issuer := t.external.Load(); issuer != nil {
 		switch iss := issuerOf(token); iss {
-		case t.external.Name:
-			return t.external.verify(token)
+		case issuer.Name:
+			return issuer.verify(token)
 		case t.cfg.Cluster, "":
 		default:
-			return verified{}, t.external.otherIssuer(iss)
+			return verified{}, issuer.otherIssuer(iss)
 		}
 	}
 	if len(token) > tokenMax {

@@ -37,12 +37,21 @@ type reviewed struct {
 	answered, released bool
 }
 
-// UseHook puts sends before a hook. post queues a function for the loop, from any goroutine.
+// UseHook puts later sends before a hook, or before none if that is nil. post queues a function for the
+// loop, from any goroutine.
 func (g *Gateway) UseHook(hook review.Hook, post func(func()) bool) {
 	r := &g.reviews
-	r.open(g, post)
-	r.hook, g.table.hibernated.secrets = hook, map[uint32]review.Secret{}
+	if r.hook, r.grace = hook, 0; hook == nil {
+		return
+	}
+
 	r.grace = max(0, hook.Timeout()-limits.BeforeSendTimeout)
+	if r.lines == nil {
+		r.open(g, post)
+	}
+	if g.table.hibernated.secrets == nil {
+		g.table.hibernated.secrets = map[uint32]review.Secret{}
+	}
 }
 
 func (r *reviews) open(g *Gateway, post func(func()) bool) {

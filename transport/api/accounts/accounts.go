@@ -25,8 +25,8 @@ type API struct {
 	Users     *auth.Limiter[string]       // the same, by user
 	Mode      func() Mode                 // who may register now
 	Invites   Invites
-	Registrar Registrar
-	Exchange  *exchange.Client // nil unless the web app logs in at an issuer
+	Registrar func() Registrar
+	Exchange  func() *exchange.Client // nil unless the web app logs in at an issuer
 
 	VAPIDPublicKey func() string // empty while the cluster has none
 

@@ -32,11 +32,12 @@ func (a *API) redeemCode(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	if a.Exchange == nil {
+	issuer := a.Exchange()
+	if issuer == nil {
 		return rest.Reply{}, fault.New(fault.NotFound, "", "this node serves no web app that logs in at an identity provider")
 	}
 
-	tokens, err := a.Exchange.Redeem(c.R.Context(), code)
+	tokens, err := issuer.Redeem(c.R.Context(), code)
 	if err != nil {
 		return rest.Reply{}, exchangeFault(c, err)
 	}

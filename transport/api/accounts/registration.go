@@ -162,7 +162,7 @@ func (a *API) approved(c *rest.Call, mode Mode, r webhook.Registration) *nodepb.
 	if r.Taken, f = taken(c, r.User); f != nil {
 		return f
 	}
-	verdict, err := a.Registrar.Ask(c.Context(), r)
+	verdict, err := a.Registrar().Ask(c.Context(), r)
 	switch {
 	case errors.Is(err, webhook.ErrBusy):
 		return fault.New(fault.Unavailable, "", "too many registrations at once; try again")

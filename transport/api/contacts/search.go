@@ -16,9 +16,9 @@ import (
 	"github.com/rookery-im/rookery/transport/directory"
 )
 
-// SearchRoutes serves the search for users, which is off if s is nil.
-func SearchRoutes(s *directory.Search) rest.Routes {
-	search := func(c *rest.Call) (rest.Reply, *nodepb.Fault) { return searchUsers(c, s) }
+// SearchRoutes serves the search for users, which is off while current returns nil.
+func SearchRoutes(current func() *directory.Search) rest.Routes {
+	search := func(c *rest.Call) (rest.Reply, *nodepb.Fault) { return searchUsers(c, current()) }
 	return rest.Routes{"GET /v1/users": rest.AuthenticatedAt(rest.PageWeight, rest.FromLevel(feature.ReservedNames, "the directory")(rest.Unless(rules.LookUp, search)))}
 }
 

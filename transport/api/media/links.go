@@ -53,7 +53,7 @@ func (a *API) createLink(m *mediaCall) (rest.Reply, *nodepb.Fault) {
 
 // linkBase is what precedes the path in a signed link.
 func (a *API) linkBase(r *http.Request) string {
-	if base := a.cfg.PublicURL; base != "" {
+	if base := a.live().PublicURL; base != "" {
 		return strings.TrimSuffix(base, "/")
 	}
 	socket, err := url.Parse(a.ownURL(r))

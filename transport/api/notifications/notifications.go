@@ -14,7 +14,7 @@ import (
 )
 
 // API serves the calls for push targets.
-type API struct{ Sender *push.Sender }
+type API struct{ Sender func() *push.Sender }
 
 func (a *API) Routes() rest.Routes {
 	gate := rest.FromLevel(feature.Push, "push")
@@ -27,7 +27,7 @@ func (a *API) Routes() rest.Routes {
 
 // vapidKey: GET /v1/push/vapid.
 func (a *API) vapidKey(*rest.Call) (rest.Reply, *nodepb.Fault) {
-	key := a.Sender.VAPIDPublicKey()
+	key := a.Sender().VAPIDPublicKey()
 	if key == "" {
 		return rest.Reply{}, fault.New(fault.Unavailable, "", "this node does not have the cluster's VAPID key yet")
 	}
@@ -40,10 +40,10 @@ func (a *API) putPushTarget(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	if err := a.Sender.Check(target); err != nil {
+	if err := a.Sender().Check(target); err != nil {
 		return rest.Reply{}, fault.New(fault.InvalidArgument, "", "%v", err)
 	}
-	if err := a.Sender.Configured(target); err != nil {
+	if err := a.Sender().Configured(target); err != nil {
 		return rest.Reply{}, fault.New(fault.FailedPrecondition, "", "%v", err)
 	}
 	if target.GetShared() || target.GetBadges() {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/destructive"
@@ -58,6 +59,7 @@ type Config struct {
 // Server turns HTTP requests into calls, and bounds how many are in progress.
 type Server struct {
 	cfg      Config
+	env      atomic.Pointer[Env] // cfg.Env as Update has changed it
 	mux      http.ServeMux
 	slots    chan struct{}
 	decoding chan struct{} // slots for decoding long bodies
@@ -66,10 +68,19 @@ type Server struct {
 
 // NewServer returns a server without routes.
 func NewServer(cfg Config) *Server {
-	return &Server{
+	s := &Server{
 		cfg: cfg, slots: make(chan struct{}, cfg.Concurrent), tarpit: make(chan struct{}, MaxTarpitted),
 		decoding: make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0), runtime.NumCPU())-1)),
 	}
+	s.env.Store(&cfg.Env)
+	return s
+}
+
+// Update changes the Env of later calls.
+func (s *Server) Update(change func(*Env)) {
+	env := s.cfg.Env
+	change(&env)
+	s.env.Store(&env)
 }
 
 // ServeHTTP runs the mux, but turns its 404 and 405 into problem documents.
@@ -137,7 +148,7 @@ func (s *Server) Handle(route string, h Handler) {
 	inputs := s.inputsOf(route)
 	s.mux.HandleFunc(route, func(w http.ResponseWriter, r *http.Request) {
 		begin := time.Now()
-		c := &Call{Env: &s.cfg.Env, server: s, inputs: inputs, R: r, W: w, From: address(r)}
+		c := &Call{Env: s.env.Load(), server: s, inputs: inputs, R: r, W: w, From: address(r)}
 		if f := c.takeSlot(); f != nil {
 			s.finish(w, route, Reply{}, f)
 			return
@@ -171,7 +182,7 @@ func (c *Call) takeSlot() *nodepb.Fault {
 // HandleProbe adds a route that bypasses the concurrency limit.
 func (s *Server) HandleProbe(route string, h Handler) {
 	s.mux.HandleFunc(route, func(w http.ResponseWriter, r *http.Request) {
-		out, f := h(&Call{Env: &s.cfg.Env, server: s, R: r, W: w})
+		out, f := h(&Call{Env: s.env.Load(), server: s, R: r, W: w})
 		s.finish(w, route, out, f)
 	})
 }

@@ -555,8 +555,12 @@ type Settings struct {
 	// history_offered_by is the number of the node whose own setting gave history its value, or 0
 	// if an operator did. Feature level 9.
 	HistoryOfferedBy uint32 `protobuf:"varint,181,opt,name=history_offered_by,json=historyOfferedBy,proto3" json:"history_offered_by,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// remembered are the statements that have outlived their nodes, by the setting's name. Feature level 10.
+	Remembered map[string]*Remembered `protobuf:"bytes,20,rep,name=remembered,proto3" json:"remembered,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// drill marks a test copy, which calls no other service. Feature level 10.
+	Drill         bool `protobuf:"varint,21,opt,name=drill,proto3" json:"drill,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -659,6 +663,120 @@ func (x *Settings) GetHistoryOfferedBy() uint32 {
 	return 0
 }
 
+func (x *Settings) GetRemembered() map[string]*Remembered {
+	if x != nil {
+		return x.Remembered
+	}
+	return nil
+}
+
+func (x *Settings) GetDrill() bool {
+	if x != nil {
+		return x.Drill
+	}
+	return false
+}
+
+// Remembered is what a node stated until it was removed, or its cluster was restored.
+type Remembered struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Value string                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"` // as in Stated
+	// gateway is the id of that node if it may return. The statement ends when it does.
+	Gateway       string `protobuf:"bytes,2,opt,name=gateway,proto3" json:"gateway,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Remembered) Reset() {
+	*x = Remembered{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Remembered) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Remembered) ProtoMessage() {}
+
+func (x *Remembered) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Remembered.ProtoReflect.Descriptor instead.
+func (*Remembered) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Remembered) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *Remembered) GetGateway() string {
+	if x != nil {
+		return x.Gateway
+	}
+	return ""
+}
+
+// Stated has the service's settings that a node was started with.
+type Stated struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// values are JSON, by the setting's name. The value of a file is true, because its path is the machine's.
+	Values        map[string]string `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stated) Reset() {
+	*x = Stated{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stated) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stated) ProtoMessage() {}
+
+func (x *Stated) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stated.ProtoReflect.Descriptor instead.
+func (*Stated) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Stated) GetValues() map[string]string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 // Member is a node of the cluster. Its row stays after removal, so that its id is not
 // admitted again. From feature level 8 on, the rows of expired gateways are deleted in time.
 type Member struct {
@@ -690,14 +808,18 @@ type Member struct {
 	Limits *Limits `protobuf:"bytes,23,opt,name=limits,proto3" json:"limits,omitempty"`
 	// public_key is that of the node's certificate, in PKIX form. Only a cluster with join tokens
 	// records it. Feature level 9.
-	PublicKey     []byte `protobuf:"bytes,200,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
+	PublicKey []byte `protobuf:"bytes,200,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
+	// stated is absent until the node has described itself at feature level 10.
+	Stated *Stated `protobuf:"bytes,40,opt,name=stated,proto3" json:"stated,omitempty"`
+	// withdrawn are the settings that a data node has stopped stating while others still stated them. Feature level 10.
+	Withdrawn     []string `protobuf:"bytes,41,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -709,7 +831,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -722,7 +844,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Member) GetNode() string {
@@ -844,6 +966,20 @@ func (x *Member) GetPublicKey() []byte {
 	return nil
 }
 
+func (x *Member) GetStated() *Stated {
+	if x != nil {
+		return x.Stated
+	}
+	return nil
+}
+
+func (x *Member) GetWithdrawn() []string {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return nil
+}
+
 // Limits are the settings by which a data node deletes. Durations are in nanoseconds.
 type Limits struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -859,7 +995,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -871,7 +1007,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -884,7 +1020,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Limits) GetTimeToLive() int64 {
@@ -940,7 +1076,7 @@ type Placement struct {
 
 func (x *Placement) Reset() {
 	*x = Placement{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -952,7 +1088,7 @@ func (x *Placement) String() string {
 func (*Placement) ProtoMessage() {}
 
 func (x *Placement) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -965,7 +1101,7 @@ func (x *Placement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Placement.ProtoReflect.Descriptor instead.
 func (*Placement) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Placement) GetReplicas() []uint32 {
@@ -985,7 +1121,7 @@ type ViewVersion struct {
 
 func (x *ViewVersion) Reset() {
 	*x = ViewVersion{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -997,7 +1133,7 @@ func (x *ViewVersion) String() string {
 func (*ViewVersion) ProtoMessage() {}
 
 func (x *ViewVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1010,7 +1146,7 @@ func (x *ViewVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewVersion.ProtoReflect.Descriptor instead.
 func (*ViewVersion) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ViewVersion) GetVersion() uint64 {
@@ -1044,7 +1180,7 @@ type View struct {
 
 func (x *View) Reset() {
 	*x = View{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1192,7 @@ func (x *View) String() string {
 func (*View) ProtoMessage() {}
 
 func (x *View) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1205,7 @@ func (x *View) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use View.ProtoReflect.Descriptor instead.
 func (*View) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *View) GetVersion() uint64 {
@@ -1165,7 +1301,7 @@ type ViewChange struct {
 
 func (x *ViewChange) Reset() {
 	*x = ViewChange{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1177,7 +1313,7 @@ func (x *ViewChange) String() string {
 func (*ViewChange) ProtoMessage() {}
 
 func (x *ViewChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1190,7 +1326,7 @@ func (x *ViewChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewChange.ProtoReflect.Descriptor instead.
 func (*ViewChange) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ViewChange) GetFrom() uint64 {
@@ -1238,7 +1374,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1250,7 +1386,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1263,7 +1399,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Message) GetBody() isMessage_Body {
@@ -1366,7 +1502,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1514,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1527,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Heartbeat) GetVersion() uint64 {
@@ -1445,7 +1581,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1593,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1606,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Request) GetNumber() uint64 {
@@ -1907,7 +2043,7 @@ type NodeKey struct {
 
 func (x *NodeKey) Reset() {
 	*x = NodeKey{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1919,7 +2055,7 @@ func (x *NodeKey) String() string {
 func (*NodeKey) ProtoMessage() {}
 
 func (x *NodeKey) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1932,7 +2068,7 @@ func (x *NodeKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeKey.ProtoReflect.Descriptor instead.
 func (*NodeKey) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *NodeKey) GetNode() string {
@@ -1963,7 +2099,7 @@ type PutRecord struct {
 
 func (x *PutRecord) Reset() {
 	*x = PutRecord{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1975,7 +2111,7 @@ func (x *PutRecord) String() string {
 func (*PutRecord) ProtoMessage() {}
 
 func (x *PutRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1988,7 +2124,7 @@ func (x *PutRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRecord.ProtoReflect.Descriptor instead.
 func (*PutRecord) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutRecord) GetName() string {
@@ -2033,7 +2169,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2045,7 +2181,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2058,7 +2194,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -2090,7 +2226,7 @@ type Empty struct {
 
 func (x *Empty) Reset() {
 	*x = Empty{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2102,7 +2238,7 @@ func (x *Empty) String() string {
 func (*Empty) ProtoMessage() {}
 
 func (x *Empty) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2115,7 +2251,7 @@ func (x *Empty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Empty.ProtoReflect.Descriptor instead.
 func (*Empty) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 type NewInvite struct {
@@ -2127,7 +2263,7 @@ type NewInvite struct {
 
 func (x *NewInvite) Reset() {
 	*x = NewInvite{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2275,7 @@ func (x *NewInvite) String() string {
 func (*NewInvite) ProtoMessage() {}
 
 func (x *NewInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2288,7 @@ func (x *NewInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewInvite.ProtoReflect.Descriptor instead.
 func (*NewInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *NewInvite) GetLife() uint64 {
@@ -2172,7 +2308,7 @@ type Redemption struct {
 
 func (x *Redemption) Reset() {
 	*x = Redemption{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2320,7 @@ func (x *Redemption) String() string {
 func (*Redemption) ProtoMessage() {}
 
 func (x *Redemption) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2333,7 @@ func (x *Redemption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redemption.ProtoReflect.Descriptor instead.
 func (*Redemption) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Redemption) GetCode() string {
@@ -2245,7 +2381,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2393,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2406,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Response) GetNumber() uint64 {
@@ -2402,14 +2538,16 @@ type Report struct {
 	// warnings are hazards that the operator may have chosen. They are sent as problems are.
 	Warnings []*Problem `protobuf:"bytes,41,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// backup is absent where the node has no schedule. Like problems, it is sent at every feature level.
-	Backup        *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
+	Backup *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
+	// stated is sent below feature level 10, to tell what raising the level will change. Older nodes ignore it.
+	Stated        *Stated `protobuf:"bytes,60,opt,name=stated,proto3" json:"stated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2421,7 +2559,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2434,7 +2572,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Report) GetLeads() []*RaftGroup {
@@ -2500,6 +2638,13 @@ func (x *Report) GetBackup() *BackupReport {
 	return nil
 }
 
+func (x *Report) GetStated() *Stated {
+	if x != nil {
+		return x.Stated
+	}
+	return nil
+}
+
 // BackupReport describes the newest complete backup of the schedule, as far as a node knows.
 type BackupReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2513,7 +2658,7 @@ type BackupReport struct {
 
 func (x *BackupReport) Reset() {
 	*x = BackupReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2525,7 +2670,7 @@ func (x *BackupReport) String() string {
 func (*BackupReport) ProtoMessage() {}
 
 func (x *BackupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2538,7 +2683,7 @@ func (x *BackupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupReport.ProtoReflect.Descriptor instead.
 func (*BackupReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BackupReport) GetHolder() uint32 {
@@ -2582,7 +2727,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2739,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2752,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Problem) GetKind() string {
@@ -2657,7 +2802,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2669,7 +2814,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2682,7 +2827,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -2765,7 +2910,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2777,7 +2922,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2790,7 +2935,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -2839,7 +2984,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2851,7 +2996,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2864,7 +3009,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -2894,7 +3039,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +3051,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +3064,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -2969,7 +3114,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3126,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3139,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Replica) GetNode() string {
@@ -3059,7 +3204,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xcd\x03\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\x90\x05\n" +
 	"\bSettings\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12@\n" +
 	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x12\x19\n" +
@@ -3071,10 +3216,26 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\fmisled_until\x18\xaa\x01 \x01(\x04R\vmisledUntil\x12 \n" +
 	"\vexpiry_time\x18\xb4\x01 \x01(\x04R\n" +
 	"expiryTime\x12-\n" +
-	"\x12history_offered_by\x18\xb5\x01 \x01(\rR\x10historyOfferedBy\x1a9\n" +
+	"\x12history_offered_by\x18\xb5\x01 \x01(\rR\x10historyOfferedBy\x12L\n" +
+	"\n" +
+	"remembered\x18\x14 \x03(\v2,.rookery.control.v1.Settings.RememberedEntryR\n" +
+	"remembered\x12\x14\n" +
+	"\x05drill\x18\x15 \x01(\bR\x05drill\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xec\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a]\n" +
+	"\x0fRememberedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
+	"\x05value\x18\x02 \x01(\v2\x1e.rookery.control.v1.RememberedR\x05value:\x028\x01\"<\n" +
+	"\n" +
+	"Remembered\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\tR\x05value\x12\x18\n" +
+	"\agateway\x18\x02 \x01(\tR\agateway\"\x83\x01\n" +
+	"\x06Stated\x12>\n" +
+	"\x06values\x18\x01 \x03(\v2&.rookery.control.v1.Stated.ValuesEntryR\x06values\x1a9\n" +
+	"\vValuesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbe\x04\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12 \n" +
@@ -3094,7 +3255,9 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04base\x18\x16 \x01(\x04R\x04base\x122\n" +
 	"\x06limits\x18\x17 \x01(\v2\x1a.rookery.control.v1.LimitsR\x06limits\x12\x1e\n" +
 	"\n" +
-	"public_key\x18\xc8\x01 \x01(\fR\tpublicKey\"\xec\x01\n" +
+	"public_key\x18\xc8\x01 \x01(\fR\tpublicKey\x122\n" +
+	"\x06stated\x18( \x01(\v2\x1a.rookery.control.v1.StatedR\x06stated\x12\x1c\n" +
+	"\twithdrawn\x18) \x03(\tR\twithdrawn\"\xec\x01\n" +
 	"\x06Limits\x12 \n" +
 	"\ftime_to_live\x18\x01 \x01(\x03R\n" +
 	"timeToLive\x12'\n" +
@@ -3209,7 +3372,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aremoved\x18F \x01(\v2\x1a.rookery.control.v1.MemberR\aremoved\x12)\n" +
 	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\x12\x15\n" +
 	"\x05clock\x18\xa0\x01 \x01(\x04R\x05clock\x12&\n" +
-	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xa4\x04\n" +
+	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xd8\x04\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
@@ -3220,7 +3383,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\atraffic\x18\x1f \x01(\v2\x1b.rookery.control.v1.TrafficR\atraffic\x127\n" +
 	"\bproblems\x18( \x03(\v2\x1b.rookery.control.v1.ProblemR\bproblems\x127\n" +
 	"\bwarnings\x18) \x03(\v2\x1b.rookery.control.v1.ProblemR\bwarnings\x128\n" +
-	"\x06backup\x182 \x01(\v2 .rookery.control.v1.BackupReportR\x06backup\x1a;\n" +
+	"\x06backup\x182 \x01(\v2 .rookery.control.v1.BackupReportR\x06backup\x122\n" +
+	"\x06stated\x18< \x01(\v2\x1a.rookery.control.v1.StatedR\x06stated\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"r\n" +
@@ -3293,7 +3457,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),     // 0: rookery.control.v1.MemberState
 	(Outcome)(0),         // 1: rookery.control.v1.Outcome
@@ -3303,82 +3467,91 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*APIKey)(nil),       // 5: rookery.control.v1.APIKey
 	(*Record)(nil),       // 6: rookery.control.v1.Record
 	(*Settings)(nil),     // 7: rookery.control.v1.Settings
-	(*Member)(nil),       // 8: rookery.control.v1.Member
-	(*Limits)(nil),       // 9: rookery.control.v1.Limits
-	(*Placement)(nil),    // 10: rookery.control.v1.Placement
-	(*ViewVersion)(nil),  // 11: rookery.control.v1.ViewVersion
-	(*View)(nil),         // 12: rookery.control.v1.View
-	(*ViewChange)(nil),   // 13: rookery.control.v1.ViewChange
-	(*Message)(nil),      // 14: rookery.control.v1.Message
-	(*Heartbeat)(nil),    // 15: rookery.control.v1.Heartbeat
-	(*Request)(nil),      // 16: rookery.control.v1.Request
-	(*NodeKey)(nil),      // 17: rookery.control.v1.NodeKey
-	(*PutRecord)(nil),    // 18: rookery.control.v1.PutRecord
-	(*RaiseLevel)(nil),   // 19: rookery.control.v1.RaiseLevel
-	(*Empty)(nil),        // 20: rookery.control.v1.Empty
-	(*NewInvite)(nil),    // 21: rookery.control.v1.NewInvite
-	(*Redemption)(nil),   // 22: rookery.control.v1.Redemption
-	(*Response)(nil),     // 23: rookery.control.v1.Response
-	(*Report)(nil),       // 24: rookery.control.v1.Report
-	(*BackupReport)(nil), // 25: rookery.control.v1.BackupReport
-	(*Problem)(nil),      // 26: rookery.control.v1.Problem
-	(*Traffic)(nil),      // 27: rookery.control.v1.Traffic
-	(*MediaReport)(nil),  // 28: rookery.control.v1.MediaReport
-	(*Levels)(nil),       // 29: rookery.control.v1.Levels
-	(*RaftGroup)(nil),    // 30: rookery.control.v1.RaftGroup
-	(*Replica)(nil),      // 31: rookery.control.v1.Replica
-	nil,                  // 32: rookery.control.v1.Settings.ValuesEntry
-	nil,                  // 33: rookery.control.v1.Report.SettingsEntry
+	(*Remembered)(nil),   // 8: rookery.control.v1.Remembered
+	(*Stated)(nil),       // 9: rookery.control.v1.Stated
+	(*Member)(nil),       // 10: rookery.control.v1.Member
+	(*Limits)(nil),       // 11: rookery.control.v1.Limits
+	(*Placement)(nil),    // 12: rookery.control.v1.Placement
+	(*ViewVersion)(nil),  // 13: rookery.control.v1.ViewVersion
+	(*View)(nil),         // 14: rookery.control.v1.View
+	(*ViewChange)(nil),   // 15: rookery.control.v1.ViewChange
+	(*Message)(nil),      // 16: rookery.control.v1.Message
+	(*Heartbeat)(nil),    // 17: rookery.control.v1.Heartbeat
+	(*Request)(nil),      // 18: rookery.control.v1.Request
+	(*NodeKey)(nil),      // 19: rookery.control.v1.NodeKey
+	(*PutRecord)(nil),    // 20: rookery.control.v1.PutRecord
+	(*RaiseLevel)(nil),   // 21: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),        // 22: rookery.control.v1.Empty
+	(*NewInvite)(nil),    // 23: rookery.control.v1.NewInvite
+	(*Redemption)(nil),   // 24: rookery.control.v1.Redemption
+	(*Response)(nil),     // 25: rookery.control.v1.Response
+	(*Report)(nil),       // 26: rookery.control.v1.Report
+	(*BackupReport)(nil), // 27: rookery.control.v1.BackupReport
+	(*Problem)(nil),      // 28: rookery.control.v1.Problem
+	(*Traffic)(nil),      // 29: rookery.control.v1.Traffic
+	(*MediaReport)(nil),  // 30: rookery.control.v1.MediaReport
+	(*Levels)(nil),       // 31: rookery.control.v1.Levels
+	(*RaftGroup)(nil),    // 32: rookery.control.v1.RaftGroup
+	(*Replica)(nil),      // 33: rookery.control.v1.Replica
+	nil,                  // 34: rookery.control.v1.Settings.ValuesEntry
+	nil,                  // 35: rookery.control.v1.Settings.RememberedEntry
+	nil,                  // 36: rookery.control.v1.Stated.ValuesEntry
+	nil,                  // 37: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
-	32, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
-	0,  // 1: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
-	9,  // 2: rookery.control.v1.Member.limits:type_name -> rookery.control.v1.Limits
-	8,  // 3: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
-	10, // 4: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
-	3,  // 5: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
-	7,  // 6: rookery.control.v1.View.settings:type_name -> rookery.control.v1.Settings
-	12, // 7: rookery.control.v1.ViewChange.next:type_name -> rookery.control.v1.View
-	16, // 8: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
-	23, // 9: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
-	12, // 10: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
-	15, // 11: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
-	13, // 12: rookery.control.v1.Message.change:type_name -> rookery.control.v1.ViewChange
-	8,  // 13: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
-	20, // 14: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
-	20, // 15: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
-	21, // 16: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
-	22, // 17: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
-	22, // 18: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
-	20, // 19: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
-	20, // 20: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
-	19, // 21: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
-	5,  // 22: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
-	20, // 23: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
-	18, // 24: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
-	7,  // 25: rookery.control.v1.Request.put_settings:type_name -> rookery.control.v1.Settings
-	7,  // 26: rookery.control.v1.Request.check_settings:type_name -> rookery.control.v1.Settings
-	17, // 27: rookery.control.v1.Request.check_key:type_name -> rookery.control.v1.NodeKey
-	1,  // 28: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
-	12, // 29: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
-	13, // 30: rookery.control.v1.Response.change:type_name -> rookery.control.v1.ViewChange
-	24, // 31: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
-	5,  // 32: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	8,  // 33: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
-	30, // 34: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	29, // 35: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	28, // 36: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	33, // 37: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	27, // 38: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	26, // 39: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	26, // 40: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
-	25, // 41: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	31, // 42: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	43, // [43:43] is the sub-list for method output_type
-	43, // [43:43] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	34, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
+	35, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
+	36, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
+	0,  // 3: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
+	11, // 4: rookery.control.v1.Member.limits:type_name -> rookery.control.v1.Limits
+	9,  // 5: rookery.control.v1.Member.stated:type_name -> rookery.control.v1.Stated
+	10, // 6: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
+	12, // 7: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
+	3,  // 8: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
+	7,  // 9: rookery.control.v1.View.settings:type_name -> rookery.control.v1.Settings
+	14, // 10: rookery.control.v1.ViewChange.next:type_name -> rookery.control.v1.View
+	18, // 11: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
+	25, // 12: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
+	14, // 13: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
+	17, // 14: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
+	15, // 15: rookery.control.v1.Message.change:type_name -> rookery.control.v1.ViewChange
+	10, // 16: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
+	22, // 17: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
+	22, // 18: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
+	23, // 19: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
+	24, // 20: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
+	24, // 21: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
+	22, // 22: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
+	22, // 23: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
+	21, // 24: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
+	5,  // 25: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
+	22, // 26: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
+	20, // 27: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
+	7,  // 28: rookery.control.v1.Request.put_settings:type_name -> rookery.control.v1.Settings
+	7,  // 29: rookery.control.v1.Request.check_settings:type_name -> rookery.control.v1.Settings
+	19, // 30: rookery.control.v1.Request.check_key:type_name -> rookery.control.v1.NodeKey
+	1,  // 31: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
+	14, // 32: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
+	15, // 33: rookery.control.v1.Response.change:type_name -> rookery.control.v1.ViewChange
+	26, // 34: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
+	5,  // 35: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
+	10, // 36: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
+	32, // 37: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	31, // 38: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	30, // 39: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	37, // 40: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	29, // 41: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	28, // 42: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	28, // 43: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
+	27, // 44: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	9,  // 45: rookery.control.v1.Report.stated:type_name -> rookery.control.v1.Stated
+	33, // 46: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	8,  // 47: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
+	48, // [48:48] is the sub-list for method output_type
+	48, // [48:48] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -3386,14 +3559,14 @@ func file_rookery_control_v1_control_proto_init() {
 	if File_rookery_control_v1_control_proto != nil {
 		return
 	}
-	file_rookery_control_v1_control_proto_msgTypes[12].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[14].OneofWrappers = []any{
 		(*Message_Ask)(nil),
 		(*Message_Answer)(nil),
 		(*Message_View)(nil),
 		(*Message_Pulse)(nil),
 		(*Message_Change)(nil),
 	}
-	file_rookery_control_v1_control_proto_msgTypes[14].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[16].OneofWrappers = []any{
 		(*Request_Admit)(nil),
 		(*Request_Ready)(nil),
 		(*Request_View)(nil),
@@ -3426,7 +3599,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   32,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,197 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/retention"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/transport/admin"
+)
+
+// ownLimits returns the settings by which this node would delete. A gateway deletes nothing.
+func (c *Config) ownLimits() control.Limits {
+	if !c.Place.isDataNode() {
+		return control.Limits{}
+	}
+	own := control.Limits{
+		TimeToLive:        c.TimeToLive,
+		MailboxEntries:    c.MailboxEntries,
+		MailboxBytes:      c.MailboxBytes,
+		WebhookQueueBytes: cmp.Or(c.Events.QueueBytes, limits.WebhookQueue),
+	}
+	if b := c.Backup.withDefaults(); b.To != "" {
+		own.BackupEvery, own.BackupKeep = b.Every, b.Keep
+	}
+	return own
+}
+
+// inheritance returns what the node takes from a view, which may be nil.
+func (v *live) inheritance(view *control.View) service.Inheritance {
+	own := v.stated
+	if view != nil && view.Level < feature.StatedSettings { // the others count this node's defaults too
+		own = v.own.ownLimits().Values()
+	}
+	return service.Inherit(own, view.Statements(v.self))
+}
+
+// inherit puts the inherited values into the configuration.
+func (c *liveConfig) inherit() {
+	for name, from := range c.inherited {
+		isFile := from.Value == service.File && c.serviceFiles()[name] != nil
+		if isFile || name == retention.HistorySetting || from.Value == c.serviceValue(name) { // package retention keeps history
+			continue
+		}
+
+		origin := admin.OriginRemembered
+		if from.Node != 0 {
+			origin = fmt.Sprint("node ", from.Node)
+		}
+		c.take(name, from.Value, origin)
+	}
+}
+
+// turnOffCalls keeps a drill from calling other services, whatever the node or the cluster says.
+func (c *liveConfig) turnOffCalls() {
+	wanted := c.inherited.Over(c.stated)
+	maps.Copy(wanted, c.applied)
+	for name, off := range service.Drill(wanted) {
+		if c.take(name, off, admin.OriginDrill); c.LiveField(name) != nil {
+			c.applied[name] = off
+		}
+	}
+}
+
+func (c *liveConfig) take(name, value, origin string) {
+	if err := SetLiveField(c.ServiceField(name), value); err != nil {
+		c.problems[name] = name + ": " + err.Error()
+		return
+	}
+	c.taken[name], c.origins[name] = value, origin
+}
+
+// fromCluster returns every value in force that is not the node's own.
+func (c *liveConfig) fromCluster() map[string]string {
+	values := map[string]string{}
+	maps.Copy(values, c.taken)
+	maps.Copy(values, c.applied)
+	return values
+}
+
+// origin returns admin.Setting.Origin.
+func (c *liveConfig) origin(name string) string {
+	if c.applied[name] != "" && c.origins[name] != admin.OriginDrill {
+		return ""
+	}
+	return c.origins[name]
+}
+
+// holdsUpJobs reports whether events or notifications would wait in the shards that the node leads.
+func (c *liveConfig) holdsUpJobs() bool {
+	return slices.ContainsFunc([]string{"webhook-url", "push-apns-key-id", "push-fcm-credentials-file"}, c.lacks.Stops)
+}
+
+// refusesClients returns why clients can log in or send only at other nodes, or nil.
+func (c *liveConfig) refusesClients() error {
+	if c.lacks.Stops("issuer") || c.lacks.Stops("before-send-url") {
+		return fmt.Errorf("this node lacks %v", c.lacks)
+	}
+	return nil
+}
+
+func (v *live) lackProblems() (found []status.Problem) {
+	c := v.Load()
+	for _, need := range c.lacks {
+		if c.problems[need.For] == "" {
+			found = append(found, status.Problem{
+				Kind:  "missing-file",
+				Cause: fmt.Sprintf("it lacks %v, so that work waits or is left to other nodes", need),
+				Next:  "Restart it with that setting, and the file that the service uses.",
+			})
+		}
+	}
+	return found
+}
+
+// serviceWarnings finds a drill, and what the node was given in vain.
+func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
+	warn := func(kind, cause, next string) {
+		found = append(found, settingWarning{Problem: status.Problem{Kind: kind, Cause: cause, Next: next}})
+	}
+
+	if c.stored.GetDrill() {
+		warn("drill", "it belongs to a drill, so it calls no webhook, sends no push notification and writes to no bucket or backup",
+			"For a real service, restore again without --drill.")
+	} else if len(c.spare) > 0 && c.hasView {
+		warn("unused-file", "the service has no use for its "+strings.Join(c.spare, ", "), "Give it the settings that go with the file, or remove that.")
+	}
+
+	var raised []string
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.taken))) {
+		if service.Settings[name].Deletes && c.stated[name] != "" && c.applied[name] == "" {
+			raised = append(raised, fmt.Sprintf("%s is %s, not its own %s", name, c.limitText(name), own.limitText(name)))
+		}
+	}
+	if len(raised) > 0 {
+		warn("limit", "it obeys the higher limits of another data node ("+strings.Join(raised, "; ")+")",
+			"Give all data nodes the same values. A lower one holds once every data node has it.")
+	}
+	return found
+}
+
+func (c *Config) limitText(name string) string {
+	if d, ok := c.ServiceField(name).(*time.Duration); ok {
+		return d.String()
+	}
+	return c.serviceValue(name)
+}
+
+// changesAtFinalize implements upgrade.Config.Changes.
+func (c *Config) changesAtFinalize(v *control.View, stated map[string]service.Values, m control.Member) (changes []string) {
+	var others []service.Statement
+	for _, other := range v.Members {
+		others = append(others, service.Statement{Node: other.Number, Values: stated[other.Node]})
+	}
+	own, defaults := stated[m.Node], DefaultConfig()
+	before := control.InForce(own, service.Inherit(m.Limits.Values(), v.Statements(m.Node)), v.Settings())
+	after := control.InForce(own, service.Inherit(own, others), v.Settings())
+
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		was := cmp.Or(before[name], defaults.serviceValue(name))
+		keptByCluster := name == retention.HistorySetting || name == retention.QuotaSetting
+		isFile := after[name] == service.File && c.serviceFiles()[name] != nil
+		if used := service.Settings[name].UsedBy&m.ServiceRoles() != 0; !used || keptByCluster || isFile || was == after[name] {
+			continue
+		}
+
+		change := fmt.Sprintf("%s: from %s to %s", name, c.display(name, was), c.display(name, after[name]))
+		if service.Settings[name].Deletes && service.Safer(name, was, after[name]) {
+			change += ", which deletes sooner"
+		}
+		changes = append(changes, change)
+	}
+	if lacking := service.Lacks(m.ServiceRoles(), own, after); len(lacking) > 0 {
+		changes = append(changes, fmt.Sprintf("the status is not OK until the node has %v", lacking))
+	}
+	return changes
+}
+
+// display shows a stored value without its secrets, which takes the table of settings.
+func (c *Config) display(name, value string) string {
+	if c.Settings != nil {
+		for _, s := range c.Settings.List(map[string]string{name: value}) {
+			if s.Name == name {
+				return cmp.Or(s.Value, "(not set)")
+			}
+		}
+	}
+	return "(hidden)"
+}

@@ -1,0 +1,131 @@
+package node
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/service"
+)
+
+// A node learns the service's settings only when it joins, and they change when another member restarts.
+// So each part that is built from them is built again when they change.
+
+// servicePart is one such part.
+type servicePart struct {
+	// settings are the names of its settings, or their beginnings.
+	settings []string
+	// build replaces the part. It calls no other service. If it fails, the part must not work less safely.
+	build func(*liveConfig) error
+
+	builtFrom service.Values
+	err       atomic.Pointer[error]
+}
+
+// serviceParts belong to Start, and then to the first loop.
+type serviceParts []*servicePart
+
+// openServiceParts builds the parts for the first time. A fault in the node's own settings ends its start.
+func (n *Node) openServiceParts() error {
+	n.parts = serviceParts{
+		{settings: []string{"issuer", "token-life"}, build: n.buildTokens},
+		{settings: []string{"registration-webhook"}, build: n.buildRegistrar},
+		{settings: []string{"before-send-"}, build: n.buildHook},
+		{settings: []string{"push-a", "push-contact", "push-fcm-"}, build: n.buildPush},
+		{settings: []string{"media-store", "media-s3-"}, build: n.buildBucket},
+		{settings: []string{"backup-to", "backup-key-file", "backup-s3-", "media-store", "media-s3-"}, build: n.buildSchedule},
+		{settings: []string{"ice-servers", "turn-"}, build: n.buildICE},
+		{settings: []string{"web-app", "issuer", "directory", "media-public-url"}, build: n.buildSite},
+		{settings: []string{"cors-origin"}, build: n.buildCORS},
+	}
+	n.checks.AddList(n.parts.problems)
+
+	c := n.live.Load()
+	for _, p := range n.parts {
+		if err := p.follow(c); err != nil && !p.inherits(c) {
+			return err
+		}
+	}
+	return n.probeDestinations(c)
+}
+
+// probeDestinations refuses a wrong bucket or directory in the node's own settings.
+func (n *Node) probeDestinations(c *liveConfig) error {
+	if bucket := n.bucket.Load(); bucket != nil && n.cfg.Media.S3.URL != "" {
+		if err := c.probeBucket(bucket); err != nil {
+			return err
+		}
+	}
+	if n.schedule != nil && n.cfg.Backup.To != "" {
+		return c.probeBackups(n.schedule)
+	}
+	return nil
+}
+
+func (p *servicePart) uses(name string) bool {
+	return slices.ContainsFunc(p.settings, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+func (p *servicePart) inherits(c *liveConfig) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(c.taken)), p.uses)
+}
+
+// follow builds the part if its settings have changed.
+func (p *servicePart) follow(c *liveConfig) error {
+	values := maps.Clone(c.inForce)
+	maps.DeleteFunc(values, func(name, _ string) bool { return !p.uses(name) })
+	if p.builtFrom != nil && maps.Equal(values, p.builtFrom) {
+		return nil
+	}
+
+	if p.builtFrom != nil {
+		c = c.withoutPipes()
+	}
+	err := p.build(c)
+	p.builtFrom = values
+	p.err.Store(&err)
+	return err
+}
+
+// withoutPipes makes the files that are pipes read as empty. Opening one could stop the loop for good.
+func (c *liveConfig) withoutPipes() *liveConfig {
+	safe := *c
+	for _, path := range safe.serviceFiles() {
+		if info, err := os.Stat(*path); err == nil && !info.Mode().IsRegular() {
+			*path = os.DevNull
+		}
+	}
+	return &safe
+}
+
+func (all serviceParts) follow(c *liveConfig) {
+	for _, p := range all {
+		if err := p.follow(c); err != nil {
+			c.Log.Error("cannot apply a setting of the cluster", "why", err)
+		}
+	}
+}
+
+func (all serviceParts) problems() (found []status.Problem) {
+	for _, p := range all {
+		if err := *p.err.Load(); err != nil {
+			found = append(found, status.Problem{
+				Kind: "setting", Cause: fmt.Sprintf("it cannot apply a setting of the cluster (%v)", err),
+				Next: "Restart it with what the setting needs.",
+			})
+		}
+	}
+	return found
+}
+
+// replaceable is a handler that a part replaces.
+type replaceable struct{ atomic.Pointer[http.Handler] }
+
+func (h *replaceable) set(next http.Handler) { h.Store(&next) }
+
+func (h *replaceable) ServeHTTP(w http.ResponseWriter, r *http.Request) { (*h.Load()).ServeHTTP(w, r) }

@@ -1,0 +1,61 @@
+package settings
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/internal/service"
+)
+
+// A setting that nobody has marked would silently differ on a node that joins.
+func TestEverySettingHasAScope(t *testing.T) {
+	for _, s := range Settings() {
+		_, hasRule := service.Settings[s.Name]
+		hasField := new(Config).Node.ServiceField(s.Name) != nil
+		fits := map[Scope]bool{
+			Machine:     !hasRule,
+			Service:     hasField && (hasRule || s.Name == "shards"), // the view has the shards
+			ServiceFile: hasField && s.kind.path,
+		}
+		if !fits[s.Scope] {
+			t.Errorf("%s has the scope %q, a rule: %v, a field: %v; see the package comment", s.Name, s.Scope, hasRule, hasField)
+		}
+	}
+	for name := range service.Settings {
+		if _, err := find(name); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// A node whose file came from `rookery config` must not bring `registration: open` into a closed service.
+func TestPrintedDefaultsAreNoStatements(t *testing.T) {
+	e, err := Load([]string{"--directory=false"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	printed, _ := e.YAML()
+	edited := strings.Replace(printed, "\ntime-to-live: 30d", "\ntime-to-live: 1d", 1)
+
+	for _, text := range []string{edited, strings.ReplaceAll(edited, "\n", "\r\n")} {
+		file := filepath.Join(t.TempDir(), "rookery.yaml")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if e, err = Load([]string{"--config", file}, nil); err != nil {
+			t.Fatal(err)
+		}
+
+		var stated []string
+		for _, s := range e.List(nil) {
+			if s.Scope != string(Machine) && s.Source != "default" {
+				stated = append(stated, s.Name)
+			}
+		}
+		if got := strings.Join(stated, " "); got != "directory time-to-live" {
+			t.Errorf("the file states %s", got)
+		}
+	}
+}
