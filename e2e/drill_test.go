@@ -8,8 +8,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -43,18 +43,27 @@ func TestRestoreDrill(t *testing.T) {
 	offline(t, 0, "calls outside:"+list, "restore", "--from", backup, "--data", t.TempDir())
 	offline(t, 0, "Left out what would call outside:"+list, "restore", "--from", backup, "--data", data, "--drill")
 
-	// The copy obeys its own flags, and has only its own events.
-	own := newEventReceiver(t, 1000)
-	drill := newServerIn(t, data, append(flags, "--webhook-url", own.flags[3], "--webhook-events", "user.created,user.deleted")...)
-	drill.restart()
-	sendToBob(drill, tokens)
-	drill.ctl("user", "delete", "alice", "--yes")
-	own.awaitEvents(1)
-	eventually(t, "no job waits", func() error {
-		return errors.Join(drill.metric(`rookery_jobs_queued{queue="webhook"}`, 0), drill.metric(`rookery_jobs_queued{queue="push"}`, 0))
-	})
-	if events := own.events(); len(events) != 1 || !strings.Contains(events[0], "user.deleted") {
-		t.Errorf("the copy has sent %q", events)
+	// The copy stays a drill with the real service's settings, also after a restart.
+	own, backups := newEventReceiver(t, 1000), filepath.Join(t.TempDir(), "scheduled")
+	url = own.flags[3]
+	drill := newServerIn(t, data, append(flags, "--webhook-url", url, "--before-send-url", url, "--backup-to", backups, "--push-delay", "1ms",
+		"--registration", "webhook", "--registration-webhook", url, "--registration-webhook-secret-file", secret)...)
+	for _, user := range []string{"carol", "dave"} {
+		drill.restart()
+		drill.expectStatus(204, "PUT /v1/push", tokens["bob/1"], fmt.Sprintf(`{"webPush":{"endpoint":%q,"keys":%s}}`, url, keys))
+		sendToBob(drill, tokens)
+		drill.register("mallory")
+		drill.people(1, user)
+		drill.ctl("user", "delete", user, "--yes")
+		drill.ctlFails("is a drill", "setting", "set", "webhook-url", url)
+		drill.awaitStatus("belongs to a drill")
+		drill.ctl("status", "--check")
+		eventually(t, "no job waits", func() error {
+			return errors.Join(drill.metric(`rookery_jobs_queued{queue="webhook"}`, 0), drill.metric(`rookery_jobs_queued{queue="push"}`, 0))
+		})
+		drill.stop()
 	}
-	drill.expectStatus(204, "PUT /v1/push", tokens["bob/1"], target)
+	if _, err := os.Stat(backups); len(own.recorded()) > 0 || err == nil {
+		t.Errorf("the copy has made %d calls; its directory for backups: %v", len(own.recorded()), err)
+	}
 }

@@ -1,0 +1,178 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"image"
+	"image/png"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// changedSettings are the service's settings that need no server or file.
+const changedSettings = `
+	shards=3 cors-origin=https://app.example.org replace-after=7m remove-gateways-after=8m directory token-life=3h invite-life=2d
+	issuer-keys-max-age=5h issuer-user-claim=uid issuer-user-id=hash issuer-device-claim=phone issuer-client-id=web issuer-login-parameters=scope=chat
+	users-cannot=create-groups strangers-per-day=77 strangers-per-day-new=17 group-members=33 group-deliveries=444
+	rate-login=91/191 rate-sends=92/192 rate-frames=93/193 rate-hello=94/194 rate-typing=95/195 rate-watch=96/196
+	rate-signals=97/197 rate-requests=98/998 rate-server=99/199
+	mailbox-entries=555 mailbox-size=3MiB history-quota=4MiB time-to-live=365d history=90d erase-within=2h
+	media-size=5MiB media-document-size=6MiB media-quota=7MiB vault-size=8MiB media-public-url=https://cdn.example.org
+	media-s3-region=eu-west-1 media-s3-style=path backup-every=2d backup-keep=3 backup-s3-region=eu-west-2 backup-s3-style=path
+	push-delay=7s push-allow-networks=127.0.0.1 push-contact=ops@example.org
+	push-apns-key-id=AAAAAAAAAA push-apns-team-id=BBBBBBBBBB push-apns-topic=org.example.chat
+	web-app-name=Parish ice-servers=turn:turn.example.org turn-credential-life=2h
+	webhook-events=message.read webhook-users=bot webhook-queue-size=9MiB before-send-timeout=3s before-send-on-failure=allow`
+
+// excludedByOthers cannot be changed beside an issuer and a branded app. TestJoinedNodesDoTheServicesWork has registration.
+var excludedByOthers = []string{"registration", "registration-webhook", "web-app"}
+
+// serviceFiles returns the flags for the secrets and the icon.
+func serviceFiles(t *testing.T, backend string) []string {
+	encode := func(key any, err error) string {
+		der, encodeErr := x509.MarshalPKCS8PrivateKey(key)
+		if err != nil || encodeErr != nil {
+			t.Fatal(err, encodeErr)
+		}
+		return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+	}
+	var icon strings.Builder
+	if err := png.Encode(&icon, image.NewGray(image.Rect(0, 0, 192, 192))); err != nil {
+		t.Fatal(err)
+	}
+
+	flags := []string{"--webhook-secret-file=" + eventSecretFile(t)}
+	for name, content := range map[string]string{
+		"media-s3-access-key-file": s3Key, "media-s3-secret-file": s3Secret, "backup-s3-access-key-file": s3Key, "backup-s3-secret-file": s3Secret,
+		"backup-key-file": newID(), "turn-secret-file": newID(), "issuer-client-secret-file": newID(), "web-app-icon": icon.String(),
+		"push-apns-key-file": encode(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)),
+		"push-fcm-credentials-file": compact(map[string]string{
+			"type": "service_account", "project_id": "p", "client_email": "push@example.org", "token_uri": backend,
+			"private_key": encode(rsa.GenerateKey(rand.Reader, 2048)),
+		}),
+	} {
+		flags = append(flags, "--"+name+"="+fileWith(t, content))
+	}
+	return flags
+}
+
+type listedSetting struct{ Name, Value, Source, Origin, Scope string }
+
+func (s *server) serviceSettings() []listedSetting {
+	s.t.Helper()
+	var list struct{ Settings []listedSetting }
+	if err := s.ask("/v1/settings", &list); err != nil {
+		s.t.Fatal(err)
+	}
+	return slices.DeleteFunc(list.Settings, func(s listedSetting) bool { return s.Scope != "service" })
+}
+
+// expectService compares the node's settings with the first node's, and tries those that are built into parts.
+func (s *server) expectService(want []listedSetting, origin, token string) {
+	s.t.Helper()
+	s.ctl("status", "--check", "--wait", "1m")
+	for i, got := range s.serviceSettings() {
+		if got.Value != want[i].Value || got.Name == "time-to-live" && got.Origin != origin {
+			s.t.Errorf("%+v, want %q from %s", got, want[i].Value, origin)
+		}
+	}
+
+	s.awaitSend(token, "the backend says no")
+	s.expectStatus(200, "GET /v1/users?q=bob", token, "")
+	s.expectStatus(204, "PUT /v1/push", token, `{"apns":{"token":"`+strings.Repeat("ab", 32)+`"}}`)
+	s.expectStatus(204, "PUT /v1/push", token, `{"fcm":{"token":"abc"}}`)
+	if ice := fmt.Sprint(s.expectStatus(200, "GET /v1/ice", token, "")); !strings.Contains(ice, "turn:turn.example.org") {
+		s.t.Errorf("the servers for calls are %s", ice)
+	}
+	if err := s.metric("rookery_store_erase_within_seconds", (2 * time.Hour).Seconds()); err != nil {
+		s.t.Error(err)
+	}
+	if keys, err := s.measure("rookery_issuer_keys"); keys != 1 || s.register("mallory")/100 != 4 {
+		s.t.Errorf("the node has %v keys of the issuer (%v), or lets anyone register", keys, err)
+	}
+
+	response, err := newRest(s.address, "").request(s.t.Context(), "GET", "/", "", "Origin: https://app.example.org")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if page, _ := io.ReadAll(response.Body); !strings.Contains(string(page), "Parish") || response.Header.Get("Access-Control-Allow-Origin") == "" {
+		s.t.Errorf("the web app has the headers %v, and is %s", response.Header, page)
+	}
+}
+
+// The service stays the same while an operator grows it, replaces its first node and restores it.
+func TestServiceOutlivesItsFirstNode(t *testing.T) {
+	t.Parallel()
+	s3, backend := startS3(t), refusingBackend(t)
+	files := serviceFiles(t, backend)
+	flags := slices.Concat(s3.flags()[:4], newIssuer(t, newKey(t, "k")).flags(), []string{
+		"--webhook-url", backend, "--before-send-url", backend, "--push-apns-url", backend, "--push-fcm-url", backend,
+		"--backup-to", "s3://" + s3Bucket + "/backups", "--backup-s3-endpoint", "http://" + s3.address,
+	})
+	for setting := range strings.FieldsSeq(changedSettings) {
+		flags = append(flags, "--"+setting)
+	}
+	first := startServer(t, slices.Concat(flags, files, []string{"--init-cluster", freeAddress(t), "--peer", freeAddress(t)})...)
+	want, token := first.serviceSettings(), first.people(1, "alice", "bob")["alice/1"]
+	for _, s := range want {
+		if s.Source == "default" && !slices.Contains(excludedByOthers, s.Name) {
+			t.Errorf("add %s to changedSettings", s.Name)
+		}
+	}
+
+	// A node without the files is refused, and can try again with the same token.
+	c := &cluster{t: t, nodes: []*server{first}}
+	for i := range 2 {
+		s := newServer(t, "--join-token", first.ctlOutput("join-token"), "--gossip", freeAddress(t), "--peer", freeAddress(t))
+		if i == 0 {
+			s.start()
+			for _, flag := range files {
+				name, _, _ := strings.Cut(flag[2:], "=")
+				(&director{t: t}).awaitEnd(s, 1, name)
+			}
+		}
+		s.args = append(s.args, files...)
+		s.restart()
+		c.nodes = append(c.nodes, s)
+	}
+	c.awaitReplicated()
+	second, third := c.nodes[1], c.nodes[2]
+	second.expectService(want, "node 1", token)
+	if status := third.ctlOutput("status"); strings.Contains(status, "differ") || strings.Count(status, "WARNING") > 1 { // that of init-cluster
+		t.Errorf("the joined nodes cause warnings:\n%s", status)
+	}
+
+	second.ctl("node", "remove", "1", "--yes")
+	(&director{t: t}).awaitEnd(first, 0, "permanently removed")
+	third.expectService(want, "remembered", token)
+	third.mediaClient(token).upload("name=a", "application/octet-stream", randomFile(1, 2000))
+	if local := append(second.mediaFiles(), third.mediaFiles()...); len(local) > 0 {
+		t.Errorf("the upload is in %v, and not in the bucket", local)
+	}
+
+	saved := filepath.Join(t.TempDir(), "backup")
+	second.ctl("backup", "--to", saved)
+	offline(t, 0, "backup-key-file (for backup-to)", "restore", "--from", saved, "--check")
+	restored := newServer(t, files...)
+	restored.restore(saved)
+	restored.expectService(want, "remembered", token)
+	restored.awaitLogged("the scheduled backup is stored")
+
+	restored.ctlFails("permanently deletes", "setting", "unset", "time-to-live")
+	restored.ctl("setting", "unset", "time-to-live", "--yes")
+	restored.expectSetting("time-to-live", "30d", "default")
+	restored.ctl("setting", "unset", "before-send-url")
+	restored.awaitSend(token, "order")
+}
