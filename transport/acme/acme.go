@@ -75,6 +75,7 @@ type Config struct {
 // Certificates holds a node's certificates. Any goroutine may call its methods.
 type Certificates struct {
 	cfg     Config
+	started time.Time
 	prefix  string // of the records' names
 	copies  autocert.DirCache
 	current map[string]*atomic.Pointer[tls.Certificate] // by domain
@@ -92,7 +93,8 @@ func New(cfg Config) (*Certificates, error) {
 	}
 	authority := fmt.Sprintf("%.8x", sha256.Sum256([]byte(cfg.Directory)))
 	c := &Certificates{
-		cfg: cfg, prefix: "acme/1/" + authority + "/", copies: autocert.DirCache(filepath.Join(cfg.Dir, "1", authority)),
+		cfg: cfg, started: time.Now(),
+		prefix: "acme/1/" + authority + "/", copies: autocert.DirCache(filepath.Join(cfg.Dir, "1", authority)),
 		current: map[string]*atomic.Pointer[tls.Certificate]{}, reads: make(chan struct{}, challengeReads), placeholder: placeholder,
 	}
 	for _, domain := range cfg.Domains {

@@ -67,10 +67,22 @@ func TestOrdersArePaced(t *testing.T) {
 		t.Fatalf("another node's lease was ignored: %v", err)
 	}
 	delete(r, name+"+lease")
-	if err := renew(); err == nil || !strings.Contains(err.Error(), "attempt 10, next in 30m") || r[name+"+lease"] != nil {
+	if err := renew(); err == nil || !strings.Contains(err.Error(), "attempt 10, next in 24h") || r[name+"+lease"] != nil {
 		t.Fatalf("%v, with the lease %q", err, r[name+"+lease"])
 	}
 	if err := renew(); err != nil {
 		t.Fatalf("the pause was ignored: %v", err)
+	}
+}
+
+// An operator who has corrected the DNS restarts a node, and does not wait for a day.
+func TestRestartShortensThePause(t *testing.T) {
+	next := time.Now().Add(23 * time.Hour).Format(time.RFC3339)
+	c := open(t, t.TempDir(), records{"acme/" + version1 + "a.test+retry": []byte(`{"failures":20,"notBefore":"` + next + `"}`)})
+	for running, want := range map[time.Duration]bool{time.Minute: true, 2 * time.Hour: false} {
+		c.started = time.Now().Add(-running)
+		if _, ok, err := c.mayOrder(t.Context(), "a.test"); ok != want || err != nil {
+			t.Errorf("an hour after the failure, on a node that has run for %v: %v, %v", running, ok, err)
+		}
 	}
 }

@@ -28,8 +28,16 @@ const (
 )
 
 // retryAfter is the cluster's pause after each failed order; the last repeats. Authorities limit
-// failed validations, and this makes five in the first hour.
-var retryAfter = []time.Duration{10 * time.Second, time.Minute, 10 * time.Minute, 30 * time.Minute}
+// failed validations, and this makes five in the first hour. Let's Encrypt pauses a name that
+// keeps failing more often than once a day.
+var retryAfter = []time.Duration{
+	10 * time.Second, time.Minute, 10 * time.Minute, 30 * time.Minute,
+	time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time.Hour, 24 * time.Hour,
+}
+
+// pauseAfterRestart bounds the pause for a node that has started since the failure, so that an
+// operator who has removed the cause need not wait for a day.
+const pauseAfterRestart = 30 * time.Minute
 
 // retry is the state of a domain whose last order failed.
 type retry struct {
@@ -37,11 +45,20 @@ type retry struct {
 	NotBefore time.Time `json:"notBefore"`
 }
 
+func pauseAfter(failures uint) time.Duration {
+	return retryAfter[min(max(failures, 1), uint(len(retryAfter)))-1]
+}
+
 // mayOrder reports whether the pause after the last failure is over.
 func (c *Certificates) mayOrder(ctx context.Context, domain string) (r retry, ok bool, err error) {
 	text, err := c.read(ctx, domain+"+retry")
 	_ = json.Unmarshal(text, &r) // without a valid record there is no pause
-	return r, err == nil && !time.Now().Before(r.NotBefore), err
+	pause := pauseAfter(r.Failures)
+	failed := r.NotBefore.Add(-pause)
+	if failed.Before(c.started) {
+		pause = min(pause, pauseAfterRestart)
+	}
+	return r, err == nil && time.Since(failed) >= pause, err
 }
 
 // renew orders a certificate, unless another node is doing so or an order has just failed.
@@ -69,7 +86,7 @@ func (c *Certificates) renew(running context.Context, domain string) (err error)
 	if err = c.order(ctx, domain); err == nil {
 		return records.DeleteRecord(after, name+"+retry")
 	}
-	pause := retryAfter[min(r.Failures, uint(len(retryAfter)-1))]
+	pause := pauseAfter(r.Failures + 1)
 	r = retry{r.Failures + 1, time.Now().Add(pause)}
 	text, _ := json.Marshal(r) // a number and the present time
 	return errors.Join(fmt.Errorf("attempt %d, next in %v: %w", r.Failures, pause, err), records.PutRecord(after, name+"+retry", text))
