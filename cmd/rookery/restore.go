@@ -180,6 +180,11 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 	if len(from) == 0 || *yes && data == "" {
 		return &usageError{fmt.Errorf("recover reads the surviving directory at --from, and writes a new one at --data\n\n%s", recoverUsage)}
 	}
+	if os.Getenv("TMPDIR") == "" {
+		if err := os.Setenv("TMPDIR", temporaryFolder(os.TempDir(), data, from)); err != nil {
+			return err
+		}
+	}
 	for _, dir := range from {
 		if err := cmp.Or(checkOutside(dir, "--data", data), checkOutside(dir, "TMPDIR", os.TempDir())); err != nil {
 			return err
