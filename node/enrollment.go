@@ -117,7 +117,7 @@ func (c *credentials) connectWithOwnCA(cfg *Config, data *datadir.Dir, a *agent.
 			log.Info("created the cluster's certificate authority", "dir", dir)
 		}
 	case !dir.Has(enroll.CertFile):
-		return errors.New(dir.Path(enroll.CertFile) + " is missing. Only the sole node of a cluster can create it, with --init-cluster. " +
+		return errors.New(dir.Path(enroll.CertFile) + " is missing. Only the sole node of a cluster can create it, with `rookery init`. " +
 			"Start another node as before, or with an empty data directory and --join-token")
 	case p.Init != "":
 		log.Warn("replace init-cluster with gossip in this node's settings: if its data directory were lost while the other nodes are down, it would create a second cluster")
@@ -132,7 +132,7 @@ func (c *credentials) connectWithOwnCA(cfg *Config, data *datadir.Dir, a *agent.
 	}
 	c.cert = c.enroll.Cert
 	if checkCertificate(c.cert, cfg.Data, data.Node(), data.Cluster()) != nil {
-		return fmt.Errorf("%s belongs to another node or cluster; start with an empty data directory, and --join-token or --init-cluster", dir)
+		return fmt.Errorf("%s belongs to another node or cluster; start with an empty data directory, and --join-token or `rookery init`", dir)
 	}
 	key, err := readKey(dir.Path(enroll.GossipKeyFile))
 	if err != nil {

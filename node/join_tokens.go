@@ -12,8 +12,9 @@ import (
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
-var errNoOwnCA = errors.New("this cluster issues no join tokens, because it was not started with --init-cluster or created by `rookery init`. " +
-	"Restart a single node with that flag, or add nodes with --join (see docs/operators/certificates.md)")
+var errNoOwnCA = errors.New("this cluster issues no join tokens, because it was not created by `rookery init`. " +
+	"If this is a single node, stop it, run `rookery init --gossip IP:7946` with its settings, and start it with the same --gossip; it keeps its data. " +
+	"Otherwise add nodes with --join (see docs/operators/certificates.md)")
 
 // handleJoinTokens adds the admin routes for join tokens.
 func (c *credentials) handleJoinTokens(a *admin.API, displaced func() error) {
