@@ -30,6 +30,10 @@
 // against NodeURI and Config.Verify. Without TLS the greeting is trusted, which suits loopback only.
 // A certificate may be revoked, or confine its node to the gateway role: see trust.go.
 //
+// An open stream yields neither to a new address nor to another process of its node. So
+// a copy of a running node gets no link, and a node that has moved gets its links once
+// the old ones have broken: see copies.go.
+//
 // Both ends also state the highest feature level that they support. A peer that does
 // not support the cluster's active level gets no Raft messages, snapshots or other
 // data, and its own are dropped. Only the messages that Config.Exempt allows still

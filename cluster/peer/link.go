@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/rookery-im/rookery/internal/feature"
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
@@ -36,7 +34,11 @@ type link struct {
 	onDemand bool
 	lastSend time.Time          // only if onDemand
 	refused  bool               // the last dial was refused
-	leave    context.CancelFunc // ends the stream when the address changes
+	leave    context.CancelFunc // ends an attempt when the address changes
+
+	dialed     string    // the address of the last stream
+	failure    error     // why that ended
+	turnedAway time.Time // since when failure has been errRunning, if it is
 }
 
 func newLink(l *Links, node, address string) *link {
@@ -93,7 +95,7 @@ func (k *link) nudge() {
 	}
 }
 
-// move changes the peer's address.
+// move changes the address for the next stream. One that is open shows that the peer has not moved.
 func (k *link) move(address string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -101,7 +103,7 @@ func (k *link) move(address string) {
 		return
 	}
 	k.address = address
-	if k.leave != nil {
+	if k.leave != nil && !k.sender.open {
 		k.leave()
 	}
 }
@@ -121,6 +123,7 @@ func (k *link) run() {
 		if errors.Is(err, errUnused) {
 			continue
 		}
+		k.noteEnd(err)
 		cfg.Metrics.Breaks.Inc()
 		if what := advice(err, cfg.TLS != nil, met); what != "" && time.Since(warned) >= warnEvery {
 			warned = time.Now()
@@ -168,9 +171,9 @@ func advice(err error, tls, met bool) string {
 	switch {
 	case errors.Is(err, ErrStale):
 		return "a later start of the peer is known: its data directory is an older copy, or runs twice; stop the peer, remove it from the cluster, and start it with an empty directory"
-	case status.Code(err) == codes.FailedPrecondition && strings.Contains(text, ErrStale.Error()):
+	case refusedWith(err, ErrStale):
 		return "a peer knows a later start of this node: this data directory is an older copy, or runs twice; stop this node, remove it from the cluster, and start it with an empty directory"
-	case status.Code(err) == codes.FailedPrecondition && strings.Contains(text, ErrForeignKey.Error()):
+	case refusedWith(err, ErrForeignKey):
 		return "the cluster does not know this node's key; start it with an empty data directory and a new join token"
 	case tls && strings.Contains(text, "first record does not look like a TLS handshake"):
 		return "this node uses TLS between nodes and the peer does not: node-cert, node-key and node-ca are missing there"
@@ -187,7 +190,7 @@ func (k *link) stream() (opened bool, err error) {
 	defer cancel(nil)
 	k.mu.Lock()
 	address := k.address
-	k.refused = false
+	k.dialed, k.refused = address, false
 	k.leave = func() { cancel(errMoved) }
 	k.mu.Unlock()
 
@@ -274,7 +277,7 @@ func (k *link) greet(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStr
 	k.mu.Unlock()
 	greeting := &peerpb.Greeting{
 		Version: Version, Cluster: cfg.Cluster, From: cfg.Node, To: k.node, Incarnation: cfg.Incarnation, Series: series,
-		Heartbeat: uint32(cfg.Silence.Milliseconds()), SupportedLevel: uint32(cfg.Supports),
+		Heartbeat: uint32(cfg.Silence.Milliseconds()), SupportedLevel: uint32(cfg.Supports), Process: k.links.random,
 	}
 	// The next receive returns the full error of a failed send.
 	_ = up.SendMsg(&peerpb.Up{Greeting: greeting})
@@ -287,7 +290,7 @@ func (k *link) greet(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStr
 		return nil, errors.New("peer: greet: the response has no welcome")
 	}
 	if err := k.links.checkCertificate(up.Context(), k.node); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrUntrusted, err)
 	}
 	k.mu.Lock()
 	k.supports = feature.Level(down.GetWelcome().GetSupportedLevel())

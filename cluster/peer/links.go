@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
@@ -22,6 +23,7 @@ const linkMethod = "/rookery.peer.v1.Peer/Link"
 // Links is one node's links to and from all its peers.
 type Links struct {
 	cfg    Config
+	random uint64 // see process
 	server *grpc.Server
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -49,7 +51,7 @@ func New(cfg Config) (*Links, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &Links{cfg: cfg, ctx: ctx, cancel: cancel, links: map[string]*link{}, sources: map[string]*source{}}
+	l := &Links{cfg: cfg, random: rand.Uint64(), ctx: ctx, cancel: cancel, links: map[string]*link{}, sources: map[string]*source{}}
 	l.server = grpc.NewServer(
 		grpc.Creds(dispatcher{l.credentials(), l}),
 		grpc.MaxRecvMsgSize(l.largest()), grpc.MaxSendMsgSize(l.largest()),
@@ -93,7 +95,8 @@ func (l *Links) Serve(on net.Listener) error {
 
 // SetPeers sets the peers, as addresses by node id. Links with other nodes end, and
 // their queues and receive state are dropped. A peer with a new address is dialed
-// there. The links to the peers in onDemand have a stream only for a while after each Send.
+// there once its stream has broken. The links to the peers in onDemand
+// have a stream only for a while after each Send.
 func (l *Links) SetPeers(peers map[string]string, onDemand ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -25,21 +25,28 @@ type source struct {
 	receiver receiver
 	stream   uint64
 
-	// turn guards leave, so that a stream that waits for mu can end its
+	// turn guards the rest, so that a stream that waits for mu can end its
 	// predecessor, which may hold mu for long.
-	turn  sync.Mutex
-	leave context.CancelFunc
+	turn   sync.Mutex
+	leave  context.CancelFunc
+	ended  func() error // returns nil while the current stream is open
+	caller process      // of that stream
 }
 
 var errReplaced = errors.New("peer: another stream took over")
 
-// begin replaces the current stream with a new one.
-func (s *source) begin(leave context.CancelFunc, g *peerpb.Greeting) (stream, received uint64, err error) {
+// begin replaces the current stream with a new one, unless it is open and another process's.
+func (s *source) begin(ctx context.Context, leave context.CancelFunc, g *peerpb.Greeting) (stream, received uint64, err error) {
+	caller := process{g.GetIncarnation(), g.GetProcess()}
 	s.turn.Lock()
 	if s.leave != nil {
+		if s.ended() == nil && caller != s.caller {
+			s.turn.Unlock()
+			return 0, 0, errRunning
+		}
 		s.leave()
 	}
-	s.leave = leave
+	s.leave, s.ended, s.caller = leave, ctx.Err, caller
 	s.turn.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,7 +110,7 @@ func (l *Links) serveStream(stream grpc.ServerStream) error {
 	defer cancel()
 	from.streams.Add(1)
 	defer from.streams.Add(-1)
-	number, received, err := from.begin(cancel, greeting)
+	number, received, err := from.begin(ctx, cancel, greeting)
 	if err != nil {
 		return status.Error(codes.FailedPrecondition, err.Error())
 	}
@@ -154,6 +161,9 @@ func (l *Links) admit(ctx context.Context, g *peerpb.Greeting) (*source, error) 
 	}
 	if l.revoked(g.GetFrom()) {
 		return nil, errRevoked
+	}
+	if g.GetFrom() == l.cfg.Node {
+		return nil, errSelf
 	}
 	from := l.from(g.GetFrom())
 	if from == nil {

@@ -19,11 +19,11 @@ func TestReplacedStreamDeliversNothing(t *testing.T) {
 	greeting := &peerpb.Greeting{Incarnation: 1, Series: 1}
 	up := &peerpb.Up{Frames: []*peerpb.Frame{{Number: 1, Body: body(0)}}}
 	ctx, cancel := context.WithCancel(t.Context())
-	old, _, err := s.begin(cancel, greeting)
+	old, _, err := s.begin(ctx, cancel, greeting)
 	if err != nil {
 		t.Fatal(err)
 	}
-	now, _, err := s.begin(func() {}, greeting)
+	now, _, err := s.begin(t.Context(), func() {}, greeting)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,11 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
-	"strings"
 	"time"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 )
 
 // GatewayUnit is the organizational unit in the certificate of a node that may only be a gateway.
@@ -53,17 +49,22 @@ var errRevoked = errors.New("peer: the node was permanently removed from the clu
 
 func (l *Links) revoked(node string) bool { return l.cfg.Revoked != nil && l.cfg.Revoked(node) }
 
-// noteRefusal calls Config.OnRevoked if err is the peer's word that this node is revoked. It does
+// noteRefusal reports the peer's word that this node is revoked, or a copy. It does
 // not believe a gateway, or another node at the peer's address.
 func (k *link) noteRefusal(stream context.Context, err error) {
 	l := k.links
-	toldRevoked := status.Code(err) == codes.FailedPrecondition && strings.Contains(err.Error(), errRevoked.Error())
-	if !toldRevoked || l.cfg.OnRevoked == nil {
+	var report func()
+	switch {
+	case l.cfg.OnRevoked != nil && refusedWith(err, errRevoked):
+		report = l.cfg.OnRevoked
+	case l.cfg.OnCopy != nil && k.provesCopy(err):
+		report = func() { l.cfg.OnCopy(k.node) }
+	default:
 		return
 	}
 
 	cert, err := l.certificateOf(stream, k.node)
 	if err == nil && l.verify(k.ctx, k.node, cert) == nil && !l.GatewayOnly(k.node) { // the stream's context has ended
-		l.cfg.OnRevoked()
+		report()
 	}
 }

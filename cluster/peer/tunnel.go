@@ -33,6 +33,9 @@ func (l *Links) Tunnel(ctx context.Context, node string) (net.Conn, error) {
 	}
 	k.mu.Lock()
 	address := k.address
+	if k.sender.open {
+		address = k.dialed
+	}
 	k.mu.Unlock()
 	client, err := l.dial(address, tunnelWindow, func(error) {})
 	if err != nil {

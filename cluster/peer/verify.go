@@ -17,6 +17,9 @@ const verifyEvery = time.Second
 // ErrForeignKey is what Config.Verify returns if a certificate is certainly not the node's.
 var ErrForeignKey = errors.New("peer: the cluster has not admitted the node with this key")
 
+// ErrUntrusted means that a peer has welcomed this node, which does not accept its certificate.
+var ErrUntrusted = errors.New("peer: the other node is not trusted")
+
 var errUnverified = errors.New("peer: the node's key is no longer trusted")
 
 // checkCertificate fails unless the other end of a stream is the node.

@@ -104,8 +104,11 @@ type Greeting struct {
 	Heartbeat uint32 `protobuf:"varint,7,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
 	// supported_level is the highest feature level of the caller's binary.
 	SupportedLevel uint32 `protobuf:"varint,8,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// process is a random number for each start of the caller, because copies of a data directory can
+	// count the same incarnation. Older nodes ignore it, so it is sent at any feature level.
+	Process       uint64 `protobuf:"fixed64,9,opt,name=process,proto3" json:"process,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Greeting) Reset() {
@@ -190,6 +193,13 @@ func (x *Greeting) GetHeartbeat() uint32 {
 func (x *Greeting) GetSupportedLevel() uint32 {
 	if x != nil {
 		return x.SupportedLevel
+	}
+	return 0
+}
+
+func (x *Greeting) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
 	}
 	return 0
 }
@@ -437,7 +447,7 @@ const file_rookery_peer_v1_peer_proto_rawDesc = "" +
 	"\x02Up\x125\n" +
 	"\bgreeting\x18\x01 \x01(\v2\x19.rookery.peer.v1.GreetingR\bgreeting\x12.\n" +
 	"\x06frames\x18\x02 \x03(\v2\x16.rookery.peer.v1.FrameR\x06frames\x12\x14\n" +
-	"\x05loose\x18\x03 \x03(\fR\x05loose\"\xe3\x01\n" +
+	"\x05loose\x18\x03 \x03(\fR\x05loose\"\xfd\x01\n" +
 	"\bGreeting\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -446,7 +456,8 @@ const file_rookery_peer_v1_peer_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06series\x18\x06 \x01(\x04R\x06series\x12\x1c\n" +
 	"\theartbeat\x18\a \x01(\rR\theartbeat\x12'\n" +
-	"\x0fsupported_level\x18\b \x01(\rR\x0esupportedLevel\"3\n" +
+	"\x0fsupported_level\x18\b \x01(\rR\x0esupportedLevel\x12\x18\n" +
+	"\aprocess\x18\t \x01(\x06R\aprocess\"3\n" +
 	"\x05Frame\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\"V\n" +
