@@ -116,10 +116,8 @@ func TestBootstrapFollowsDNS(t *testing.T) {
 	p.awaitReason(nodes[0], podIP(1, 7)) // half of the pods are silent
 	p.list(1, 4)
 	cluster := p.awaitOneCluster(nodes)
-	twin := p.startPod(1, 4, "pod0")
-	p.awaitReason(twin, "another node with this node-name")
 	p.await(nodes[0], "full replication", func(string) bool { st, _ := nodes[0].cluster.Status(t.Context()); return st.FullyReplicated })
-	p.end(append(nodes, twin)...)
+	p.end(nodes...)
 
 	wiped := nodes[0].dir.Node()
 	if err := os.RemoveAll(nodes[0].cfg.Data); err != nil {
@@ -155,4 +153,13 @@ func TestBootstrapResumes(t *testing.T) {
 	if got := p.awaitOneCluster(nodes); got != dir.Cluster() {
 		t.Errorf("cluster %s became %s", dir.Cluster(), got)
 	}
+}
+
+// Two pods with one name do not vote.
+func TestBootstrapWaitsForDistinctNames(t *testing.T) {
+	p := newPods(t)
+	p.list(4, 2)
+	one, twin := p.startPod(4, 0, "pod0"), p.startPod(4, 1, "pod0")
+	defer p.end(one, twin)
+	p.awaitReason(twin, "another node with this node-name")
 }

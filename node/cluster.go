@@ -47,6 +47,7 @@ func (n *Node) openCluster() error {
 	if n.agent.Standalone() {
 		return nil
 	}
+	n.checks.Add(n.agent.NameProblem)
 	n.cfg.addClusterWarnings(&n.warnings, n.agent.View)
 	return n.credentials.connect(&n.cfg, n.dir, n.agent)
 }

@@ -204,6 +204,24 @@ func TestNodeWaitsForItsCluster(t *testing.T) {
 	w.end(two, one)
 }
 
+// A node that joins under a running member's name must not replace it at its next downtime.
+// The status reports the name until one of them has another.
+func TestNamesakeReplacesNoRunningMember(t *testing.T) {
+	t.Parallel()
+	w := &testCluster{t: t}
+	named := func(c *Config) { c.Bootstrap.NodeName = "pod" }
+	one, two := w.start(t.TempDir(), named), w.start(t.TempDir(), named)
+	w.until(one, "it would be replaced", func(v *control.View) bool { return ready(2)(v) && !v.Replaced(v.Members[0]) })
+	if s, err := one.cluster.Status(t.Context()); err != nil || !strings.Contains(strings.Join(s.Problems(), " "), "node 2 has the same node-name") {
+		t.Errorf("problems %q, %v", s.Problems(), err)
+	}
+
+	w.end(two)
+	two = w.start(two.cfg.Data, nil)
+	w.until(one, "it does not get its name back", func(v *control.View) bool { return v.Members[0].Name == "pod" })
+	w.end(two, one)
+}
+
 func hasJoined(n *Node) bool {
 	select {
 	case <-n.Joined():

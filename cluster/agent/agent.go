@@ -78,6 +78,7 @@ type Dir interface {
 	SetView(data []byte) error
 	Ballot() ([]byte, error)
 	SetBallot(data []byte) error
+	RefuseAsCopy(evidence string) error
 }
 
 // Config configures an Agent. Dir, Mux, the functions and Log must be set.
@@ -102,7 +103,7 @@ type Config struct {
 	ReplaceAfter time.Duration
 	// RemoveGatewaysAfter is the same for the removal of a member without the data role.
 	RemoveGatewaysAfter time.Duration
-	// Name, if set, makes this node replace an earlier member with that name.
+	// Name, if set, makes this node replace an earlier member with that name, unless that still runs.
 	Name string
 	// Expect, if set, is how many empty data nodes elect the creator of their cluster. It
 	// needs a Name. Create is called on the winner's loop.
@@ -227,6 +228,7 @@ func (a *Agent) makeParts() {
 		Leads: a.meta.leads, Leader: func() string { return a.meta.leader() }, Others: a.network.leaderCandidates,
 	})
 	a.admission = metarpc.NewAdmission(a.rpc, a.onAdmitted, cfg.Fail, a.log)
+	a.admission.Obstacle = a.network.obstacle
 	a.broadcaster = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
 		Self: a.node, Client: a.rpc, View: a.View, Apply: a.adopt, Confirm: a.views.markFresh,
 		Admitted: func() bool { return a.dir.Number() != 0 },
@@ -237,7 +239,7 @@ func (a *Agent) makeParts() {
 
 	a.election = election{
 		self: bootstrap.Node{ID: a.node, Name: cfg.Name, Expect: cfg.Expect}, dir: a.dir, create: cfg.Create,
-		network: a.network, meta: &a.meta, admission: a.admission, log: a.log,
+		network: a.network, admission: a.admission, log: a.log,
 		surveys: make(chan membership.Survey, 1),
 	}
 	a.reconciler = reconciler{
@@ -246,7 +248,7 @@ func (a *Agent) makeParts() {
 		downSince: map[uint16]time.Time{},
 	}
 	a.client = &Client{
-		post: cfg.Post, number: a.dir.Number, displaced: a.Displaced,
+		post: cfg.Post, number: a.dir.Number, displaced: a.Displaced, waitsFor: a.admission.Why,
 		views: a.views, network: a.network, upgrade: a.upgrade, rpc: a.rpc, collector: a.collector,
 	}
 }
@@ -346,7 +348,12 @@ func (a *Agent) Join(clientURL string) {
 
 // Connect listens for other nodes and prepares gossip. The key encrypts gossip.
 // On loopback, key and t may be nil.
-func (a *Agent) Connect(key []byte, t *TLS) error { return a.network.connect(key, t, a.onClaim) }
+func (a *Agent) Connect(key []byte, t *TLS) error {
+	if err := a.checkNoOriginal(t); err != nil {
+		return err
+	}
+	return a.network.connect(key, t, a.onClaim)
+}
 
 // Host returns the IP address at which other nodes reach this one. Any goroutine
 // may call it.
@@ -402,20 +409,21 @@ func (a *Agent) updateLinks() {
 
 // openLinks starts the links once the cluster id is known, and reports whether it did.
 func (a *Agent) openLinks() bool {
-	if a.election.nameInUse() || a.election.electing() {
+	if a.election.electing() {
 		return false
 	}
 	cluster := a.network.cluster()
 	if cluster == "" {
 		if err := a.network.gossip.DialError(); err != nil {
-			a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster", "err", err)
+			a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster. "+
+				"Start them, open their gossip port for TCP and UDP, and give all the same secret", "err", err)
 		} else {
 			a.admission.Wait("no node at a join address has named its cluster yet")
 		}
 		return false
 	}
 
-	err := a.network.openLinks(cluster, a.media.Tunneled, a.onRevoked)
+	err := a.network.openLinks(cluster, a.media.Tunneled, a.onRevoked, a.onCopy)
 	if err != nil {
 		a.cfg.Fail(err)
 	}

@@ -26,7 +26,6 @@ type election struct {
 	dir       Dir
 	create    func() error
 	network   *network
-	meta      *metaReplica
 	admission *metarpc.Admission
 	log       *slog.Logger
 
@@ -111,12 +110,9 @@ func (e *election) step(s membership.Survey) error {
 	return err
 }
 
-// nameInUse reports, and logs, that a new node must wait because a running one has its
-// name. Otherwise it would replace that node at its next restart.
+// nameInUse reports, and logs, that this node must not vote, because a running one has its
+// name. The election counts nodes by their names.
 func (e *election) nameInUse() bool {
-	if e.self.Name == "" || e.dir.Number() != 0 || e.meta.state != nil {
-		return false
-	}
 	for _, m := range e.network.gossip.Members() {
 		if m.Name == e.self.Name && m.Node != e.self.ID {
 			e.admission.Wait("another node with this node-name still appears to run; each node needs its own",

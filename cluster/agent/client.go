@@ -24,6 +24,7 @@ type Client struct {
 	post      func(func()) bool
 	number    func() uint16 // of this node
 	displaced func() error
+	waitsFor  func() string // only on the loop
 
 	views     *viewStore
 	network   *network
@@ -89,7 +90,7 @@ func (c *Client) Status(ctx context.Context) (status.Cluster, error) {
 				done(s, nil)
 				return
 			}
-			done(status.Cluster{}, ErrJoining)
+			done(status.Cluster{}, fmt.Errorf("%w: %s", ErrJoining, c.waitsFor()))
 		})
 	})
 }

@@ -1,6 +1,8 @@
 package control
 
 import (
+	"iter"
+	"maps"
 	"slices"
 
 	"github.com/rookery-im/rookery/internal/feature"
@@ -17,20 +19,34 @@ func (v *View) Replaced(m Member) bool {
 	})
 }
 
-// nameFor returns the name to store for a node that asks for admission. Only a new node
-// can take another member's name. A known node that claims one, or that returns after
-// its name was taken, gets none: both directories exist, so neither replaces the other.
-func (d *draft) nameFor(m Member) string {
-	if d.level() < feature.NodeNames {
+// NameFor returns the name that a member would get if it asked for admission again. It asks whenever
+// that differs from the name that it has, so a member that runs does not stay Replaced.
+func (v *View) NameFor(member Member, wanted string) string {
+	if v.Level < feature.NodeNames || nameTaken(slices.Values(v.Members), member, wanted) {
 		return ""
 	}
+	return wanted
+}
+
+// nameFor returns the name to store for a node that asks for admission. Only a new node
+// can take another member's name.
+func (d *draft) nameFor(m Member) string {
 	was, known := d.members[m.Node]
-	for _, o := range d.members {
-		if known && o.Node != m.Node && o.State != Removed && o.Name == m.Name && (was.Name != m.Name || o.joinedAfter(was)) {
-			return ""
-		}
+	if d.level() < feature.NodeNames || known && nameTaken(maps.Values(d.members), was, m.Name) {
+		return ""
 	}
 	return m.Name
+}
+
+// nameTaken reports whether a known node claims another member's name, or a later member has taken
+// its own. It then gets none: both directories exist, so neither replaces the other.
+func nameTaken(members iter.Seq[Member], was Member, name string) bool {
+	for o := range members {
+		if o.Node != was.Node && o.State != Removed && o.Name == name && (was.Name != name || o.joinedAfter(was)) {
+			return true
+		}
+	}
+	return false
 }
 
 // Expire removes a gateway that stops or has been down too long, unless it has restarted since

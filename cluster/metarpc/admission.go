@@ -2,6 +2,7 @@ package metarpc
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,6 +19,9 @@ const (
 	admitRetryDelay  = 500 * time.Millisecond
 	admitLogInterval = 10 * time.Second // between log lines about waiting
 )
+
+// NoLeader is why a node waits although its links work.
+const NoLeader = "the meta group (group 0) has no reachable leader. Start a majority of the data nodes; `rookery ctl status` on a member names the missing ones"
 
 // stage is the progress of admission, which a node goes through at each start:
 //
@@ -42,6 +46,9 @@ func (s stage) String() string {
 
 // Admission takes a node into its cluster. It belongs to the loop.
 type Admission struct {
+	// Obstacle says why a request got no response, with the details or nil. By default it says NoLeader.
+	Obstacle func() (string, error)
+
 	// Immutable.
 	ask    func(ask *controlpb.Request, life time.Duration, done func(*controlpb.Response, error))
 	take   func(v *control.View) error // receives the view from the admission response
@@ -61,7 +68,7 @@ type Admission struct {
 // with the view from the admission response, and refuse if the cluster permanently
 // refuses the node.
 func NewAdmission(c *Client, take func(*control.View) error, refuse func(error), log *slog.Logger) *Admission {
-	return &Admission{ask: c.Call, take: take, refuse: refuse, log: log}
+	return &Admission{Obstacle: func() (string, error) { return NoLeader, nil }, ask: c.Call, take: take, refuse: refuse, log: log}
 }
 
 // Begin starts requesting admission for self.
@@ -95,15 +102,17 @@ func (a *Admission) Tick(now time.Time) {
 }
 
 // Complete describes this node again if the view lacks its limits, its key or its statements, which the
-// cluster leaves out below their feature levels. Call it after Tick. The view may be nil.
+// cluster leaves out below their feature levels, or if its name must change. Call it after Tick.
+// The view may be nil.
 func (a *Admission) Complete(v *control.View) {
-	if a.stage != joined || a.busy || a.now.Before(a.next) || v == nil || v.Level < feature.MemberLimits {
+	if a.stage != joined || a.busy || a.now.Before(a.next) || v == nil {
 		return
 	}
 	m, member := v.Node(a.self.Node)
 	hasKey := a.self.PublicKey == nil || bytes.Equal(m.PublicKey, a.self.PublicKey)
 	hasStatements := v.Level < feature.StatedSettings || m.StatesAs(a.self)
-	if !member || hasKey && hasStatements && m.Limits == a.self.Limits {
+	complete := v.Level < feature.MemberLimits || hasKey && hasStatements && m.Limits == a.self.Limits
+	if !member || complete && m.Name == v.NameFor(m, a.self.Name) {
 		return
 	}
 
@@ -159,7 +168,11 @@ func (a *Admission) failed(answer *controlpb.Response, err error) bool {
 	case err == nil:
 		return false
 	case errors.Is(err, control.ErrUnavailable), errors.Is(err, control.ErrUnknown):
-		a.Wait("the meta group (group 0) has no reachable leader")
+		if why, err := a.Obstacle(); err != nil {
+			a.Wait(why, "err", err)
+		} else {
+			a.Wait(why)
+		}
 	default:
 		a.Refuse(err)
 	}
@@ -171,6 +184,9 @@ func (a *Admission) Refuse(err error) {
 	a.stage = refused
 	a.refuse(fmt.Errorf("the cluster refuses this node: %w", err))
 }
+
+// Why returns the last reason for waiting.
+func (a *Admission) Why() string { return cmp.Or(a.why, "it has just started") }
 
 // Wait delays the next request and logs why, with any further log attributes, at a
 // limited rate.

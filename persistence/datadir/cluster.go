@@ -48,6 +48,9 @@ func (d *Dir) RecordLevel(level feature.Level) error {
 // Earlier starts take precedence: a node that is in a cluster stays in it, at its
 // feature level. A new cluster starts at the newest level.
 func (d *Dir) Begin(o Origin) error {
+	if err := d.checkNoCopy(); err != nil {
+		return err
+	}
 	id := *d.id.Load()
 	if id.Elected {
 		o = Creates

@@ -10,6 +10,8 @@
 //	store/     Badger
 //	media/     uploaded files, once there are any (package files)
 //
+// The file refused-copy keeps the copy of a running node from starting.
+//
 // A lost part is never mistaken for an empty one. After Established, Open refuses a
 // directory without its log or store, and one that has them but no identity. Before
 // that any part may be missing: nothing was acknowledged yet, and a first start may
