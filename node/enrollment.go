@@ -141,7 +141,9 @@ func (c *credentials) connectWithOwnCA(cfg *Config, data *datadir.Dir, a *agent.
 	links := &agent.TLS{
 		Cluster: c.cert.Cluster, Config: c.enroll.TLS(), OtherProtocol: c.enroll.Serve, Own: c.cert, Verify: c.enroll.Verify,
 	}
-	if err := a.Connect(key, links); err != nil {
+	if err := a.Connect(key, links); errors.Is(err, datadir.ErrCopy) {
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%w (--gossip and --peer choose other addresses)", err)
 	}
 	if p.isGateway() && cfg.PublicURL == "" && agent.IsLoopback(cfg.Listen) && !agent.IsLoopback(a.Host()) {

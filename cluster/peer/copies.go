@@ -35,6 +35,12 @@ func refusedWith(err, reason error) bool {
 // RunsAt reports whether another process of the configured node answers at an address. It disturbs
 // no link. Call it before listening. The Config needs no Handler.
 func RunsAt(cfg Config, address string) bool {
+	if cfg.TLS != nil {
+		// A single node that is called by the links' exact server name suspects that it is a second
+		// cluster (certs.IsLink). Certificates match in any case, so this works with every release.
+		cfg.TLS = cfg.TLS.Clone()
+		cfg.TLS.ServerName = strings.ToUpper(cfg.TLS.ServerName)
+	}
 	l := &Links{cfg: cfg.withDefaults()}
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.Silence)
 	defer cancel()
