@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +35,10 @@ func withFolderOf(t *testing.T, removed, seed, victim *server) *server {
 // expectShutOut starts such a node, which the members must refuse.
 func (s *server) expectShutOut() {
 	s.t.Helper()
+	// With its victim's address it would stop by itself, as a clone does.
+	if err := os.RemoveAll(filepath.Join(s.flag("--data"), "view")); err != nil {
+		s.t.Fatal(err)
+	}
 	before := len(s.logged())
 	s.start()
 	eventually(s.t, "the node is refused", func() error {
