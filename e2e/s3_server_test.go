@@ -33,15 +33,18 @@ var installS3 = sync.OnceValues(func() (string, error) {
 type s3Server struct {
 	t            *testing.T
 	address, dir string
+	region       string
 	client       *minio.Client
 	kill         func()
 }
 
-func startS3(t *testing.T) *s3Server {
+func startS3(t *testing.T) *s3Server { t.Helper(); return startS3In(t, "us-east-1") }
+
+func startS3In(t *testing.T, region string) *s3Server {
 	t.Helper()
-	s := &s3Server{t: t, address: freeAddress(t), dir: t.TempDir()}
+	s := &s3Server{t: t, address: freeAddress(t), dir: t.TempDir(), region: region}
 	var err error
-	if s.client, err = minio.New(s.address, &minio.Options{Creds: s3keys.NewStaticV4(s3Key, s3Secret, ""), Region: "us-east-1", MaxRetries: 1}); err != nil {
+	if s.client, err = minio.New(s.address, &minio.Options{Creds: s3keys.NewStaticV4(s3Key, s3Secret, ""), Region: region, MaxRetries: 1}); err != nil {
 		t.Fatal(err)
 	}
 	s.start()
@@ -58,7 +61,7 @@ func (s *s3Server) start() {
 	cmd := exec.Command(program, "server", "--quiet", "--address", s.address, filepath.Join(s.dir, "data"))
 	// Without the console and the check for updates, MinIO uses no other address.
 	cmd.Env = []string{
-		"HOME=" + s.dir, "MINIO_ROOT_USER=" + s3Key, "MINIO_ROOT_PASSWORD=" + s3Secret, "MINIO_SITE_REGION=us-east-1", "MINIO_BROWSER=off", "MINIO_UPDATE=off",
+		"HOME=" + s.dir, "MINIO_ROOT_USER=" + s3Key, "MINIO_ROOT_PASSWORD=" + s3Secret, "MINIO_SITE_REGION=" + s.region, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
 	}
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = s.t.Output(), s.t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {

@@ -29,7 +29,7 @@ const changedSettings = `
 	rate-signals=97/197 rate-requests=98/998 rate-server=99/199
 	mailbox-entries=555 mailbox-size=3MiB history-quota=4MiB time-to-live=365d history=90d erase-within=2h
 	media-size=5MiB media-document-size=6MiB media-quota=7MiB vault-size=8MiB media-public-url=https://cdn.example.org
-	media-s3-region=eu-west-1 media-s3-style=path backup-every=2d backup-keep=3 backup-s3-region=eu-west-2 backup-s3-style=path
+	media-s3-region=eu-west-1 media-s3-style=path backup-every=2d backup-keep=3 backup-s3-region=eu-west-1 backup-s3-style=path
 	push-delay=7s push-allow-networks=127.0.0.1 push-contact=ops@example.org
 	push-apns-key-id=AAAAAAAAAA push-apns-team-id=BBBBBBBBBB push-apns-topic=org.example.chat
 	web-app-name=Parish ice-servers=turn:turn.example.org turn-credential-life=2h
@@ -81,7 +81,12 @@ func (s *server) serviceSettings() []listedSetting {
 // expectService compares the node's settings with the first node's, and tries those that are built into parts.
 func (s *server) expectService(want []listedSetting, origin, token string) {
 	s.t.Helper()
-	s.ctl("status", "--check", "--wait", "1m")
+	eventually(s.t, "no node has a problem", func() error { // two nodes are never OK
+		if _, text, err := s.status(); err != nil || strings.Contains(text, `"problems"`) {
+			return fmt.Errorf("%s (%w)", text, err)
+		}
+		return nil
+	})
 	for i, got := range s.serviceSettings() {
 		if got.Value != want[i].Value || got.Name == "time-to-live" && got.Origin != origin {
 			s.t.Errorf("%+v, want %q from %s", got, want[i].Value, origin)
@@ -115,7 +120,7 @@ func (s *server) expectService(want []listedSetting, origin, token string) {
 // The service stays the same while an operator grows it, replaces its first node and restores it.
 func TestServiceOutlivesItsFirstNode(t *testing.T) {
 	t.Parallel()
-	s3, backend := startS3(t), refusingBackend(t)
+	s3, backend := startS3In(t, "eu-west-1"), refusingBackend(t)
 	files := serviceFiles(t, backend)
 	flags := slices.Concat(s3.flags()[:4], newIssuer(t, newKey(t, "k")).flags(), []string{
 		"--webhook-url", backend, "--before-send-url", backend, "--push-apns-url", backend, "--push-fcm-url", backend,
