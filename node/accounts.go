@@ -99,6 +99,7 @@ type authenticator struct {
 	benchTokens *admin.BenchTokens // nil outside benchmarks
 
 	issuerKeys atomic.Pointer[keyset.Source] // nil unless the node checks an external issuer's tokens
+	spawn      func(func())                  // starts a goroutine that the node waits for
 	endReloads context.CancelFunc            // of issuerKeys
 	registrar  api.Registrar                 // nil unless the node can ask a registration webhook
 
@@ -114,9 +115,9 @@ func (absentKeys) Lookup(string) (*keyset.Key, error) { return nil, keyset.ErrUn
 func (absentKeys) Trusts(*keyset.Key) bool            { return false }
 
 // buildTokens sets the issuer and the life of tokens. Passwords stay off even if the issuer's keys are missing.
-func (n *Node) buildTokens(c *liveConfig) error {
-	a, i := &n.auth, c.Issuer
-	a.useKeys(nil, nil)
+func (a *authenticator) buildTokens(c *liveConfig) error {
+	i := c.Issuer
+	a.useKeys(nil)
 	if i.Name == "" {
 		return a.tokens.Update(nil, c.TokenLife)
 	}
@@ -126,37 +127,37 @@ func (n *Node) buildTokens(c *liveConfig) error {
 		log.Warn("issuer-audience is not set: the issuer's tokens for other services are accepted too")
 	}
 	issuer := &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, UserID: i.UserID, DeviceClaim: i.DeviceClaim, Keys: absentKeys{}}
-	if needsKeys := c.Place.isGateway() || n.cfg.Issuer.Name != ""; !needsKeys || i.Keys == "" {
+	if needsKeys := c.Place.isGateway() || c.stated["issuer"] != ""; !needsKeys || i.Keys == "" {
 		return a.tokens.Update(issuer, c.TokenLife)
 	}
 
 	keys, err := keyset.New(context.Background(), keyset.Config{From: i.Keys, MaxStale: i.KeysMaxStale, Log: log, Metrics: a.keyMetrics()})
 	if err == nil {
 		issuer.Keys = keys
-		a.useKeys(keys, n.running.Go)
+		a.useKeys(keys)
 	}
 	return errors.Join(settingError("issuer-keys", err), a.tokens.Update(issuer, c.TokenLife))
 }
 
 // useKeys replaces the issuer's key set, and keeps it current. It may be nil.
-func (a *authenticator) useKeys(keys *keyset.Source, spawn func(func())) {
+func (a *authenticator) useKeys(keys *keyset.Source) {
 	if a.issuerKeys.Swap(keys) != nil {
 		a.endReloads()
 	}
 	if keys != nil {
 		ctx, cancel := context.WithCancel(context.Background())
 		a.endReloads = cancel
-		spawn(func() { keys.Run(ctx) })
+		a.spawn(func() { keys.Run(ctx) })
 	}
 }
 
-func (n *Node) buildRegistrar(c *liveConfig) error {
-	if n.auth.registrar = nil; c.Webhook.URL == "" || c.Webhook.SecretFile == "" {
+func (a *authenticator) buildRegistrar(c *liveConfig) error {
+	if a.registrar = nil; c.Webhook.URL == "" || c.Webhook.SecretFile == "" {
 		return nil
 	}
-	w, err := webhook.New(webhook.Config{URL: c.Webhook.URL, SecretFile: c.Webhook.SecretFile, Metrics: n.auth.registrarMetrics()})
+	w, err := webhook.New(webhook.Config{URL: c.Webhook.URL, SecretFile: c.Webhook.SecretFile, Metrics: a.registrarMetrics()})
 	if err == nil {
-		n.auth.registrar = w
+		a.registrar = w
 	}
 	return settingError("registration-webhook", err)
 }

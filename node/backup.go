@@ -24,7 +24,8 @@ func (n *Node) openBackups() {
 		},
 		NewLister: func() backup.FileLister { return &records.FileLister{} }, Log: n.cfg.Log.With("part", "backup"), Registry: n.registry,
 	})
-	n.warnings.Add(n.backupDiskWarning)
+	n.schedule = scheduledBackups{service: n.backups, disk: &n.disk, keyName: &n.live.backupKey}
+	n.warnings.Add(n.schedule.diskWarning)
 	n.checks.Add(func() *status.Problem {
 		cause := n.backups.Report().GetError()
 		if cause == "" {

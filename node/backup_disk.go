@@ -40,24 +40,24 @@ func (d DataDisk) sharedWith(dir string) (free int64, shared bool) {
 	return free, err == nil && dataErr == nil && max(free-there, there-free) < writtenMeanwhile
 }
 
-// guardBackupDisk protects a schedule whose destination is a directory.
-func (n *Node) guardBackupDisk(plan *backup.Schedule) {
+// guardDisk protects a schedule whose destination is a directory.
+func (s *scheduledBackups) guardDisk(plan *backup.Schedule) {
 	dir, isDir := plan.Folder.(backup.Directory)
 	if !isDir {
 		return
 	}
-	last, err := n.dir.BackupDirectory()
+	last, err := s.disk.dir.BackupDirectory()
 	if err != nil { // not worth refusing to start
-		n.cfg.Log.Warn("cannot read where the last run kept its backups; trusting backup-to", "err", err)
+		s.disk.cfg.Log.Warn("cannot read where the last run kept its backups; trusting backup-to", "err", err)
 	}
 	plan.Disk = &backup.Disk{
 		Dir: dir, Marked: last == plan.To,
-		Remember: func() error { return n.dir.SetBackupDirectory(plan.To) },
-		Room:     func(bytes int) error { return DataDisk{n.cfg.Data, n.disk.keepFree()}.Room(plan.To, bytes) },
+		Remember: func() error { return s.disk.dir.SetBackupDirectory(plan.To) },
+		Room:     func(bytes int) error { return DataDisk{s.disk.cfg.Data, s.disk.keepFree()}.Room(plan.To, bytes) },
 		Present: func() {
-			if _, shared := (DataDisk{Data: n.cfg.Data}).sharedWith(plan.To); shared {
-				logWarning(n.cfg.Log, sameDiskWarning)
-				n.onDataDisk.Store(plan)
+			if _, shared := (DataDisk{Data: s.disk.cfg.Data}).sharedWith(plan.To); shared {
+				logWarning(s.disk.cfg.Log, sameDiskWarning)
+				s.onDataDisk.Store(plan)
 			}
 		},
 	}
@@ -69,8 +69,8 @@ var sameDiskWarning = status.Problem{
 	Next:  "Choose another disk or S3, or copy the backups elsewhere.",
 }
 
-func (n *Node) backupDiskWarning() *status.Problem {
-	if plan := n.onDataDisk.Load(); plan == nil || plan != n.backups.Schedule() {
+func (s *scheduledBackups) diskWarning() *status.Problem {
+	if plan := s.onDataDisk.Load(); plan == nil || plan != s.service.Schedule() {
 		return nil
 	}
 	return &sameDiskWarning

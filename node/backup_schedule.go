@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -53,29 +55,43 @@ func (c BackupConfig) check(check func(ok bool, settings, problem string, args .
 		"these settings have no effect without backup-s3-endpoint")
 }
 
-// buildSchedule makes no backups on a node that lacks one of their files: without the key they would not be encrypted.
-func (n *Node) buildSchedule(c *liveConfig) error {
-	n.schedule, n.live.backupKey = nil, ""
-	if !c.Place.isDataNode() && n.cfg.Backup.To != "" {
+// scheduledBackups keeps the schedule at the settings in force.
+type scheduledBackups struct {
+	service *backup.Service // nil until it is open
+	disk    *diskSpace
+	keyName *string // see live.backupKey
+
+	plan       *backup.Schedule                // nil if this node makes no backups
+	onDataDisk atomic.Pointer[backup.Schedule] // the last one that was found to share the data's disk
+}
+
+// build plans no backups on a node that lacks one of their files: without the key they would not be encrypted.
+func (s *scheduledBackups) build(c *liveConfig) error {
+	s.plan, *s.keyName = nil, ""
+	if !c.Place.isDataNode() && c.Backup.To != "" && c.taken["backup-to"] == "" {
 		c.Log.Warn("this node ignores backup-to, because only data nodes make scheduled backups")
 	}
 	if !c.Place.isDataNode() || c.Backup.To == "" || c.lacks.Stops("backup-to") {
 		return nil
 	}
 
-	plan, err := c.backupSchedule()
+	cfg := c.Config
+	if !strings.HasPrefix(cfg.Backup.To, "s3://") && c.taken["backup-s3-endpoint"] != "" { // that is for another node's bucket
+		cfg.Backup.S3.Endpoint = ""
+	}
+	plan, err := cfg.backupSchedule()
 	if err != nil {
 		return err
 	}
-	n.guardBackupDisk(plan)
-	n.schedule, n.live.backupKey = plan, plan.KeyName()
+	s.guardDisk(plan)
+	s.plan, *s.keyName = plan, plan.KeyName()
 	return nil
 }
 
-// followSchedule starts no schedule before the first view, which may tell of a drill or a key.
-func (n *Node) followSchedule() {
-	if n.parts != nil && n.live.Load().hasView {
-		n.backups.SetSchedule(n.schedule)
+// follow starts no schedule before the first view, which may tell of a drill or a key.
+func (s *scheduledBackups) follow(c *liveConfig) {
+	if s.service != nil && c.hasView {
+		s.service.SetSchedule(s.plan)
 	}
 }
 

@@ -36,6 +36,7 @@ type servers struct {
 
 // openAPI builds the REST API, and what only it and the admin API use.
 func (n *Node) openAPI() error {
+	n.auth.spawn = n.running.Go
 	if err := n.auth.open(&n.cfg, n.agent, n.clock, n.registry); err != nil {
 		return err
 	}
@@ -75,6 +76,7 @@ func (n *Node) journals() moderation.Journals {
 
 // openServers builds the servers for clients and for administration.
 func (n *Node) openServers() error {
+	n.site.rest, n.site.users = n.api, n.users
 	n.site.api = &clientHandler{
 		gateway: n.cfg.Place.isGateway(), echo: n.cfg.Echo, rest: n.api, loops: n.loops,
 		drain: &n.drain, settings: &n.live, history: n.history, displaced: n.agent.Displaced,

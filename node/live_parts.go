@@ -34,7 +34,7 @@ func (n *Node) startSettings() {
 		n.live.holdUntil = time.Now().Add(settingsHold)
 	}
 	n.directWebhooks()
-	n.followSchedule()
+	n.schedule.follow(n.live.Load())
 	n.configureAPI(n.live.isConfirmed())
 }
 
@@ -78,7 +78,7 @@ func (n *Node) applySettings(v *control.View) {
 	n.agent.SetTimeouts(now.Place.ReplaceAfter, now.Bootstrap.RemoveGatewaysAfter)
 	n.erasers.setWithin(now.EraseWithin)
 	n.parts.follow(now)
-	n.followSchedule()
+	n.schedule.follow(now)
 	if n.served.Load() && sessionsOutdated(was, now) {
 		n.drain.disconnectClients()
 	}

@@ -72,8 +72,9 @@ func (n *Node) openMedia() error {
 		return func() time.Duration { return min(d, n.live.Load().TimeToLive) }
 	}
 	n.media = media.Start(media.Config{
-		Node: n.dir.Node(), Dir: dir, Bucket: n.bucketInForce, Ask: n.requests.Ask, Records: n.shardLoops.visitMedia,
+		Node: n.dir.Node(), Dir: dir, Ask: n.requests.Ask, Records: n.shardLoops.visitMedia,
 		View: n.agent.View, ShardOf: n.routing.shardOf, Tunnel: n.agent.Tunnel, Actors: n.observer.Handler(),
+		Bucket:         func() *media.Bucket { return n.bucket.inForce(n.live.Load()) },
 		Backup:         notForGateways(func(w http.ResponseWriter, r *http.Request) { n.backups.ServeRows(w, r) }),
 		StoreTakedowns: func(ctx context.Context) { n.backups.StoreTakedowns(ctx) },
 		ResumeWithin:   atMostTimeToLive(limits.MediaResumeWithin),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"sync/atomic"
 
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/internal/plaintext"
@@ -40,13 +41,16 @@ func (c S3Config) check(check func(ok bool, settings, problem string, args ...an
 		"a bucket needs both files; credentials are never taken from the environment")
 }
 
-// buildBucket replaces the bucket. Without one, files go to the data nodes, which move them there when they can.
-func (n *Node) buildBucket(c *liveConfig) (err error) {
+// mediaBucket holds the bucket of media-store, or nil.
+type mediaBucket struct{ atomic.Pointer[media.Bucket] }
+
+// build replaces the bucket. Without one, files go to the data nodes, which move them there when they can.
+func (b *mediaBucket) build(c *liveConfig) (err error) {
 	var next *media.Bucket
 	if c.Media.S3.URL != "" && !c.lacks.Stops("media-store") {
 		next, err = c.Media.S3.bucket()
 	}
-	if last := n.bucket.Swap(next); last != nil {
+	if last := b.Swap(next); last != nil {
 		last.Close()
 	}
 	return err
@@ -73,12 +77,12 @@ func (c *Config) probeBucket(bucket *media.Bucket) error {
 	return nil
 }
 
-// bucketInForce returns no bucket before the first view, which may tell of a drill.
-func (n *Node) bucketInForce() *media.Bucket {
-	if c := n.live.Load(); !c.hasView || c.stored.GetDrill() {
+// inForce returns no bucket before the first view, which may tell of a drill.
+func (b *mediaBucket) inForce(c *liveConfig) *media.Bucket {
+	if !c.hasView || c.stored.GetDrill() {
 		return nil
 	}
-	return n.bucket.Load()
+	return b.Load()
 }
 
 // readCredential reads a file with one key. Its errors never quote the content.

@@ -59,10 +59,10 @@ type Node struct {
 	cluster  *agent.Client
 	requests *request.Table
 	media    *media.Service
-	bucket   atomic.Pointer[media.Bucket] // nil without media-store
+	bucket   mediaBucket
 	push     atomic.Pointer[push.Sender]
 	backups  *backup.Service
-	schedule *backup.Schedule // nil if this node makes no backups
+	schedule scheduledBackups
 	erasers  erasers
 
 	streams *events.Streams
@@ -108,8 +108,6 @@ type Node struct {
 	readiness atomic.Pointer[readiness]
 	failed    atomic.Pointer[readiness]
 	stuck     stuckActors
-
-	onDataDisk atomic.Pointer[backup.Schedule] // the last schedule that was found to share the data's disk
 }
 
 // Start opens the data directory, starts every shard and begins to serve. On error
@@ -308,7 +306,7 @@ func (n *Node) close() error {
 	if n.jobs != nil {
 		n.jobs.Close()
 	}
-	n.auth.useKeys(nil, nil)
+	n.auth.useKeys(nil)
 	if n.hook.caller != nil {
 		n.hook.caller.Close()
 	}

@@ -33,15 +33,15 @@ type serviceParts []*servicePart
 // openServiceParts builds the parts for the first time. A fault in the node's own settings ends its start.
 func (n *Node) openServiceParts() error {
 	n.parts = serviceParts{
-		{settings: []string{"issuer", "token-life"}, build: n.buildTokens},
-		{settings: []string{"registration-webhook"}, build: n.buildRegistrar},
+		{settings: []string{"issuer", "token-life"}, build: n.auth.buildTokens},
+		{settings: []string{"registration-webhook"}, build: n.auth.buildRegistrar},
 		{settings: []string{"before-send-"}, build: n.buildHook},
 		{settings: []string{"push-a", "push-contact", "push-fcm-"}, build: n.buildPush},
-		{settings: []string{"media-store", "media-s3-"}, build: n.buildBucket},
-		{settings: []string{"backup-to", "backup-key-file", "backup-s3-", "media-store", "media-s3-"}, build: n.buildSchedule},
-		{settings: []string{"ice-servers", "turn-"}, build: n.buildICE},
-		{settings: []string{"web-app", "issuer", "directory", "media-public-url"}, build: n.buildSite},
-		{settings: []string{"cors-origin"}, build: n.buildCORS},
+		{settings: []string{"media-store", "media-s3-"}, build: n.bucket.build},
+		{settings: []string{"backup-to", "backup-key-file", "backup-s3-", "media-store", "media-s3-"}, build: n.schedule.build},
+		{settings: []string{"ice-servers", "turn-"}, build: n.site.buildICE},
+		{settings: []string{"web-app", "issuer", "directory", "media-public-url"}, build: n.site.buildApp},
+		{settings: []string{"cors-origin"}, build: n.site.buildCORS},
 	}
 	n.checks.AddList(n.parts.problems)
 
@@ -61,8 +61,8 @@ func (n *Node) probeDestinations(c *liveConfig) error {
 			return err
 		}
 	}
-	if n.schedule != nil && n.cfg.Backup.To != "" {
-		return c.probeBackups(n.schedule)
+	if n.schedule.plan != nil && n.cfg.Backup.To != "" {
+		return c.probeBackups(n.schedule.plan)
 	}
 	return nil
 }

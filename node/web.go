@@ -48,6 +48,9 @@ func (c WebConfig) check(check func(ok bool, settings, problem string, args ...a
 
 // site has the parts that serve browsers. A request passes withCORS, guarded, withApp and api.
 type site struct {
+	rest  *api.API
+	users *directory.Directory
+
 	withCORS, withApp replaceable
 	guarded, api      http.Handler
 
@@ -57,7 +60,7 @@ type site struct {
 }
 
 // buildICE leaves out the TURN servers if the node lacks their secret.
-func (n *Node) buildICE(c *liveConfig) (err error) {
+func (s *site) buildICE(c *liveConfig) (err error) {
 	ice := api.ICE{Servers: c.Web.ICEServers, Life: cmp.Or(c.Web.TURNLife, defaultTURNLife)}
 	if c.Web.TURNSecretFile != "" {
 		ice.Secret, err = readCredential("turn-secret-file", c.Web.TURNSecretFile)
@@ -65,14 +68,13 @@ func (n *Node) buildICE(c *liveConfig) (err error) {
 	if ice.Secret == "" {
 		ice.Servers = slices.DeleteFunc(slices.Clone(ice.Servers), api.IsTURN)
 	}
-	n.site.ice = ice
+	s.ice = ice
 	return err
 }
 
-func (n *Node) buildSite(c *liveConfig) error {
-	s := &n.site
+func (s *site) buildApp(c *liveConfig) error {
 	if s.search = nil; c.Directory {
-		s.search = directory.NewSearch(n.users.List)
+		s.search = directory.NewSearch(s.users.List)
 	}
 
 	handler, appErr := c.withWebApp(s.api)
@@ -86,8 +88,8 @@ func (n *Node) buildSite(c *liveConfig) error {
 	return errors.Join(appErr, loginErr)
 }
 
-func (n *Node) buildCORS(c *liveConfig) error {
-	n.site.withCORS.set(n.api.ForOrigins(c.Origins, n.site.guarded))
+func (s *site) buildCORS(c *liveConfig) error {
+	s.withCORS.set(s.rest.ForOrigins(c.Origins, s.guarded))
 	return nil
 }
 

@@ -59,11 +59,12 @@ func Lacks(roles Roles, own, inForce Values) (lacking Needs) {
 	need(Gateway, on("before-send-url"), "before-send-url", "webhook-secret-file")
 	need(Data|Gateway, on("media-store"), "media-store", "media-s3-access-key-file", "media-s3-secret-file")
 
+	toBucket := strings.HasPrefix(inForce["backup-to"], `"s3://`)
 	need(Data, on("webhook-url"), "webhook-url", "webhook-secret-file")
 	need(Data, on("push-apns-key-id"), "push-apns-key-id", "push-apns-key-file")
 	need(Data, on("push-fcm-credentials-file"), "push-fcm-credentials-file", "push-fcm-credentials-file")
 	need(Data, on("backup-to") && on("backup-key-file"), "backup-to", "backup-key-file")
-	need(Data, on("backup-to") && on("backup-s3-endpoint"), "backup-to", "backup-s3-access-key-file", "backup-s3-secret-file")
+	need(Data, toBucket && on("backup-s3-endpoint"), "backup-to", "backup-s3-access-key-file", "backup-s3-secret-file")
 	return lacking
 }
 

@@ -40,7 +40,7 @@ func TestInherit(t *testing.T) {
 // A node needs only the files for the work of its roles.
 func TestLacks(t *testing.T) {
 	inForce := Values{
-		"webhook-url": `"https://a"`, "backup-to": `"/b"`, "backup-key-file": File,
+		"webhook-url": `"https://a"`, "backup-to": `"/b"`, "backup-key-file": File, "backup-s3-endpoint": `"https://s3"`,
 		"issuer": `"https://i"`, "issuer-keys": File, "ice-servers": `["stun:turn.example.org"]`,
 	}
 	for _, c := range []struct {

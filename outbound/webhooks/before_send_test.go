@@ -87,7 +87,7 @@ func TestVerdicts(t *testing.T) {
 		} {
 			h := newHook(t, onFailure, c.status, c.body)
 			if c.status == 0 {
-				h.cfg.Timeout = time.Millisecond
+				h.cfg.Load().Timeout = time.Millisecond
 			}
 			if got := verdictOn(h, "ann", &nodepb.Send{To: "bob"}); got != c.want {
 				t.Errorf("%s, %d %.40s: got %.40q, want %q", onFailure, c.status, c.body, got, c.want)
