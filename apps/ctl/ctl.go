@@ -52,6 +52,7 @@ Commands:
   drain [--json]             move this node's clients and leadership to other nodes
        [--when-safe]         first wait, up to --wait, until every majority can do without it
   undrain                    let a drained node serve again
+  clock accept [--yes]       confirm this node's clock, and delete what is overdue by it
   upgrade status [--json]    show the cluster's feature level and what each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
   backup --to DIR|s3://...   back up the cluster with its media; without --to, list the S3 flags
@@ -179,6 +180,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.drain(ctx)
 	case line == "undrain":
 		return c.undrain(ctx)
+	case line == "clock accept":
+		return c.acceptClock(ctx)
 	case line == "backup":
 		return c.takeBackup(ctx)
 	case line == "upgrade status":

@@ -1,7 +1,6 @@
 package formats
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 
@@ -21,11 +20,7 @@ func (s *server) expectCtl(command, want string) {
 // awaitOK waits until the status has no problem. The time since the fixture was written would be one.
 func (s *server) awaitOK() {
 	s.t.Helper()
-	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+s.AdminAddr()+"/v1/clock:accept", nil)
-	check(s.t, err)
-	response, err := http.DefaultClient.Do(request)
-	check(s.t, err)
-	check(s.t, response.Body.Close())
+	s.expectCtl("clock accept --yes", "accepted")
 	s.expectCtl("status --check --wait 1m", "")
 }
 
