@@ -340,6 +340,7 @@ func (d *director) atRest() bool {
 func (d *director) broken() []error {
 	if d.judged == nil {
 		d.judged = history.NewChecker(d.devices)
+		d.judged.AllowMisdated(func(millis uint64) bool { return millis > uint64(time.Now().Add(time.Hour).UnixMilli()) })
 		if !d.onlyCrashes {
 			d.judged.AllowRepeats()
 		}

@@ -104,7 +104,7 @@ func (s *timeSaver) save() {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if seen, ok := s.clock.ToSave(); ok {
+	if seen, ok := s.clock.Advance(); ok {
 		if err := s.dir.SetLastTime(seen); err != nil {
 			s.log.Warn("cannot save the current time; the next start will compare its clock with an older one", "err", err)
 		}

@@ -26,7 +26,7 @@ func (n *Node) registerMetrics() {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		clockGauge("leapt_seconds", "How far the wall clock has jumped; 0 while it is trusted.", func() float64 { return n.clock.Jump().Seconds() }),
-		clockGauge("expiry_stopped", "1 while expiry is paused because the wall clock is not trusted; /readyz gives the reason.", func() float64 {
+		clockGauge("expiry_stopped", "1 while expiry is paused because the wall clock is not trusted, or catches up after a gap in time; /readyz gives the reason.", func() float64 {
 			if n.time.WhyPaused() != "" {
 				return 1
 			}

@@ -92,7 +92,7 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 			Jobs: n.jobs, Webhooks: n.live.Load().filter, WebhookQueue: n.live.Load().Events.QueueBytes,
 			Unreachable: n.routing.hub.Suspect, History: n.historyTerms, Tracer: &n.tracer, Meter: &n.actorMeter,
 			MayLead: func() bool { return l.mayLead && n.clock.Settled() },
-			Now:     times.LatestMillis, Expiry: times.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
+			Now:     times.LatestMillis, Expiry: times.ExpiryMillis, Lag: times.LagMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,
 		})
 		if err != nil {

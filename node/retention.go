@@ -17,12 +17,11 @@ func (n *Node) openHistory() {
 		DataNode: n.cfg.Place.isDataNode(), Number: n.dir.Number,
 		Cluster: n.cluster, Clock: n.clock, Confirmed: n.live.confirmed, Raised: n.auditRaised, Log: n.cfg.Log,
 	})
-	n.checks.Add(n.history.Problem)
 }
 
 func (n *Node) openTime() {
 	n.time = retention.NewTime(retention.TimeConfig{
-		Node: n.dir.Node(), DataNode: n.cfg.Place.isDataNode(), Standalone: n.agent.Standalone(),
+		Node: n.dir.Node(), DataNode: n.cfg.Place.isDataNode(),
 		Cluster: n.cluster, Clock: n.clock, Log: n.cfg.Log,
 	})
 	n.checks.Add(n.time.Problem)
@@ -41,5 +40,5 @@ func (n *Node) historyTerms() actor.Retention {
 	if t.Ageless {
 		return actor.Retention{For: actor.Forever, Floor: t.Floor}
 	}
-	return actor.Retention{For: t.For, Floor: t.Floor, Lag: t.Lag}
+	return actor.Retention{For: t.For, Floor: t.Floor}
 }

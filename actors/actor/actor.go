@@ -69,8 +69,8 @@ type AckDeferrer interface {
 type Context struct {
 	// Now is the leader's wall clock in Unix milliseconds.
 	Now uint64
-	// Expiry is the time up to which rows may expire. It is 0 while the clock is not trusted.
-	Expiry uint64
+	// Expiry and Lag are as in Tick.
+	Expiry, Lag uint64
 	// Level is the cluster's feature level. A step must not write or relay
 	// anything of a higher level.
 	Level feature.Level
@@ -127,6 +127,8 @@ type Tick struct {
 	// Expiry is the time up to which rows may expire, in Unix milliseconds. It
 	// is 0 while the clock is not trusted.
 	Expiry uint64
+	// Lag is how far Expiry is behind the clock after a gap in time.
+	Lag uint64
 }
 
 // Traits implements Input.

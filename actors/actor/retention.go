@@ -16,8 +16,6 @@ type Retention struct {
 	// Floor is the time in Unix milliseconds up to which an operator has deleted history. A longer
 	// For brings nothing back. Do not store it: it falls if a wrong clock had put it in the future.
 	Floor uint64
-	// Lag is added to For while history catches up with a clock that has leapt ahead.
-	Lag uint64
 }
 
 // On reports whether new messages are kept.
@@ -25,7 +23,7 @@ func (r Retention) On() bool { return r.For > 0 }
 
 // Cutoff returns the time up to which messages are hidden and deleted, given Context.Expiry.
 func (r Retention) Cutoff(expiry uint64) uint64 {
-	if expiry -= min(expiry, r.Lag); !r.On() || expiry < r.For {
+	if !r.On() || expiry < r.For {
 		return r.Floor
 	}
 	return max(r.Floor, expiry-r.For)
@@ -40,8 +38,8 @@ type Keeper interface {
 }
 
 // Due returns when a message of this time is deleted, or 0 for never. That is up to an hour after
-// it is hidden, so that an actor does not wake for each message.
-func (r Retention) Due(time uint64) uint64 {
+// it is hidden, so that an actor does not wake for each message. See Tick for lag.
+func (r Retention) Due(time, lag uint64) uint64 {
 	const hour = 3_600_000
 	switch {
 	case time <= r.Floor:
@@ -49,11 +47,10 @@ func (r Retention) Due(time uint64) uint64 {
 	case !r.On() || r.For == Forever:
 		return 0
 	}
-	return time + r.For + r.Lag + min(r.For/100, hour)
+	return time + r.For + lag + min(r.For/100, hour)
 }
 
-// Stricter reports whether some message is due earlier than it was. A Lag that only falls is
-// left to the regular sweeps.
+// Stricter reports whether some message is due earlier than it was.
 func (r Retention) Stricter(was Retention) bool {
-	return r.Floor > was.Floor || r.Lag == 0 && was.Lag > 0 || cmp.Or(r.For, Forever) < cmp.Or(was.For, Forever)
+	return r.Floor > was.Floor || cmp.Or(r.For, Forever) < cmp.Or(was.For, Forever)
 }

@@ -58,6 +58,8 @@ type Config struct {
 	Shards  uint32
 	ShardOf func(id string) uint32
 	Now     time.Time
+	// Lag is how many milliseconds before Now do not count for the age of rows yet.
+	Lag uint64
 	// Redeliver lifts all waiting entries above the floor. It is for clients whose cursors come
 	// from a restore of an older backup, and so cover entries that they never got.
 	Redeliver bool
@@ -92,7 +94,7 @@ func Begin(cfg Config) error {
 		Config: cfg, ctx: contextAt(cfg.Now), kinds: allKinds(cfg.ShardOf), shards: map[uint32]actor.ShardRows{}, given: map[uint32]uint64{},
 		skipped: map[place]*storepb.QuarantineRow{}, owesRedelivery: map[string]bool{},
 	}
-	c.ctx.Era = era
+	c.ctx.Era, c.ctx.Expiry, c.ctx.Lag = era, c.ctx.Now-cfg.Lag, cfg.Lag
 	for n := uint32(1); n <= cfg.Shards; n++ {
 		c.shards[n] = host.GuardedRows(cfg.Store, mailbox.Space{Shard: n}, &c.call)
 	}

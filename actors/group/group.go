@@ -226,6 +226,14 @@ func (g *group) Deadline() uint64 {
 	)
 }
 
+// ClockDeadline implements actor.Punctual.
+func (g *group) ClockDeadline() uint64 {
+	if g.channel.Erasing() || emptying(g) {
+		return g.Deadline()
+	}
+	return core.Earliest(g.workDeadline(), g.kept.Deadline())
+}
+
 // workDeadline is the first deadline of the work for which the actor stays active, or 0.
 func (g *group) workDeadline() uint64 {
 	return core.Earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.removals.deadline(), g.channel.Deadline())
@@ -249,7 +257,7 @@ func (g *group) exists() bool { return g.row != nil && !g.row.GetDeleted() }
 // the longest time), and its time, which is later than after.
 func (t *step) next(ttl, after uint64) (e *storepb.Entry, time uint64) {
 	now, longest := t.output.Ctx.Now, core.Millis(t.set.current().TimeToLive)
-	e = &storepb.Entry{Seq: t.log.Last + 1, Expires: now + min(cmp.Or(ttl, longest), longest)}
+	e = &storepb.Entry{Seq: t.log.Last + 1, Expires: now + min(cmp.Or(ttl, longest), longest), OwnTtl: t.output.Ctx.OwnTTL(ttl, longest)}
 	return e, t.log.NextTime(now, after)
 }
 

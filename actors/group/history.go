@@ -28,7 +28,7 @@ func (t *step) history(me *storepb.GroupMemberRow, request uint64, m *nodepb.Gro
 
 	t.output.Effect(actor.ReadRows{Query: historyQuery{
 		request: request, after: after, upTo: t.log.Last, group: t.id, kept: t.kept.View(t.id, &t.output.Ctx),
-		limit: min(int(m.GetLimit()), limits.PageEntries), expiry: t.output.Ctx.Expiry,
+		limit: min(int(m.GetLimit()), limits.PageEntries), now: t.output.Ctx.Tick(),
 		hidden: me.GetHidden(), timers: timers,
 	}})
 	return nil
@@ -40,7 +40,7 @@ type historyQuery struct {
 	request     uint64
 	after, upTo uint64
 	limit       int
-	expiry      uint64
+	now         actor.Tick
 	hidden      []uint64
 	timers      []*storepb.GroupTimer
 	group       string
@@ -59,7 +59,7 @@ func (q historyQuery) Run(rows actor.Rows) (proto.Message, error) {
 			return actor.SkipRest
 		}
 		count++
-		if grouplog.ShownUntil(q.timers, e) > q.expiry && !slices.Contains(q.hidden, e.GetSeq()) {
+		if grouplog.Deliverable(q.timers, e, q.now) && !slices.Contains(q.hidden, e.GetSeq()) {
 			page.Entries = append(page.Entries, &storepb.Entry{Body: e.GetBody()})
 		}
 		return nil

@@ -59,7 +59,7 @@ type Writer struct {
 // give each the same context. An error means a damaged store.
 func (l *Log) Change(owner string, ctx *actor.Context, quota uint64, out *actor.Output, apply func(*Writer)) error {
 	l.Settle(ctx)
-	w := &Writer{reader: reader{view: l.View(owner, ctx), rows: ctx.Rows, written: l.written}, log: l, expiry: ctx.Expiry, quota: quota}
+	w := &Writer{reader: reader{view: l.View(owner, ctx), rows: ctx.Rows, written: l.written}, log: l, expiry: ctx.Tick().Clock(), quota: quota}
 	apply(w)
 	if w.headChanged {
 		w.write(HeadRow, nil, encode(l.head))

@@ -100,7 +100,7 @@ func (a *activation) receive(in actor.Input) {
 		a.step(&a.applying.ack, now)
 	}
 	if a.reaches(stageTick) && a.due(now) {
-		a.step(actor.Tick{Expiry: s.cfg.Expiry()}, now)
+		a.step(s.actorTick(), now)
 	}
 	if a.reaches(stageInput) {
 		switch in := in.(type) {
@@ -152,7 +152,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 // context returns the part of a step's context that is the same for all actors.
 func (s *Shard) context(now uint64) actor.Context {
 	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), History: s.cfg.History()}
-	ctx.Traced = s.cfg.Tracer.Traced()
+	ctx.Lag, ctx.Traced = s.cfg.Lag(), s.cfg.Tracer.Traced()
 	if ctx.Level >= feature.Jobs {
 		ctx.Webhooks = s.cfg.Webhooks
 	}
@@ -221,7 +221,7 @@ func (a *activation) finish(r *runner) {
 // Work that was put off by a full outbox, during which the core is not idle, does not.
 func (a *activation) due(now uint64) bool {
 	d := a.deadline()
-	return d != 0 && d <= now && (!a.status.idle || d <= a.shard.cfg.Expiry())
+	return d != 0 && d <= now && (!a.status.idle || d <= a.shard.actorTick().Clock())
 }
 
 // noteAttachments records which connections must be told if the core is discarded.

@@ -60,8 +60,8 @@ func (reportedFault) Traits() nodepb.Traits { return nodepb.Traits{Essential: tr
 // coreStatus is what a core has said of itself after its last step. Between steps the host uses this copy,
 // which needs no guard. Asking a core that is not in the CPU's cache would be slow, too.
 type coreStatus struct {
-	due, oldestHistory uint64
-	idle, empty        bool
+	due, dueByClock, oldestHistory uint64
+	idle, empty                    bool
 }
 
 func statusOf(core actor.Core) coreStatus {
@@ -69,15 +69,25 @@ func statusOf(core actor.Core) coreStatus {
 	if k, ok := core.(actor.Keeper); ok {
 		status.oldestHistory = k.OldestHistory()
 	}
+	if p, ok := core.(actor.Punctual); ok {
+		status.dueByClock = p.ClockDeadline()
+	} else if !status.idle {
+		status.dueByClock = status.due
+	}
 	return status
 }
 
 // deadline returns when the core needs a tick, for its own deadline or for its history, or 0.
-func (c coreStatus) deadline(history actor.Retention) uint64 {
-	if due := history.Due(c.oldestHistory); due != 0 && (c.due == 0 || due < c.due) {
-		return due
+func (c coreStatus) deadline(history actor.Retention, lag uint64) (first uint64) {
+	if c.due != 0 {
+		first = c.due + lag
 	}
-	return c.due
+	for _, due := range [...]uint64{c.dueByClock, history.Due(c.oldestHistory, lag)} {
+		if due != 0 && (first == 0 || due < first) {
+			first = due
+		}
+	}
+	return first
 }
 
 // attachments returns those of the loaded core. If it fails, the actor is about to lose them.

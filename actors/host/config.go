@@ -115,6 +115,8 @@ type Config struct {
 	// Expiry is the time up to which rows may expire: at most Now, and 0 while the
 	// clock is not trusted. Default: Now.
 	Expiry func() uint64
+	// Lag is how far Expiry is behind Now after a gap in time. Default: 0.
+	Lag func() uint64
 	// Idle is how long an actor without input stays active. Default: DefaultIdle.
 	Idle time.Duration
 	// Live is the number of active actors above which idle ones hibernate early.
@@ -157,6 +159,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Expiry == nil {
 		c.Expiry = c.Now
+	}
+	if c.Lag == nil {
+		c.Lag = func() uint64 { return 0 }
 	}
 	if c.Idle == 0 {
 		c.Idle = DefaultIdle

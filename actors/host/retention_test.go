@@ -62,6 +62,32 @@ func TestShorterHistoryWakesActors(t *testing.T) {
 	}
 }
 
+// An actor whose rows wait out a gap in time is not woken before the gap ends.
+func TestAGapDelaysDeadlines(t *testing.T) {
+	w := newWorld(t)
+	s, kind, oldest, loads, lag := w.shards[2], counterKind(), w.now, 0, uint64(86_400_000)
+	kind.Load = func(id string, rows actor.Rows, _ []actor.Attachment) (actor.Core, error) {
+		loads++
+		core, err := counterKind().Load(id, rows, nil)
+		return archive{Core: core, oldest: &oldest, deadline: oldest}, err
+	}
+	s.cfg.Kinds, s.cfg.History = actor.Kinds{kind}, func() actor.Retention { return actor.Retention{For: 1000} }
+	s.cfg.Expiry, s.cfg.Lag = func() uint64 { return w.now - lag }, func() uint64 { return lag }
+	w.lead(1)
+	w.tell("alice", sendTo(7, 1, "copy c_2 x"))
+	w.after(2 * time.Minute)
+	s.Sweep(100)
+	if w.after(time.Minute); loads != 2 || oldest == 0 {
+		t.Errorf("%d loads, not those of the input and the sweep; the oldest message is %d", loads, oldest)
+	}
+
+	lag = 0
+	s.Sweep(100)
+	if w.after(2 * time.Second); oldest != 0 {
+		t.Error("the message has outlived the gap")
+	}
+}
+
 // A node that may have missed a setting runs no actors, and a term that ends meanwhile never starts.
 func TestPostponedTerm(t *testing.T) {
 	for _, deposed := range []bool{false, true} {

@@ -9,7 +9,8 @@ import (
 )
 
 // sweeper scans the store for the deadlines of actors that have no timer. After
-// a change of leader no actor has one. After history was shortened their timers are too late.
+// a change of leader no actor has one. After history was shortened or a gap in time has ended,
+// their timers are too late.
 type sweeper struct {
 	shard   *Shard
 	busy    bool   // a pass is under way
@@ -17,6 +18,7 @@ type sweeper struct {
 	began   uint64
 	reading bool            // a worker has its next actors
 	history actor.Retention // as last seen
+	lag     uint64          // likewise
 	all     bool            // the pass also visits actors that have a timer
 }
 
@@ -36,11 +38,11 @@ func (s *Shard) Sweep(actors int) (more bool) {
 		return false
 	}
 	w.began = min(w.began, now) // the clock may have been set back
-	if history := s.cfg.History(); !w.reading {
-		if history.Stricter(w.history) {
+	if history, lag := s.cfg.History(), s.cfg.Lag(); !w.reading {
+		if caughtUp := lag == 0 && w.lag > 0; caughtUp || history.Stricter(w.history) {
 			w.busy, w.began, w.all = false, 0, true
 		}
-		w.history = history
+		w.history, w.lag = history, lag
 	}
 	if !w.busy && (w.began == 0 || now >= w.began+uint64(s.cfg.SweepEvery.Milliseconds())) {
 		w.busy, w.after, w.began = true, "", now
@@ -80,8 +82,8 @@ func (w *sweeper) visit(ids []string, more bool) {
 			list = append(list, swept{id: id, attachments: t.records.attached(n, nil)})
 		}
 	}
-	history := w.history
-	fetch(s, func(rows *actorRows) ([]swept, error) { return list, s.readDeadlines(rows.reader, history, list) }, func(list []swept) {
+	history, lag := w.history, w.lag
+	fetch(s, func(rows *actorRows) ([]swept, error) { return list, s.readDeadlines(rows.reader, history, lag, list) }, func(list []swept) {
 		w.busy, w.reading, w.all = more, false, w.all && more
 		for _, x := range list {
 			switch n := t.records.find(x.id); {
@@ -102,7 +104,7 @@ func (w *sweeper) sleepsPast(record uint32, deadline uint64) bool {
 }
 
 // readDeadlines fills in the list. It returns only an error of the store.
-func (s *Shard) readDeadlines(r Reader, history actor.Retention, list []swept) error {
+func (s *Shard) readDeadlines(r Reader, history actor.Retention, lag uint64, list []swept) error {
 	for i := range list {
 		x := &list[i]
 		kind := s.cfg.Kinds.Of(x.id)
@@ -114,7 +116,7 @@ func (s *Shard) readDeadlines(r Reader, history actor.Retention, list []swept) e
 		x.outcome = s.call(x.id, rows, func() error {
 			core, err := kind.Load(x.id, rows, x.attachments)
 			if err == nil {
-				x.deadline = statusOf(core).deadline(history)
+				x.deadline = statusOf(core).deadline(history, lag)
 			}
 			return err
 		})

@@ -31,7 +31,7 @@ func (t *actorTable) fireTimers(now uint64) {
 func (t *actorTable) fire(record uint32, now uint64) {
 	s := t.shard
 	t.records.at(record).timer = 0
-	a, tick := t.of(record), actor.Tick{Expiry: s.cfg.Expiry()}
+	a, tick := t.of(record), s.actorTick()
 	if a == nil {
 		// The step arms the next timer. If the tick is refused, it is still due.
 		if tick.Expiry == 0 || s.Tell(t.records.id(record), tick) != nil {
@@ -82,7 +82,11 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 	a.armed = t.wheel.due(r.timer)
 }
 
-func (a *activation) deadline() uint64 { return a.status.deadline(a.shard.cfg.History()) }
+func (a *activation) deadline() uint64 {
+	return a.status.deadline(a.shard.cfg.History(), a.shard.cfg.Lag())
+}
+
+func (s *Shard) actorTick() actor.Tick { return actor.Tick{Expiry: s.cfg.Expiry(), Lag: s.cfg.Lag()} }
 
 // brief reports whether the actor is empty or has had only Brief inputs.
 func (a *activation) brief() bool { return !a.chatting || a.core != nil && a.status.empty }

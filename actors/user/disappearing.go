@@ -29,11 +29,18 @@ func (f disappearing) end(it *item) uint64 {
 	return it.expires
 }
 
+// byClock reports whether a user has chosen an entry's end, so that a gap in time does not delay it.
+func (f disappearing) byClock(it *item) bool { return it.ownTTL || f.unawaited(it.disappears) }
+
 // ended reports whether an entry has expired by a time.
-func (f disappearing) ended(it *item, now uint64) bool {
-	end := f.end(it)
-	return end != 0 && end <= now
+func (f disappearing) ended(it *item, now actor.Tick) bool {
+	if f.byClock(it) {
+		return reached(f.end(it), now.Clock())
+	}
+	return reached(f.end(it), now.Expiry)
 }
+
+func reached(end, now uint64) bool { return end != 0 && end <= now }
 
 // targetTime returns the time of the message that a peer's edit replaces, or 0 if that is not known or not needed.
 func (f disappearing) targetTime(c *conv, m *storepb.Message) uint64 {

@@ -92,7 +92,7 @@ func (u *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 		u.header.split()
 		u.summary.save()
 	}
-	u.index.expire(ctx.Expiry) // a cursor may have passed these after the lost cluster had deleted them
+	u.index.expire(ctx.Tick()) // a cursor may have passed these after the lost cluster had deleted them
 	u.inbox.save()
 	u.index.lastSeq = ctx.Era.Floor()
 	if redeliver {

@@ -17,9 +17,9 @@ func (u *State) tick(m actor.Tick) {
 	} else {
 		u.acks.applyHeld()
 	}
-	u.index.expire(m.Expiry)
+	u.index.expire(m)
 	for _, expire := range u.kind.expire {
-		expire(u, m.Expiry)
+		expire(u, m.Clock())
 	}
 	for _, d := range u.devices.list {
 		if d.online() {
@@ -33,7 +33,7 @@ func (u *State) tick(m actor.Tick) {
 }
 
 // loadExpiring is loadFor for the entries that have expired by a time.
-func (cs *conversations) loadExpiring(now uint64) {
+func (cs *conversations) loadExpiring(now actor.Tick) {
 	for i := range cs.u.index.items {
 		if it := &cs.u.index.items[i]; disappearingOf(cs.u).ended(it, now) && it.needsConv() {
 			cs.get(it.peer)
@@ -42,7 +42,7 @@ func (cs *conversations) loadExpiring(now uint64) {
 }
 
 // expire deletes the entries that have expired by a time.
-func (ix *index) expire(now uint64) {
+func (ix *index) expire(now actor.Tick) {
 	ix.u.convs.loadExpiring(now)
 	ix.dropWhere(dropExpired, func(it item) bool {
 		return disappearingOf(ix.u).ended(&it, now) && !(ix.u.ctx.OutboxFull && it.kind == itemInbound && !it.acked)

@@ -209,7 +209,7 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 		}
 		switch {
 		case group.OnlyErases(m):
-		case e.GetExpires() <= g.u.ctx.Expiry, disappearingOf(g.u).unawaited(e.GetDisappears()) && e.GetDisappears() <= g.u.ctx.Expiry:
+		case disappearingOf(g.u).ended(&item{expires: e.GetExpires(), disappears: e.GetDisappears(), ownTTL: e.GetOwnTtl()}, g.u.ctx.Tick()):
 			tracingOf(g.u).message(observe.Discarded, m, 0, dropExpired)
 			if ref.GetReceipted() {
 				c.lose(e.GetSeq())
@@ -218,6 +218,7 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 		default:
 			g.u.index.nextTimeSeen(max(m.GetTime(), e.GetGroupEvent().GetTime()))
 			entry := &storepb.Entry{Skip: skip, Expires: e.GetExpires(), Disappears: e.GetDisappears(), Body: &storepb.Entry_GroupRef{GroupRef: ref}}
+			entry.OwnTtl = e.GetOwnTtl()
 			g.u.push.markEntry(entry, m, m.GetPush())
 			g.u.index.appendRef(entry, e)
 			c.group.refs = append(c.group.refs, e.GetSeq())

@@ -49,6 +49,7 @@ type item struct {
 	exempt    bool // see byBackend
 	older     bool // an older change; see older_sdks.go
 	reaction  bool // its subject is its own id; see removal_reactions.go
+	ownTTL    bool // its sender chose expires
 	traced    bool // it was added during a trace; the index does not know who wrote to a group
 
 	encryptedAt uint64 // see keyless.go
@@ -75,6 +76,7 @@ func (k itemKind) String() string {
 
 func itemOf(user string, e *storepb.Entry) item {
 	it := item{seq: e.GetSeq(), expires: e.GetExpires(), disappears: e.GetDisappears(), skip: e.GetSkip(), size: uint32(e.SizeVT())} //nolint:gosec // bounded by limits.Message
+	it.ownTTL = e.GetOwnTtl()
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
@@ -128,7 +130,7 @@ func (ix *index) add(e, shown *storepb.Entry, push *nodepb.Push) {
 	it.traced = tracingOf(ix.u).message(observe.Stored, shown.GetMessage(), it.seq, "")
 	ix.items = append(ix.items, it)
 	ix.count(it, 1)
-	ix.u.soonest(disappearingOf(ix.u).end(&it))
+	ix.u.scheduleEnd(&it)
 	if e.GetNotifyAt() != 0 {
 		ix.u.push.addAlert(e, it.peer)
 	}
@@ -339,7 +341,10 @@ func (ix *index) progress(gone []uint64, cursor *device, peers ...string) {
 	ix.u.mutate(&m.mutation)
 }
 
-func (ix *index) nextTimeSeen(time uint64) { ix.lastTime = max(ix.lastTime, time) }
+func (ix *index) nextTimeSeen(time uint64) {
+	now := ix.u.ctx.Now
+	ix.lastTime = max(actor.Plausible(now, ix.lastTime), actor.Plausible(now, time))
+}
 
 // nextSeq gives the next seq of the mailbox.
 func (ix *index) nextSeq() uint64 {
@@ -347,11 +352,9 @@ func (ix *index) nextSeq() uint64 {
 	return ix.lastSeq
 }
 
-// nextTime returns a time later than after and than every time seen here. It is a hybrid
-// logical clock (Kulkarni et al., Logical Physical Clocks, 2014) with 48 bits of
-// milliseconds and a 16-bit counter.
+// nextTime returns a time later than after and than every time seen here. See actor.NextTime.
 func (ix *index) nextTime(after uint64) uint64 {
-	ix.lastTime = max(ix.u.ctx.Now<<16, ix.lastTime+1, after+1)
+	ix.lastTime = actor.NextTime(ix.u.ctx.Now, ix.lastTime, after)
 	return ix.lastTime
 }
 

@@ -42,7 +42,7 @@ func (u *State) readAhead(in actor.Input) {
 	switch m := in.(type) {
 	case actor.Tick:
 		for _, it := range u.index.items {
-			if disappearingOf(u).ended(&it, m.Expiry) && it.needsConv() {
+			if disappearingOf(u).ended(&it, m) && it.needsConv() {
 				u.readPeer(it.peer)
 			}
 		}

@@ -64,7 +64,7 @@ func (u *State) takeCopy(m *storepb.Step) {
 	}
 
 	u.index.nextTimeSeen(msg.GetTime())
-	e := &storepb.Entry{Skip: msg.GetDevice(), Expires: m.GetExpires(), Body: &storepb.Entry_Message{Message: msg}}
+	e := &storepb.Entry{Skip: msg.GetDevice(), Expires: m.GetExpires(), OwnTtl: m.GetOwnTtl(), Body: &storepb.Entry_Message{Message: msg}}
 	u.index.append(disappearingOf(u).mark(e, m.GetTargetTime()), 0, nil)
 }
 

@@ -30,6 +30,7 @@ type intake struct {
 	wrapped  bool // it is ignored, but may hold a key that a group needs; see blocked_keys.go
 
 	expires    uint64
+	ownTTL     bool
 	targetTime uint64 // for an edit that disappears with its target; see disappearing.go
 }
 
@@ -192,7 +193,7 @@ func (in *intake) accept() {
 	out := &delivery{}
 	msg := &out.message
 	in.fillMessage(msg, order, time)
-	in.expires = u.ttl(m.GetTtl())
+	in.expires, in.ownTTL = u.ttl(m.GetTtl()), u.ctx.OwnTTL(m.GetTtl(), u.settings.ttl())
 	in.targetTime = disappearingOf(u).targetTime(in.conv, msg)
 	if in.wrapped {
 		wrapBlocked(msg)
@@ -256,7 +257,7 @@ func (in *intake) fillMessage(msg *storepb.Message, order, time uint64) {
 func (in *intake) fillEntry(out *delivery) *storepb.Entry {
 	entry := &out.entry
 	out.body.Message = &out.message
-	entry.Seq, entry.Expires, entry.Body = in.u.index.nextSeq(), in.expires, &out.body
+	entry.Seq, entry.Expires, entry.OwnTtl, entry.Body = in.u.index.nextSeq(), in.expires, in.ownTTL, &out.body
 	if in.sender() == in.u.id {
 		entry.Skip = in.m.GetOrigin().GetDevice() // the device that wrote a note has it already
 	}
@@ -325,7 +326,7 @@ func (in *intake) copyStep(msg *storepb.Message, keepUntil uint64) *storepb.Step
 		message.Generation = m.GetOrigin().GetGeneration()
 	}
 	return &storepb.Step{
-		To: from, Expires: in.expires, KeepUntil: keepUntil, TargetTime: in.targetTime,
+		To: from, Expires: in.expires, OwnTtl: in.ownTTL, KeepUntil: keepUntil, TargetTime: in.targetTime,
 		Body: &storepb.Step_Copy{Copy: message},
 	}
 }

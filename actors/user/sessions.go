@@ -64,7 +64,8 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 	ss.u.reply(o.GetConn(), &nodepb.Attached{
 		Tag: m.GetTag(), Account: ss.u.account.GetCreated(), Session: a.Session, Cursor: d.acked(), LastSeq: ss.u.index.lastSeq,
 		Others: ss.u.devices.others(d.number()), Epoch: ss.u.index.lastSeq, Full: ss.u.quota.full,
-		Time: max(ss.u.index.lastTime, ss.u.ctx.Now<<16), Generation: ss.u.account.GetGeneration(), Secret: rewriteSecret(d),
+		Time:       max(actor.Plausible(ss.u.ctx.Now, ss.u.index.lastTime), ss.u.ctx.Now<<16),
+		Generation: ss.u.account.GetGeneration(), Secret: rewriteSecret(d),
 	})
 	if !wasOnline {
 		ss.u.effect(actor.PresenceChanged{Online: true})

@@ -27,6 +27,7 @@ type State struct {
 	settings Settings
 	account  *storepb.AccountRow // nil if the name was never registered
 	deadline uint64              // see schedule
+	agesAt   uint64              // the same for what expires by age, which a gap in time delays
 	noRows   bool                // the store had no row at load
 	stepped  bool                // a step has run
 
@@ -66,7 +67,10 @@ func (u *State) exists() bool {
 }
 
 // Deadline implements actor.Core.
-func (u *State) Deadline() uint64 {
+func (u *State) Deadline() uint64 { return earliest(u.agesAt, u.ClockDeadline()) }
+
+// ClockDeadline implements actor.Punctual.
+func (u *State) ClockDeadline() uint64 {
 	if u.inbox.catchingUp() {
 		return 1 // at once
 	}
@@ -113,27 +117,34 @@ func (u *State) Attachments() []actor.Attachment {
 // All of them wait while the outbox is full.
 func (u *State) schedule() {
 	if u.acks.retry != 0 {
-		u.deadline = u.acks.retry
+		u.deadline, u.agesAt = u.acks.retry, 0
 		return
 	}
-	t := u.summary.unread.GetExpires()
-	sooner := func(at uint64) { t = earliest(t, at) }
+	u.deadline, u.agesAt = u.summary.unread.GetExpiresByClock(), u.summary.unread.GetExpires()
 	for i := range u.index.items {
-		sooner(disappearingOf(u).end(&u.index.items[i]))
+		u.scheduleEnd(&u.index.items[i])
 	}
 	for _, deadline := range u.kind.deadline {
-		sooner(deadline(u))
+		u.soonest(deadline(u))
 	}
 	if len(u.devices.list) > 1 {
 		for _, d := range u.devices.list {
 			if d.online() {
-				sooner(d.seen + u.settings.refresh())
+				u.soonest(d.seen + u.settings.refresh())
 			} else {
-				sooner(d.awaySince() + u.settings.ttl())
+				u.agesAt = earliest(u.agesAt, d.awaySince()+u.settings.ttl())
 			}
 		}
 	}
-	u.deadline = t
+}
+
+// scheduleEnd brings a deadline forward for one entry.
+func (u *State) scheduleEnd(it *item) {
+	if f := disappearingOf(u); f.byClock(it) {
+		u.soonest(f.end(it))
+	} else if u.acks.retry == 0 {
+		u.agesAt = earliest(u.agesAt, f.end(it))
+	}
 }
 
 // soonest brings the deadline forward for one new expiry.

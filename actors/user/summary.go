@@ -10,6 +10,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -109,8 +110,8 @@ func (s *summary) isPassedBy(in actor.Input) bool {
 	case actor.Relayed:
 		return m.Step.GetWatermark() != nil || m.Step.GetCopy() != nil || m.Step.GetSentNotice() != nil
 	case actor.Tick:
-		expires := s.stored.GetExpires()
-		return (expires == 0 || expires > m.Expiry) && s.u.devices.absent(m.Expiry) == nil &&
+		expired := reached(s.stored.GetExpires(), m.Expiry) || reached(s.stored.GetExpiresByClock(), m.Clock())
+		return !expired && s.u.devices.absent(m.Expiry) == nil &&
 			!slices.ContainsFunc(s.u.devices.list, func(d *device) bool { return d.heldAck > d.cursor })
 	case *nodepb.Ask:
 		switch b := m.GetBody().(type) {
@@ -214,7 +215,11 @@ func (s *summary) extend(items []item, upTo uint64) {
 	for i := range items {
 		it := &items[i]
 		used.count(*it, 1)
-		row.Expires = earliest(row.GetExpires(), disappearingOf(s.u).end(it))
+		end := disappearingOf(s.u).end(it)
+		row.Expires = earliest(row.GetExpires(), end)
+		if disappearingOf(s.u).byClock(it) && s.u.ctx.Level >= feature.OwnTTL {
+			row.ExpiresByClock = earliest(row.GetExpiresByClock(), end)
+		}
 		if it.needsConv() {
 			s.describe(row, it)
 		}

@@ -47,7 +47,7 @@ func (w *twin) take(in actor.Input) (effects []string) {
 			effects = append(effects, fmt.Sprint(e))
 		}
 	}
-	return append(effects, fmt.Sprint(s.Deadline(), s.index.usage, s.index.lastSeq, describeDevices(s)))
+	return append(effects, fmt.Sprint(s.Deadline(), s.ClockDeadline(), s.index.usage, s.index.lastSeq, describeDevices(s)))
 }
 
 // hibernate returns the rows, without the two that depend on the summary.
@@ -118,6 +118,8 @@ func (r *randomInputs) next() actor.Input {
 		ttl = 60_000
 	}
 	switch n := pick(100); {
+	case s.ClockDeadline() > 1 && s.ClockDeadline() <= r.w.now:
+		return actor.Tick{Expiry: 1, Lag: r.w.now - 1} // as after a gap in time
 	case s.Deadline() > 1 && s.Deadline() <= r.w.now:
 		return actor.Tick{Expiry: r.w.now}
 	case n < 35:

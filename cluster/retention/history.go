@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
@@ -46,23 +45,16 @@ type History struct {
 	changed chan struct{}
 
 	current atomic.Pointer[inForce]
-	stopped atomic.Bool   // the node has stopped keeping messages, and the floor may not cover its last ones
-	agreed  atomic.Bool   // the last result of judge
-	stuck   atomic.Bool   // the last attempt to store or announce has failed
-	lag     atomic.Uint64 // stored before agreed
+	stopped atomic.Bool // the node has stopped keeping messages, and the floor may not cover its last ones
+	agreed  atomic.Bool // the last result of judge
+	stuck   atomic.Bool // the last attempt to store or announce has failed
 }
 
 // inForce is what the node obeys. It is immutable.
 type inForce struct {
-	stored   *controlpb.Settings
-	keep     time.Duration
-	chosen   bool      // the cluster has a value, which may be off
-	timeSeen time.Time // when this run first had stored.HistoryTime
-}
-
-// time returns the time that history has reached.
-func (c *inForce) time() clock.Paced {
-	return clock.Paced{Stored: c.stored.GetHistoryTime(), Known: time.Since(c.timeSeen)}
+	stored *controlpb.Settings
+	keep   time.Duration
+	chosen bool // the cluster has a value, which may be off
 }
 
 // ages reports whether messages grow too old.
@@ -71,7 +63,7 @@ func (c *inForce) ages() bool { return c.keep > 0 && c.keep != Forever }
 // NewHistory returns a History that obeys the node's own value until Apply.
 func NewHistory(cfg HistoryConfig) *History {
 	h := &History{cfg: cfg, changed: make(chan struct{}, 1)}
-	h.current.Store(&inForce{keep: cfg.Own, timeSeen: time.Now()})
+	h.current.Store(&inForce{keep: cfg.Own})
 	return h
 }
 
@@ -79,10 +71,7 @@ func NewHistory(cfg HistoryConfig) *History {
 // for history. Only one goroutine may call Apply at a time.
 func (h *History) Apply(stored *controlpb.Settings, chosen bool) {
 	was := h.current.Load()
-	now := &inForce{stored: stored, keep: HistoryOf(stored, h.cfg.Own), chosen: chosen, timeSeen: was.timeSeen}
-	if stored.GetHistoryTime() != was.stored.GetHistoryTime() {
-		now.timeSeen = time.Now()
-	}
+	now := &inForce{stored: stored, keep: HistoryOf(stored, h.cfg.Own), chosen: chosen}
 	h.current.Store(now)
 
 	if was.keep > 0 && now.keep == 0 && h.cfg.DataNode {
@@ -94,9 +83,8 @@ func (h *History) Apply(stored *controlpb.Settings, chosen bool) {
 type Terms struct {
 	// Ageless means that messages are kept, and none grows too old.
 	Ageless bool
-	// For is how long a message is kept otherwise, or 0 if history is off. Lag is added to it while
-	// history catches up with a clock that has leapt ahead.
-	For, Lag uint64
+	// For is how long a message is kept otherwise, or 0 if history is off.
+	For uint64
 	// Floor is the Unix time up to which an operator has deleted history.
 	Floor uint64
 }
@@ -113,7 +101,7 @@ func (h *History) Terms() Terms {
 	case c.keep == Forever || !h.agreed.Load():
 		t.Ageless = true
 	default:
-		t.For, t.Lag = millis(c.keep), h.lag.Load()
+		t.For = millis(c.keep)
 	}
 	return t
 }
@@ -152,7 +140,7 @@ func (h *History) Poke() {
 	}
 }
 
-// Run keeps the cluster's setting and the time that history has reached, until the context ends.
+// Run keeps the cluster's setting until the context ends.
 func (h *History) Run(ctx context.Context) {
 	select {
 	case <-h.cfg.Confirmed:
@@ -175,8 +163,7 @@ func (h *History) step(ctx context.Context) <-chan time.Time {
 	h.stuck.Store(!stored)
 
 	expires := usable && h.cfg.DataNode && h.current.Load().ages()
-	agreed := expires && h.age(ctx)
-	h.lag.Store(h.behind())
+	agreed := expires && h.witnessed(ctx)
 	h.agreed.Store(agreed)
 
 	switch {
@@ -188,28 +175,19 @@ func (h *History) step(ctx context.Context) <-chan time.Time {
 	return nil
 }
 
-// age judges the node's settings and clock, and then advances the stored time if that is due.
-func (h *History) age(ctx context.Context) (agreed bool) {
+// witnessed reports whether most witnesses share the node's settings and clock.
+func (h *History) witnessed(ctx context.Context) bool {
 	witnesses := h.cfg.Cluster.Witnesses(ctx)
-	c, now := h.current.Load(), h.cfg.Clock.LatestMillis()
-	if agreed, _ = judge(witnesses, c.stored.GetVersion(), now); agreed {
-		t := c.time()
-		h.change(ctx, func(next *controlpb.Settings) bool {
-			same := next.GetHistoryTime() == t.Stored
-			next.HistoryTime = t.Next(now, inFutureOfAll(t, witnesses))
-			return same && next.GetHistoryTime() != t.Stored
-		})
-	}
+	agreed, _ := judge(witnesses, h.current.Load().stored.GetVersion(), h.cfg.Clock.LatestMillis())
 	return agreed
 }
 
-// behind returns Terms.Lag as of now.
-func (h *History) behind() uint64 {
-	c := h.current.Load()
-	if !c.ages() || c.stored.GetHistoryTime() == 0 {
+// behind returns how much longer than the setting history is kept after a gap in time.
+func (h *History) behind() time.Duration {
+	if !h.current.Load().ages() {
 		return 0
 	}
-	return c.time().Lag(h.cfg.Clock.LatestMillis())
+	return h.cfg.Clock.Lag()
 }
 
 // announce ends the start of history if all nodes keep it, and reports whether it is over.
@@ -308,7 +286,7 @@ func (h *History) Set(ctx context.Context, value string, confirmed bool) (pendin
 	defer h.announce(ctx) // or else Run does it later
 	return h.cfg.Cluster.ChangeSettings(ctx, func(next *controlpb.Settings) error {
 		was, now := HistoryOf(next, h.cfg.Own), h.cfg.Clock.LatestMillis()
-		// The same value again makes a history that is behind the clock catch up.
+		// The same value again deletes the history that is overdue after a gap.
 		deletes := keep < was || keep == was && h.behind() > 0
 		switch {
 		case !deletes:
@@ -348,20 +326,7 @@ func (h *History) Describe() string {
 			"start or remove those that are down"
 	}
 	if lag := h.behind(); lag > 0 {
-		text += fmt.Sprintf(", and %d h more while it catches up with the clock", 1+lag/millis(time.Hour))
+		text += fmt.Sprintf(", and %d h more while it catches up with the clock", 1+lag/time.Hour)
 	}
 	return text
-}
-
-// Problem reports a history that is far behind the clock.
-func (h *History) Problem() *status.Problem {
-	if h.behind() < millis(longLag) {
-		return nil
-	}
-	return &status.Problem{
-		Kind:  "clock",
-		Cause: "its clock is over a day ahead of the time that history has reached, so history ages twice as fast",
-		Next: "Correct the clock if it is wrong. Otherwise wait, or catch up at once with " +
-			"`rookery ctl setting set history " + Text(h.current.Load().keep) + "`.",
-	}
 }

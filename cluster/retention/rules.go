@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
@@ -91,11 +90,6 @@ func judge(witnesses []agent.Witness, version, now uint64) (agreed, ahead bool) 
 	}
 	agreed = 2*votes > len(witnesses)
 	return agreed, ahead && !agreed
-}
-
-// inFutureOfAll reports whether no witness's clock has reached a stored time.
-func inFutureOfAll(t clock.Paced, witnesses []agent.Witness) bool {
-	return !slices.ContainsFunc(witnesses, func(w agent.Witness) bool { return !t.AheadOf(w.Clock) })
 }
 
 // unconfirmed says what a shorter history would delete.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
-	"github.com/rookery-im/rookery/internal/clock"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -57,14 +56,5 @@ func TestJudge(t *testing.T) {
 		if agreed, ahead := judge(c.witnesses, 3, now); agreed != c.agreed || ahead != c.ahead {
 			t.Errorf("%s: agreed %v, ahead %v", name, agreed, ahead)
 		}
-	}
-}
-
-// One witness whose clock has reached the stored time keeps it from falling.
-func TestStoredTimeFalls(t *testing.T) {
-	const start = 1_800_000_000_000
-	at := clock.Paced{Stored: start}
-	if inFutureOfAll(at, []agent.Witness{{Clock: 5}, {Clock: start}}) || at.Next(5, inFutureOfAll(at, []agent.Witness{{Clock: 5}})) != 5 {
-		t.Error("the stored time must fall if all clocks are behind it, and only then")
 	}
 }

@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,8 +28,8 @@ const (
 // TimeConfig configures a Time.
 type TimeConfig struct {
 	// Node is the node's id.
-	Node                 string
-	DataNode, Standalone bool
+	Node     string
+	DataNode bool
 
 	Cluster Cluster
 	Clock   *clock.Clock
@@ -40,7 +41,10 @@ type TimeConfig struct {
 type Time struct {
 	cfg     TimeConfig
 	changed chan struct{}
-	logged  clock.Standing // owned by the caller of LogChange
+
+	// Owned by the caller of LogChange.
+	logged    clock.Standing
+	loggedGap bool
 }
 
 // NewTime gives the clock the cluster's last known view.
@@ -60,14 +64,14 @@ func (k *Time) Observe(v *control.View) {
 	}
 }
 
-// Run advances the stored time. A standalone node has nobody to agree with, and stores none.
+// Run advances the stored time.
 func (k *Time) Run(ctx context.Context) {
-	if k.cfg.Standalone || !k.cfg.DataNode {
+	if !k.cfg.DataNode {
 		return
 	}
 	for ctx.Err() == nil {
 		wait := storeTimeEvery
-		if err := k.store(ctx, k.cfg.Clock.NextStored); err != nil || k.cfg.Clock.Compare().Standing == clock.Uncompared {
+		if err := k.advance(ctx); err != nil || k.cfg.Clock.Compare().Standing == clock.Uncompared {
 			wait = time.Second
 		}
 		select {
@@ -78,9 +82,9 @@ func (k *Time) Run(ctx context.Context) {
 	}
 }
 
-// store makes the result of next the cluster's time, unless another node has been faster.
-func (k *Time) store(ctx context.Context, next func() uint64) error {
-	was, to := k.cfg.Clock.Stored().Stored, next()
+// advance stores the cluster's next time, unless another node has been faster.
+func (k *Time) advance(ctx context.Context) error {
+	was, to := k.cfg.Clock.Stored().Stored, k.cfg.Clock.NextStored()
 	if to == was || k.cfg.Cluster.View() == nil || k.cfg.Cluster.Level() < feature.StoredTime {
 		return nil
 	}
@@ -103,15 +107,29 @@ func (k *Time) store(ctx context.Context, next func() uint64) error {
 // Accept trusts the node's wall clock. If most nodes share its time, the stored time catches up.
 func (k *Time) Accept(ctx context.Context) error {
 	k.cfg.Clock.Accept()
-	if k.cfg.Clock.Compare().Standing != clock.Leapt {
+	now := k.cfg.Clock.LatestMillis()
+	if k.cfg.Clock.Compare().Standing != clock.Agreed || k.cfg.Clock.Stored().Lag(now) == 0 {
 		return nil
 	}
-	return k.store(ctx, k.cfg.Clock.LatestMillis)
+
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	_, err := k.cfg.Cluster.ChangeSettings(ctx, func(s *controlpb.Settings) error {
+		s.ExpiryTime = now
+		return nil
+	})
+	return err
 }
 
-// LogChange logs a disagreement when it begins and when it ends. Call it from one goroutine, and only
+// LogChange logs a gap, and a disagreement when it begins and when it ends. Call it from one goroutine, and only
 // once the node has the current view: until then its stored time may be an old one.
 func (k *Time) LogChange() {
+	behind := gap(k.cfg.Clock.Lag())
+	if behind != nil && !k.loggedGap {
+		k.cfg.Log.Warn(behind.Cause + ". " + behind.Next)
+	}
+	k.loggedGap = behind != nil
+
 	c := k.cfg.Clock.Compare()
 	if c.Standing == k.logged || c.Standing == clock.Uncompared {
 		return
@@ -124,9 +142,9 @@ func (k *Time) LogChange() {
 	}
 }
 
-// WhyPaused tells an operator why nothing expires. It is empty otherwise.
+// WhyPaused tells an operator why data does not expire on time. It is empty otherwise.
 func (k *Time) WhyPaused() string {
-	if p := disagreement(k.cfg.Clock.Compare()); p != nil {
+	if p := cmp.Or(disagreement(k.cfg.Clock.Compare()), gap(k.cfg.Clock.Lag())); p != nil {
 		return p.Cause
 	}
 	return k.cfg.Clock.Warning()
@@ -140,21 +158,21 @@ func (k *Time) Problem() *status.Problem {
 	case p == nil && ownDoubt != "":
 		return &status.Problem{
 			Kind: "clock", Cause: ownDoubt,
-			Next: "Check the machine's clock. If it is right, send that request to this node's admin address.",
+			Next: "Check the machine's clock. If it is right, run `rookery ctl clock accept` on this node.",
 		}
 	case p != nil && k.cfg.Clock.Jump() != 0:
-		p.Next += " If you have set the clocks of all nodes, send POST /v1/clock:accept to the admin address of each."
-	case isShortLag(c):
-		return nil
+		p.Next += " If you have set the clocks of all nodes, run `rookery ctl clock accept` on each."
+	case k.cfg.Clock.Lag() >= longLag:
+		return gap(k.cfg.Clock.Lag())
 	}
 	return p
 }
 
-// Warning reports a disagreement that is small, or passes by itself.
+// Warning reports a short gap or a small disagreement.
 func (k *Time) Warning() *status.Problem {
-	switch c := k.cfg.Clock.Compare(); {
-	case isShortLag(c):
-		return disagreement(c)
+	switch c, lag := k.cfg.Clock.Compare(), k.cfg.Clock.Lag(); {
+	case lag > 0 && lag < longLag:
+		return gap(lag)
 	case c.Standing == clock.Agreed && c.Ahead.Abs() > noticeableSkew:
 		return &status.Problem{
 			Kind: "clock", Cause: "its clock is " + offsetText(c.Ahead) + " that of most data nodes",
@@ -164,7 +182,18 @@ func (k *Time) Warning() *status.Problem {
 	return nil
 }
 
-func isShortLag(c clock.Comparison) bool { return c.Standing == clock.Leapt && c.Ahead < longLag }
+// gap describes how far the age of data is behind the clock, or returns nil.
+func gap(lag time.Duration) *status.Problem {
+	if lag == 0 {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "clock",
+		Cause: "expiry is " + roughly(max(time.Hour, lag.Round(time.Hour))) + " behind the clock, " +
+			"as after an outage or a restore, and needs as long to catch up",
+		Next: "Correct the clock if it is wrong. Otherwise wait, or delete what is overdue with `rookery ctl clock accept`.",
+	}
+}
 
 // disagreement describes a comparison that pauses expiry, or returns nil.
 func disagreement(c clock.Comparison) *status.Problem {
@@ -179,10 +208,6 @@ func disagreement(c clock.Comparison) *status.Problem {
 		p.Cause = fmt.Sprintf("its clock is %s that of node %d, and no time has a majority, so nothing expires",
 			offsetText(c.Ahead), c.Other)
 		p.Next = "Correct the clock that is wrong."
-	case clock.Leapt:
-		p.Cause = "the clocks have leapt ahead of the cluster's stored time, as after a long outage, " +
-			"so nothing expires for another " + roughly(max(time.Hour, c.Ahead.Round(time.Hour)))
-		p.Next = "Correct the clocks if they are wrong. Otherwise wait, or send POST /v1/clock:accept to a node's admin address."
 	}
 	return p
 }

@@ -149,7 +149,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.instance }} has jumped, so its messages do not expire.
+          summary: The clock of {{ $labels.instance }} has jumped, so its messages do not expire on time.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryclockjumped
 
       - alert: RookeryIssuerKeysStale

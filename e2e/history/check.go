@@ -98,9 +98,10 @@ type lane struct {
 // Checker checks a history of events against the guarantees.
 type Checker struct {
 	devices  []Device
-	restores *restores // see AllowRestores
-	drops    bool      // see AllowDrops
-	repeats  bool      // see AllowRepeats
+	restores *restores                // see AllowRestores
+	drops    bool                     // see AllowDrops
+	repeats  bool                     // see AllowRepeats
+	misdated func(millis uint64) bool // see AllowMisdated
 	at       int
 	faults   []error
 	messages map[string]*message
@@ -273,7 +274,7 @@ func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 			j.fault("order %d from %s to %s given to %s and to %s", order, dir.from, dir.to, other.id, m.id)
 		}
 		j.byOrder[dir][order] = m
-		if time <= m.after {
+		if !j.follows(time, m.after) {
 			j.fault("%s has time %d, not later than %d, which its sender had been delivered before", m.id, time, m.after)
 		}
 		if m.change == "" {
@@ -506,7 +507,7 @@ func (j *Checker) inLane(m *message) {
 func (j *Checker) inTime(dir direction, m *message) {
 	for _, o := range []uint64{m.order, m.order + 1} {
 		p, n := j.byOrder[dir][o-1], j.byOrder[dir][o]
-		if p != nil && n != nil && n.time <= p.time {
+		if p != nil && n != nil && !j.follows(n.time, p.time) {
 			j.fault("time of order %d from %s to %s is %d, not later than %d of the one before", o, dir.from, dir.to, n.time, p.time)
 		}
 	}

@@ -255,8 +255,15 @@ func (w *world) planSlowDisk(from, to micros) {
 func (w *world) planClock(from, to micros) {
 	n := w.anyNode()
 	leap := w.between(-2*3600*1000, 2*3600*1000)
-	w.during(from, to, func() { n.skew += leap }, func() {}, "the clock of n%d leaps by %d ms", n.number, leap)
+	set := func() {
+		n.skew += leap
+		w.slowest = min(w.slowest, n.skew)
+	}
+	w.during(from, to, set, func() {}, "the clock of n%d leaps by %d ms", n.number, leap)
 }
+
+// misdated reports whether a time has been over an hour ahead of some node's clock.
+func (w *world) misdated(millis uint64) bool { return millis > uint64(epoch+w.slowest+3600*1000) }
 
 func (w *world) planDrops(from, to micros) {
 	n := 2 + w.random.IntN(10)

@@ -47,6 +47,7 @@ func (w *world) populate() bool {
 		}
 	}
 	w.judge = history.NewChecker(all)
+	w.judge.AllowMisdated(w.misdated)
 	w.judge.AllowRepeats()
 	if w.shape.mailbox < limits.MailboxEntries {
 		w.judge.AllowDrops()

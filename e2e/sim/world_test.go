@@ -61,6 +61,7 @@ type world struct {
 	chats    []*chat
 	accounts map[string]uint64 // by user
 	judge    *history.Checker
+	slowest  int64 // the lowest skew that a leap has given a node
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
 	theme    theme

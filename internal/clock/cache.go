@@ -8,8 +8,8 @@ type Cache struct {
 	clock   *Clock
 	elapsed func() time.Duration
 
-	validUntil     time.Duration // by elapsed
-	latest, expiry uint64
+	validUntil          time.Duration // by elapsed
+	latest, expiry, lag uint64
 }
 
 // NewCache returns a Cache of c.
@@ -22,7 +22,8 @@ func NewCache(c *Clock) *Cache {
 func (c *Cache) LatestMillis() uint64 {
 	if at := c.elapsed(); at >= c.validUntil {
 		latest := c.clock.Latest()
-		c.latest, c.expiry = millis(latest), c.clock.ExpiryMillis()
+		c.latest = millis(latest)
+		c.expiry, c.lag = c.clock.Expiry()
 		c.validUntil = at + time.Millisecond - time.Duration(latest.Nanosecond())%time.Millisecond
 	}
 	return c.latest
@@ -30,3 +31,6 @@ func (c *Cache) LatestMillis() uint64 {
 
 // ExpiryMillis returns what Clock.ExpiryMillis did at the last call of LatestMillis.
 func (c *Cache) ExpiryMillis() uint64 { return c.expiry }
+
+// LagMillis returns how far ExpiryMillis is behind the clock.
+func (c *Cache) LagMillis() uint64 { return c.lag }

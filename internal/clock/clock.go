@@ -1,24 +1,18 @@
-// Package clock provides a wall clock that detects jumps, so that nothing expires
-// just because the system time was changed.
+// Package clock gives a node the time by which it dates messages, and the time by which data ages.
 //
-// After a jump there are two candidate times, the wall clock and the one that the
-// monotonic clock predicts, and either may be right. New data is stamped with the
-// later one, tokens expire by the earlier one, and messages do not expire at all.
+// Data ages by a paced time (paced.go). After a gap, that advances a little, and then catches up
+// slowly. An outage, a suspended machine, a restore and a clock that is ahead all make a gap, and
+// a node cannot tell them apart.
 //
-// At start the clock is compared with the time saved by the last run. If it is
-// behind, that counts as a backward jump until it has nearly caught up. If it is
-// far ahead, messages do not expire during a grace period, but tokens do: a login
-// fixes a token that was refused too early, while nothing fixes one that was
-// accepted too late. That time is saved every minute in the file clock of the data
-// directory; without the file, a start trusts the clock. On Linux and macOS, time
-// that the machine spends suspended is no jump, but a paused virtual machine may
-// see one.
+// A node doubts its clock if that jumps, or starts behind the time that the last run saved. There
+// are then two candidate times, the wall clock and the one that the monotonic clock predicts, and
+// either may be right. New data is stamped with the later one, tokens expire by the earlier one,
+// and nothing else expires. On Linux and macOS, time that the machine spends suspended is no jump,
+// but a paused virtual machine may see one.
 //
 // In a cluster, the data nodes tell each other their clocks (majority.go). Where
 // most of them agree, their time is the only candidate, and a node whose clock is
-// far from it uses theirs. Messages expire only on a node that agrees with the
-// majority, and only while that is not far ahead of a time which the cluster has
-// stored (paced.go).
+// far from it uses theirs. Data expires only on a node that agrees with the majority.
 package clock
 
 import (
@@ -28,14 +22,9 @@ import (
 	"time"
 )
 
-const (
-	// maxDrift is how far the wall clock may differ from the monotonic clock, or
-	// from the saved time, and still be trusted.
-	maxDrift = time.Hour
-	// grace is how long messages do not expire after a start with the clock far
-	// ahead. It gives the operator time to check the clock.
-	grace = time.Hour
-)
+// maxDrift is how far the wall clock may differ from the monotonic clock, or be behind
+// the saved time, and still be trusted.
+const maxDrift = time.Hour
 
 // Clock is safe for concurrent use.
 type Clock struct {
@@ -47,8 +36,11 @@ type Clock struct {
 	jumped   atomic.Bool // only to log each change once
 
 	ballot ballot
-	tally  atomic.Pointer[tally]      // nil on a node alone
+	tally  atomic.Pointer[tally] // nil on a node alone
+
 	stored atomic.Pointer[storedTime] // nil until the cluster has stored a time
+	own    atomic.Pointer[storedTime] // the paced time of this run, which begins at the saved time
+	saved  atomic.Uint64              // the last time before any gap, in Unix milliseconds
 
 	waitingSince atomic.Pointer[time.Duration] // monotonic; see Settled
 }
@@ -61,12 +53,11 @@ type reading struct {
 
 // baseline predicts the wall clock: from.wall plus the monotonic time since then.
 type baseline struct {
-	from       reading
-	behind     time.Time     // the saved time, until the clock has nearly reached it
-	graceUntil time.Duration // monotonic
+	from   reading
+	behind time.Time // the saved time, until the clock has nearly reached it
 }
 
-// New returns a Clock. Saved is the last result of ToSave in the previous run,
+// New returns a Clock. Saved is the last result of Advance in the previous run,
 // or zero.
 func New(saved time.Time, log *slog.Logger) *Clock {
 	start := time.Now()
@@ -89,17 +80,15 @@ func newClock(read func() reading, saved time.Time, log *slog.Logger) *Clock {
 	c := &Clock{read: read, log: log, ballot: ballot{votes: map[uint16]time.Time{}, abstains: map[uint16]bool{}}}
 	r := read()
 	b := &baseline{from: r}
-	switch gap := r.wall.Sub(saved); {
-	case saved.IsZero():
-	case gap < -maxDrift:
+	if !saved.IsZero() {
+		c.saved.Store(millis(saved))
+		c.own.Store(&storedTime{millis(saved), r.monotonic})
+	}
+	if r.wall.Before(saved.Add(-maxDrift)) {
 		b.from.wall, b.behind = saved, saved
-		log.Error("the wall clock is behind the time of the last run; expiry is paused until it catches up or you accept it (POST /v1/clock:accept)",
+		log.Error("the wall clock is behind the time of the last run; expiry is paused until it catches up or you accept it (rookery ctl clock accept)",
 			"clock", r.wall, "saved", saved)
 		c.jumped.Store(true)
-	case gap > maxDrift:
-		b.graceUntil = r.monotonic + grace
-		log.Warn("the wall clock is far ahead of the time of the last run (a long outage, or a wrong clock); message expiry is paused",
-			"clock", r.wall, "saved", saved, "for", grace)
 	}
 	c.baseline.Store(b)
 	return c
@@ -118,10 +107,15 @@ func (c *Clock) check() (r reading, b *baseline, jump time.Duration) {
 		b = c.baseline.Load()
 	}
 	drift := r.wall.Sub(b.from.wall) - (r.monotonic - b.from.monotonic)
+	if drift < -maxDrift && c.undoesGap(r, drift) {
+		c.trust(r)
+		c.log.Info("the wall clock was ahead, and has been corrected", "by", drift)
+		return r, c.baseline.Load(), 0
+	}
 	jumped := drift > maxDrift || drift < -maxDrift
 	if c.jumped.Load() != jumped && c.jumped.Swap(jumped) != jumped { // Load first: Swap is a memory barrier
 		if jumped {
-			c.log.Error("the wall clock jumped; expiry is paused until it is corrected or you accept it (POST /v1/clock:accept)", "by", drift)
+			c.log.Error("the wall clock jumped; expiry is paused until it is corrected or you accept it (rookery ctl clock accept)", "by", drift)
 		} else {
 			c.log.Info("the wall clock is correct again")
 		}
@@ -132,16 +126,25 @@ func (c *Clock) check() (r reading, b *baseline, jump time.Duration) {
 	return r, b, drift
 }
 
+// undoesGap reports whether a backward jump takes back only time that was part of a gap. The
+// clock was then wrong before the jump, as when a node starts before the time service.
+func (c *Clock) undoesGap(r reading, jump time.Duration) bool {
+	hadGap := c.paced(r).Lag(millis(r.wall.Add(-jump))) > 0
+	return hadGap && millis(r.wall.Add(Tolerance)) >= c.saved.Load()
+}
+
 // Jump returns how far the wall clock has jumped, or 0 while it is trusted.
 func (c *Clock) Jump() time.Duration {
 	_, _, jump := c.check()
 	return jump
 }
 
-// Accept trusts the wall clock as it is now. The majority can still outvote it.
+// Accept trusts the wall clock as it is now, and ends the node's own gap. The majority can still
+// outvote it, and the cluster's stored time stays.
 func (c *Clock) Accept() {
 	r := c.read()
 	c.trust(r)
+	c.own.Store(&storedTime{millis(r.wall), r.monotonic})
 	c.log.Info("accepted the current wall clock", "clock", r.wall)
 }
 
@@ -181,40 +184,60 @@ func (c *Clock) Deadline(t time.Time) time.Time {
 	return time.Now().Add(t.Sub(c.Earliest()))
 }
 
-// ExpiryMillis returns the Unix milliseconds by which messages expire, or 0 while
-// expiry is paused.
-func (c *Clock) ExpiryMillis() uint64 {
-	r, b, jump := c.check()
-	if jump != 0 || r.monotonic < b.graceUntil || c.compare(r).Standing != Agreed {
-		return 0
+// Expiry returns the paced time in Unix milliseconds, and how far that is behind the clock.
+// Both are 0 while the clock is in doubt.
+func (c *Clock) Expiry() (expiry, lag uint64) {
+	r, _, jump := c.check()
+	if jump != 0 || c.compare(r).Standing != Agreed {
+		return 0, 0
 	}
-	return millis(r.wall)
+	lag = c.paced(r).Lag(millis(r.wall))
+	return millis(r.wall) - lag, lag
 }
 
-// ToSave returns the time to save for the next start. It returns false while the
-// previously saved time must stay, so that a restart does not hide a bad clock.
-func (c *Clock) ToSave() (time.Time, bool) {
+// ExpiryMillis returns the first result of Expiry.
+func (c *Clock) ExpiryMillis() uint64 {
+	expiry, _ := c.Expiry()
+	return expiry
+}
+
+// Lag returns the second result of Expiry.
+func (c *Clock) Lag() time.Duration {
+	_, lag := c.Expiry()
+	return time.Duration(lag) * time.Millisecond //nolint:gosec // a difference of Unix times
+}
+
+// Advance moves the node's own paced time on, and returns the time to save for the next start.
+// It returns false while the saved time must stay, so that a restart hides neither a gap nor a
+// bad clock. Call it every minute.
+func (c *Clock) Advance() (time.Time, bool) {
+	own := c.own.Load()
 	r, b, jump := c.check()
-	standing := c.compare(r).Standing
-	if standing == Outvoted {
-		return c.agreedTime(r)
-	}
-	if !b.behind.IsZero() || r.monotonic < b.graceUntil || standing != Agreed {
+	now := r.wall.Add(-jump)
+	switch standing := c.compare(r).Standing; {
+	case standing == Outvoted:
+		now, _ = c.agreedTime(r)
+	case standing != Agreed, !b.behind.IsZero():
 		return time.Time{}, false
 	}
-	return r.wall.Add(-jump), true
+
+	paced := c.paced(r)
+	c.own.CompareAndSwap(own, &storedTime{paced.towards(millis(now)), r.monotonic}) // unless Accept was faster
+	if paced.Lag(millis(now)) > 0 {
+		return time.Time{}, false
+	}
+	c.saved.Store(millis(now))
+	return now, true
 }
 
 // Warning tells an operator why the node doubts its own clock. It is empty otherwise.
 func (c *Clock) Warning() string {
-	r, b, jump := c.check()
+	_, b, jump := c.check()
 	switch {
 	case !b.behind.IsZero():
-		return fmt.Sprintf("the clock is behind the time of the last run (%s): expiry is paused until it catches up, or until POST /v1/clock:accept", b.behind.UTC().Format(time.RFC3339))
+		return fmt.Sprintf("the clock is behind the time of the last run (%s): expiry is paused until it catches up", b.behind.UTC().Format(time.RFC3339))
 	case jump != 0:
-		return fmt.Sprintf("the clock jumped by %v: expiry is paused until it is corrected, or until POST /v1/clock:accept", jump.Round(time.Second))
-	case r.monotonic < b.graceUntil:
-		return fmt.Sprintf("at start the clock was far ahead of the time of the last run: expiry is paused for another %v, or until POST /v1/clock:accept", (b.graceUntil - r.monotonic).Round(time.Second))
+		return fmt.Sprintf("the clock jumped by %v: expiry is paused until it is corrected", jump.Round(time.Second))
 	}
 	return ""
 }

@@ -52,7 +52,7 @@ func TestClockJumps(t *testing.T) {
 }
 
 // A clock behind the last run is not trusted until it catches up or is accepted. A
-// clock far ahead pauses message expiry for a while. A restart changes neither.
+// restart does not change that.
 func TestClockAtStart(t *testing.T) {
 	const day, hour, minute = 24 * time.Hour, time.Hour, time.Minute
 	lastRun := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
@@ -79,28 +79,14 @@ func TestClockAtStart(t *testing.T) {
 			{what: "it comes near the last run", passes: hour, expires: true},
 			{what: "and is watched from then on", set: -day, stamp: day, saved: day},
 		}},
-		"a day behind, and set right after three days": {-day, []step{
+		"a day behind, and set right": {-day, []step{
 			{what: "at once", stamp: day},
-			{what: "set", set: 4 * day, expires: true},
+			{what: "set", set: day + hour, expires: true},
 		}},
 		"a day behind, and that is right": {-day, []step{
 			{what: "at once", stamp: day},
 			{what: "accepted", accept: true, expires: true},
 			{what: "permanently", passes: hour, expires: true},
-		}},
-		"a month's outage": {30 * day, []step{
-			{what: "at once"},
-			{what: "almost an hour later", passes: hour - minute},
-			{what: "an hour later", passes: minute, expires: true},
-		}},
-		"a month's outage, which the operator knows of": {30 * day, []step{
-			{what: "at once"},
-			{what: "accepted", accept: true, expires: true},
-		}},
-		"a month ahead, and set back": {30 * day, []step{
-			{what: "at once"},
-			{what: "set back", set: -30 * day, stamp: 30 * day},
-			{what: "and accepted", accept: true, expires: true},
 		}},
 		"a jump that is accepted": {0, []step{
 			{what: "at once", expires: true},
@@ -133,7 +119,7 @@ func TestClockAtStart(t *testing.T) {
 				if got := clock.Earliest().Sub(r.wall); got != s.due {
 					t.Errorf("%s: tokens expire %v from the wall clock, not %v", s.what, got, s.due)
 				}
-				saved, ok := clock.ToSave()
+				saved, ok := clock.Advance()
 				if ok != (s.expires || s.saved != 0) || ok && saved.Sub(r.wall) != s.saved {
 					t.Errorf("%s: it keeps %v, %v, with the clock at %v", s.what, saved, ok, r.wall)
 				}

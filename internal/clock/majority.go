@@ -26,15 +26,13 @@ const (
 	Outvoted
 	// Split means that the clocks disagree, and that no time has a majority.
 	Split
-	// Leapt means that the clocks agree, but are far ahead of the time that the cluster has stored.
-	Leapt
 )
 
 // Comparison is the result of Clock.Compare.
 type Comparison struct {
 	Standing Standing
-	// Ahead is how far the node's clock is ahead: of the majority's, of node Other's in a split, or
-	// of the stored time after a leap. It is negative if the clock is behind.
+	// Ahead is how far the node's clock is ahead: of the majority's, or of node Other's in a split.
+	// It is negative if the clock is behind.
 	Ahead time.Duration
 	Other uint16
 }
@@ -55,12 +53,6 @@ type tally struct {
 	origin   time.Time // that time as a vote, or else the vote of farthest
 	farthest uint16    // without a majority, the node that disagrees most with this one, or 0
 	complete bool      // every voter has been heard
-}
-
-// storedTime is the cluster's stored time, and the monotonic time at which this node learnt of it.
-type storedTime struct {
-	millis uint64
-	seen   time.Duration
 }
 
 // SetVoters names the other data nodes, and says whether this node is one too.
@@ -103,14 +95,12 @@ func (c *Clock) Heard(node uint16, vote uint64) {
 
 // count publishes the tally. The caller holds the ballot's lock.
 func (c *Clock) count() {
-	r, base, jump := c.check()
+	r, _, jump := c.check()
 	t := c.ballot.tally(r.wall.Add(-r.monotonic))
 	c.tally.Store(t)
 
-	// Without a stored time, the grace period is the only guard against clocks that all leapt ahead.
-	needlessGrace := r.monotonic < base.graceUntil && c.stored.Load() != nil
 	confirmed := t != nil && t.found && t.offset(r).Abs() <= Tolerance
-	if confirmed && (jump != 0 || needlessGrace) {
+	if confirmed && jump != 0 {
 		c.trust(r)
 		c.log.Info("the other nodes confirm this node's wall clock", "clock", r.wall)
 	}
@@ -180,27 +170,8 @@ func (c *Clock) losesSplit(t *tally, r reading) bool {
 	if t == nil || t.farthest == 0 {
 		return false
 	}
-	stored := c.storedAt(r)
+	stored := c.stored.Load().at(r)
 	return stored.farFrom(millis(r.wall)) && !stored.farFrom(millis(t.origin.Add(r.monotonic)))
-}
-
-// SetStored takes the time that the cluster has stored, in Unix milliseconds, or 0 for none.
-// One goroutine at a time may call it.
-func (c *Clock) SetStored(millis uint64) {
-	if was := c.stored.Load(); millis != 0 && (was == nil || was.millis != millis) {
-		c.stored.Store(&storedTime{millis, c.read().monotonic})
-	}
-}
-
-// Stored returns the time that the cluster has stored.
-func (c *Clock) Stored() Paced { return c.storedAt(c.read()) }
-
-func (c *Clock) storedAt(r reading) Paced {
-	s := c.stored.Load()
-	if s == nil {
-		return Paced{}
-	}
-	return Paced{Stored: s.millis, Known: max(0, r.monotonic-s.seen)}
 }
 
 // Compare returns how the wall clock compares with the cluster's. Unless that is Agreed, nothing expires.
@@ -217,10 +188,6 @@ func (c *Clock) compare(r reading) Comparison {
 		return Comparison{Standing: Split, Ahead: t.offset(r), Other: t.farthest}
 	case t.offset(r).Abs() > Tolerance:
 		return Comparison{Standing: Outvoted, Ahead: t.offset(r)}
-	}
-
-	if lag := c.storedAt(r).Lag(millis(r.wall)); lag > 0 {
-		return Comparison{Standing: Leapt, Ahead: time.Duration(lag) * time.Millisecond} //nolint:gosec // a difference of Unix times
 	}
 	return Comparison{Standing: Agreed, Ahead: t.offset(r)}
 }
@@ -241,20 +208,4 @@ func (c *Clock) Settled() bool {
 func (c *Clock) Overruled() bool {
 	r := c.read()
 	return c.compare(r).Standing == Outvoted || c.losesSplit(c.tally.Load(), r)
-}
-
-// NextStored returns the time that a data node should store for the cluster, which is mostly the
-// stored one.
-func (c *Clock) NextStored() uint64 {
-	r := c.read()
-	stored, now := c.storedAt(r), millis(r.wall)
-	switch standing := c.compare(r).Standing; {
-	case standing != Agreed && standing != Leapt:
-		return stored.Stored
-	case c.tally.Load() != nil:
-		return stored.Next(now, stored.AheadOf(now))
-	case c.ExpiryMillis() != 0 && stored.stale(now):
-		return now // a node alone goes by its own clock, and stores that for the nodes that may join
-	}
-	return stored.Stored
 }

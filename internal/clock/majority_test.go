@@ -88,7 +88,7 @@ func TestTheMajorityOutvotesOneClock(t *testing.T) {
 		c.beat()
 		c.expect("a right clock", 0, Agreed, 0, false)
 		c.expect("the wrong clock", 2, Outvoted, 0, true)
-		if saved, ok := c.clocks[2].ToSave(); !ok || !saved.Equal(c.now()) {
+		if saved, ok := c.clocks[2].Advance(); !ok || !saved.Equal(c.now()) {
 			t.Errorf("%v: it saves %v, which its next start would take for right", off, saved)
 		}
 
@@ -138,8 +138,8 @@ func TestTheStoredTimeHoldsBackAWrongMajority(t *testing.T) {
 		c.beat()
 		next := c.clocks[1].NextStored()
 		for i, clock := range c.clocks {
-			if clock.SetStored(next); clock.ExpiryMillis() != 0 {
-				t.Fatalf("node %d expires after %v", i+1, c.uptime)
+			if clock.SetStored(next); clock.ExpiryMillis() > millis(lastStored.Add(pace*c.uptime))+slack {
+				t.Fatalf("node %d expires too much after %v", i+1, c.uptime)
 			}
 		}
 	}
@@ -148,22 +148,23 @@ func TestTheStoredTimeHoldsBackAWrongMajority(t *testing.T) {
 	}
 }
 
-// One node that was down for long needs no operator. A whole cluster waits as long as it was down.
+// One node that was down for long takes the cluster's time. A whole cluster has a gap.
 func TestAfterAnOutage(t *testing.T) {
 	c := newNodes(t, 0, 0, 0)
 	c.start(0, lastStored.Add(-oneDay))
 	c.beat()
-	c.expect("one node returns", 0, Agreed, 0, false)
+	if c.expect("one node returns", 0, Agreed, 0, false); c.clocks[0].Lag() != 0 {
+		t.Errorf("one node returns, and is %v behind", c.clocks[0].Lag())
+	}
 
 	c.uptime += oneDay
 	for i := range c.clocks {
 		c.start(i, lastStored)
 	}
 	c.beat()
-	c.expect("all return", 0, Leapt, 0, false)
-	c.uptime += oneDay
-	c.beat()
-	c.expect("a day later", 0, Agreed, 0, false)
+	if lag := c.clocks[0].Lag().Round(time.Hour); lag != 22*time.Hour {
+		t.Errorf("all return, and are %v behind", lag)
+	}
 }
 
 // A time service can set all clocks wrong at once, so they do not confirm each other's jump.
@@ -197,7 +198,7 @@ func TestWhoVotes(t *testing.T) {
 	odd.SetVoters(nil, true)
 	c.beat()
 	c.expect("the other node has left", 0, Agreed, fortyDays, false)
-	if next := odd.NextStored(); next != odd.LatestMillis() {
+	if next := odd.NextStored(); next != millis(lastStored) {
 		t.Errorf("a node alone stores %d", next)
 	}
 }

@@ -124,6 +124,9 @@ const (
 	ReactionRemovals = Level9 // without the target
 )
 
+// OwnTTL marks the entries that expire by their sender's ttl.
+const OwnTTL = Level10
+
 // ParkedSteps are the rows of the work that a quarantined actor owes.
 const ParkedSteps = Level10
 

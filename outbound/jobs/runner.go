@@ -223,8 +223,8 @@ func (r *Runner) attempt(t *task, h job.Handler, successes uint64) (retryAfter t
 		delay = max(backoff(t.failures), result.After)
 	}
 	// Look again when the job expires, so that its row does not outlive it.
-	if left := between(r.cfg.Now(), t.GetExpires()); r.cfg.Expiry() != 0 {
-		delay = min(delay, max(left, limits.JobBackoff))
+	if expiry := r.cfg.Expiry(); expiry != 0 {
+		delay = min(delay, max(between(expiry, t.GetExpires()), limits.JobBackoff))
 	}
 	return delay
 }

@@ -238,7 +238,10 @@ func (b *branch) trimDone(o *core.Output) {
 }
 
 // Deadline implements actor.Core.
-func (b *branch) Deadline() uint64 { return core.Earliest(b.reportAt, b.repeatAt, b.log.Deadline()) }
+func (b *branch) Deadline() uint64 { return core.Earliest(b.ClockDeadline(), b.log.Deadline()) }
+
+// ClockDeadline implements actor.Punctual.
+func (b *branch) ClockDeadline() uint64 { return core.Earliest(b.reportAt, b.repeatAt) }
 
 // Idle implements actor.Core.
 func (b *branch) Idle() bool { return b.reportAt == 0 && b.repeatAt == 0 }

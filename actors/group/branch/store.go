@@ -89,7 +89,7 @@ func (b *branch) ackStep(shard uint32) *storepb.Step {
 // append stores an entry, and keeps the time that ReadStanding returns.
 func (b *branch) append(o *core.Output, e *storepb.Entry) {
 	if m := e.GetMessage(); !grouplog.IsControl(m) {
-		b.log.LastTime = max(b.log.LastTime, m.GetTime(), e.GetGroupEvent().GetTime())
+		b.log.LastTime = max(actor.Plausible(o.Ctx.Now, b.log.LastTime), m.GetTime(), e.GetGroupEvent().GetTime())
 	}
 	b.log.Append(o, e)
 }

@@ -24,10 +24,13 @@ func (c *Channel) Read(o *core.Output, m *nodepb.ReadChannel, me *storepb.GroupM
 }
 
 // span is a part of the log. It ends at an order at which the reader's right was checked.
-type span struct{ after, upTo, expiry uint64 }
+type span struct {
+	after, upTo uint64
+	now         actor.Tick
+}
 
 func (c *Channel) span(o *core.Output, after, upTo uint64) span {
-	return span{after: min(upTo, max(after, c.log.Head-1)), upTo: upTo, expiry: o.Ctx.Expiry}
+	return span{after: min(upTo, max(after, c.log.Head-1)), upTo: upTo, now: o.Ctx.Tick()}
 }
 
 // read returns the entries of the span's first page that have neither expired nor disappeared, and the
@@ -46,7 +49,7 @@ func (s span) read(rows actor.Rows) (entries []*storepb.Entry, upTo uint64, err 
 			return actor.SkipRest
 		}
 		count++
-		if grouplog.ShownUntil(nil, e) > s.expiry {
+		if grouplog.Deliverable(nil, e, s.now) {
 			entries = append(entries, e)
 		}
 		return nil

@@ -1,6 +1,7 @@
 package grouplog
 
 import (
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -70,4 +71,14 @@ func ShownUntil(timers []*storepb.GroupTimer, e *storepb.Entry) uint64 {
 		return 0
 	}
 	return core.Earliest(e.GetExpires(), e.GetDisappears(), Disappears(timers, MessageOf(e)))
+}
+
+// Deliverable is ShownUntil for the pages from which devices get their messages. A gap in time
+// delays the end of an entry there, unless a user has chosen it.
+func Deliverable(timers []*storepb.GroupTimer, e *storepb.Entry, now actor.Tick) bool {
+	until := ShownUntil(timers, e)
+	if chosen := e.GetOwnTtl() || until < e.GetExpires(); chosen {
+		return until > now.Clock()
+	}
+	return until > now.Expiry
 }

@@ -70,7 +70,7 @@ func ReadCounters(rows actor.Rows) (*storepb.MailboxRow, error) {
 
 // NextTime returns a new time of the users' hybrid logical clock, which is later than after.
 func (l *Log) NextTime(now, after uint64) uint64 {
-	l.LastTime = max(now<<16, l.LastTime+1, after+1)
+	l.LastTime = actor.NextTime(now, l.LastTime, after)
 	return l.LastTime
 }
 

@@ -542,15 +542,15 @@ type Settings struct {
 	HistoryFloor uint64 `protobuf:"varint,161,opt,name=history_floor,json=historyFloor,proto3" json:"history_floor,omitempty"`
 	// history_quota is the setting history-quota, stored as history is.
 	HistoryQuota int64 `protobuf:"varint,162,opt,name=history_quota,json=historyQuota,proto3" json:"history_quota,omitempty"`
-	// history_time is the time in Unix milliseconds by which history ages. It is behind after an outage.
+	// history_time is the time in Unix milliseconds by which history ages on nodes before release 0.5.
 	HistoryTime uint64 `protobuf:"varint,163,opt,name=history_time,json=historyTime,proto3" json:"history_time,omitempty"`
 	// history_starting is the version that turned history on, until every data node has saved it.
 	HistoryStarting uint64 `protobuf:"varint,164,opt,name=history_starting,json=historyStarting,proto3" json:"history_starting,omitempty"`
 	// misled_until is the time in Unix milliseconds up to which an older SDK may take a user whom the
 	// rules hid for one without keys.
 	MisledUntil uint64 `protobuf:"varint,170,opt,name=misled_until,json=misledUntil,proto3" json:"misled_until,omitempty"`
-	// expiry_time is the time in Unix milliseconds that the cluster has reached. It advances as
-	// history_time does, and nothing expires while the clocks are far ahead of it. Feature level 9.
+	// expiry_time is the time in Unix milliseconds that the cluster has reached. Data ages by
+	// it. It is behind the clocks after a gap in time. Feature level 9.
 	ExpiryTime uint64 `protobuf:"varint,180,opt,name=expiry_time,json=expiryTime,proto3" json:"expiry_time,omitempty"`
 	// history_offered_by is the number of the node whose own setting gave history its value, or 0
 	// if an operator did. Feature level 9.

@@ -972,7 +972,9 @@ type Step struct {
 	KeepUntil uint64 `protobuf:"varint,24,opt,name=keep_until,json=keepUntil,proto3" json:"keep_until,omitempty"`
 	// target_time, from feature level 8 on, is set if a copy is an edit in a chat that has had a timer,
 	// and the recipient remembers the time of its target.
-	TargetTime    uint64 `protobuf:"varint,31,opt,name=target_time,json=targetTime,proto3" json:"target_time,omitempty"`
+	TargetTime uint64 `protobuf:"varint,31,opt,name=target_time,json=targetTime,proto3" json:"target_time,omitempty"`
+	// own_ttl, from feature level 10 on, is Entry.own_ttl of a copy.
+	OwnTtl        bool `protobuf:"varint,29,opt,name=own_ttl,json=ownTtl,proto3" json:"own_ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1211,6 +1213,13 @@ func (x *Step) GetTargetTime() uint64 {
 	return 0
 }
 
+func (x *Step) GetOwnTtl() bool {
+	if x != nil {
+		return x.OwnTtl
+	}
+	return false
+}
+
 type isStep_Body interface {
 	isStep_Body()
 }
@@ -1356,7 +1365,9 @@ type Entry struct {
 	// or the target of the edit, if that is before expires. A GroupRef has that of its entry.
 	Disappears uint64 `protobuf:"varint,16,opt,name=disappears,proto3" json:"disappears,omitempty"`
 	// emptied marks an entry of a group's own log that has lost its content. It is never shown or delivered.
-	Emptied       bool `protobuf:"varint,17,opt,name=emptied,proto3" json:"emptied,omitempty"`
+	Emptied bool `protobuf:"varint,17,opt,name=emptied,proto3" json:"emptied,omitempty"`
+	// own_ttl, from feature level 10 on, means that the sender chose expires. A gap in time does not delay that.
+	OwnTtl        bool `protobuf:"varint,18,opt,name=own_ttl,json=ownTtl,proto3" json:"own_ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1504,6 +1515,13 @@ func (x *Entry) GetDisappears() uint64 {
 func (x *Entry) GetEmptied() bool {
 	if x != nil {
 		return x.Emptied
+	}
+	return false
+}
+
+func (x *Entry) GetOwnTtl() bool {
+	if x != nil {
+		return x.OwnTtl
 	}
 	return false
 }
@@ -5843,7 +5861,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xdc\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xf5\n" +
 	"\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
@@ -5875,8 +5893,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"keep_until\x18\x18 \x01(\x04R\tkeepUntil\x12\x1f\n" +
 	"\vtarget_time\x18\x1f \x01(\x04R\n" +
-	"targetTimeB\x06\n" +
-	"\x04body\"\xd1\x04\n" +
+	"targetTime\x12\x17\n" +
+	"\aown_ttl\x18\x1d \x01(\bR\x06ownTtlB\x06\n" +
+	"\x04body\"\xea\x04\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04skip\x18\x02 \x01(\rR\x04skip\x12\x18\n" +
@@ -5895,7 +5914,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"disappears\x18\x10 \x01(\x04R\n" +
 	"disappears\x12\x18\n" +
-	"\aemptied\x18\x11 \x01(\bR\aemptiedB\x06\n" +
+	"\aemptied\x18\x11 \x01(\bR\aemptied\x12\x17\n" +
+	"\aown_ttl\x18\x12 \x01(\bR\x06ownTtlB\x06\n" +
 	"\x04body\"\xc4\x04\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +

@@ -804,6 +804,18 @@ func (m *Step) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xf0
 	}
+	if m.OwnTtl {
+		i--
+		if m.OwnTtl {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xe8
+	}
 	if msg, ok := m.Body.(*Step_DropOlderChanges); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
@@ -1427,6 +1439,18 @@ func (m *Entry) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		dAtA[i] = 0x1
 		i--
 		dAtA[i] = 0xe0
+	}
+	if m.OwnTtl {
+		i--
+		if m.OwnTtl {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x90
 	}
 	if m.Emptied {
 		i--
@@ -5853,6 +5877,9 @@ func (m *Step) SizeVT() (n int) {
 	if m.KeepUntil != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeepUntil))
 	}
+	if m.OwnTtl {
+		n += 3
+	}
 	if m.Request != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Request))
 	}
@@ -6143,6 +6170,9 @@ func (m *Entry) SizeVT() (n int) {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Disappears))
 	}
 	if m.Emptied {
+		n += 3
+	}
+	if m.OwnTtl {
 		n += 3
 	}
 	if m.NotifyMention {
@@ -10184,6 +10214,26 @@ func (m *Step) UnmarshalVT(dAtA []byte) error {
 				m.Body = &Step_DropOlderChanges{DropOlderChanges: v}
 			}
 			iNdEx = postIndex
+		case 29:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OwnTtl", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.OwnTtl = bool(v != 0)
 		case 30:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Request", wireType)
@@ -10654,6 +10704,26 @@ func (m *Entry) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Emptied = bool(v != 0)
+		case 18:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OwnTtl", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.OwnTtl = bool(v != 0)
 		case 28:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field NotifyMention", wireType)

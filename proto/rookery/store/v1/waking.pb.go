@@ -81,9 +81,11 @@ type SummaryRow struct {
 	CopyBytes int64 `protobuf:"varint,6,opt,name=copy_bytes,json=copyBytes,proto3" json:"copy_bytes,omitempty"`
 	Refs      int64 `protobuf:"varint,7,opt,name=refs,proto3" json:"refs,omitempty"`
 	// peers is sorted by peer.
-	Peers         []*PeerSummary `protobuf:"bytes,8,rep,name=peers,proto3" json:"peers,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Peers []*PeerSummary `protobuf:"bytes,8,rep,name=peers,proto3" json:"peers,omitempty"`
+	// expires_by_clock, from feature level 10 on, is the earliest expiry that a gap in time does not delay, or 0.
+	ExpiresByClock uint64 `protobuf:"varint,9,opt,name=expires_by_clock,json=expiresByClock,proto3" json:"expires_by_clock,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SummaryRow) Reset() {
@@ -170,6 +172,13 @@ func (x *SummaryRow) GetPeers() []*PeerSummary {
 		return x.Peers
 	}
 	return nil
+}
+
+func (x *SummaryRow) GetExpiresByClock() uint64 {
+	if x != nil {
+		return x.ExpiresByClock
+	}
+	return 0
 }
 
 // PeerSummary describes those of the entries that are from one user or group.
@@ -276,7 +285,7 @@ const file_rookery_store_v1_waking_proto_rawDesc = "" +
 	"\x1drookery/store/v1/waking.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/store.proto\"&\n" +
 	"\n" +
 	"SendersRow\x12\x18\n" +
-	"\adevices\x18\x01 \x03(\rR\adevices\"\xeb\x01\n" +
+	"\adevices\x18\x01 \x03(\rR\adevices\"\x95\x02\n" +
 	"\n" +
 	"SummaryRow\x12\x13\n" +
 	"\x05up_to\x18\x01 \x01(\x04R\x04upTo\x12\x18\n" +
@@ -287,7 +296,8 @@ const file_rookery_store_v1_waking_proto_rawDesc = "" +
 	"\n" +
 	"copy_bytes\x18\x06 \x01(\x03R\tcopyBytes\x12\x12\n" +
 	"\x04refs\x18\a \x01(\x03R\x04refs\x123\n" +
-	"\x05peers\x18\b \x03(\v2\x1d.rookery.store.v1.PeerSummaryR\x05peers\"\xdc\x01\n" +
+	"\x05peers\x18\b \x03(\v2\x1d.rookery.store.v1.PeerSummaryR\x05peers\x12(\n" +
+	"\x10expires_by_clock\x18\t \x01(\x04R\x0eexpiresByClock\"\xdc\x01\n" +
 	"\vPeerSummary\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1d\n" +
 	"\n" +

@@ -101,6 +101,11 @@ func (m *SummaryRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ExpiresByClock != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ExpiresByClock))
+		i--
+		dAtA[i] = 0x48
+	}
 	if len(m.Peers) > 0 {
 		for iNdEx := len(m.Peers) - 1; iNdEx >= 0; iNdEx-- {
 			size, err := m.Peers[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
@@ -277,6 +282,9 @@ func (m *SummaryRow) SizeVT() (n int) {
 			l = e.SizeVT()
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
+	}
+	if m.ExpiresByClock != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ExpiresByClock))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -640,6 +648,25 @@ func (m *SummaryRow) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExpiresByClock", wireType)
+			}
+			m.ExpiresByClock = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ExpiresByClock |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
