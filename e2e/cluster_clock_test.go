@@ -193,17 +193,12 @@ func TestClusterWaitsAfterALeap(t *testing.T) {
 		s.start()
 	}
 	c.awaitReplicated()
-	first.awaitStatus("nothing expires for another 40 days")
-	bob := first.groupDevice(t, users.tokens["bob/1"]).rest
-	if got, _ := waiting(t, bob); len(got) != 1 {
-		t.Fatalf("bob gets %v", got)
-	}
+	first.awaitStatus("expiry is 40 days behind the clock")
+	users.expectNothingLost(first)
+	users.expectTTLByTheClock(first)
 
-	response, err := first.admin().Post("http://admin/v1/clock:accept", "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	response.Body.Close()
+	bob := first.groupDevice(t, users.tokens["bob/1"]).rest
+	first.ctl("clock", "accept")
 	first.ctl("status", "--check", "--wait", "1m")
 	eventually(t, "bob's message has expired", func() error {
 		if got, _ := waiting(t, bob); len(got) > 0 {

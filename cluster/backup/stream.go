@@ -48,6 +48,8 @@ type Header struct {
 	Level   feature.Level `json:"level"`
 	// Started is the time before which every acknowledged write is in the backup.
 	Started time.Time `json:"started"`
+	// LastRun takes the place of Started if the data comes from the directories of stopped nodes.
+	LastRun time.Time `json:"-"`
 }
 
 // Summary counts what a stream has held so far.

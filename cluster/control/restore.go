@@ -20,6 +20,16 @@ func Restorable(key []byte) bool {
 	return len(key) > 1 && !slices.Contains([]byte{kindMember, kindPlacement, kindViewVersion}, key[1])
 }
 
+// StoredTimeOfRow returns the cluster's stored time for the row of the settings, and 0 for any other
+// row or a damaged one. The key lacks the key space.
+func StoredTimeOfRow(key, value []byte) uint64 {
+	row := &controlpb.Settings{}
+	if !bytes.Equal(key, []byte{0, kindSettings}) || proto.Unmarshal(value, row) != nil {
+		return 0
+	}
+	return row.GetExpiryTime()
+}
+
 // LineageOfRow returns View.Lineage for the cluster's row, and nothing for any other. The key lacks the key space.
 func LineageOfRow(key, value []byte) (string, error) {
 	if !bytes.Equal(key, []byte{0, kindCluster}) {

@@ -5,30 +5,45 @@ import (
 	"io"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
-// oldBackup is the age from which a backup may only seem old, because the clock is wrong.
-const oldBackup = 48 * time.Hour
+// reached returns the time up to which the source's data has aged. What follows is a gap in time.
+// stored is the source's stored time, or 0. It is far behind if the source was in a gap itself.
+func reached(source backup.Header, stored uint64, now time.Time) time.Time {
+	for _, ended := range []time.Time{source.Started, source.LastRun} {
+		if !ended.IsZero() && ended.Before(now) {
+			now = ended
+		}
+	}
+	if at := time.UnixMilli(int64(stored)); lag(at, now) > 0 { //nolint:gosec // a Unix time
+		return at
+	}
+	return now
+}
 
-// reportExpiry warns of what would make the new cluster delete more than the old one: this machine's
-// clock, and the default time-to-live. The new node is alone, so no majority can correct either.
-// started and timeToLive are zero if the source does not have them.
-func reportExpiry(out io.Writer, started, now time.Time, timeToLive time.Duration) {
+// lag returns how many milliseconds of a gap do not count at once.
+func lag(from, to time.Time) uint64 {
+	return clock.Paced{Stored: uint64(from.UnixMilli())}.Lag(uint64(to.UnixMilli())) //nolint:gosec // after 1970
+}
+
+// reportExpiry tells the operator of a long gap, of a clock that is behind, and of an unknown time-to-live.
+func reportExpiry(out io.Writer, source backup.Header, aged, now time.Time) {
+	const day = 24 * time.Hour
 	const advice = "If the clock is wrong, correct it and restore again before any client connects."
-	clock := now.UTC().Format(time.RFC3339)
-	switch age := now.Sub(started); {
-	case started.IsZero():
-		fmt.Fprintf(out, "Waiting messages that have expired by this machine's clock (%s) were left out. %s\n", clock, advice)
-	case age >= oldBackup:
-		fmt.Fprintf(out, "WARNING: by this machine's clock (%s), the backup is %d days old. Waiting messages that have expired by then were left out. %s\n",
-			clock, age/(24*time.Hour), advice)
-	case age < -time.Minute:
-		fmt.Fprintf(out, "WARNING: this machine's clock (%s) is before the start of the backup. %s\n", clock, advice)
+	shown := now.UTC().Format(time.RFC3339)
+	switch age := now.Sub(aged); {
+	case age >= day:
+		fmt.Fprintf(out, "WARNING: by this machine's clock (%s), the data is %.1f days old. Waiting messages and absent devices were kept, "+
+			"and expire gradually, or at once after `rookery ctl clock accept`. %s\n", shown, age.Hours()/24, advice)
+	case source.Started.Sub(now) > clock.Tolerance:
+		fmt.Fprintf(out, "WARNING: this machine's clock (%s) is before the start of the backup. %s\n", shown, advice)
 	}
 
-	if timeToLive > limits.TimeToLive {
-		fmt.Fprintf(out, "WARNING: the old cluster had time-to-live %v. Give the new node that too, from its first start on. "+
-			"With the default, it unlinks the devices that have been away for longer, and deletes their messages.\n", timeToLive)
+	if source.Level < feature.Level9 {
+		fmt.Fprintln(out, "WARNING: the data is from before feature level 9, and does not record its time-to-live. "+
+			"If the old cluster had a longer one than the default, give it to the new node from its first start on.")
 	}
 }

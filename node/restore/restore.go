@@ -104,9 +104,11 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		if err := read(faulty); err != nil {
 			return err
 		}
+		aged := reached(t.source, t.storedTime, now())
 		takedowns := era.Takedowns{Cluster: t.source.Cluster, Lineage: t.lineage, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
 		if err := era.Begin(era.Config{
-			Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Takedowns: takedowns, Skipped: faulty.skipped, Yield: t.yield,
+			Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Lag: lag(aged, now()),
+			Redeliver: o.Redeliver, Takedowns: takedowns, Skipped: faulty.skipped, Yield: t.yield,
 		}); err != nil {
 			return err
 		}
@@ -128,10 +130,10 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 			fmt.Fprintln(o.Out, ".")
 			outbound.Report(o.Out)
 			faulty.Report(o.Out)
-			reportExpiry(o.Out, t.source.Started, now(), t.limits.TimeToLive)
+			reportExpiry(o.Out, t.source, aged, now())
 		}
 		cluster = dir.Cluster()
-		return errors.Join(t.flush(), shard.InitLog(t.log, dir.Node(), t.shards))
+		return errors.Join(t.flush(), shard.InitLog(t.log, dir.Node(), t.shards), dir.SetLastTime(aged))
 	})
 	return cluster, err
 }
@@ -146,7 +148,7 @@ type target struct {
 	source          backup.Header
 	check           func(backup.Header) error // ends the restore before it copies anything
 	lineage         string                    // of the source
-	limits          control.Limits            // the longest of its members
+	storedTime      uint64                    // likewise
 	leftOut, shared int                       // files of which all ids were taken down, and only some
 
 	// With another number of shards, the rows first go into a store in scratch, and final
@@ -197,6 +199,9 @@ func (t *target) Row(group uint32, key, value []byte) error {
 		if t.lineage, err = control.LineageOfRow(key, value); err != nil {
 			return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
 		}
+	}
+	if group == placement.Control {
+		t.storedTime = max(t.storedTime, control.StoredTimeOfRow(key, value))
 	}
 	if group != placement.Control || control.Restorable(key) {
 		t.store.Put(full, value)

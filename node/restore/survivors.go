@@ -25,6 +25,7 @@ type Survivors struct {
 	nodes    []*survivor
 	view     *control.View      // the newest of theirs
 	replicas map[uint32]replica // the most complete of each Raft group
+	lastRun  time.Time          // the latest time that one of them saved
 	files    []*storepb.MediaFile
 	absent   int // files that have records, but are in none of the directories
 }
@@ -70,6 +71,9 @@ func (s *Survivors) add(path string) error {
 	}
 	n := &survivor{dir: dir}
 	s.nodes = append(s.nodes, n)
+	if saved, err := dir.LastTime(); err == nil && saved.After(s.lastRun) { // or else the stored time serves
+		s.lastRun = saved
+	}
 	data, err := dir.View()
 	v, decodeErr := control.Decode(data)
 	switch err = cmp.Or(err, decodeErr); {
@@ -188,7 +192,7 @@ func (s *Survivors) ReportFaulty(out io.Writer) error {
 }
 
 func (s *Survivors) copyRows(to backup.Sink) error {
-	err := to.Begin(backup.Header{Cluster: s.view.Cluster, Shards: s.view.Shards, Level: s.view.Level})
+	err := to.Begin(backup.Header{Cluster: s.view.Cluster, Shards: s.view.Shards, Level: s.view.Level, LastRun: s.lastRun})
 	for id := uint32(0); id <= s.view.Shards && err == nil; id++ {
 		put := func(key, value []byte) error { return to.Row(id, key, value) }
 		if r, ok := s.replicas[id]; ok {

@@ -76,10 +76,10 @@ func Build(path string, fill func(*Dir) error) error {
 	if err == nil {
 		err = errors.Join(d.Prepare(uuid.NewString(), Creates), d.RecordLevel(feature.Newest), d.Established())
 		if err == nil {
-			err = fill(d)
+			err = d.SetLastTime(time.Now()) // so that the first start notices a wrong clock too; fill may replace it
 		}
 		if err == nil {
-			err = d.SetLastTime(time.Now()) // so that the first start notices a wrong clock too
+			err = fill(d)
 		}
 		err = errors.Join(err, d.Close())
 	}
