@@ -103,9 +103,12 @@ cluster: build ## start three nodes on this machine, with their data in ./data/1
 test: ## what to run to trust a change (Go alone)
 	go test -p $(AT_ONCE) -parallel $(AT_ONCE) ./...
 
+# grep's arguments that choose the packages.
+RACE_FILTER ?= .
+
 .PHONY: race
 race: ## the same under the race detector (needs a C compiler)
-	go test -race -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
+	go test -race -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$' | grep -E $(RACE_FILTER))
 
 .PHONY: race-cluster
 race-cluster: ## crashes and cluster faults with 1 and 4 loops under the race detector (root, /dev/fuse, iproute2, a C compiler)
