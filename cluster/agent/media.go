@@ -22,10 +22,10 @@ type Media interface {
 func (a *Agent) SetMedia(m Media) { a.media = m }
 
 // Tunnel opens a connection to another node's Media. Any goroutine but the loop may call it.
-func (a *Agent) Tunnel(ctx context.Context, node string) (net.Conn, error) {
+func (a *Agent) Tunnel(ctx context.Context, node string, readAhead int32) (net.Conn, error) {
 	links := a.network.sharedLinks.Load()
 	if links == nil {
 		return nil, errors.New("this node has no links to other nodes")
 	}
-	return links.Tunnel(ctx, node)
+	return links.Tunnel(ctx, node, readAhead)
 }

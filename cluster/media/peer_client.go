@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -27,7 +28,15 @@ const (
 	offerBatch = 1024
 )
 
-func (p *peers) newTransport() *http.Transport {
+// A download moves at most one window in a round trip, and a slow client keeps that much in
+// memory. So only wideDownloads at a time get the wide window. See BenchmarkFarDownload.
+const (
+	wideWindow    = 4 << 20
+	narrowWindow  = 256 << 10
+	wideDownloads = 16
+)
+
+func (p *peers) newTransport(window int32) *http.Transport {
 	return &http.Transport{
 		DisableCompression: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: limits.MediaStall / 2,
 		// The host of a URL is a node's id. It is never resolved.
@@ -35,7 +44,7 @@ func (p *peers) newTransport() *http.Transport {
 			ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 			defer cancel()
 			node, _, _ := strings.Cut(address, ":")
-			conn, err := p.replicas.cfg.Tunnel(ctx, node)
+			conn, err := p.replicas.cfg.Tunnel(ctx, node, window)
 			if err != nil {
 				return nil, err
 			}
@@ -59,12 +68,16 @@ func (c stallConn) Write(p []byte) (int, error) {
 
 // call makes one request. The caller must close the body that it returns.
 func (p *peers) call(ctx context.Context, node, method, path string, body io.Reader, length int64) (io.ReadCloser, error) {
+	return p.callOver(ctx, p.wide, node, method, path, body, length)
+}
+
+func (p *peers) callOver(ctx context.Context, tunnels *http.Transport, node, method, path string, body io.Reader, length int64) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+node+path, body)
 	if err != nil {
 		return nil, err
 	}
 	req.ContentLength = length
-	resp, err := p.transport.RoundTrip(req)
+	resp, err := tunnels.RoundTrip(req)
 	if err != nil {
 		p.failedAt.Store(node, time.Now())
 		return nil, err
@@ -110,26 +123,46 @@ func (p *peers) put(ctx context.Context, node string, file *storepb.MediaFile, c
 	return body.Close()
 }
 
-// get reads the node's copy from an offset on.
-func (p *peers) get(ctx context.Context, node, name string, offset int64) (io.ReadCloser, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer time.AfterFunc(peerTimeout, cancel).Stop()
-	body, err := p.call(ctx, node, http.MethodGet, "/files/"+name+"?offset="+strconv.FormatInt(offset, 10), nil, 0)
-	if err != nil {
-		cancel()
-		return nil, fmt.Errorf("node %s: %w", node, err)
+// reserveWindow chooses the tunnels for a download of so many bytes. The caller must call
+// release once, when the download has ended.
+func (p *peers) reserveWindow(size int64) (tunnels *http.Transport, release func()) {
+	if size <= narrowWindow {
+		return p.wide, func() {} // it cannot fill the window, and a wide tunnel is more likely to be open
 	}
-	return download{body, cancel}, nil
+	select {
+	case p.wideSlots <- struct{}{}:
+		return p.wide, func() { <-p.wideSlots }
+	default:
+		return p.narrow, func() {}
+	}
 }
 
-// download is a response body that ends its context when it is closed.
+// get reads the node's copy from an offset on.
+func (p *peers) get(ctx context.Context, node string, file *storepb.MediaFile, offset int64) (io.ReadCloser, error) {
+	tunnels, release := p.reserveWindow(int64(file.GetSize()) - offset)
+	ctx, cancel := context.WithCancelCause(ctx)
+	end := sync.OnceFunc(func() {
+		cancel(nil)
+		release()
+	})
+
+	defer time.AfterFunc(peerTimeout, func() { cancel(context.DeadlineExceeded) }).Stop()
+	body, err := p.callOver(ctx, tunnels, node, http.MethodGet, "/files/"+file.GetName()+"?offset="+strconv.FormatInt(offset, 10), nil, 0)
+	if err != nil {
+		end()
+		return nil, fmt.Errorf("node %s: %w", node, err)
+	}
+	return download{body, end}, nil
+}
+
+// download is a response body that ends its context and releases its window when it is closed.
 type download struct {
 	io.ReadCloser
-	cancel context.CancelFunc
+	end func()
 }
 
 func (d download) Close() error {
-	defer d.cancel()
+	defer d.end()
 	return d.ReadCloser.Close()
 }
 

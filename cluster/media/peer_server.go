@@ -32,16 +32,18 @@ const offerBytes = 64 * offerBatch
 //	POST /takedowns              see Config.StoreTakedowns
 //	GET  /actors/...             see Config.Actors
 type peers struct {
-	replicas  *replicas
-	server    *http.Server
-	transport *http.Transport
-	tunnels   chan net.Conn
-	failedAt  sync.Map // node id to time.Time
+	replicas *replicas
+	server   *http.Server
+	tunnels  chan net.Conn
+	failedAt sync.Map // node id to time.Time
+
+	wide, narrow *http.Transport // by the window of their tunnels
+	wideSlots    chan struct{}   // one element for each download that can fill a wide window
 }
 
 func startPeers(r *replicas, uploads http.Handler) *peers {
-	p := &peers{replicas: r, tunnels: make(chan net.Conn)}
-	p.transport = p.newTransport()
+	p := &peers{replicas: r, tunnels: make(chan net.Conn), wideSlots: make(chan struct{}, wideDownloads)}
+	p.wide, p.narrow = p.newTransport(wideWindow), p.newTransport(narrowWindow)
 	mux := http.NewServeMux()
 	mux.Handle("PUT /files/{name}", withName(p.servePut))
 	mux.Handle("GET /files/{name}", withName(p.serveGet))
@@ -67,7 +69,8 @@ func startPeers(r *replicas, uploads http.Handler) *peers {
 
 func (p *peers) close() {
 	_ = p.server.Close() // the listener's Close cannot fail
-	p.transport.CloseIdleConnections()
+	p.wide.CloseIdleConnections()
+	p.narrow.CloseIdleConnections()
 }
 
 func (p *peers) accept(conn net.Conn) {

@@ -141,7 +141,7 @@ func (p *repairs) fetch(ctx context.Context, file *storepb.MediaFile, cause stri
 		return err
 	}
 	defer spool.Close()
-	sources := r.sources(ctx, file.GetName())
+	sources := r.sources(ctx, file)
 	for i := range sources {
 		sources[i].Failed = nil // or nodes without an intact copy would keep asking each other
 	}

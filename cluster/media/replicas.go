@@ -183,8 +183,8 @@ func awaitMajority(ctx context.Context, homes int, results <-chan error) error {
 
 // sources lists where a file may be: here, in the bucket, on its homes, and then on every other
 // data node, because a file that is being moved is not home yet.
-func (r *replicas) sources(ctx context.Context, name string) []files.Source {
-	v := r.cfg.View()
+func (r *replicas) sources(ctx context.Context, file *storepb.MediaFile) []files.Source {
+	v, name := r.cfg.View(), file.GetName()
 	nodes := r.homes(v, name)
 	for _, m := range v.Members {
 		if m.Has(control.RoleData) && !slices.Contains(nodes, m.Node) {
@@ -204,7 +204,7 @@ func (r *replicas) sources(ctx context.Context, name string) []files.Source {
 			continue
 		}
 		sources = append(sources, files.Source{
-			Open: func(offset int64) (io.ReadCloser, error) { return r.peers.get(ctx, node, name, offset) },
+			Open: func(offset int64) (io.ReadCloser, error) { return r.peers.get(ctx, node, file, offset) },
 			Failed: func(err error) {
 				if errors.Is(err, files.ErrDamaged) {
 					r.askToCheck(node, name)

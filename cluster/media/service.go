@@ -38,8 +38,9 @@ type Config struct {
 	// View returns the latest view, or nil.
 	View    func() *control.View
 	ShardOf func(actor string) uint32
-	// Tunnel connects to a node, which passes its end to Service.Tunneled.
-	Tunnel func(ctx context.Context, node string) (net.Conn, error)
+	// Tunnel connects to a node, which passes its end to Service.Tunneled. The node may send
+	// readAhead bytes that have not been read.
+	Tunnel func(ctx context.Context, node string, readAhead int32) (net.Conn, error)
 
 	// Backup, if set, answers CallBackup, which shares the tunnels.
 	Backup http.HandlerFunc
@@ -205,7 +206,7 @@ func (s *Service) Get(ctx context.Context, id string) (*nodepb.MediaView, *nodep
 
 // Open returns the checked bytes of a file. It reads nothing yet.
 func (s *Service) Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser {
-	return files.NewReader(file, s.replicas.sources(ctx, file.GetName())...)
+	return files.NewReader(file, s.replicas.sources(ctx, file)...)
 }
 
 // Lost reports whether reading a file has failed for good, and not because a node or S3 is down.

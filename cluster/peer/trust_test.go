@@ -34,7 +34,7 @@ func TestGatewaysAndRevokedNodes(t *testing.T) {
 		t.Errorf("a gateway's word that a node is revoked counts: %v", err)
 	}
 
-	near, err := gateway.Tunnel(t.Context(), "data")
+	near, err := gateway.Tunnel(t.Context(), "data", tunnelWindow)
 	if err != nil {
 		t.Fatal(err)
 	}

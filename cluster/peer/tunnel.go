@@ -17,16 +17,15 @@ import (
 // tunnelMethod is the gRPC method of a tunnel; see peer.proto.
 const tunnelMethod = "/rookery.peer.v1.Peer/Tunnel"
 
-const (
-	// segmentBytes is the most that one message of a tunnel carries.
-	segmentBytes = 32<<10 - 16 // with its header it fits one of gRPC's pooled buffers
-	// tunnelWindow bounds what a tunnel buffers for a caller that reads slowly.
-	tunnelWindow = 256 << 10
-)
+// segmentBytes is the most that one message of a tunnel carries.
+const segmentBytes = 32<<10 - 16 // with its header it fits one of gRPC's pooled buffers
 
 // Tunnel opens a connection to a peer, for bulk data. It has a socket of its own, so it does not
 // delay the link. The peer gives its end to Config.Tunneled. The context covers only the opening.
-func (l *Links) Tunnel(ctx context.Context, node string) (net.Conn, error) {
+//
+// The peer may send readAhead bytes that the caller has not read. That bounds both the tunnel's
+// memory and what it receives in one round trip.
+func (l *Links) Tunnel(ctx context.Context, node string, readAhead int32) (net.Conn, error) {
 	k := l.to(node)
 	if k == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknown, node)
@@ -37,7 +36,7 @@ func (l *Links) Tunnel(ctx context.Context, node string) (net.Conn, error) {
 		address = k.dialed
 	}
 	k.mu.Unlock()
-	client, err := l.dial(address, tunnelWindow, func(error) {})
+	client, err := l.dial(address, readAhead, func(error) {})
 	if err != nil {
 		return nil, err
 	}

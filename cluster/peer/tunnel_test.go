@@ -10,21 +10,23 @@ import (
 	"testing"
 )
 
+const tunnelWindow = 256 << 10
+
 // TestMain checks that no goroutine of a tunnel is left.
 func TestTunnel(t *testing.T) {
 	ends := make(chan net.Conn, 1)
 	accept := func(c *Config) { c.Tunneled = func(conn net.Conn) { ends <- conn } }
 	a, b, stranger := start(t, "a", 1, nil), start(t, "b", 1, accept), start(t, "c", 1, nil)
 	meet(a, b)
-	if _, err := a.Tunnel(t.Context(), "c"); !errors.Is(err, ErrUnknown) {
+	if _, err := a.Tunnel(t.Context(), "c", tunnelWindow); !errors.Is(err, ErrUnknown) {
 		t.Errorf("a tunnel to an unknown node: %v", err)
 	}
 	stranger.SetPeers(map[string]string{"b": b.address})
-	if _, err := stranger.Tunnel(t.Context(), "b"); err == nil || !strings.Contains(err.Error(), "FailedPrecondition") {
+	if _, err := stranger.Tunnel(t.Context(), "b", tunnelWindow); err == nil || !strings.Contains(err.Error(), "FailedPrecondition") {
 		t.Errorf("a tunnel from an unknown node: %v", err)
 	}
 
-	near, err := a.Tunnel(t.Context(), "b")
+	near, err := a.Tunnel(t.Context(), "b", tunnelWindow)
 	if err != nil {
 		t.Fatal(err)
 	}

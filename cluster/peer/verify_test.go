@@ -30,7 +30,7 @@ func TestDistrustEndsStreams(t *testing.T) {
 	sendAll(t, other, member, 1)
 	var tunnels []net.Conn
 	for from, to := range map[*node]string{member: "other", other: "member"} {
-		near, err := from.Tunnel(t.Context(), to)
+		near, err := from.Tunnel(t.Context(), to, tunnelWindow)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +44,7 @@ func TestDistrustEndsStreams(t *testing.T) {
 	for _, tunnel := range tunnels {
 		_, _ = io.Copy(io.Discard, tunnel) // until it ends
 	}
-	if _, err := other.Tunnel(t.Context(), "member"); err == nil || !strings.Contains(err.Error(), ErrForeignKey.Error()) {
+	if _, err := other.Tunnel(t.Context(), "member", tunnelWindow); err == nil || !strings.Contains(err.Error(), ErrForeignKey.Error()) {
 		t.Errorf("a new tunnel: %v", err)
 	}
 }
