@@ -3,6 +3,7 @@ package media
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -79,7 +80,9 @@ func (p *peers) callOver(ctx context.Context, tunnels *http.Transport, node, met
 	req.ContentLength = length
 	resp, err := tunnels.RoundTrip(req)
 	if err != nil {
-		p.failedAt.Store(node, time.Now())
+		if callerLeft := errors.Is(context.Cause(ctx), context.Canceled); !callerLeft {
+			p.failedAt.Store(node, time.Now())
+		}
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusOK {

@@ -181,11 +181,25 @@ func awaitMajority(ctx context.Context, homes int, results <-chan error) error {
 	return nil
 }
 
+// ownZoneFirst moves the nodes in this node's zone to the front. The nodes without a zone count as one.
+func (r *replicas) ownZoneFirst(v *control.View, nodes []string) []string {
+	self, _ := v.Node(r.cfg.Node)
+	var own, others []string
+	for _, node := range nodes {
+		if m, _ := v.Node(node); m.Zone == self.Zone {
+			own = append(own, node)
+		} else {
+			others = append(others, node)
+		}
+	}
+	return append(own, others...)
+}
+
 // sources lists where a file may be: here, in the bucket, on its homes, and then on every other
 // data node, because a file that is being moved is not home yet.
 func (r *replicas) sources(ctx context.Context, file *storepb.MediaFile) []files.Source {
 	v, name := r.cfg.View(), file.GetName()
-	nodes := r.homes(v, name)
+	nodes := r.ownZoneFirst(v, r.homes(v, name))
 	for _, m := range v.Members {
 		if m.Has(control.RoleData) && !slices.Contains(nodes, m.Node) {
 			nodes = append(nodes, m.Node)
