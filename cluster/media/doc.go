@@ -9,14 +9,17 @@
 //  4. charge the owner's quota, list the id among its uploads, and check that it is not banned
 //  5. confirm the id, and answer the client
 //
+// In step 3, a node that is not one of them sends the file to only one, which copies it to the
+// others. If that fails, the node sends it to each.
+//
 // A crash before step 5 leaves at most a pending id. That expires, and then a sweep deletes the
 // file. An upload takes the same steps whether or not the bytes were known.
 //
 // A resumable upload collects its bytes on the node that created it, which its id names. Other
 // nodes forward to that one. When the last byte is there, the file takes the steps above.
 //
-// A download reads the local copy, or a peer's, and checks every block, which rules out sendfile.
-// Nodes talk HTTP to each other through peer tunnels.
+// A download reads the local copy, or a peer's, first in its own zone. It checks every block, which
+// rules out sendfile. Nodes talk HTTP to each other through peer tunnels.
 //
 // Each node sweeps its files periodically, and after every change of the view. It deletes
 // those without a record, fetches those that it lacks, and offers its own to the nodes where they

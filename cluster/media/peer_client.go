@@ -117,9 +117,17 @@ func (p *peers) reachableFirst(nodes []string) []string {
 	return append(reachable, failed...)
 }
 
-// put returns nil once the node has synced the file.
-func (p *peers) put(ctx context.Context, node string, file *storepb.MediaFile, content *io.SectionReader) error {
-	body, err := p.call(ctx, node, http.MethodPut, "/files/"+file.GetName()+"?sha256="+hex.EncodeToString(file.GetSha256()), content, content.Size())
+// putPath says what a put asks of the node.
+type putPath string
+
+const (
+	oneCopy  putPath = "/files/"  // sync the file
+	majority putPath = "/relays/" // have a majority of its homes sync it
+)
+
+// put sends the file, and returns nil once the node has done what the path asks.
+func (p *peers) put(ctx context.Context, node string, path putPath, file *storepb.MediaFile, content *io.SectionReader) error {
+	body, err := p.call(ctx, node, http.MethodPut, string(path)+file.GetName()+"?sha256="+hex.EncodeToString(file.GetSha256()), content, content.Size())
 	if err != nil {
 		return err
 	}

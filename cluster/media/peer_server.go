@@ -24,6 +24,7 @@ const offerBytes = 64 * offerBatch
 // peers is both ends of the HTTP calls between nodes. A tunnel has authenticated the other end.
 //
 //	PUT  /files/{name}?sha256=   sync this copy
+//	PUT  /relays/{name}?sha256=  sync this file on a majority of its nodes
 //	GET  /files/{name}?offset=   send the copy, unchecked
 //	POST /files/{name}/check     compare the copy with its record
 //	POST /offers                 of these names, list those that you do not keep, and fetch them
@@ -46,6 +47,7 @@ func startPeers(r *replicas, uploads http.Handler) *peers {
 	p.wide, p.narrow = p.newTransport(wideWindow), p.newTransport(narrowWindow)
 	mux := http.NewServeMux()
 	mux.Handle("PUT /files/{name}", withName(p.servePut))
+	mux.Handle("PUT /relays/{name}", withName(p.serveRelay))
 	mux.Handle("GET /files/{name}", withName(p.serveGet))
 	mux.Handle("POST /files/{name}/check", withName(func(_ http.ResponseWriter, _ *http.Request, name string) error {
 		r.repairs.add(name)
@@ -116,25 +118,36 @@ func withName(h func(w http.ResponseWriter, r *http.Request, name string) error)
 }
 
 func (p *peers) servePut(w http.ResponseWriter, r *http.Request, name string) error {
+	spool, err := p.receive(w, r)
+	if err != nil {
+		return err
+	}
+	defer spool.Close()
+	return p.replicas.store(name, spool)
+}
+
+// receive spools the body of a put, and checks its hash. The caller must close the spool.
+func (p *peers) receive(w http.ResponseWriter, r *http.Request) (*files.Spool, error) {
 	dir := p.replicas.cfg.Dir
 	body := http.MaxBytesReader(w, r.Body, limits.MediaBytesMax)
 	// A sender that is still writing would miss the response.
 	defer io.Copy(io.Discard, body) //nolint:errcheck // the sender has gone
 	if err := dir.CheckSpace(r.ContentLength); err != nil {
-		return err
+		return nil, err
 	}
 	spool, err := dir.NewSpool()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer spool.Close()
-	if err := errors.Join(spool.Fill(body)); err != nil {
-		return err
+	err = errors.Join(spool.Fill(body))
+	if err == nil && hex.EncodeToString(spool.Describe().GetSha256()) != r.URL.Query().Get("sha256") {
+		err = files.ErrDamaged
 	}
-	if hex.EncodeToString(spool.Describe().GetSha256()) != r.URL.Query().Get("sha256") {
-		return files.ErrDamaged
+	if err != nil {
+		spool.Close()
+		return nil, err
 	}
-	return p.replicas.store(name, spool)
+	return spool, nil
 }
 
 func (p *peers) serveGet(w http.ResponseWriter, r *http.Request, name string) error {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/persistence/files"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -118,11 +119,25 @@ func (r *replicas) store(name string, spool *files.Spool) error {
 
 // put returns nil once a majority of the file's homes has synced it, or the bucket has it. It
 // closes the spool.
-func (r *replicas) put(ctx context.Context, file *storepb.MediaFile, spool *files.Spool) (err error) {
+func (r *replicas) put(ctx context.Context, file *storepb.MediaFile, spool *files.Spool) error {
 	if bucket := r.cfg.Bucket(); bucket != nil {
 		defer spool.Close()
 		return bucket.put(ctx, r.cfg.View().Cluster, file, spool.Content())
 	}
+	if r.cfg.View().Level >= feature.MediaRelays && !r.belongsHere(file.GetName()) {
+		err := r.relay(ctx, file, spool)
+		if err == nil || ctx.Err() != nil {
+			spool.Close()
+			return err
+		}
+		r.cfg.Log.Debug("cannot relay a media file; sending it to each of its nodes", "err", err)
+	}
+	return r.replicate(ctx, file, spool)
+}
+
+// replicate sends the file to each of its homes, and returns nil once a majority has synced it. It
+// closes the spool.
+func (r *replicas) replicate(ctx context.Context, file *storepb.MediaFile, spool *files.Spool) (err error) {
 	copying, cancel := context.WithCancel(r.ctx)
 	var copies sync.WaitGroup
 	defer r.background(func() {
@@ -152,7 +167,7 @@ func (r *replicas) copyTo(ctx context.Context, node string, file *storepb.MediaF
 	if node == r.cfg.Node {
 		err = r.store(file.GetName(), spool)
 	} else {
-		err = r.peers.put(ctx, node, file, spool.Content())
+		err = r.peers.put(ctx, node, oneCopy, file, spool.Content())
 	}
 	if err != nil {
 		r.sweep()

@@ -127,6 +127,9 @@ const (
 // OwnTTL marks the entries that expire by their sender's ttl.
 const OwnTTL = Level10
 
+// MediaRelays are the requests by which a node has another pass on an upload.
+const MediaRelays = Level10
+
 // ParkedSteps are the rows of the work that a quarantined actor owes.
 const ParkedSteps = Level10
 
