@@ -16,7 +16,8 @@
 // file. An upload takes the same steps whether or not the bytes were known.
 //
 // A resumable upload collects its bytes on the node that created it, which its id names. Other
-// nodes forward to that one. When the last byte is there, the file takes the steps above.
+// nodes forward to that one, through a third if they cannot reach it. When the last byte is there,
+// the file takes the steps above.
 //
 // A download reads the local copy, or a peer's, first in its own zone. It checks every block, which
 // rules out sendfile. Nodes talk HTTP to each other through peer tunnels.

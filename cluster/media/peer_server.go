@@ -28,7 +28,7 @@ const offerBytes = 64 * offerBatch
 //	GET  /files/{name}?offset=   send the copy, unchecked
 //	POST /files/{name}/check     compare the copy with its record
 //	POST /offers                 of these names, list those that you do not keep, and fetch them
-//	POST /uploads?request=       do this request about a resumable upload that you keep
+//	POST /uploads?request=       do this request about a resumable upload, or pass it to its keeper
 //	POST /backup                 see Config.Backup
 //	POST /takedowns              see Config.StoreTakedowns
 //	GET  /actors/...             see Config.Actors

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"net/http"
-	"net/url"
 	"sync"
 	"time"
 
@@ -130,21 +128,12 @@ func (s *Service) Resume(q tus.Request, body io.Reader) (tus.State, *nodepb.Faul
 	if _, ok := s.cfg.View().Node(node); !ok {
 		return tus.State{}, tus.NotFound()
 	}
-	// The first call has no body, because a sender that is still writing would miss a refusal.
-	state, f := s.forward(node, q, http.NoBody, 0)
-	if f != nil || q.Action != tus.Append || state.Media != "" {
-		return state, f
+	result, err := s.forward(q, body)
+	if err != nil {
+		s.cfg.Log.Debug("cannot forward a request about an upload", "node", node, "err", err)
+		return tus.State{}, fault.New(fault.Unavailable, "", "the node that keeps this upload does not answer; try again, or start a new upload")
 	}
-	from, to := io.Pipe()
-	var call sync.WaitGroup
-	call.Go(func() {
-		state, f = s.forward(node, q, from, -1)
-		_ = from.Close() // closing a pipe cannot fail
-	})
-	_, _ = io.Copy(to, body) // the caller knows if its body has failed, and f tells the rest
-	_ = to.Close()
-	call.Wait()
-	return state, f
+	return result.State, result.Fault
 }
 
 func (all *resumables) serve(q tus.Request, body io.Reader) (tus.State, *nodepb.Fault) {
@@ -153,47 +142,4 @@ func (all *resumables) serve(q tus.Request, body io.Reader) (tus.State, *nodepb.
 		return tus.State{}, tus.NotFound()
 	}
 	return u.(*resumable).serve(q, body)
-}
-
-// forwardedResult is the response to a forwarded request.
-type forwardedResult struct {
-	State tus.State     `json:"state"`
-	Fault *nodepb.Fault `json:"fault"`
-}
-
-func (s *Service) forward(node string, q tus.Request, body io.Reader, length int64) (tus.State, *nodepb.Fault) {
-	var result forwardedResult
-	request, _ := json.Marshal(q) // it has only strings and numbers
-	response, err := s.replicas.peers.call(s.resumables.ctx, node, http.MethodPost, "/uploads?request="+url.QueryEscape(string(request)), body, length)
-	if err == nil {
-		err = errors.Join(json.NewDecoder(response).Decode(&result), response.Close())
-	}
-	if err != nil {
-		s.cfg.Log.Debug("cannot forward a request about an upload", "node", node, "err", err)
-		return tus.State{}, fault.New(fault.Unavailable, "", "the node that keeps this upload does not answer; try again, or start a new upload")
-	}
-	return result.State, result.Fault
-}
-
-// ServeHTTP does a request that another node has forwarded.
-func (all *resumables) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var q tus.Request
-	if err := json.Unmarshal([]byte(r.URL.Query().Get("request")), &q); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	var result forwardedResult
-	result.State, result.Fault = all.serve(q, forwardedBody{r.Body, http.NewResponseController(w)})
-	_ = json.NewEncoder(w).Encode(result) // the client asks again
-}
-
-// forwardedBody gives up on a node that has stopped sending. That node times its client.
-type forwardedBody struct {
-	from    io.Reader
-	control *http.ResponseController
-}
-
-func (b forwardedBody) Read(p []byte) (int, error) {
-	_ = b.control.SetReadDeadline(time.Now().Add(2 * limits.MediaStall)) // if the tunnel is closed, the read fails
-	return b.from.Read(p)
 }
