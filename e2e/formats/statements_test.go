@@ -12,17 +12,22 @@ import (
 
 func TestStatedAndRememberedSettingsOpen(t *testing.T) {
 	t.Parallel()
-	dir := unpack(t, "testdata/statements/level10-00e08ac.tar.gz")
+	dir := unpack(t, "testdata/statements/level10-1e1dc06.tar.gz")
 	survivors, err := restore.OpenSurvivors([]string{filepath.Join(dir, "data")})
 	check(t, err)
 	var out strings.Builder
-	_, err = restore.Options{Out: &out}.Build(t.Context(), t.TempDir(), time.Now, survivors.CopyTo)
+	recovered, later := t.TempDir(), func() time.Time { return time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC) }
+	_, err = restore.Options{Out: &out}.Build(t.Context(), filepath.Join(recovered, "data"), later, survivors.CopyTo)
 	check(t, errors.Join(err, survivors.Close()))
 	if !strings.Contains(out.String(), "old nodes: registration, token-life.") {
 		t.Errorf("a recovery says:\n%s", &out)
 	}
 
-	s := start(t, dir)
+	// Only a sender's ttl ends a message in a gap in time.
+	s := start(t, recovered)
+	s.expectMailbox(s.login("bob", 1), "alice 1: waits")
+
+	s = start(t, dir)
 	s.expectCtl("status", "belongs to a drill")
 	if mode := s.Registration(); mode != "closed" {
 		t.Errorf("registration is %s", mode)
