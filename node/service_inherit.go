@@ -99,9 +99,13 @@ func (c *liveConfig) holdsUpJobs() bool {
 	return slices.ContainsFunc([]string{"webhook-url", "push-apns-key-id", "push-fcm-credentials-file"}, c.lacks.Stops)
 }
 
+func stopsClients(lacking service.Needs) bool {
+	return lacking.Stops("issuer") || lacking.Stops("before-send-url")
+}
+
 // refusesClients returns why clients can log in or send only at other nodes, or nil.
 func (c *liveConfig) refusesClients() error {
-	if c.lacks.Stops("issuer") || c.lacks.Stops("before-send-url") {
+	if stopsClients(c.lacks) {
 		return fmt.Errorf("this node lacks %v", c.lacks)
 	}
 	return nil
@@ -121,7 +125,7 @@ func (v *live) lackProblems() (found []status.Problem) {
 	return found
 }
 
-// serviceWarnings finds a drill, and what the node was given in vain.
+// serviceWarnings finds a drill, backups without a key, and what the node was given in vain.
 func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
 	warn := func(kind, cause, next string) {
 		found = append(found, settingWarning{Problem: status.Problem{Kind: kind, Cause: cause, Next: next}})
@@ -132,6 +136,10 @@ func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
 			"For a real service, restore again without --drill.")
 	} else if len(c.spare) > 0 && c.hasView {
 		warn("unused-file", "the service has no use for its "+strings.Join(c.spare, ", "), "Give it the settings that go with the file, or remove that.")
+	}
+
+	if makesBackups := c.Place.isDataNode() && c.Backup.To != "" && !c.lacks.Stops("backup-to"); makesBackups && c.Backup.KeyFile == "" {
+		warn("backup-key", "its scheduled backups are not encrypted, and hold all messages and the keys that sign tokens", "Set backup-key-file.")
 	}
 
 	var raised []string
@@ -180,6 +188,9 @@ func (c *Config) changesAtFinalize(v *control.View, stated map[string]service.Va
 	}
 	if lacking := service.Lacks(m.ServiceRoles(), own, after); len(lacking) > 0 {
 		changes = append(changes, fmt.Sprintf("the status is not OK until the node has %v", lacking))
+		if stopsClients(lacking) {
+			changes = append(changes, "until then, its clients cannot log in or cannot send")
+		}
 	}
 	return changes
 }

@@ -58,3 +58,14 @@ func TestShortBackupRetention(t *testing.T) {
 		}
 	}
 }
+
+// Taking the key out of the last node's settings ends the encryption, which must not go unnoticed.
+func TestBackupsWithoutAKeyGetAWarning(t *testing.T) {
+	for key, want := range map[string]int{"": 1, "backup.key": 0} {
+		own := DefaultConfig()
+		own.Backup.To, own.Backup.KeyFile = "/backups", key
+		if got := overlay(own, sources{stated: own.statements()}).serviceWarnings(&own); len(got) != want {
+			t.Errorf("with the key %q: %v", key, got)
+		}
+	}
+}
