@@ -175,7 +175,7 @@ func TestSettingsMoveTheWebhook(t *testing.T) {
 // Closed registration reaches gateways, nodes that join or were down, and restored clusters.
 func TestClusterSettingsReachEveryNode(t *testing.T) {
 	hooks := newEventReceiver(t, 1000)
-	c := startCluster(t, 3, "--shards", "2", "--webhook-secret-file", hooks.flags[5])
+	c := startCluster(t, 3, "--shards", "2", "--registration", "open", "--webhook-secret-file", hooks.flags[5])
 	first, down := c.nodes[0], c.nodes[2]
 	gateway := c.add("--roles", "gateway", "--registration", "invite", "--history", "90d")
 	gateway.register("first") // no client is served before the other nodes keep history
@@ -200,7 +200,9 @@ func TestClusterSettingsReachEveryNode(t *testing.T) {
 	expectDifference(false)
 
 	gateway.set("webhook-url", hooks.flags[3]) // a gateway needs no secret
-	lacking := c.add()
+	secret := []string{"--webhook-secret-file=" + hooks.flags[5]}
+	lacking := c.add(secret...)
+	lacking.restartWithout(secret)
 	lacking.expectSetting("registration", "closed", "cluster")
 	if _, text, _ := first.status(); !strings.Contains(text, "cannot apply a setting") || !strings.Contains(lacking.logged(), "cannot apply a setting") {
 		t.Errorf("the node without the secret does not say so: %s", text)
