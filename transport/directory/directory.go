@@ -127,24 +127,35 @@ func (d *Directory) List(ctx context.Context, after string, limit int) (users []
 	if shards == 0 {
 		return nil, false, fault.New(fault.Unavailable, "", "this node is waiting to join its cluster")
 	}
-	shard := uint32(1)
+	first := uint32(1)
 	if after != "" {
-		shard = d.cfg.ShardOf(after)
+		first = d.cfg.ShardOf(after)
 	}
-	for ; shard <= shards; shard, after = shard+1, "" {
-		for id, more := d.directoryOf(shard), true; more; {
-			answer, f := d.ask(ctx, &nodepb.Ask{User: id, Body: &nodepb.Ask_ListUsers{ListUsers: &nodepb.ListUsers{After: after}}})
-			if f != nil {
-				return nil, false, f
+	for shard := first; shard <= shards; after = "" {
+		// The first shard is read alone. Then come twice as many as should fill the page, judging by those before.
+		further := min(2*(limit-len(users))*int(shard-first)/(len(users)+1), int(shards-shard))
+		firstPage := func(shard uint32) (*nodepb.UserList, *nodepb.Fault) { return d.listShard(ctx, shard, after) }
+		for _, r := range inShards(shard, shard+uint32(further), firstPage) {
+			for page, f := r.value, r.fault; ; page, f = d.listShard(ctx, shard, page.GetNext()) {
+				if f != nil {
+					return nil, false, f
+				}
+				if users = append(users, page.GetUsers()...); len(users) > limit {
+					return users[:limit], false, nil
+				}
+				if page.GetEnd() {
+					break
+				}
 			}
-			page := answer.GetUserList()
-			if users = append(users, page.GetUsers()...); len(users) > limit {
-				return users[:limit], false, nil
-			}
-			after, more = page.GetNext(), !page.GetEnd()
+			shard++
 		}
 	}
 	return users, true, nil
+}
+
+func (d *Directory) listShard(ctx context.Context, shard uint32, after string) (*nodepb.UserList, *nodepb.Fault) {
+	answer, f := d.ask(ctx, &nodepb.Ask{User: d.directoryOf(shard), Body: &nodepb.Ask_ListUsers{ListUsers: &nodepb.ListUsers{After: after}}})
+	return answer.GetUserList(), f
 }
 
 func (d *Directory) directoryOf(shard uint32) string { return ident.DirectoryOf(shard, d.cfg.ShardOf) }
