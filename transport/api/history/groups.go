@@ -15,28 +15,6 @@ func clearGroup(c *rest.Call, m *nodepb.ClearHistory) (rest.Reply, *nodepb.Fault
 	return c.Confirm(c.GroupRequest(m.GetConversation(), account, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ClearHistory{ClearHistory: m}}))
 }
 
-// groupLast sets Last of each group that is not quarantined.
-func groupLast(c *rest.Call, groups []*nodepb.ConversationSummary) *nodepb.Fault {
-	if len(groups) == 0 {
-		return nil
-	}
-	account, f := c.Account()
-	if f != nil {
-		return f
-	}
-	return c.ForEach(len(groups), func(i int) *nodepb.Fault {
-		q := c.GroupRequest(groups[i].GetPeer(), account, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ReadLatest{ReadLatest: &nodepb.ReadLatest{}}})
-		page, f := rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetHistoryPage)
-		for _, e := range page.GetEntries() {
-			groups[i].Last = e
-		}
-		if HasLeft(groups[i].GetPeer(), f) {
-			return nil
-		}
-		return fault.UnlessQuarantined(f)
-	})
-}
-
 // HasLeft reports whether a listed group has refused because it is gone, or the caller is no member.
 func HasLeft(conversation string, f *nodepb.Fault) bool {
 	return frames.IsGroup(conversation) && rest.HasCode(f, fault.NotFound, fault.PermissionDenied)

@@ -226,32 +226,3 @@ func clearDirect(c *rest.Call, peer string, id []byte) (rest.Reply, *nodepb.Faul
 	q.Body = &nodepb.Ask_ClearHistory{ClearHistory: &nodepb.ClearHistory{Conversation: peer, Id: id}}
 	return c.Confirm(q)
 }
-
-// FillLast gives the conversations of a page of the list their last messages.
-func FillLast(c *rest.Call, list []*nodepb.ConversationSummary) *nodepb.Fault {
-	if !c.History() {
-		return nil
-	}
-	var direct, groups []*nodepb.ConversationSummary
-	var peers []string
-	for _, s := range list {
-		if frames.IsGroup(s.GetPeer()) {
-			groups = append(groups, s)
-		} else {
-			direct, peers = append(direct, s), append(peers, s.GetPeer())
-		}
-	}
-	for done := 0; done < len(direct); {
-		q := c.OwnRequest()
-		q.Body = &nodepb.Ask_ReadLatest{ReadLatest: &nodepb.ReadLatest{Conversations: peers[done:]}}
-		page, f := rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetHistoryPage)
-		if f != nil {
-			return f
-		}
-		for _, e := range page.GetEntries() {
-			direct[done].Last = e
-			done++
-		}
-	}
-	return groupLast(c, groups)
-}

@@ -14,7 +14,7 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// searchWidth is how many conversations a search reads at once. More would delay the reads that deliveries need.
+// searchWidth is how many conversations a search reads at once with full effort. More would delay the reads that deliveries need.
 const searchWidth = 16
 
 // place orders the messages of all conversations.
@@ -141,13 +141,13 @@ func (s *search) isEncrypted() (bool, *nodepb.Fault) {
 		return s.encrypted, nil
 	}
 	chat := &nodepb.ConversationSummary{Peer: s.meant}
-	f := FillLast(s.call, []*nodepb.ConversationSummary{chat})
+	f := directLast(s.call, []*nodepb.ConversationSummary{chat})
 	return chat.GetLast().GetMessage().GetKind() == uint32(clientpb.Kind_ENCRYPTED), f
 }
 
 // round reads on in the first open conversations. share is the effort for one that has not been read yet.
 func (s *search) round(share int) (effort int, f *nodepb.Fault) {
-	turn := s.open[:min(len(s.open), searchWidth)]
+	turn := s.turn(share)
 	s.call.ResetDeadline(limits.AnswerTimeout)
 	if f := s.call.InParallel(len(turn), func(i int) *nodepb.Fault { return s.read(turn[i], share) }); f != nil {
 		return 0, f
@@ -165,10 +165,27 @@ func (s *search) round(share int) (effort int, f *nodepb.Fault) {
 	return effort, nil
 }
 
-func (s *search) read(c *chat, effort int) *nodepb.Fault {
-	if c.asked {
-		effort = limits.SearchStep
+// turn returns the conversations of the next round. Their effort is bounded, so many small shares
+// take no more rounds than a few large ones.
+func (s *search) turn(share int) []*chat {
+	left := searchWidth * limits.SearchStep
+	for i, c := range s.open {
+		if left -= c.effort(share); left < 0 || i == limits.PageEntries {
+			return s.open[:i]
+		}
 	}
+	return s.open
+}
+
+func (c *chat) effort(share int) int {
+	if c.asked {
+		return limits.SearchStep
+	}
+	return share
+}
+
+func (s *search) read(c *chat, share int) *nodepb.Fault {
+	effort := c.effort(share)
 	m := &nodepb.ReadHistory{Conversation: c.name, Limit: s.limit + 1, Search: &nodepb.Search{Words: s.words, Latest: c.below.Time, Effort: uint32(effort)}}
 	if c.name == c.below.Conversation {
 		m.Before = &nodepb.HistoryCursor{Position: c.below.Position}

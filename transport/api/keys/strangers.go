@@ -98,33 +98,53 @@ func (s *strangers) dropGroupsOf(users []string) *nodepb.Fault {
 	}); f != nil {
 		return f
 	}
-	for i, user := range users {
-		for _, group := range groups[i] {
-			_, shared := slices.BinarySearch(s.own.GetGroups(), group)
-			if shared && slices.Contains(s.users, user) && !slices.Contains(s.listed, group) && len(s.listed) < limits.KeyLookups {
-				if f := s.dropMembersOf(group); f != nil {
-					return f
-				}
-			}
+	for {
+		next := s.takeGroups(users, groups)
+		if len(next) == 0 {
+			return nil
 		}
+		members := make([][]string, len(next))
+		if f := s.c.InParallel(len(next), func(i int) (f *nodepb.Fault) {
+			members[i], f = s.membersOf(next[i])
+			return f
+		}); f != nil {
+			return f
+		}
+		known := slices.Concat(members...)
+		s.users = slices.DeleteFunc(s.users, func(user string) bool { return slices.Contains(known, user) })
 	}
-	return nil
 }
 
-// dropMembersOf asks as the caller, so a channel does not give its subscribers away.
-func (s *strangers) dropMembersOf(group string) *nodepb.Fault {
-	s.listed = append(s.listed, group)
+// takeGroups chooses a shared group for each of the users who is still a stranger, and notes it as listed.
+func (s *strangers) takeGroups(users []string, groups [][]string) (next []string) {
+	isUnread := func(group string) bool {
+		_, shared := slices.BinarySearch(s.own.GetGroups(), group)
+		return shared && !slices.Contains(s.listed, group)
+	}
+	for i, user := range users {
+		if !slices.Contains(s.users, user) || len(s.listed)+len(next) == limits.KeyLookups {
+			continue
+		}
+		if at := slices.IndexFunc(groups[i], isUnread); at >= 0 && !slices.Contains(next, groups[i][at]) {
+			next = append(next, groups[i][at])
+		}
+	}
+	s.listed = append(s.listed, next...)
+	return next
+}
+
+// membersOf returns the strangers in a group. It asks as the caller, so a channel does not give its subscribers away.
+func (s *strangers) membersOf(group string) ([]string, *nodepb.Fault) {
 	q := s.c.GroupRequest(group, s.own.GetAccount(), &nodepb.GroupRequest{
 		Body: &nodepb.GroupRequest_ListMembers{ListMembers: &nodepb.ListMembers{Limit: limits.GroupMembersMax}},
 	})
 	answer, f := s.c.Ask(rest.Reads, q)
 	if rest.HasCode(f, fault.NotFound, fault.PermissionDenied) || fault.IsQuarantined(f) {
-		return nil
+		return nil, nil
 	}
 	isMember := map[string]bool{}
 	for _, m := range answer.GetGroupMembers().GetMembers() {
 		isMember[m.GetUser()] = true
 	}
-	s.users = slices.DeleteFunc(s.users, func(user string) bool { return isMember[user] })
-	return f
+	return slices.DeleteFunc(slices.Clone(s.users), func(user string) bool { return !isMember[user] }), f
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/feature"
@@ -22,7 +23,10 @@ import (
 const conversationsWeight = 4
 
 // FillLast sets Last in the conversations of a page.
-type FillLast func(*rest.Call, []*nodepb.ConversationSummary) *nodepb.Fault
+type FillLast func(*rest.Call, Account, []*nodepb.ConversationSummary) *nodepb.Fault
+
+// Account is rest.Call.Account, which the steps of a call share so that it asks at most once.
+type Account func() (uint64, *nodepb.Fault)
 
 func ConversationRoutes(fill FillLast) rest.Routes {
 	gate := rest.FromLevel(feature.ConversationList, "the conversation list")
@@ -126,9 +130,13 @@ func listConversations(c *rest.Call, fill FillLast) (rest.Reply, *nodepb.Fault) 
 
 	all = slices.DeleteFunc(all, o.skips)
 	slices.SortFunc(all, newestFirst)
-	page, f := encodeConversations(c, all[:min(len(all), int(o.limit))], fill)
+	listed, account := all[:min(len(all), int(o.limit))], sync.OnceValues(c.Account)
+	if f := fill(c, account, listed); f != nil {
+		return rest.Reply{}, f
+	}
+	page, f := encodeConversations(c, listed)
 	if f == nil && o.details {
-		f = fillDetails(c, page)
+		f = fillDetails(c, account, page)
 	}
 	if f != nil {
 		return rest.Reply{}, f
@@ -147,12 +155,9 @@ func listConversations(c *rest.Call, fill FillLast) (rest.Reply, *nodepb.Fault) 
 }
 
 // encodeConversations returns the items of a page, which ends early if their last messages are large.
-func encodeConversations(c *rest.Call, list []*nodepb.ConversationSummary, fill FillLast) (_ []conversationJSON, f *nodepb.Fault) {
+func encodeConversations(c *rest.Call, list []*nodepb.ConversationSummary) (_ []conversationJSON, f *nodepb.Fault) {
 	page, size := []conversationJSON{}, 0
 	for part := range slices.Chunk(list, limits.HistoryLastPart) {
-		if f := fill(c, part); f != nil {
-			return nil, f
-		}
 		for _, s := range part {
 			item := conversationOf(s)
 			if item.Last, f = EncodeEntry(c, s.GetLast()); f != nil {
@@ -189,6 +194,7 @@ func readConversations(c *rest.Call) (all []*nodepb.ConversationSummary, f *node
 		if all, after = append(all, part.GetConversations()...), part.GetNext(); part.GetEnd() {
 			break
 		}
+		c.ResetDeadline(limits.AnswerTimeout) // or a long list could never be read through a far gateway
 	}
 	return all, nil
 }

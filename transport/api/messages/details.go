@@ -19,8 +19,8 @@ type details struct {
 
 // fillDetails gives the items of a page their details. It leaves out those of a user or group that
 // is gone or quarantined, or that the caller may not see.
-func fillDetails(c *rest.Call, page []conversationJSON) *nodepb.Fault {
-	account, f := c.Account()
+func fillDetails(c *rest.Call, callerAccount Account, page []conversationJSON) *nodepb.Fault {
+	account, f := callerAccount()
 	if f != nil {
 		return f
 	}

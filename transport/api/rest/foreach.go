@@ -4,12 +4,13 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 const (
-	// parallelAsks bounds one call's requests in flight. The largest group takes 32 rounds.
-	parallelAsks = 128
+	// parallelAsks bounds one call's requests in flight. A page takes one round, and the largest group 16.
+	parallelAsks = limits.PageEntries
 	// AsksPerToken is how many requests to actors count as one in the device's rate limit.
 	AsksPerToken = 4
 )
