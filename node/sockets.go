@@ -37,6 +37,9 @@ func (s sockets) Pending(conn uint64) int {
 	return s.conns.Pending(conns.ID(route.LocalID(conn)))
 }
 
+// Ping implements session.Pinger.
+func (s sockets) Ping(conn uint64, data []byte) { s.conns.Ping(conns.ID(route.LocalID(conn)), data) }
+
 func (s sockets) Read(conn uint64, r session.Reading) {
 	switch {
 	case route.IsStream(conn): // a stream has no input
@@ -103,6 +106,11 @@ func (h handler) Message(id conns.ID, op conns.Opcode, data []byte) {
 }
 
 func (h handler) Drained(id conns.ID) { h.sessions.Drained(h.idPrefix().Connection(uint64(id))) }
+
+// Pong implements conns.PongHandler.
+func (h handler) Pong(id conns.ID, data []byte) {
+	h.sessions.Pong(h.idPrefix().Connection(uint64(id)), data)
+}
 
 // Overhead charges WebSocket fragments and control frames to the session's cost budget.
 func (h handler) Overhead(id conns.ID, frames int) {

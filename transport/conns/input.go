@@ -126,6 +126,7 @@ func (c *Conns) dispatch(id ID, r *record, ev ws.Event) {
 	case ws.GotPing:
 		c.pong(id, r, ev.Data)
 	case ws.GotPong:
+		c.gotPong(id, r, ev.Data)
 	case ws.GotClose:
 		if r.state == open {
 			c.beginClose(id, r, closeInfo{code: ev.Code, by: byPeer})

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -17,7 +16,7 @@ import (
 type delivery struct{ part }
 
 // pull requests the entries after the last one written, unless the connection is above its
-// high water mark.
+// high water mark or the pacer holds them back.
 func (d *delivery) pull(s *session) {
 	if s.attachState != registered {
 		return
@@ -29,9 +28,13 @@ func (d *delivery) pull(s *session) {
 		s.stream = lagging
 		return
 	}
+	if d.g.pacer.holdBack(s) {
+		s.stream = lagging
+		return
+	}
 	s.stream = pulling
 	err := d.users.Tell(s.user, &nodepb.Pull{
-		Origin: s.origin(), After: s.written, MaxEntries: d.g.pulls.reserve(s), MaxBytes: limits.PageBytes,
+		Origin: s.origin(), After: s.written, MaxEntries: d.g.pulls.reserve(s), MaxBytes: uint32(d.g.pacer.pageBytes(s)),
 	})
 	if err != nil {
 		d.g.pulls.release(s)
@@ -87,6 +90,9 @@ func (d *delivery) page(s *session, m *nodepb.Page) {
 	}
 	switch {
 	case !m.GetEnd():
+		if s.pace.window != 0 {
+			d.g.output.sendNow(s) // with its own ping, even if the next page comes in this round
+		}
 		d.g.pulls.next(s)
 	case asked:
 		s.stream = live
@@ -108,7 +114,7 @@ func (d *delivery) push(s *session, m *nodepb.Push) {
 	case m.GetPrevious() != s.written && !mutantIgnoreGap:
 		d.metrics.Gaps.Inc()
 		d.pull(s)
-	case d.conns.Pending(s.conn)+len(s.out) > d.cfg.HighWater:
+	case d.conns.Pending(s.conn)+len(s.out) > d.cfg.HighWater || d.g.pacer.room(s) <= 0:
 		d.pull(s) // turns it to lagging
 	case frames.AnyExpired(d.at, e):
 		d.pull(s)

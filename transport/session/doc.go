@@ -47,6 +47,7 @@
 // last entry that it wrote. It also drops pushes while the client does not read,
 // and pulls once the connection has drained. An entry of an unknown kind closes
 // the session. Sessions with long backlogs take turns: see pullWindow.
+// Entries follow the speed of the link, so that answers get through: see pacer.
 //
 // # Acks
 //

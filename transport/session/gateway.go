@@ -32,6 +32,7 @@ type Gateway struct {
 	finalAcks finalAcks
 	pools     pools
 	pulls     pullWindow
+	pacer     pacer
 
 	// Handlers of frames; their state is in the sessions.
 	sender   sender
@@ -119,6 +120,8 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.siblings = []*Gateway{g}
 	g.finalAcks.env, g.rules.part = e, p
 	g.pulls = pullWindow{part: p, open: map[uint64]int{}}
+	g.pacer.part = p
+	g.pacer.pinger, _ = conns.(Pinger)
 	g.output.part, g.throttle.part, g.deadlines.part, g.reattach.part = p, p, p, p
 	g.sender.part, g.delivery.part, g.presence.part, g.retry.part = p, p, p, p
 	g.subscriptions.part, g.feeds = p, feeds{part: p, conn: func() uint64 { return 0 }, byGroup: map[string]*feed{}}
@@ -163,6 +166,7 @@ func (g *Gateway) Sweep() {
 	g.readClock()
 	g.pools.trim()
 	g.pulls.sweep()
+	g.pacer.sweep()
 	g.rates.expire()
 	g.handshake.limiter.forget(g.clock())
 	g.handshake.closeRejected()

@@ -49,7 +49,7 @@ func (o *output) commit(s *session, out []byte, err error) {
 // sendNow sends the frames written so far as one message.
 func (o *output) sendNow(s *session) {
 	if len(s.out) > 0 {
-		o.conns.Send(s.conn, s.out)
+		o.g.pacer.send(s)
 		s.out = s.out[:0]
 	}
 }

@@ -29,7 +29,7 @@ type stream uint8
 const (
 	// pulling: a Page has been requested.
 	pulling stream = iota
-	// lagging: entries wait until the connection has drained.
+	// lagging: entries wait until the connection has drained, and the pacer lets them go.
 	lagging
 	// live: entries are pushed as they come.
 	live
@@ -88,6 +88,8 @@ type session struct {
 	backlog uint64 // last seq of the mailbox when the session attached
 	after   uint64 // highest time delivered
 	others  []uint32
+
+	pace pace
 
 	out       []byte    // frames to be sent
 	dirty     bool      // it is in output.dirty

@@ -191,7 +191,7 @@ func (c *subscriptions) readSome() {
 		c.readClock()
 		s := pop(&c.ready)
 		r := s.active.channels
-		if r.ready = false; s.state != attached || r.reading != nil || len(r.queue) == 0 || c.full(s) {
+		if r.ready = false; s.state != attached || r.reading != nil || len(r.queue) == 0 || c.full(s) || c.g.pacer.holdBack(s) {
 			continue // Drained or the next sweep wakes a full one
 		}
 		sub := pop(&r.queue)
@@ -272,7 +272,11 @@ func (c *subscriptions) page(s *session, m *nodepb.ChannelPage) {
 		c.enqueue(sub)
 		return
 	}
-	if c.write(sub, m.GetEntries(), m.GetUpTo(), m.GetLast()); s.state != attached {
+	entries, upTo := m.GetEntries(), m.GetUpTo()
+	if n := c.g.pacer.fitting(s, entries); n < len(entries) {
+		entries, upTo = entries[:n], entries[n-1].GetSeq()
+	}
+	if c.write(sub, entries, upTo, m.GetLast()); s.state != attached {
 		return
 	}
 	if sub.order < m.GetLast() || !c.g.feeds.join(sub, m.GetRemovals()) {

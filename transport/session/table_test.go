@@ -51,7 +51,8 @@ func TestHibernationCoversEveryField(t *testing.T) {
 	same := []string{"state", "attachState", "stream", "leaving", "drained", "throttled", "copiesFull", "skipped", "out", "dirty", "retrying", "active", "reread"}         // equal for all sessions that can hibernate
 	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "from", "reattaches", "retryHello", "helloAt", "hello"} // unused after drained, or set on waking
 	lost := []string{"skippedTotal"}                                                                                                                                       // not needed once the device has acked everything
-	all := slices.Concat(kept, same, past, lost)
+	measuredAgain := []string{"pace"}
+	all := slices.Concat(kept, same, past, lost, measuredAgain)
 	of := reflect.TypeFor[session]()
 	for i := range of.NumField() {
 		if name := of.Field(i).Name; !slices.Contains(all, name) {
