@@ -27,6 +27,8 @@ type link struct {
 	wake      chan struct{} // there is something to write, or another address
 	connected chan struct{} // the peer has connected to this node
 
+	traffic traffic
+
 	mu       sync.Mutex
 	sender   sender
 	supports feature.Level // the peer's, from its last welcome; unknownLevel before the first
@@ -39,6 +41,8 @@ type link struct {
 	dialed     string    // the address of the last stream
 	failure    error     // why that ended
 	turnedAway time.Time // since when failure has been errRunning, if it is
+
+	roundTrips []time.Duration // the latest of the open stream
 }
 
 func newLink(l *Links, node, address string) *link {
@@ -238,7 +242,7 @@ func (l *Links) dial(address string, window int32, dialed func(error)) (*grpc.Cl
 		grpc.WithTransportCredentials(l.credentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(l.largest()), grpc.MaxCallSendMsgSize(l.largest())),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
-		grpc.WithNoProxy(),
+		grpc.WithNoProxy(), grpc.WithStreamInterceptor(l.meterClient),
 	}
 	dial := cfg.Dial
 	if dial == nil {
@@ -310,6 +314,7 @@ func (k *link) cut() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.sender.cut()
+	k.roundTrips = nil
 }
 
 // read receives acknowledgements until the stream ends.
@@ -321,6 +326,7 @@ func (k *link) read(up grpc.ClientStream, calm *time.Timer) error {
 		}
 		calm.Reset(2 * k.links.cfg.Silence)
 		k.mu.Lock()
+		k.noteEcho(down.GetEcho())
 		err := k.sender.acked(down.GetReceived())
 		k.mu.Unlock()
 		if err != nil {
@@ -345,6 +351,9 @@ func (k *link) write(ctx context.Context, up grpc.ClientStream) error {
 			case <-k.wake:
 			}
 			continue
+		}
+		if k.links.cfg.Active() >= feature.RoundTrips {
+			batch.SentAt = k.links.clock()
 		}
 		if err := up.SendMsg(batch); err != nil {
 			return fmt.Errorf("peer: write: %w", err)

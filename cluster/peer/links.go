@@ -32,6 +32,7 @@ type Links struct {
 	// gateways has the nodes of GatewayOnly, and when each was last a peer. It outlives sources, as
 	// queued messages do.
 	gateways sync.Map
+	started  time.Time
 
 	mu      sync.Mutex // never held while waiting for a link's or source's mutex
 	closed  bool
@@ -57,7 +58,7 @@ func New(cfg Config) (*Links, error) {
 		grpc.MaxRecvMsgSize(l.largest()), grpc.MaxSendMsgSize(l.largest()),
 		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: cfg.Silence, Timeout: cfg.Silence}),
-		grpc.WaitForHandlers(true),
+		grpc.WaitForHandlers(true), grpc.StreamInterceptor(l.meterServer),
 	)
 	l.server.RegisterService(&grpc.ServiceDesc{
 		ServiceName: "rookery.peer.v1.Peer",
@@ -71,6 +72,8 @@ func New(cfg Config) (*Links, error) {
 		}},
 		Metadata: "rookery/peer/v1/peer.proto",
 	}, nil)
+	l.started = time.Now()
+	cfg.Metrics.byPeer.links.Store(l)
 	return l, nil
 }
 

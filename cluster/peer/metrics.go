@@ -1,6 +1,9 @@
 package peer
 
 import (
+	"maps"
+	"sync/atomic"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
@@ -15,6 +18,7 @@ type Metrics struct {
 	Full           prometheus.Counter
 	Breaks         prometheus.Counter
 	Refused        prometheus.Counter
+	byPeer         *peerCollector
 }
 
 // NewMetrics registers with r, unless r is nil.
@@ -26,7 +30,12 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	gauge := func(name, help string) prometheus.Gauge {
 		return f.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "peer", Name: name, Help: help})
 	}
+	byPeer := newPeerCollector()
+	if r != nil {
+		r.MustRegister(byPeer)
+	}
 	return &Metrics{
+		byPeer:         byPeer,
 		Out:            gauge("streams_out", "Open streams to other nodes."),
 		In:             gauge("streams_in", "Open streams from other nodes."),
 		Frames:         counter("frames_total", "Reliable messages queued for other nodes."),
@@ -36,5 +45,50 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		Full:           counter("frames_refused_total", "Reliable messages rejected because the queue was full."),
 		Breaks:         counter("breaks_total", "Streams to other nodes that broke or could not be opened."),
 		Refused:        counter("callers_refused_total", "Streams from other nodes that were refused, or that may carry no data because the node is too old."),
+	}
+}
+
+// peerCollector exports the series of the current peers, so that those of a removed one end.
+type peerCollector struct {
+	links                     atomic.Pointer[Links]
+	sent, received, roundTrip *prometheus.Desc
+}
+
+func newPeerCollector() *peerCollector {
+	desc := func(name, help string) *prometheus.Desc {
+		return prometheus.NewDesc("rookery_peer_"+name, help, []string{"peer"}, nil)
+	}
+	return &peerCollector{
+		sent:      desc("sent_bytes_total", "Bytes of messages and files sent to another node, by its id."),
+		received:  desc("received_bytes_total", "Bytes of messages and files received from another node, by its id."),
+		roundTrip: desc("round_trip_seconds", "Round trip to another node, by its id: the lowest of the last four. Absent while the link is down."),
+	}
+}
+
+func (c *peerCollector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- c.sent
+	ch <- c.received
+	ch <- c.roundTrip
+}
+
+func (c *peerCollector) Collect(ch chan<- prometheus.Metric) {
+	l := c.links.Load()
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	links := maps.Clone(l.links)
+	l.mu.Unlock()
+
+	for node, k := range links {
+		sent, received := k.traffic.sent.Load(), k.traffic.received.Load()
+		if sent+received == 0 {
+			continue // most pairs of gateways never talk
+		}
+		ch <- prometheus.MustNewConstMetric(c.sent, prometheus.CounterValue, float64(sent), node)
+		ch <- prometheus.MustNewConstMetric(c.received, prometheus.CounterValue, float64(received), node)
+		if d := l.RoundTrip(node); d > 0 {
+			ch <- prometheus.MustNewConstMetric(c.roundTrip, prometheus.GaugeValue, d.Seconds(), node)
+		}
 	}
 }

@@ -120,6 +120,7 @@ func (l *Links) serveStream(stream grpc.ServerStream) error {
 	l.cfg.Metrics.In.Inc()
 	defer l.cfg.Metrics.In.Dec()
 	down := newDownstream(stream, received)
+	down.echo.clock = l.clock
 	welcome := &peerpb.Welcome{Incarnation: l.cfg.Incarnation, Memory: from.memory, Received: received, SupportedLevel: uint32(l.cfg.Supports)}
 	if err := stream.SendMsg(&peerpb.Down{Welcome: welcome, Received: received}); err != nil {
 		return err
@@ -135,6 +136,7 @@ func (l *Links) serveStream(stream grpc.ServerStream) error {
 		if err := stream.RecvMsg(&up); err != nil {
 			return err
 		}
+		down.echo.heard(up.GetSentAt())
 		received, err := from.take(ctx, handler, greeting.GetFrom(), number, &up)
 		if err != nil {
 			return status.Error(codes.Unavailable, err.Error())
@@ -177,6 +179,7 @@ type downstream struct {
 	stream   grpc.ServerStream
 	news     chan struct{} // there is something to acknowledge
 	received atomic.Uint64
+	echo     echo
 }
 
 func newDownstream(stream grpc.ServerStream, received uint64) *downstream {
@@ -225,7 +228,7 @@ func (d *downstream) run(ctx context.Context, every time.Duration) {
 			case <-delay.C:
 			}
 		}
-		if d.stream.SendMsg(&peerpb.Down{Received: d.received.Load()}) != nil {
+		if d.stream.SendMsg(&peerpb.Down{Received: d.received.Load(), Echo: d.echo.value()}) != nil {
 			return // the stream's receive fails too
 		}
 	}

@@ -130,6 +130,12 @@ const OwnTTL = Level10
 // MediaRelays are the requests by which a node has another pass on an upload.
 const MediaRelays = Level10
 
+// The features of level 10 for real networks.
+const (
+	Handicaps  = Level10 // heartbeats name a standby and broken links
+	RoundTrips = Level10 // links measure their round trip
+)
+
 // ParkedSteps are the rows of the work that a quarantined actor owes.
 const ParkedSteps = Level10
 

@@ -33,7 +33,9 @@ type Up struct {
 	// frames are numbered from 1 without gaps, per series.
 	Frames []*Frame `protobuf:"bytes,2,rep,name=frames,proto3" json:"frames,omitempty"`
 	// loose messages are unreliable: a stream that breaks loses them.
-	Loose         [][]byte `protobuf:"bytes,3,rep,name=loose,proto3" json:"loose,omitempty"`
+	Loose [][]byte `protobuf:"bytes,3,rep,name=loose,proto3" json:"loose,omitempty"`
+	// sent_at is the caller's clock, in nanoseconds from any start. Feature level 10.
+	SentAt        int64 `protobuf:"varint,4,opt,name=sent_at,json=sentAt,proto3" json:"sent_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -87,6 +89,13 @@ func (x *Up) GetLoose() [][]byte {
 		return x.Loose
 	}
 	return nil
+}
+
+func (x *Up) GetSentAt() int64 {
+	if x != nil {
+		return x.SentAt
+	}
+	return 0
 }
 
 // Greeting identifies both ends.
@@ -262,7 +271,9 @@ type Down struct {
 	Welcome *Welcome               `protobuf:"bytes,1,opt,name=welcome,proto3" json:"welcome,omitempty"`
 	// received is the number of the last frame received. It may not have been
 	// processed yet.
-	Received      uint64 `protobuf:"varint,2,opt,name=received,proto3" json:"received,omitempty"`
+	Received uint64 `protobuf:"varint,2,opt,name=received,proto3" json:"received,omitempty"`
+	// echo is the last sent_at plus the time since it arrived, or 0.
+	Echo          int64 `protobuf:"varint,3,opt,name=echo,proto3" json:"echo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -307,6 +318,13 @@ func (x *Down) GetWelcome() *Welcome {
 func (x *Down) GetReceived() uint64 {
 	if x != nil {
 		return x.Received
+	}
+	return 0
+}
+
+func (x *Down) GetEcho() int64 {
+	if x != nil {
+		return x.Echo
 	}
 	return 0
 }
@@ -443,11 +461,12 @@ var File_rookery_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_rookery_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/peer/v1/peer.proto\x12\x0frookery.peer.v1\"\x81\x01\n" +
+	"\x1arookery/peer/v1/peer.proto\x12\x0frookery.peer.v1\"\x9a\x01\n" +
 	"\x02Up\x125\n" +
 	"\bgreeting\x18\x01 \x01(\v2\x19.rookery.peer.v1.GreetingR\bgreeting\x12.\n" +
 	"\x06frames\x18\x02 \x03(\v2\x16.rookery.peer.v1.FrameR\x06frames\x12\x14\n" +
-	"\x05loose\x18\x03 \x03(\fR\x05loose\"\xfd\x01\n" +
+	"\x05loose\x18\x03 \x03(\fR\x05loose\x12\x17\n" +
+	"\asent_at\x18\x04 \x01(\x03R\x06sentAt\"\xfd\x01\n" +
 	"\bGreeting\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -460,10 +479,11 @@ const file_rookery_peer_v1_peer_proto_rawDesc = "" +
 	"\aprocess\x18\t \x01(\x06R\aprocess\"3\n" +
 	"\x05Frame\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
-	"\x04body\x18\x02 \x01(\fR\x04body\"V\n" +
+	"\x04body\x18\x02 \x01(\fR\x04body\"j\n" +
 	"\x04Down\x122\n" +
 	"\awelcome\x18\x01 \x01(\v2\x18.rookery.peer.v1.WelcomeR\awelcome\x12\x1a\n" +
-	"\breceived\x18\x02 \x01(\x04R\breceived\"\x88\x01\n" +
+	"\breceived\x18\x02 \x01(\x04R\breceived\x12\x12\n" +
+	"\x04echo\x18\x03 \x01(\x03R\x04echo\"\x88\x01\n" +
 	"\aWelcome\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06memory\x18\x03 \x01(\x04R\x06memory\x12\x1a\n" +
