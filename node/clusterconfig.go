@@ -30,6 +30,8 @@ type ClusterConfig struct {
 	Roles []string
 	// Zone is the node's failure domain.
 	Zone string
+	// Standby makes a data node lead only the Raft groups that no other replica can.
+	Standby bool
 	// Key is the file of the key that encrypts gossip. Cert, CertKey and CA are the
 	// files for TLS between nodes. Without Cert, they default to those in the data directory.
 	Key, Cert, CertKey, CA string
@@ -66,6 +68,7 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 		check(!slices.Contains(p.Roles[:i], r), "roles", "%s is named twice", r)
 	}
 	check(len(p.Zone) <= maxZone, "zone", "is longer than %d bytes", maxZone)
+	check(!p.Standby || p.isDataNode(), "standby,roles", "only a node with the role data can be a standby")
 	check(p.ReplaceAfter >= 0, "replace-after", "%v is below 0", p.ReplaceAfter)
 	check(len(p.Join) <= limits.Seeds, "join", "has %d addresses; the limit is %d", len(p.Join), limits.Seeds)
 	p.checkEnrollment(check)

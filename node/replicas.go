@@ -56,11 +56,11 @@ func (l *loop) openReplicas(create []uint32, shardMetrics *shard.Metrics, hostMe
 		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
 		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: share(n.cfg.CheckpointBytes), CheckpointLog: share(n.cfg.CheckpointLog),
 		OverlayBound: overlayFactor * share(n.cfg.CheckpointBytes),
-		Logger:       l.logger("shard"), Metrics: shardMetrics,
+		Logger:       l.logger("shard"), Metrics: shardMetrics, Standby: n.cfg.Place.Standby,
 	}); err != nil {
 		return err
 	}
-	l.rebalancer = rebalance.New(n.dir.Node(), l.replicas, n.routing.hub.Degraded, l.logger("rebalance"))
+	l.rebalancer = rebalance.New(n.dir.Node(), l.replicas, n.routing.hub.Handicap, l.logger("rebalance"))
 	l.repairer = &logrepair.Repairer{Replicas: l.replicas, Repair: l.log.Repair, Go: n.running.Go, Log: n.cfg.Log}
 	l.health.Store(l.measureHealth())
 	return nil

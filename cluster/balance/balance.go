@@ -36,6 +36,7 @@ type Replica struct {
 
 // RaftGroup is a group as its leader sees it.
 type RaftGroup struct {
+	ID   uint32
 	Self uint64 // the leader
 	Last uint64 // the last committed index
 	// Changing is true while the previous change is in progress.

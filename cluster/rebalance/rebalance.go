@@ -20,24 +20,23 @@ import (
 type Rebalancer struct {
 	self     string
 	replicas *shard.Set
-	degraded func(number uint16) bool
+	handicap func(number uint16) balance.Handicap
 	log      *slog.Logger
 
-	degradedNodes string            // their numbers, as of this tick
-	placed        map[uint32]inputs // groups that need no change while their inputs stay the same
-	first         int               // rotates, so that every group gets to move
+	handicaps string            // of all nodes, as of this tick
+	placed    map[uint32]inputs // groups that need no change while their inputs stay the same
+	first     int               // rotates, so that every group gets to move
 }
 
 // inputs is everything that a group's placement depends on.
 type inputs struct {
 	view, term, changes uint64
-	degradedNodes       string
+	handicaps           string
 }
 
-// New returns the Rebalancer of node self. A degraded node is draining or has a bad
-// clock or disk, and leads a group only if no other node can.
-func New(self string, replicas *shard.Set, degraded func(number uint16) bool, log *slog.Logger) *Rebalancer {
-	return &Rebalancer{self: self, replicas: replicas, degraded: degraded, log: log, placed: map[uint32]inputs{}}
+// New returns the Rebalancer of node self.
+func New(self string, replicas *shard.Set, handicap func(number uint16) balance.Handicap, log *slog.Logger) *Rebalancer {
+	return &Rebalancer{self: self, replicas: replicas, handicap: handicap, log: log, placed: map[uint32]inputs{}}
 }
 
 // Tick advances each moving group by one change, and starts new moves while fewer
@@ -46,10 +45,11 @@ func (r *Rebalancer) Tick(v *control.View) {
 	if v == nil || r.replicas.Err() != nil {
 		return
 	}
-	r.degradedNodes = ""
+	r.handicaps = ""
 	for i := range v.Members {
-		if number := v.Members[i].Number; r.degraded(number) {
-			r.degradedNodes += fmt.Sprintf(" %d", number)
+		number := v.Members[i].Number
+		if h := r.handicap(number); h != 0 {
+			r.handicaps += fmt.Sprintf(" %d:%d", number, h)
 		}
 	}
 	moving := 0
@@ -65,8 +65,12 @@ func (r *Rebalancer) Tick(v *control.View) {
 		}
 		idle = append(idle, g)
 	}
+	limit := limits.Moving
+	if self, _ := v.Node(r.self); r.handicap(self.Number) >= balance.BrokenLink {
+		limit = limits.MovingUrgently
+	}
 	for i := range idle {
-		if moving >= limits.Moving {
+		if moving >= limit {
 			break
 		}
 		if r.advance(idle[(r.first+i)%len(idle)], v) {
@@ -77,7 +81,7 @@ func (r *Rebalancer) Tick(v *control.View) {
 }
 
 func (r *Rebalancer) inputsOf(g *shard.RaftGroup, v *control.View) inputs {
-	return inputs{v.Version, g.Term(), g.Changes(), r.degradedNodes}
+	return inputs{v.Version, g.Term(), g.Changes(), r.handicaps}
 }
 
 // advance starts the group's next change and reports whether there was one.
@@ -87,7 +91,11 @@ func (r *Rebalancer) advance(g *shard.RaftGroup, v *control.View) bool {
 		// This node counts as alive while it is a member, even if it is leaving.
 		return ok && (member.State == control.Ready || node == r.self)
 	}
-	s, err := g.Rebalance(nodesOf(v, healthyFirst(v.Of(g.ID()), r.degraded)), alive)
+	handicap := func(node string) balance.Handicap {
+		member, _ := v.Node(node)
+		return r.handicap(member.Number)
+	}
+	s, err := g.Rebalance(Wanted(v, g.ID()), alive, handicap)
 	switch s.Kind {
 	case balance.Done:
 		r.placed[g.ID()] = r.inputsOf(g, v)
@@ -116,38 +124,20 @@ func (r *Rebalancer) Leads() (n int) {
 }
 
 // CanHandOver reports whether this node leads a group that also belongs on another
-// node which is not degraded. The view may be nil.
+// node which is healthy, if only a standby. The view may be nil.
 func (r *Rebalancer) CanHandOver(v *control.View) bool {
 	successor := func(number uint16) bool {
 		m, ok := v.Member(number)
-		return ok && m.Node != r.self && !r.degraded(number)
+		return ok && m.Node != r.self && r.handicap(number) < balance.Degraded
 	}
 	return v != nil && slices.ContainsFunc(r.replicas.RaftGroups(), func(g *shard.RaftGroup) bool {
 		return g.Leading() && slices.ContainsFunc(v.Of(g.ID()), successor)
 	})
 }
 
-// healthyFirst returns the nodes with the degraded ones last, otherwise in order.
-func healthyFirst(nodes []uint16, degraded func(uint16) bool) []uint16 {
-	if !slices.ContainsFunc(nodes, degraded) {
-		return nodes
-	}
-	var first, last []uint16
-	for _, n := range nodes {
-		if degraded(n) {
-			last = append(last, n)
-		} else {
-			first = append(first, n)
-		}
-	}
-	return append(first, last...)
-}
-
 // Wanted returns the nodes that should hold a group, the preferred leader first.
-func Wanted(v *control.View, group uint32) []string { return nodesOf(v, v.Of(group)) }
-
-func nodesOf(v *control.View, numbers []uint16) (nodes []string) {
-	for _, number := range numbers {
+func Wanted(v *control.View, group uint32) (nodes []string) {
+	for _, number := range v.Of(group) {
 		if m, ok := v.Member(number); ok {
 			nodes = append(nodes, m.Node)
 		}

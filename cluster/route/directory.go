@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/overload"
+	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
 const (
@@ -62,6 +63,7 @@ type node struct {
 	fenced           uint32 // epochs up to this one ended with such a gap
 	termsDigest      uint64 // of its last heartbeat
 	load             Load
+	links            *wirepb.Links // of its last heartbeat; nil below feature.Handicaps
 }
 
 // Load is how busy a node is.
@@ -70,6 +72,7 @@ type Load struct {
 	Lag         time.Duration // of its loop
 	Degraded    bool          // it is draining, or its clock or disk is bad, so other nodes should lead
 	Draining    bool          // it takes no clients
+	Standby     bool          // it should lead only where no other node can
 	Overload    overload.Signal
 }
 
@@ -86,6 +89,7 @@ type Heartbeat struct {
 	Leads            []Lead
 	TermsDigest      uint64
 	Load             Load
+	Links            *wirepb.Links
 }
 
 // Freshness classifies a message by its sender's incarnation.
@@ -169,6 +173,7 @@ func (d *Directory) Heartbeat(s Heartbeat, now time.Time) Freshness {
 		return Stale
 	}
 	n.seq, n.lastHeartbeat, n.load, n.termsDigest = s.Seq, now, s.Load, s.TermsDigest
+	n.links = s.Links
 	leads := make(map[uint32]bool, len(s.Leads))
 	for _, l := range s.Leads {
 		d.Confirm(l.Shard, s.Node, l.Term, now)
@@ -375,12 +380,6 @@ func (d *Directory) Recovering(number uint16, now time.Time) bool {
 func (d *Directory) Draining(number uint16) bool {
 	n := d.nodes[number]
 	return n != nil && n.load.Draining
-}
-
-// Degraded reports whether a node has asked that others lead.
-func (d *Directory) Degraded(number uint16) bool {
-	n := d.nodes[number]
-	return n != nil && n.load.Degraded
 }
 
 // Nodes returns the nodes that are not suspect, least loaded first. It compares loop

@@ -18,6 +18,7 @@
 //	leader unconfirmed for 10 s     unreachable: its users' sessions close with 1013
 //	leader's process has exited     its shards have no leader, without any wait
 //	higher term                     sessions attach again at the new leader
+//	one link down for 6 s           the nodes at its ends ask that others lead (links.go)
 //	gateway silent for 15 s         its attachments are evicted; it resyncs if it returns
 //	this node paused for 10 s       it closes its sessions before it reads queued input
 //

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/cluster/balance"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
@@ -127,11 +128,11 @@ func (h *Hub) KnowsSessions(shard uint32) bool {
 	return h.router.KnowsSessions(shard)
 }
 
-// Degraded is Router.Degraded.
-func (h *Hub) Degraded(node uint16) bool {
+// Handicap is Router.Handicap.
+func (h *Hub) Handicap(node uint16) balance.Handicap {
 	h.lock()
 	defer h.unlock()
-	return h.router.Degraded(node)
+	return h.router.Handicap(node)
 }
 
 // queuedShards is the Router's LocalShards with several loops. The Hub is locked.

@@ -59,7 +59,7 @@ func (x *Router) hearsMajority(now time.Time) bool {
 	margin := 0
 	count := func(number uint16) {
 		switch {
-		case x.cfg.Relayed != nil && x.cfg.Relayed(number): // a gateway
+		case x.isGateway(number):
 		case number == x.self || !x.directory.Suspect(number, now):
 			margin++
 		default:
@@ -212,20 +212,25 @@ func set(list []uint32) map[uint32]bool {
 
 // sendHeartbeat announces this node's leaderships and load.
 func (x *Router) sendHeartbeat(as Kind) {
+	links := x.checkLinks(x.cfg.Now().Sub(x.lastHeartbeat))
 	x.lastHeartbeat, x.newLeadership = x.cfg.Now(), false
 	others := x.cfg.Members.Others()
 	if len(others) == 0 {
 		return
 	}
 	x.heartbeatSeq++
-	b := &wirepb.Heartbeat{Incarnation: x.cfg.Incarnation, Seq: x.heartbeatSeq, Epoch: x.epoch, TermsDigest: x.announcedTerms()}
+	b := &wirepb.Heartbeat{Incarnation: x.cfg.Incarnation, Seq: x.heartbeatSeq, Epoch: x.epoch, TermsDigest: x.announcedTerms(), Links: links}
 	if x.cfg.Clocks != nil {
 		b.Clock = x.cfg.Clocks.Vote()
 	}
 	if x.cfg.Load != nil {
 		l := x.cfg.Load()
+		if l.Standby && !x.announcesHandicaps() {
+			l.Standby, l.Degraded = false, true // older nodes know only this reason
+		}
 		x.directory.SetLoad(x.self, l, x.cfg.Now())
-		b.Connections, b.Degraded, b.Draining = l.Connections, l.Degraded, l.Draining
+		x.directory.nodes[x.self].links = links
+		b.Connections, b.Degraded, b.Draining, b.Standby = l.Connections, l.Degraded, l.Draining, l.Standby
 		b.Lag = uint32(min(l.Lag, time.Minute).Microseconds()) //nolint:gosec // bounded
 		b.QueueDelay, b.Limit = uint32(min(l.Overload.Delay, time.Minute).Milliseconds()), uint32(l.Overload.Limit)
 	}

@@ -206,7 +206,8 @@ func (x *Router) receiveHeartbeat(from uint16, batch []byte) error {
 	s := Heartbeat{Node: from, Incarnation: m.GetIncarnation(), Seq: m.GetSeq(), TermsDigest: m.GetTermsDigest(), Load: Load{
 		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Degraded: m.GetDegraded(), Draining: m.GetDraining(),
 		Overload: overload.Signal{Delay: time.Duration(m.GetQueueDelay()) * time.Millisecond, Limit: overload.Class(m.GetLimit())},
-	}}
+		Standby:  m.GetStandby(),
+	}, Links: m.GetLinks()}
 	for i, shard := range m.GetShards() {
 		s.Leads = append(s.Leads, Lead{shard, m.GetTerms()[i]})
 	}

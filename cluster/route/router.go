@@ -145,6 +145,8 @@ type Router struct {
 	epoch        uint32            // see epoch.go
 	leaseLapsed  bool              // some shard may lack a confirmed leader; see lease.go
 
+	linkFailures map[uint16]linkFailures // by peer; see links.go
+
 	// Pending notifications for sessions.
 	moved  map[uint32]bool
 	unsure []pendingUnsure
@@ -389,12 +391,6 @@ func (x *Router) Leader(shard uint32) (node uint16, term uint64, ok bool) {
 // for SuspectAfter.
 func (x *Router) Suspect(conn Conn) bool {
 	return !x.cfg.Prefix.Ours(conn) && x.directory.Suspect(Node(conn), x.cfg.Now())
-}
-
-// Degraded reports whether a node has asked that others lead. While this node is
-// draining, that includes suspect nodes, so that it does not wait to hand over to one.
-func (x *Router) Degraded(node uint16) bool {
-	return x.directory.Degraded(node) || x.directory.Draining(x.self) && x.directory.Suspect(node, x.cfg.Now())
 }
 
 // LiveNodes returns the nodes with a recent heartbeat that are not draining, least

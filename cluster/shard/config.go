@@ -182,6 +182,8 @@ type Config struct {
 	RunLoop func(back func() bool)
 
 	ElectionTicks, HeartbeatTicks int
+	// Standby makes this node's replicas campaign after all others.
+	Standby bool
 
 	// SlowSync is the average sync time from which the committer syncs instead of the loop.
 	// RunLoop is called once a sync on the loop has taken one to two times SyncWait, in real

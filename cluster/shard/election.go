@@ -126,13 +126,16 @@ func (g *RaftGroup) campaignDelay() int {
 	return wait
 }
 
-// rank orders the voters by id, with the lost leader last.
+// rank orders the voters by id, with the lost leader last. A standby lets all of them go first.
 func (g *RaftGroup) rank() (rank int) {
 	self := g.Replica()
 	for _, id := range g.conf.GetVoters() {
 		if id != g.election.last && (id < self || self == g.election.last) && id != self {
 			rank++
 		}
+	}
+	if g.set.config.Standby {
+		rank += len(g.conf.GetVoters())
 	}
 	return rank
 }

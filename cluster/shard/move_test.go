@@ -16,7 +16,8 @@ func (n *testCluster) step(wanted []string) balance.Kind {
 		return balance.Wait
 	}
 	// What is refused is tried again.
-	s, _ := g.Rebalance(wanted, func(node string) bool { return !n.cut[node] && n.nodes[node] != nil })
+	alive := func(node string) bool { return !n.cut[node] && n.nodes[node] != nil }
+	s, _ := g.Rebalance(wanted, alive, func(string) balance.Handicap { return 0 })
 	return s.Kind
 }
 

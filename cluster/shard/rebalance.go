@@ -3,10 +3,10 @@ package shard
 import "github.com/rookery-im/rookery/cluster/balance"
 
 // Rebalance makes the leader start the next single change toward replicas on the wanted nodes,
-// the first of which should lead. It returns that change; Done and Wait start nothing. After
-// an error, such as ErrChanging, the caller may simply call it again.
-func (g *RaftGroup) Rebalance(wanted []string, alive func(node string) bool) (s balance.Change, err error) {
-	s = balance.Next(g.balanceState(), wanted, alive)
+// of which the first with the lowest handicap should lead. It returns that change; Done and Wait
+// start nothing. After an error, such as ErrChanging, the caller may simply call it again.
+func (g *RaftGroup) Rebalance(wanted []string, alive func(node string) bool, handicap func(node string) balance.Handicap) (s balance.Change, err error) {
+	s = balance.NextWithHandicaps(g.balanceState(), wanted, alive, handicap)
 	switch s.Kind {
 	case balance.Add:
 		_, err = g.AddLearner(s.Node)
@@ -25,7 +25,7 @@ func (g *RaftGroup) Rebalance(wanted []string, alive func(node string) bool) (s 
 // not count as active.
 func (g *RaftGroup) balanceState() balance.RaftGroup {
 	st := g.Status()
-	now := balance.RaftGroup{Self: st.Replica, Last: st.Applied, Changing: st.Changing}
+	now := balance.RaftGroup{ID: g.id, Self: st.Replica, Last: st.Applied, Changing: st.Changing}
 	for _, p := range st.Replicas {
 		now.Replicas = append(now.Replicas, balance.Replica{
 			ID: p.Replica, Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Snapshotting, Match: p.Match, InCooldown: g.inCooldown(p.Replica),

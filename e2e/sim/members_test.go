@@ -191,11 +191,15 @@ func (n *node) move() {
 		m, ok := v.Node(node)
 		return ok && (m.State == control.Ready || node == n.name)
 	}
+	handicap := func(node string) balance.Handicap {
+		m, _ := v.Node(node)
+		return n.routing.hub.Handicap(m.Number)
+	}
 	for _, g := range slices.Clone(n.set.RaftGroups()) {
 		if !g.Leading() || n.set.Err() != nil {
 			continue
 		}
-		s, err := g.Rebalance(w.wanted(v, g.ID()), alive)
+		s, err := g.Rebalance(w.wanted(v, g.ID()), alive, handicap)
 		if s.Kind == balance.Done || s.Kind == balance.Wait {
 			continue
 		}

@@ -182,7 +182,8 @@ const (
 
 // Replicas.
 const (
-	Moving = 8 // Raft groups that one node rebalances at a time
+	Moving         = 8  // Raft groups that one node rebalances at a time
+	MovingUrgently = 64 // the same behind a broken link, where users wait for each change of leader
 )
 
 // Raft log.

@@ -1369,7 +1369,11 @@ type Heartbeat struct {
 	// A digest of the term that the node and its sessions know of each shard, or 0. Feature level 9.
 	TermsDigest uint64 `protobuf:"fixed64,210,opt,name=terms_digest,json=termsDigest,proto3" json:"terms_digest,omitempty"`
 	// Gateways that accept clients and whose heartbeats the node receives. Feature level 7.
-	Gateways      []*GatewayLoad `protobuf:"bytes,20,rep,name=gateways,proto3" json:"gateways,omitempty"`
+	Gateways []*GatewayLoad `protobuf:"bytes,20,rep,name=gateways,proto3" json:"gateways,omitempty"`
+	// The node should lead only where no other can. Below feature level 10 it sets degraded instead.
+	Standby bool `protobuf:"varint,13,opt,name=standby,proto3" json:"standby,omitempty"`
+	// Feature level 10.
+	Links         *Links `protobuf:"bytes,14,opt,name=links,proto3" json:"links,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1502,6 +1506,75 @@ func (x *Heartbeat) GetGateways() []*GatewayLoad {
 	return nil
 }
 
+func (x *Heartbeat) GetStandby() bool {
+	if x != nil {
+		return x.Standby
+	}
+	return false
+}
+
+func (x *Heartbeat) GetLinks() *Links {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+// Links is what a node knows of its links.
+type Links struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The numbers of the members whose heartbeats do not arrive, sorted. A gateway lists only data nodes.
+	Unheard []uint32 `protobuf:"varint,1,rep,packed,name=unheard,proto3" json:"unheard,omitempty"`
+	// Its link with a running node is broken, or was lately, so other nodes should lead.
+	Broken        bool `protobuf:"varint,2,opt,name=broken,proto3" json:"broken,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Links) Reset() {
+	*x = Links{}
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Links) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Links) ProtoMessage() {}
+
+func (x *Links) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Links.ProtoReflect.Descriptor instead.
+func (*Links) Descriptor() ([]byte, []int) {
+	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Links) GetUnheard() []uint32 {
+	if x != nil {
+		return x.Unheard
+	}
+	return nil
+}
+
+func (x *Links) GetBroken() bool {
+	if x != nil {
+		return x.Broken
+	}
+	return false
+}
+
 // GatewayLoad repeats a part of another node's Heartbeat.
 type GatewayLoad struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1514,7 +1587,7 @@ type GatewayLoad struct {
 
 func (x *GatewayLoad) Reset() {
 	*x = GatewayLoad{}
-	mi := &file_rookery_wire_v1_wire_proto_msgTypes[12]
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1599,7 @@ func (x *GatewayLoad) String() string {
 func (*GatewayLoad) ProtoMessage() {}
 
 func (x *GatewayLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_wire_v1_wire_proto_msgTypes[12]
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1612,7 @@ func (x *GatewayLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewayLoad.ProtoReflect.Descriptor instead.
 func (*GatewayLoad) Descriptor() ([]byte, []int) {
-	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{12}
+	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GatewayLoad) GetNumber() uint32 {
@@ -1659,7 +1732,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESEND\x10\x03\x12\b\n" +
 	"\x04TELL\x10\x04\x12\b\n" +
-	"\x04TOLD\x10\x05\"\x9a\x03\n" +
+	"\x04TOLD\x10\x05\"\xe2\x03\n" +
 	"\tHeartbeat\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1676,7 +1749,12 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x05limit\x18\v \x01(\rR\x05limit\x12\x14\n" +
 	"\x05clock\x18\f \x01(\x04R\x05clock\x12\"\n" +
 	"\fterms_digest\x18\xd2\x01 \x01(\x06R\vtermsDigest\x128\n" +
-	"\bgateways\x18\x14 \x03(\v2\x1c.rookery.wire.v1.GatewayLoadR\bgateways\"Y\n" +
+	"\bgateways\x18\x14 \x03(\v2\x1c.rookery.wire.v1.GatewayLoadR\bgateways\x12\x18\n" +
+	"\astandby\x18\r \x01(\bR\astandby\x12,\n" +
+	"\x05links\x18\x0e \x01(\v2\x16.rookery.wire.v1.LinksR\x05links\"9\n" +
+	"\x05Links\x12\x18\n" +
+	"\aunheard\x18\x01 \x03(\rR\aunheard\x12\x16\n" +
+	"\x06broken\x18\x02 \x01(\bR\x06broken\"Y\n" +
 	"\vGatewayLoad\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12 \n" +
 	"\vconnections\x18\x02 \x01(\rR\vconnections\x12\x10\n" +
@@ -1695,7 +1773,7 @@ func file_rookery_wire_v1_wire_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_wire_v1_wire_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(Rejected_Kind)(0),       // 0: rookery.wire.v1.Rejected.Kind
 	(RelayMessage_Kind)(0),   // 1: rookery.wire.v1.RelayMessage.Kind
@@ -1711,87 +1789,89 @@ var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(*RelayBatch)(nil),       // 11: rookery.wire.v1.RelayBatch
 	(*RelayMessage)(nil),     // 12: rookery.wire.v1.RelayMessage
 	(*Heartbeat)(nil),        // 13: rookery.wire.v1.Heartbeat
-	(*GatewayLoad)(nil),      // 14: rookery.wire.v1.GatewayLoad
-	(*v1.Send)(nil),          // 15: rookery.node.v1.Send
-	(*v1.Ack)(nil),           // 16: rookery.node.v1.Ack
-	(*v1.Pull)(nil),          // 17: rookery.node.v1.Pull
-	(*v1.Read)(nil),          // 18: rookery.node.v1.Read
-	(*v1.Attach)(nil),        // 19: rookery.node.v1.Attach
-	(*v1.Detach)(nil),        // 20: rookery.node.v1.Detach
-	(*v1.Typing)(nil),        // 21: rookery.node.v1.Typing
-	(*v1.Signal)(nil),        // 22: rookery.node.v1.Signal
-	(*v1.Watch)(nil),         // 23: rookery.node.v1.Watch
-	(*v1.Unwatch)(nil),       // 24: rookery.node.v1.Unwatch
-	(*v1.DevicesSeen)(nil),   // 25: rookery.node.v1.DevicesSeen
-	(*v1.Ask)(nil),           // 26: rookery.node.v1.Ask
-	(*v1.Unpark)(nil),        // 27: rookery.node.v1.Unpark
-	(*v1.ReadChannel)(nil),   // 28: rookery.node.v1.ReadChannel
-	(*v1.FollowChannel)(nil), // 29: rookery.node.v1.FollowChannel
-	(*v1.Sent)(nil),          // 30: rookery.node.v1.Sent
-	(*v1.Push)(nil),          // 31: rookery.node.v1.Push
-	(*v1.Refused)(nil),       // 32: rookery.node.v1.Refused
-	(*v1.Page)(nil),          // 33: rookery.node.v1.Page
-	(*v1.Attached)(nil),      // 34: rookery.node.v1.Attached
-	(*v1.Kick)(nil),          // 35: rookery.node.v1.Kick
-	(*v1.Devices)(nil),       // 36: rookery.node.v1.Devices
-	(*v1.Presence)(nil),      // 37: rookery.node.v1.Presence
-	(*v1.Notice)(nil),        // 38: rookery.node.v1.Notice
-	(*v1.Ring)(nil),          // 39: rookery.node.v1.Ring
-	(*v1.Answer)(nil),        // 40: rookery.node.v1.Answer
-	(*v1.Woken)(nil),         // 41: rookery.node.v1.Woken
-	(*v1.Detached)(nil),      // 42: rookery.node.v1.Detached
-	(*v1.ChannelPage)(nil),   // 43: rookery.node.v1.ChannelPage
-	(*v1.ChannelUpdate)(nil), // 44: rookery.node.v1.ChannelUpdate
-	(*v11.Step)(nil),         // 45: rookery.store.v1.Step
+	(*Links)(nil),            // 14: rookery.wire.v1.Links
+	(*GatewayLoad)(nil),      // 15: rookery.wire.v1.GatewayLoad
+	(*v1.Send)(nil),          // 16: rookery.node.v1.Send
+	(*v1.Ack)(nil),           // 17: rookery.node.v1.Ack
+	(*v1.Pull)(nil),          // 18: rookery.node.v1.Pull
+	(*v1.Read)(nil),          // 19: rookery.node.v1.Read
+	(*v1.Attach)(nil),        // 20: rookery.node.v1.Attach
+	(*v1.Detach)(nil),        // 21: rookery.node.v1.Detach
+	(*v1.Typing)(nil),        // 22: rookery.node.v1.Typing
+	(*v1.Signal)(nil),        // 23: rookery.node.v1.Signal
+	(*v1.Watch)(nil),         // 24: rookery.node.v1.Watch
+	(*v1.Unwatch)(nil),       // 25: rookery.node.v1.Unwatch
+	(*v1.DevicesSeen)(nil),   // 26: rookery.node.v1.DevicesSeen
+	(*v1.Ask)(nil),           // 27: rookery.node.v1.Ask
+	(*v1.Unpark)(nil),        // 28: rookery.node.v1.Unpark
+	(*v1.ReadChannel)(nil),   // 29: rookery.node.v1.ReadChannel
+	(*v1.FollowChannel)(nil), // 30: rookery.node.v1.FollowChannel
+	(*v1.Sent)(nil),          // 31: rookery.node.v1.Sent
+	(*v1.Push)(nil),          // 32: rookery.node.v1.Push
+	(*v1.Refused)(nil),       // 33: rookery.node.v1.Refused
+	(*v1.Page)(nil),          // 34: rookery.node.v1.Page
+	(*v1.Attached)(nil),      // 35: rookery.node.v1.Attached
+	(*v1.Kick)(nil),          // 36: rookery.node.v1.Kick
+	(*v1.Devices)(nil),       // 37: rookery.node.v1.Devices
+	(*v1.Presence)(nil),      // 38: rookery.node.v1.Presence
+	(*v1.Notice)(nil),        // 39: rookery.node.v1.Notice
+	(*v1.Ring)(nil),          // 40: rookery.node.v1.Ring
+	(*v1.Answer)(nil),        // 41: rookery.node.v1.Answer
+	(*v1.Woken)(nil),         // 42: rookery.node.v1.Woken
+	(*v1.Detached)(nil),      // 43: rookery.node.v1.Detached
+	(*v1.ChannelPage)(nil),   // 44: rookery.node.v1.ChannelPage
+	(*v1.ChannelUpdate)(nil), // 45: rookery.node.v1.ChannelUpdate
+	(*v11.Step)(nil),         // 46: rookery.store.v1.Step
 }
 var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	3,  // 0: rookery.wire.v1.Requests.requests:type_name -> rookery.wire.v1.Request
-	15, // 1: rookery.wire.v1.Request.send:type_name -> rookery.node.v1.Send
-	16, // 2: rookery.wire.v1.Request.ack:type_name -> rookery.node.v1.Ack
-	17, // 3: rookery.wire.v1.Request.pull:type_name -> rookery.node.v1.Pull
-	18, // 4: rookery.wire.v1.Request.read:type_name -> rookery.node.v1.Read
-	19, // 5: rookery.wire.v1.Request.attach:type_name -> rookery.node.v1.Attach
-	20, // 6: rookery.wire.v1.Request.detach:type_name -> rookery.node.v1.Detach
-	21, // 7: rookery.wire.v1.Request.typing:type_name -> rookery.node.v1.Typing
-	22, // 8: rookery.wire.v1.Request.signal:type_name -> rookery.node.v1.Signal
-	23, // 9: rookery.wire.v1.Request.watch:type_name -> rookery.node.v1.Watch
-	24, // 10: rookery.wire.v1.Request.unwatch:type_name -> rookery.node.v1.Unwatch
-	25, // 11: rookery.wire.v1.Request.devices_seen:type_name -> rookery.node.v1.DevicesSeen
-	26, // 12: rookery.wire.v1.Request.ask:type_name -> rookery.node.v1.Ask
-	27, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
-	28, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
-	29, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
+	16, // 1: rookery.wire.v1.Request.send:type_name -> rookery.node.v1.Send
+	17, // 2: rookery.wire.v1.Request.ack:type_name -> rookery.node.v1.Ack
+	18, // 3: rookery.wire.v1.Request.pull:type_name -> rookery.node.v1.Pull
+	19, // 4: rookery.wire.v1.Request.read:type_name -> rookery.node.v1.Read
+	20, // 5: rookery.wire.v1.Request.attach:type_name -> rookery.node.v1.Attach
+	21, // 6: rookery.wire.v1.Request.detach:type_name -> rookery.node.v1.Detach
+	22, // 7: rookery.wire.v1.Request.typing:type_name -> rookery.node.v1.Typing
+	23, // 8: rookery.wire.v1.Request.signal:type_name -> rookery.node.v1.Signal
+	24, // 9: rookery.wire.v1.Request.watch:type_name -> rookery.node.v1.Watch
+	25, // 10: rookery.wire.v1.Request.unwatch:type_name -> rookery.node.v1.Unwatch
+	26, // 11: rookery.wire.v1.Request.devices_seen:type_name -> rookery.node.v1.DevicesSeen
+	27, // 12: rookery.wire.v1.Request.ask:type_name -> rookery.node.v1.Ask
+	28, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
+	29, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
+	30, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
 	5,  // 16: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
-	30, // 17: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
-	31, // 18: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
-	32, // 19: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
-	33, // 20: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
-	34, // 21: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
-	35, // 22: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
-	36, // 23: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
-	37, // 24: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
-	38, // 25: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
-	39, // 26: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
-	40, // 27: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
-	41, // 28: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
+	31, // 17: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
+	32, // 18: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
+	33, // 19: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
+	34, // 20: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
+	35, // 21: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
+	36, // 22: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
+	37, // 23: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
+	38, // 24: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
+	39, // 25: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
+	40, // 26: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
+	41, // 27: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
+	42, // 28: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
 	6,  // 29: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
 	7,  // 30: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
 	8,  // 31: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
 	9,  // 32: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
 	10, // 33: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
-	42, // 34: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
-	43, // 35: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
-	44, // 36: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
+	43, // 34: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
+	44, // 35: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
+	45, // 36: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
 	0,  // 37: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
 	12, // 38: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
 	1,  // 39: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
-	45, // 40: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
-	14, // 41: rookery.wire.v1.Heartbeat.gateways:type_name -> rookery.wire.v1.GatewayLoad
-	42, // [42:42] is the sub-list for method output_type
-	42, // [42:42] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	46, // 40: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
+	15, // 41: rookery.wire.v1.Heartbeat.gateways:type_name -> rookery.wire.v1.GatewayLoad
+	14, // 42: rookery.wire.v1.Heartbeat.links:type_name -> rookery.wire.v1.Links
+	43, // [43:43] is the sub-list for method output_type
+	43, // [43:43] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_rookery_wire_v1_wire_proto_init() }
@@ -1844,7 +1924,7 @@ func file_rookery_wire_v1_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_wire_v1_wire_proto_rawDesc), len(file_rookery_wire_v1_wire_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
