@@ -19,6 +19,8 @@ type reporter struct {
 	replicaSets
 	checks, warnings *status.Checks
 	backup           func() *controlpb.BackupReport
+	links            linkStatus
+	standby          bool
 }
 
 // openReports adds the checks that no single part owns, and lets the agent report on the node.
@@ -30,8 +32,11 @@ func (n *Node) openReports() {
 		quarantined := n.loops.health().quarantined
 		return quarantined.problems(n.agent.Level())
 	})
+	links := linkStatus{&n.routing, n.agent.RoundTrip}
+	n.checks.AddList(links.problems)
+	n.warnings.AddList(links.warnings)
 	n.agent.SetReplicas(reporter{
-		replicaSets: n.replicas, checks: &n.checks, warnings: &n.warnings,
+		replicaSets: n.replicas, checks: &n.checks, warnings: &n.warnings, links: links, standby: n.cfg.Place.Standby,
 		backup: func() *controlpb.BackupReport { return n.backups.Report() }, // they are opened later
 	})
 }
@@ -40,6 +45,7 @@ func (r reporter) Report(done func(*controlpb.Report)) {
 	r.replicaSets.Report(func(report *controlpb.Report) {
 		report.Problems, report.Warnings = r.checks.Report(), r.warnings.Report()
 		report.Backup = r.backup()
+		report.Links, report.Standby = r.links.report(), r.standby
 		done(report)
 	})
 }

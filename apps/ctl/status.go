@@ -74,6 +74,7 @@ func show(out io.Writer, s status.Cluster) {
 				cmp.Or(m.Gossip, "-"), cmp.Or(m.Peer, "-"), cmp.Or(m.Clients, "-"))
 		}
 	})
+	showNetwork(out, s)
 	showVersions(out, s.Members)
 	showDifferences(out, s.SettingDifferences)
 	if s.History != "" {
@@ -84,6 +85,30 @@ func show(out io.Writer, s status.Cluster) {
 	fmt.Fprint(out, "\nLosing a node now would lose\n")
 	for _, m := range s.Members {
 		fmt.Fprintf(out, "  node %d: %s.\n", m.Number, m.Loss)
+	}
+}
+
+// showNetwork names the standbys, and gives the round trips from the node that answers.
+func showNetwork(out io.Writer, s status.Cluster) {
+	var links []status.Link
+	for _, m := range s.Members {
+		if m.Standby {
+			fmt.Fprintf(out, "Node %d is a standby.\n", m.Number)
+		}
+		if m.Number == s.Self {
+			links = m.Links
+		}
+	}
+
+	if len(links) > 0 {
+		fmt.Fprintf(out, "\nRound trips from node %d\n", s.Self)
+	}
+	for _, l := range links {
+		if l.Broken {
+			fmt.Fprintf(out, "  to node %d: the link is broken.\n", l.To)
+		} else {
+			fmt.Fprintf(out, "  to node %d: %.1f ms.\n", l.To, 1000*l.RoundTripSeconds)
+		}
 	}
 }
 

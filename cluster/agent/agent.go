@@ -363,6 +363,14 @@ func (a *Agent) Host() string { return a.network.host }
 // may call it.
 func (a *Agent) Gossip() *membership.Membership { return a.network.gossip }
 
+// RoundTrip returns the round trip to a peer, or 0 if it is not known.
+func (a *Agent) RoundTrip(node string) time.Duration {
+	if a.network.links == nil {
+		return 0
+	}
+	return a.network.links.RoundTrip(node)
+}
+
 // Client returns the node's client of the cluster. Any goroutine may call it.
 func (a *Agent) Client() *Client { return a.client }
 

@@ -63,6 +63,10 @@ type Member struct {
 	Media *Media `json:"media,omitempty"`
 	// Traffic is absent if the node does not answer, and below feature level 7.
 	Traffic *Traffic `json:"traffic,omitempty"`
+	// Standby is the node's setting. It is absent if the node does not answer.
+	Standby bool `json:"standby,omitempty"`
+	// Links are absent below feature level 10.
+	Links []Link `json:"links,omitempty"`
 	// Problems are those that the node reports. Older versions report none.
 	Problems []Problem `json:"problems,omitempty"`
 	// Warnings are hazards that the operator may have chosen. They leave the cluster OK.
@@ -157,7 +161,7 @@ func (r Replica) healthy() bool { return !r.Learner && r.Active && r.Lag <= maxL
 func (s *Cluster) memberOf(m control.Member, report *controlpb.Report) Member {
 	st := Member{
 		Number: m.Number, Node: m.Node, State: m.State.String(), Since: m.Since.UTC(), Answers: report != nil, Roles: m.Roles, Zone: m.Zone, Version: m.Version,
-		Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients,
+		Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients, Standby: report.GetStandby(), Links: linksOf(report.GetLinks()),
 		Problems: problemsOf(report.GetProblems()), Warnings: problemsOf(report.GetWarnings()),
 	}
 	if m.State == control.Ready && !st.Answers {

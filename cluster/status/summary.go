@@ -29,7 +29,7 @@ func (s Cluster) Summary() string {
 	var leaderless, underReplicated, dataNodes int
 	var unreachable []string
 	for _, m := range s.Members {
-		if !m.Answers {
+		if !m.Answers && !s.behindBrokenLink(m.Number) {
 			unreachable = append(unreachable, cmp.Or(m.Peer, m.Node))
 		}
 		if slices.Contains(m.Roles, control.RoleData) {

@@ -2532,7 +2532,9 @@ type Report struct {
 	Media *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
 	// settings are those that should be the same on all nodes, by name. Feature level 7.
 	Settings map[string]string `protobuf:"bytes,30,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Traffic  *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"` // from feature level 7
+	Traffic  *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"`  // from feature level 7
+	Links    []*Link           `protobuf:"bytes,35,rep,name=links,proto3" json:"links,omitempty"`      // from feature level 10
+	Standby  bool              `protobuf:"varint,36,opt,name=standby,proto3" json:"standby,omitempty"` // sent as problems are
 	// problems are sent at every feature level, because they matter during an upgrade. Older nodes ignore them.
 	Problems []*Problem `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
 	// warnings are hazards that the operator may have chosen. They are sent as problems are.
@@ -2615,6 +2617,20 @@ func (x *Report) GetTraffic() *Traffic {
 		return x.Traffic
 	}
 	return nil
+}
+
+func (x *Report) GetLinks() []*Link {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *Report) GetStandby() bool {
+	if x != nil {
+		return x.Standby
+	}
+	return false
 }
 
 func (x *Report) GetProblems() []*Problem {
@@ -2714,6 +2730,67 @@ func (x *BackupReport) GetError() string {
 	return ""
 }
 
+// Link is a node's connection to another member.
+type Link struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	To            uint32                 `protobuf:"varint,1,opt,name=to,proto3" json:"to,omitempty"`                                // its number
+	RoundTrip     int64                  `protobuf:"varint,2,opt,name=round_trip,json=roundTrip,proto3" json:"round_trip,omitempty"` // nanoseconds; 0 if unknown
+	Broken        bool                   `protobuf:"varint,3,opt,name=broken,proto3" json:"broken,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Link) Reset() {
+	*x = Link{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Link) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Link) ProtoMessage() {}
+
+func (x *Link) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Link.ProtoReflect.Descriptor instead.
+func (*Link) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Link) GetTo() uint32 {
+	if x != nil {
+		return x.To
+	}
+	return 0
+}
+
+func (x *Link) GetRoundTrip() int64 {
+	if x != nil {
+		return x.RoundTrip
+	}
+	return 0
+}
+
+func (x *Link) GetBroken() bool {
+	if x != nil {
+		return x.Broken
+	}
+	return false
+}
+
 // Problem is something about a node that needs the operator.
 type Problem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2727,7 +2804,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2739,7 +2816,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2752,7 +2829,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Problem) GetKind() string {
@@ -2802,7 +2879,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +2891,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +2904,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -2910,7 +2987,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +2999,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2935,7 +3012,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -2984,7 +3061,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +3073,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +3086,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -3039,7 +3116,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3051,7 +3128,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3064,7 +3141,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -3114,7 +3191,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3126,7 +3203,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3139,7 +3216,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Replica) GetNode() string {
@@ -3372,7 +3449,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aremoved\x18F \x01(\v2\x1a.rookery.control.v1.MemberR\aremoved\x12)\n" +
 	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\x12\x15\n" +
 	"\x05clock\x18\xa0\x01 \x01(\x04R\x05clock\x12&\n" +
-	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xd8\x04\n" +
+	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xa2\x05\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
@@ -3380,7 +3457,9 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05media\x18\n" +
 	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\x12D\n" +
 	"\bsettings\x18\x1e \x03(\v2(.rookery.control.v1.Report.SettingsEntryR\bsettings\x125\n" +
-	"\atraffic\x18\x1f \x01(\v2\x1b.rookery.control.v1.TrafficR\atraffic\x127\n" +
+	"\atraffic\x18\x1f \x01(\v2\x1b.rookery.control.v1.TrafficR\atraffic\x12.\n" +
+	"\x05links\x18# \x03(\v2\x18.rookery.control.v1.LinkR\x05links\x12\x18\n" +
+	"\astandby\x18$ \x01(\bR\astandby\x127\n" +
 	"\bproblems\x18( \x03(\v2\x1b.rookery.control.v1.ProblemR\bproblems\x127\n" +
 	"\bwarnings\x18) \x03(\v2\x1b.rookery.control.v1.ProblemR\bwarnings\x128\n" +
 	"\x06backup\x182 \x01(\v2 .rookery.control.v1.BackupReportR\x06backup\x122\n" +
@@ -3392,7 +3471,12 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x06holder\x18\x01 \x01(\rR\x06holder\x12\x1a\n" +
 	"\blocation\x18\x02 \x01(\tR\blocation\x12\x18\n" +
 	"\astarted\x18\x03 \x01(\x03R\astarted\x12\x14\n" +
-	"\x05error\x18\x04 \x01(\tR\x05error\"h\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\"M\n" +
+	"\x04Link\x12\x0e\n" +
+	"\x02to\x18\x01 \x01(\rR\x02to\x12\x1d\n" +
+	"\n" +
+	"round_trip\x18\x02 \x01(\x03R\troundTrip\x12\x16\n" +
+	"\x06broken\x18\x03 \x01(\bR\x06broken\"h\n" +
 	"\aProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x12\n" +
@@ -3457,7 +3541,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),     // 0: rookery.control.v1.MemberState
 	(Outcome)(0),         // 1: rookery.control.v1.Outcome
@@ -3487,21 +3571,22 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Response)(nil),     // 25: rookery.control.v1.Response
 	(*Report)(nil),       // 26: rookery.control.v1.Report
 	(*BackupReport)(nil), // 27: rookery.control.v1.BackupReport
-	(*Problem)(nil),      // 28: rookery.control.v1.Problem
-	(*Traffic)(nil),      // 29: rookery.control.v1.Traffic
-	(*MediaReport)(nil),  // 30: rookery.control.v1.MediaReport
-	(*Levels)(nil),       // 31: rookery.control.v1.Levels
-	(*RaftGroup)(nil),    // 32: rookery.control.v1.RaftGroup
-	(*Replica)(nil),      // 33: rookery.control.v1.Replica
-	nil,                  // 34: rookery.control.v1.Settings.ValuesEntry
-	nil,                  // 35: rookery.control.v1.Settings.RememberedEntry
-	nil,                  // 36: rookery.control.v1.Stated.ValuesEntry
-	nil,                  // 37: rookery.control.v1.Report.SettingsEntry
+	(*Link)(nil),         // 28: rookery.control.v1.Link
+	(*Problem)(nil),      // 29: rookery.control.v1.Problem
+	(*Traffic)(nil),      // 30: rookery.control.v1.Traffic
+	(*MediaReport)(nil),  // 31: rookery.control.v1.MediaReport
+	(*Levels)(nil),       // 32: rookery.control.v1.Levels
+	(*RaftGroup)(nil),    // 33: rookery.control.v1.RaftGroup
+	(*Replica)(nil),      // 34: rookery.control.v1.Replica
+	nil,                  // 35: rookery.control.v1.Settings.ValuesEntry
+	nil,                  // 36: rookery.control.v1.Settings.RememberedEntry
+	nil,                  // 37: rookery.control.v1.Stated.ValuesEntry
+	nil,                  // 38: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
-	34, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
-	35, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
-	36, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
+	35, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
+	36, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
+	37, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
 	0,  // 3: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
 	11, // 4: rookery.control.v1.Member.limits:type_name -> rookery.control.v1.Limits
 	9,  // 5: rookery.control.v1.Member.stated:type_name -> rookery.control.v1.Stated
@@ -3536,22 +3621,23 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	26, // 34: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
 	5,  // 35: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
 	10, // 36: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
-	32, // 37: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	31, // 38: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	30, // 39: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	37, // 40: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	29, // 41: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	28, // 42: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	28, // 43: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
-	27, // 44: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	9,  // 45: rookery.control.v1.Report.stated:type_name -> rookery.control.v1.Stated
-	33, // 46: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	8,  // 47: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
-	48, // [48:48] is the sub-list for method output_type
-	48, // [48:48] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	33, // 37: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	32, // 38: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	31, // 39: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	38, // 40: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	30, // 41: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	28, // 42: rookery.control.v1.Report.links:type_name -> rookery.control.v1.Link
+	29, // 43: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	29, // 44: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
+	27, // 45: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	9,  // 46: rookery.control.v1.Report.stated:type_name -> rookery.control.v1.Stated
+	34, // 47: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	8,  // 48: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
+	49, // [49:49] is the sub-list for method output_type
+	49, // [49:49] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -3599,7 +3685,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   36,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
