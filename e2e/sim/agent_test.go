@@ -48,7 +48,7 @@ func newAgent(n *node) *agent {
 // member is the node as it describes itself.
 func (n *node) member() control.Member {
 	return control.Member{
-		Node: n.name, Incarnation: uint64(max(n.incarnation, 1)), Peer: fmt.Sprintf("n%d:1", n.number), Roles: []string{control.RoleData, control.RoleGateway}, //nolint:gosec // small
+		Node: n.name, Incarnation: uint64(max(n.incarnation, 1)), Peer: fmt.Sprintf("n%d:1", n.number), Roles: n.roles(), //nolint:gosec // small
 		Supports: newestLevel(), Limits: n.limits(), Stated: n.stated(),
 	}
 }

@@ -91,6 +91,9 @@
 // TestActorsFailAlone plants bugs in users, groups and branches (quarantine_test.go). All others are served
 // meanwhile. In every run, the fault of an actor without a planted bug is a failure.
 //
+// TestOneBrokenLink cuts one link among three or five data nodes and a gateway (link_test.go). After 15 s
+// every node reaches every leader, and messages move. Leaders stay while the link flaps, and then return.
+//
 // And what is promised in time (bounds_test.go), counted while a node is awake:
 //
 //   - a leader that no majority can answer leads for no longer than 2 s and two

@@ -17,6 +17,7 @@ const (
 	oneMistake         // everything, and one node whose clock and limits are wrong
 	thefts             // devices are shut out while leaders change behind partial cuts
 	plantedBugs        // actors fail
+	brokenLink         // two nodes lose each other, and nothing else fails
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is
@@ -32,6 +33,9 @@ func (w *world) plan() {
 	}
 	switch w.theme {
 	case everything, oneMistake:
+	case brokenLink:
+		w.planBrokenLink()
+		return
 	case staleLeaders:
 		kinds = []func(from, to micros){w.planStale}
 	case islands:

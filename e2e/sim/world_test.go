@@ -28,6 +28,8 @@ const epoch = 1_750_000_000_000
 // shape of a run, drawn from the seed.
 type shape struct {
 	nodes, shards, users, devices int
+	// gateway is the number of a node without data, and standby that of a standby; 0 for none.
+	gateway, standby int
 	// chaos is how long faults come and go.
 	chaos micros
 	// mailbox is a user's quota of entries, and deliveries a group's rate limit.
@@ -65,8 +67,9 @@ type world struct {
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
 	theme    theme
-	bugs     *bugs // nil unless the theme is plantedBugs
-	quiet    int   // a device that could send does so once in so many times
+	bugs     *bugs     // nil unless the theme is plantedBugs
+	progress *progress // nil unless the theme is brokenLink
+	quiet    int       // a device that could send does so once in so many times
 	healed   bool
 	// dropping: one proposal in so many is dropped; gaps: one push in so many is
 	// lost on its way.
@@ -111,7 +114,7 @@ func (q *events) Pop() any {
 	return last
 }
 
-func newWorld(seed uint64, all bool) *world {
+func newWorld(seed uint64, all bool, adjust ...func(*shape)) *world {
 	w := &world{seed: seed, random: rand.New(rand.NewPCG(seed, 0x5eed)), trace: newTrace(all), named: map[string]*node{}, moved: map[uint32]detour{}, quiet: 5}
 	w.shape = shape{
 		nodes: 3 + w.random.IntN(3), shards: 2 + w.random.IntN(3), users: 3 + w.random.IntN(3), devices: 2,
@@ -123,6 +126,9 @@ func newWorld(seed uint64, all bool) *world {
 	}
 	if w.chance(5) {
 		w.shape.deliveries = 20 + w.random.IntN(40)
+	}
+	for _, f := range adjust {
+		f(&w.shape)
 	}
 	w.accounts, w.calls = map[string]uint64{}, map[uint64]func(*nodepb.Answer){}
 	w.net, w.fence, w.bounds = newNetwork(w), newFence(w), &bounds{world: w}
@@ -217,6 +223,9 @@ func (w *world) see(e history.Event) {
 	if w.bugs != nil {
 		w.bugs.see(e)
 	}
+	if w.progress != nil {
+		w.progress.see(e)
+	}
 	if w.judge == nil {
 		return
 	}
@@ -265,7 +274,9 @@ func (w *world) run() {
 	for _, c := range w.chats {
 		c.changeLater()
 	}
-	w.planAbsences()
+	if w.theme != brokenLink {
+		w.planAbsences()
+	}
 	w.planThefts()
 	w.plan()
 	if !w.until(w.shape.chaos, nil) {
