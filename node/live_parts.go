@@ -40,7 +40,8 @@ func (n *Node) startSettings() {
 
 // followView takes a new view. One that lists this run of the node was made after it started.
 func (n *Node) followView(v *control.View) {
-	if n.live.outdated(v) {
+	// A removed node serves a little longer, and is told no settings.
+	if _, member := v.Node(n.dir.Node()); (member || !n.live.Load().hasView) && n.live.outdated(v) {
 		n.applySettings(v)
 	}
 	if m, ok := v.Node(n.dir.Node()); ok && m.Incarnation == n.dir.Incarnation() {

@@ -163,7 +163,11 @@ func (v *View) WithKeysOf(was *View) *View {
 	}
 	with := *v
 	with.signing, with.keys, with.vapid, with.vapidPublic = was.signing, was.keys, was.vapid, was.vapidPublic
-	with.settings = was.settings
+	with.settings, with.Members = was.settings, slices.Clone(v.Members)
+	for i := range with.Members {
+		known, _ := was.Node(with.Members[i].Node)
+		with.Members[i].Stated = known.Stated
+	}
 	return &with
 }
 
