@@ -57,7 +57,7 @@ func TestClusterRefusesClones(t *testing.T) {
 	moved := second.clone()
 	moved.restart()
 	(&cluster{t: t, nodes: []*server{first, moved}}).awaitReplicated()
-	second.refusesToStart(refusal, "it was connected to the member at")
+	second.refusesToStart("it is an older copy")
 	moved.client(alice).send(t, "bob", "from the new address")
 }
 

@@ -56,7 +56,7 @@ func (l *loop) openReplicas(create []uint32, shardMetrics *shard.Metrics, hostMe
 		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
 		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: share(n.cfg.CheckpointBytes), CheckpointLog: share(n.cfg.CheckpointLog),
 		OverlayBound: overlayFactor * share(n.cfg.CheckpointBytes),
-		Logger:       l.logger("shard"), Metrics: shardMetrics, Standby: n.cfg.Place.Standby,
+		Logger:       l.logger("shard"), Metrics: shardMetrics, Standby: n.cfg.Place.Standby, OnLostEntries: n.dir.RefuseAsCopy,
 	}); err != nil {
 		return err
 	}

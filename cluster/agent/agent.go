@@ -227,7 +227,7 @@ func (a *Agent) makeParts() {
 		Self: a.node, Now: start, Send: a.network.send, Handler: a.serve,
 		Leads: a.meta.leads, Leader: func() string { return a.meta.leader() }, Others: a.network.leaderCandidates,
 	})
-	a.admission = metarpc.NewAdmission(a.rpc, a.onAdmitted, cfg.Fail, a.log)
+	a.admission = metarpc.NewAdmission(a.rpc, a.onAdmitted, a.onRefused, a.log)
 	a.admission.Obstacle = a.network.obstacle
 	a.broadcaster = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
 		Self: a.node, Client: a.rpc, View: a.View, Apply: a.adopt, Confirm: a.views.markFresh,
@@ -423,8 +423,7 @@ func (a *Agent) openLinks() bool {
 	cluster := a.network.cluster()
 	if cluster == "" {
 		if err := a.network.gossip.DialError(); err != nil {
-			a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster. "+
-				"Start them, open their gossip port for TCP and UDP, and give all the same secret", "err", err)
+			a.admission.Wait(noJoinAddress, "err", err)
 		} else {
 			a.admission.Wait("no node at a join address has named its cluster yet")
 		}

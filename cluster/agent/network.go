@@ -157,12 +157,12 @@ func (n *network) cluster() string {
 
 // openLinks starts the links. They call tunneled with each tunnel, and onRevoked or onCopy on the loop
 // if a member refuses this node.
-func (n *network) openLinks(cluster string, tunneled func(net.Conn), onRevoked func(), onCopy func(witness string)) error {
+func (n *network) openLinks(cluster string, tunneled func(net.Conn), onRevoked func(), onCopy func(witness string, older bool)) error {
 	cfg := peer.Config{
 		Cluster: cluster, Node: n.node, Incarnation: n.cfg.Dir.Incarnation(), Supports: feature.Newest, Active: n.level,
 		Handler: n.cfg.Mux, Gone: n.cfg.Mux.Exited, Tunneled: tunneled, Exempt: isControl, DataOnly: isForDataNodes,
 		Revoked: n.revoked, OnRevoked: func() { n.cfg.Post(onRevoked) }, // refusals repeat
-		OnCopy:        func(witness string) { n.cfg.Post(func() { onCopy(witness) }) },
+		OnCopy:        func(witness string, older bool) { n.cfg.Post(func() { onCopy(witness, older) }) },
 		UnexpectedTLS: n.cfg.UnexpectedTLS, Logger: n.log, Metrics: n.linkMetrics,
 	}
 	if n.tls != nil {

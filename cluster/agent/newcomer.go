@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/cluster/status"
 )
@@ -24,7 +26,7 @@ func (a *Agent) checkNoOriginal(t *TLS) error {
 	if me.Peer == "" || !peer.RunsAt(cfg, me.Peer) {
 		return nil
 	}
-	return a.dir.RefuseAsCopy(fmt.Sprintf("node %d answered at %s", me.Number, me.Peer))
+	return a.dir.RefuseAsCopy(fmt.Sprintf("it is a copy of a node that was still running: node %d answered at %s", me.Number, me.Peer))
 }
 
 // verifyOwnKey keeps a removed node, which can sign any certificate, from posing as the original.
@@ -35,13 +37,25 @@ func (t *TLS) verifyOwnKey(_ context.Context, _ string, cert *x509.Certificate) 
 	return nil
 }
 
-// onCopy stops a copy that could not reach its original, given the peer that can. A process that
-// other members have admitted is the original, whatever one peer says.
-func (a *Agent) onCopy(witness string) {
-	if a.admitted && len(a.View().Members) > 1 {
+// onCopy stops a copy, given the peer that has recognised it. A process that other members have
+// admitted is the original, whatever one peer says.
+func (a *Agent) onCopy(witness string, older bool) {
+	if a.admission.Granted() && len(a.View().Members) > 1 {
 		return
 	}
-	a.admission.Refuse(a.dir.RefuseAsCopy("it was connected to the member at " + a.network.peers[witness]))
+	evidence := "it is a copy of a node that was still running: that was connected to the member at "
+	if older {
+		evidence = "it is an older copy: a later start of its node is known to the member at "
+	}
+	a.admission.Refuse(a.dir.RefuseAsCopy(evidence + a.network.peers[witness]))
+}
+
+// onRefused stops the node, and for good if the meta group has recognised an older copy.
+func (a *Agent) onRefused(err error) {
+	if errors.Is(err, control.ErrStale) {
+		err = a.dir.RefuseAsCopy("it is an older copy: " + err.Error())
+	}
+	a.cfg.Fail(err)
 }
 
 // NameProblem reports that another member has this node's name. Any goroutine may call it.

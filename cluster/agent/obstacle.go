@@ -22,6 +22,9 @@ type contact struct {
 // be nil, has the details.
 func (n *network) obstacle() (string, error) {
 	if n.links == nil {
+		if n.gossip != nil && n.gossip.DialError() != nil {
+			return noJoinAddress, n.gossip.DialError()
+		}
 		return metarpc.NoLeader, nil
 	}
 	alive, gateways := n.alive(), lightPeers(n.views.latest(), n.gossip.Members())
@@ -41,9 +44,15 @@ func (n *network) obstacle() (string, error) {
 	if n.keys.inUse() {
 		remedy += ", or " + joinAgain
 	}
-	return fmt.Sprintf("no data node answers at the addresses that this node knows (%s). Start them, or open their gossip port for TCP and UDP. "+
+	return fmt.Sprintf("no data node of this node's cluster answers at the addresses that it knows (%s). "+
+		"A node that runs there may have another secret, or belong to another cluster: a restored cluster is a new one, "+
+		"which only a new data directory can join. Otherwise start them, or open their gossip port for TCP and UDP. "+
 		"If all have moved or were replaced, %s", strings.Join(slices.Compact(known), ", "), remedy), n.gossip.DialError()
 }
+
+const noJoinAddress = "no join address answers, or none of those nodes belongs to a cluster. " +
+	"If the cluster uses join tokens, start in a new data directory with --join-token (from `rookery ctl join-token`) instead of --join. " +
+	"Otherwise start those nodes, open their gossip port for TCP and UDP, and give all the same secret"
 
 const joinAgain = "start this node with an empty data directory and a new join token"
 

@@ -77,6 +77,10 @@ func (a *Admission) Begin(self control.Member) {
 	a.stage = requesting
 }
 
+// Granted reports whether the meta group has admitted this process. A view cannot tell, because a
+// copy of the directory may count the same incarnation.
+func (a *Admission) Granted() bool { return a.stage == admitted || a.stage == joined }
+
 // Rejoin reports this node ready again after the cluster marked it lost.
 func (a *Admission) Rejoin() {
 	if a.stage == joined {

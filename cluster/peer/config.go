@@ -73,9 +73,9 @@ type Config struct {
 	// SetPeers ends open streams.
 	Revoked   func(node string) bool
 	OnRevoked func()
-	// OnCopy, if set, is called with a peer that stays connected to another process of this node. It
-	// must not block.
-	OnCopy func(witness string)
+	// OnCopy, if set, is called with a peer that stays connected to another process of this node, or
+	// that knows a start which this directory has missed (older). It must not block.
+	OnCopy func(witness string, older bool)
 	// Verify, if set, decides whether a certificate that the CA has signed for a node is that node's.
 	// It is called before a stream carries anything, and again while that is open. It may block
 	// until its context ends.

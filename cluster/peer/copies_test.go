@@ -25,7 +25,7 @@ func TestCopyGetsNoLink(t *testing.T) {
 
 			told := make(chan struct{})
 			tell := sync.OnceFunc(func() { close(told) })
-			meet(b, start(t, "a", incarnation, func(c *Config) { c.Silence, c.OnCopy = minSilence, func(string) { tell() } }))
+			meet(b, start(t, "a", incarnation, func(c *Config) { c.Silence, c.OnCopy = minSilence, func(string, bool) { tell() } }))
 			select {
 			case <-told:
 			case <-time.After(20 * time.Second):

@@ -35,14 +35,14 @@ type source struct {
 
 var errReplaced = errors.New("peer: another stream took over")
 
-// begin replaces the current stream with a new one, unless it is open and another process's.
+// begin replaces the current stream with a new one, unless checkCaller refuses it.
 func (s *source) begin(ctx context.Context, leave context.CancelFunc, g *peerpb.Greeting) (stream, received uint64, err error) {
 	caller := process{g.GetIncarnation(), g.GetProcess()}
 	s.turn.Lock()
 	if s.leave != nil {
-		if s.ended() == nil && caller != s.caller {
+		if err := s.checkCaller(caller); err != nil {
 			s.turn.Unlock()
-			return 0, 0, errRunning
+			return 0, 0, err
 		}
 		s.leave()
 	}
@@ -55,6 +55,20 @@ func (s *source) begin(ctx context.Context, leave context.CancelFunc, g *peerpb.
 	}
 	s.stream++
 	return s.stream, received, nil
+}
+
+// checkCaller lets another process follow the last one only if it is a later start, and the last
+// stream has ended. It needs turn.
+func (s *source) checkCaller(caller process) error {
+	switch {
+	case caller == s.caller:
+		return nil
+	case caller.incarnation <= s.caller.incarnation: // a directory counts each incarnation once
+		return fmt.Errorf("%w: %d after %d of another process", ErrStale, caller.incarnation, s.caller.incarnation)
+	case s.ended() == nil:
+		return errRunning
+	}
+	return nil
 }
 
 // forget ends the peer's stream, which then delivers nothing more.

@@ -53,12 +53,13 @@ func (l *Links) revoked(node string) bool { return l.cfg.Revoked != nil && l.cfg
 // not believe a gateway, or another node at the peer's address.
 func (k *link) noteRefusal(stream context.Context, err error) {
 	l := k.links
+	older := refusedWith(err, ErrStale)
 	var report func()
 	switch {
 	case l.cfg.OnRevoked != nil && refusedWith(err, errRevoked):
 		report = l.cfg.OnRevoked
-	case l.cfg.OnCopy != nil && k.provesCopy(err):
-		report = func() { l.cfg.OnCopy(k.node) }
+	case l.cfg.OnCopy != nil && (older || k.provesCopy(err)):
+		report = func() { l.cfg.OnCopy(k.node, older) }
 	default:
 		return
 	}

@@ -174,7 +174,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 		ReadOnlyOption:            reads,
 		DisableProposalForwarding: true,
 		StepDownOnRemoval:         true,
-		Logger:                    raftLogger{c.Logger.With("group", id)},
+		Logger:                    raftLogger{c.Logger.With("group", id), c.OnLostEntries},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("shard: group %d: open: %w", id, err)

@@ -200,6 +200,10 @@ type Config struct {
 	// Reads limits the pending reads of one group.
 	Reads int
 
+	// OnLostEntries, if set, is called when a leader shows that the log lacks entries which this node
+	// has confirmed. Its result is logged, and then Raft panics.
+	OnLostEntries func(evidence string) error
+
 	Logger  *slog.Logger
 	Metrics *Metrics
 }

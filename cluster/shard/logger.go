@@ -11,7 +11,10 @@ import (
 
 // raftLogger forwards Raft's log. Elections in 64 groups produce many lines, so everything
 // below a warning is logged at debug level.
-type raftLogger struct{ log *slog.Logger }
+type raftLogger struct {
+	log           *slog.Logger
+	onLostEntries func(evidence string) error // may be nil
+}
 
 func (l raftLogger) at(level slog.Level, msg func() string) {
 	if l.log.Enabled(context.Background(), level) {
@@ -50,9 +53,9 @@ func (l raftLogger) Fatalf(format string, v ...any) {
 }
 func (l raftLogger) Panic(v ...any) { invariant.Check(false, "raft: %s", fmt.Sprint(v...)) }
 func (l raftLogger) Panicf(format string, v ...any) {
-	if strings.HasPrefix(format, "tocommit(") { // the leader knows of entries that this replica has confirmed, and lacks
-		l.log.Error("this node has lost log entries that it had confirmed: its data directory is an older copy, or its disk " +
-			"has lost synced writes; remove it from the cluster, and start it with an empty directory")
+	if strings.HasPrefix(format, "tocommit(") && l.onLostEntries != nil { // the leader knows of entries that this replica has confirmed, and lacks
+		err := l.onLostEntries("it is an older copy, or its disk has lost synced writes")
+		l.log.Error("this node has lost log entries that it had confirmed", "err", err)
 	}
 	invariant.Check(false, "raft: %s", fmt.Sprintf(format, v...))
 }

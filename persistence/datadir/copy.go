@@ -7,12 +7,15 @@ import (
 
 const copyName = "refused-copy"
 
-// ErrCopy means that another process was running as this directory's node.
-var ErrCopy = errors.New("this data directory is a copy of a node that was still running")
+// ErrCopy means that this directory's node has run from another directory, or has newer data.
+var ErrCopy = errors.New("this data directory is marked as a copy")
 
 // RefuseAsCopy makes Begin fail from now on, and returns that error. Otherwise a copy that is
 // restarted again and again would take the original's place, with old data, at its next restart.
+// Any goroutine may call it.
 func (d *Dir) RefuseAsCopy(evidence string) error {
+	d.marking.Lock()
+	defer d.marking.Unlock()
 	return errors.Join(d.copyError(evidence), replace(d.path, copyName, []byte(evidence)))
 }
 
@@ -25,6 +28,8 @@ func (d *Dir) checkNoCopy() error {
 }
 
 func (d *Dir) copyError(evidence string) error {
-	return fmt.Errorf("%w (%s). To add a node, empty %s and join the cluster. "+
-		"To move the node, stop it, empty %[3]s, and copy its directory again", ErrCopy, evidence, d.path)
+	return fmt.Errorf("%w (%s). First check that node %d runs from its other directory, and that `rookery ctl status` on another member says OK. "+
+		"If this directory has the node's newest data instead, stop the other process and delete %s, which undoes the mark; "+
+		"with older data, that can lose messages. If the other is the healthy member, empty %s to join as a new node. "+
+		"If there is no other, replace the node (docs/operators/repair.md)", ErrCopy, evidence, d.Number(), d.part(copyName), d.path)
 }

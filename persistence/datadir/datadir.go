@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 
 	"github.com/google/uuid"
@@ -41,6 +42,8 @@ type Dir struct {
 	lock     *os.File
 	readOnly bool
 	id       atomic.Pointer[identity] // the identity itself is immutable
+
+	marking sync.Mutex // held by RefuseAsCopy
 }
 
 // Open locks the directory and creates what a new one needs. It refuses a directory

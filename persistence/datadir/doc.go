@@ -10,7 +10,7 @@
 //	store/     Badger
 //	media/     uploaded files, once there are any (package files)
 //
-// The file refused-copy keeps the copy of a running node from starting.
+// The file refused-copy keeps a directory that was recognised as a copy from starting.
 //
 // A lost part is never mistaken for an empty one. After Established, Open refuses a
 // directory without its log or store, and one that has them but no identity. Before
