@@ -14,7 +14,8 @@ type Handicap uint8
 const (
 	Standby    Handicap = 1 << iota // it serves everybody, but from far away
 	Degraded                        // it is draining, or has a fault such as a bad clock or disk
-	BrokenLink                      // some running node cannot reach it
+	BrokenLink                      // some running node cannot reach it, or lately could not
+	LinkDown                        // that link is down now
 )
 
 // LeaderOrder returns a group's nodes by rising handicap, and otherwise in order. If the first has a

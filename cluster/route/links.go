@@ -80,6 +80,7 @@ func (x *Router) checkLinks(sinceLast time.Duration) *wirepb.Links {
 			x.cfg.Log.Warn("the link with a running peer is broken; asking other nodes to lead", "number", number)
 		}
 		report.Broken = report.GetBroken() || f.broken()
+		report.Down = report.GetDown() || f.broken() && f.current > linkGrace
 	}
 	x.linkFailures = failures
 	return report
@@ -150,6 +151,9 @@ func (x *Router) Handicap(number uint16) (h balance.Handicap) {
 	}
 	if n.links.GetBroken() {
 		h |= balance.BrokenLink
+	}
+	if n.links.GetDown() {
+		h |= balance.LinkDown
 	}
 	return h
 }

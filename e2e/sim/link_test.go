@@ -120,6 +120,14 @@ func (w *world) planBrokenLink() {
 		}
 		w.expectBrokenLinks(nil)
 	})
+
+	// If a's other link breaks next, only b can lead, although its own link is not trusted yet.
+	if amongThree := w.shape.gateway == 4 && max(a.number, b.number) <= 3; amongThree {
+		c, from := w.nodes[6-a.number-b.number], start+healsAt+6*second
+		w.during(from, from+servedWithin, func() { w.net.isolate(a.number, c.number, true) }, w.net.heal, "%v and %v lose each other", a, c)
+		w.expectProgress(from + servedWithin - millisecond)
+		start += 6*second + servedWithin
+	}
 	w.at(start+returnedBy, w.expectPreferredLeaders)
 	w.shape.chaos = start + returnedBy + second - w.now
 }

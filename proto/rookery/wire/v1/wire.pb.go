@@ -1526,7 +1526,9 @@ type Links struct {
 	// The numbers of the members whose heartbeats do not arrive, sorted. A gateway lists only data nodes.
 	Unheard []uint32 `protobuf:"varint,1,rep,packed,name=unheard,proto3" json:"unheard,omitempty"`
 	// Its link with a running node is broken, or was lately, so other nodes should lead.
-	Broken        bool `protobuf:"varint,2,opt,name=broken,proto3" json:"broken,omitempty"`
+	Broken bool `protobuf:"varint,2,opt,name=broken,proto3" json:"broken,omitempty"`
+	// Such a link is down now.
+	Down          bool `protobuf:"varint,3,opt,name=down,proto3" json:"down,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1571,6 +1573,13 @@ func (x *Links) GetUnheard() []uint32 {
 func (x *Links) GetBroken() bool {
 	if x != nil {
 		return x.Broken
+	}
+	return false
+}
+
+func (x *Links) GetDown() bool {
+	if x != nil {
+		return x.Down
 	}
 	return false
 }
@@ -1751,10 +1760,11 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\fterms_digest\x18\xd2\x01 \x01(\x06R\vtermsDigest\x128\n" +
 	"\bgateways\x18\x14 \x03(\v2\x1c.rookery.wire.v1.GatewayLoadR\bgateways\x12\x18\n" +
 	"\astandby\x18\r \x01(\bR\astandby\x12,\n" +
-	"\x05links\x18\x0e \x01(\v2\x16.rookery.wire.v1.LinksR\x05links\"9\n" +
+	"\x05links\x18\x0e \x01(\v2\x16.rookery.wire.v1.LinksR\x05links\"M\n" +
 	"\x05Links\x12\x18\n" +
 	"\aunheard\x18\x01 \x03(\rR\aunheard\x12\x16\n" +
-	"\x06broken\x18\x02 \x01(\bR\x06broken\"Y\n" +
+	"\x06broken\x18\x02 \x01(\bR\x06broken\x12\x12\n" +
+	"\x04down\x18\x03 \x01(\bR\x04down\"Y\n" +
 	"\vGatewayLoad\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12 \n" +
 	"\vconnections\x18\x02 \x01(\rR\vconnections\x12\x10\n" +
