@@ -12,7 +12,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/internal/clock"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/service"
 )
@@ -96,13 +95,8 @@ func (n *node) expiry() uint64 {
 
 func (n *node) settled() bool { return n.clock == nil || n.clock.Settled() }
 
-// stated has the mistaken node's limits. The others have the defaults, and so state nothing.
-func (n *node) stated() service.Values {
-	if n.limits().TimeToLive == limits.TimeToLive {
-		return service.Values{}
-	}
-	return n.limits().Values()
-}
+// stated has the limits on every node. A default is no statement, and would not hold against the mistaken one.
+func (n *node) stated() service.Values { return n.limits().Values() }
 
 // timeToLive returns a function that gives the value in force on the node.
 func (n *node) timeToLive() func() time.Duration {
@@ -110,11 +104,7 @@ func (n *node) timeToLive() func() time.Duration {
 	inForce := n.limits().TimeToLive
 	return func() time.Duration {
 		if v := n.agent.view; v != seen {
-			own := n.stated()
-			if v.Level < feature.StatedSettings {
-				own = n.limits().Values()
-			}
-			nanos, _ := strconv.ParseInt(service.Inherit(own, v.Statements(n.name))["time-to-live"].Value, 10, 64)
+			nanos, _ := strconv.ParseInt(service.Inherit(n.stated(), v.Statements(n.name))["time-to-live"].Value, 10, 64)
 			seen, inForce = v, cmp.Or(time.Duration(nanos), n.limits().TimeToLive)
 		}
 		return inForce
