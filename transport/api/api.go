@@ -75,7 +75,7 @@ func New(cfg Config) (*API, error) {
 	a.accounts = &accounts.API{
 		Tokens: cfg.Tokens, Passwords: cfg.Passwords, Addresses: l.addresses, Users: l.users,
 		Mode: func() Mode { return live().Mode }, Invites: cfg.Invites, HoldPicture: a.media.HoldPicture,
-		DeletingUploads: a.media.DeletingUploads, VAPIDPublicKey: cfg.Push.VAPIDPublicKey,
+		DeletingUploads: a.media.DeletingUploads, VAPIDPublicKey: func() string { return live().Push.VAPIDPublicKey() },
 		Registrar: func() Registrar { return live().Registrar }, Exchange: func() *exchange.Client { return live().Exchange },
 	}
 	a.messages = &messages.API{
