@@ -109,7 +109,8 @@ func (r *fileReader) document(data []byte) *yaml.Node {
 		r.fault(lineOf(data, func(c rune, _ int) bool { return isControl(c) }), "", "contains a control character")
 		return nil
 	}
-	in := yaml.NewDecoder(bytes.NewReader(data))
+	// With CRLF, the library gives a comment to the entry above it.
+	in := yaml.NewDecoder(bytes.NewReader(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))))
 	var doc, more yaml.Node
 	if err := in.Decode(&doc); errors.Is(err, io.EOF) {
 		return nil // nothing but comments

@@ -39,7 +39,8 @@ func TestPrintedDefaultsAreNoStatements(t *testing.T) {
 	printed, _ := e.YAML()
 	edited := strings.Replace(printed, "\ntime-to-live: 30d", "\ntime-to-live: 1d", 1)
 
-	for _, text := range []string{edited, strings.ReplaceAll(edited, "\n", "\r\n")} {
+	const shortened = "directory: false\r\ntime-to-live: 1d\r\n# From: default\r\nregistration: open\r\n"
+	for _, text := range []string{edited, strings.ReplaceAll(edited, "\n", "\r\n"), shortened} {
 		file := filepath.Join(t.TempDir(), "rookery.yaml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
