@@ -7,7 +7,7 @@ import nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 // current one in its requests and heartbeats.
 //
 // A request sent before a gap may arrive after it, because it waited in a link or
-// the process was paused. Meanwhile other nodes may have taken ended the node's
+// the process was paused. Meanwhile other nodes may have taken over the node's
 // shards without knowing its sessions, and a user may have unlinked a device and
 // been told that it can no longer send. So after a gap the receiver rejects:
 //
