@@ -158,7 +158,8 @@ func (s *server) waitReady() {
 			}
 		}
 	}()
-	eventually(s.t, "the server is ready", func() error {
+	// After a crash, four stores on the faulty disk take about 25 s to open under the race detector.
+	within(s.t, 3*waitTimeout, "the server is ready", func() error {
 		if !s.alive() {
 			s.t.Fatal("the server ended instead of getting ready")
 		}
