@@ -36,6 +36,15 @@ type InboxItem struct {
 	// Picture is a user's picture or a group's icon.
 	Picture string
 	Data    Data
+	// Receipt is nil if the user has had none, and from an older server.
+	Receipt *ListedReceipt
+}
+
+// ListedReceipt is what the last Receipt said of the user's own messages, from which a new device
+// learns their ticks. Ignore the part of Undelivered that the device already knows as delivered.
+type ListedReceipt struct {
+	DeliveredUpTo, ReadUpTo uint64
+	Undelivered             []OrderRange
 }
 
 // Inbox is the conversation list with details.
@@ -64,7 +73,7 @@ func (c *Client) Conversations(ctx context.Context) ([]ConversationSummary, erro
 	return list, err
 }
 
-// Inbox is Conversations with each one's name, picture and data, and the total of unread messages.
+// Inbox is Conversations with each one's name, picture, data and receipt, and the total of unread messages.
 func (c *Client) Inbox(ctx context.Context, o InboxOptions) (Inbox, error) {
 	const perRequest = 256
 	if o.Limit < 0 {
@@ -81,17 +90,38 @@ type conversationsJSON struct {
 	page
 	UnreadTotal   int `json:"unreadTotal"`
 	Conversations []struct {
-		Conversation Conversation    `json:"conversation"`
-		Time         Time            `json:"time,string"`
-		Unread       int             `json:"unread"`
-		Order        uint64          `json:"order,string"`
-		Muted        bool            `json:"muted"`
-		MutedUntil   time.Time       `json:"mutedUntil"`
-		Last         json.RawMessage `json:"last"`
-		Name         string          `json:"name"`
-		Picture      string          `json:"picture"`
-		Data         Data            `json:"data"`
+		Conversation Conversation       `json:"conversation"`
+		Time         Time               `json:"time,string"`
+		Unread       int                `json:"unread"`
+		Order        uint64             `json:"order,string"`
+		Muted        bool               `json:"muted"`
+		MutedUntil   time.Time          `json:"mutedUntil"`
+		Last         json.RawMessage    `json:"last"`
+		Name         string             `json:"name"`
+		Picture      string             `json:"picture"`
+		Data         Data               `json:"data"`
+		Receipt      *listedReceiptJSON `json:"receipt"`
 	} `json:"conversations"`
+}
+
+type listedReceiptJSON struct {
+	DeliveredUpTo uint64 `json:"deliveredUpTo,string"`
+	ReadUpTo      uint64 `json:"readUpTo,string"`
+	Undelivered   []struct {
+		First uint64 `json:"first,string"`
+		Last  uint64 `json:"last,string"`
+	} `json:"undelivered"`
+}
+
+func (j *listedReceiptJSON) receipt() *ListedReceipt {
+	if j == nil {
+		return nil
+	}
+	r := &ListedReceipt{DeliveredUpTo: j.DeliveredUpTo, ReadUpTo: j.ReadUpTo}
+	for _, u := range j.Undelivered {
+		r.Undelivered = append(r.Undelivered, OrderRange(u))
+	}
+	return r
 }
 
 // readConversations reads the list to its end, or until it has limit items if that is not 0.
@@ -116,7 +146,7 @@ func (c *Client) readConversations(ctx context.Context, what string, query url.V
 			summary := ConversationSummary{
 				Conversation: s.Conversation, Time: s.Time, Unread: s.Unread, Order: s.Order, Muted: s.Muted, MutedUntil: s.MutedUntil, Last: last,
 			}
-			inbox.Conversations = append(inbox.Conversations, InboxItem{summary, s.Name, s.Picture, s.Data})
+			inbox.Conversations = append(inbox.Conversations, InboxItem{summary, s.Name, s.Picture, s.Data, s.Receipt.receipt()})
 			if len(inbox.Conversations) == limit {
 				return page{End: true}, nil
 			}

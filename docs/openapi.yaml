@@ -818,7 +818,7 @@ paths:
         - name: limit
           in: query
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
-        - { name: details, in: query, description: "Adds `name`, `picture` and `data` to each item.", schema: { type: boolean, default: false } }
+        - { name: details, in: query, description: "Adds `name`, `picture`, `data` and `receipt` to each item.", schema: { type: boolean, default: false } }
         - { name: unread, in: query, description: Lists only the conversations with unread messages., schema: { type: boolean, default: false } }
       responses:
         "200":
@@ -2794,7 +2794,7 @@ paths:
         - name: limit
           in: query
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
-        - { name: details, in: query, description: "Adds `name`, `picture` and `data` to each item.", schema: { type: boolean, default: false } }
+        - { name: details, in: query, description: "Adds `name`, `picture`, `data` and `receipt` to each item.", schema: { type: boolean, default: false } }
         - { name: unread, in: query, description: Lists only the conversations with unread messages., schema: { type: boolean, default: false } }
       responses:
         "200": { $ref: "#/components/responses/Conversations" }
@@ -4204,6 +4204,7 @@ components:
                     name: { type: string, description: "With `details`, the name of the user or group." }
                     picture: { type: string, description: "With `details`, the user's picture or the group's icon." }
                     data: { $ref: "#/components/schemas/Data" }
+                    receipt: { $ref: "#/components/schemas/ListedReceipt" }
               next: { type: string, description: The `after` of the next page. }
               end: { type: boolean }
               unreadTotal: { type: integer, minimum: 0, description: "The sum of `unread` over all conversations, muted ones too, whatever the page." }
@@ -4693,6 +4694,22 @@ components:
             properties:
               first: { $ref: "#/components/schemas/Number64" }
               last: { $ref: "#/components/schemas/Number64" }
+    ListedReceipt:
+      type: object
+      required: [deliveredUpTo, readUpTo]
+      description: With `details`, the last receipt for the user's own messages. Absent if there was none, and below feature level 10.
+      properties:
+        deliveredUpTo: { type: string, format: uint64 }
+        readUpTo: { type: string, format: uint64 }
+        undelivered:
+          type: array
+          items:
+            title: OrderRange
+            type: object
+            required: [first, last]
+            properties:
+              first: { type: string, format: uint64 }
+              last: { type: string, format: uint64 }
     DeviceEvent:
       type: object
       required: [seq]

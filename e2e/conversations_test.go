@@ -132,3 +132,53 @@ func inboxText(page map[string]any) string {
 	}
 	return text
 }
+
+// A new device gets no earlier receipt, so the list has the last one, on every node. It tells no more than receipts do.
+func TestClusterListsReceipts(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, "--shards", "4")
+	s := c.nodes[0]
+	shop := s.backend(t, s.apiKey())
+	for _, user := range []string{"alice", "bob", "carol"} {
+		shop.call(201, "PUT /users/"+user, "{}")
+	}
+	alice, bob, carol := shop.link("alice"), shop.link("bob"), shop.link("carol")
+	read := func(token, kind, peer string, order any) {
+		s.expectStatus(204, "POST /v1/messages/read", token, fmt.Sprintf(`{"conversation":{%q:%q},"order":"%v"}`, kind, peer, order))
+	}
+	expect := func(want string) { // of the newest conversation
+		t.Helper()
+		for _, n := range c.nodes {
+			eventually(t, "the receipt", func() error {
+				list := n.expectStatus(200, "GET /v1/conversations?details=true", alice, "")["conversations"].([]any)
+				if len(list) == 0 || fmt.Sprint(list[0].(map[string]any)["receipt"]) != want {
+					return fmt.Errorf("%v, want %s", list, want)
+				}
+				return nil
+			})
+		}
+	}
+
+	group := fmt.Sprint(shop.call(201, "POST /groups", `{"owner":"alice","members":["bob","carol"],"name":"team"}`)["group"])
+	order := shop.send(200, "alice", group, "to all")["order"]
+	read(bob, "group", group, order)
+	expect("<nil>")
+	read(carol, "group", group, order)
+	alice = shop.link("alice")
+	expect(fmt.Sprintf("map[deliveredUpTo:%v readUpTo:%[1]v]", order))
+
+	read(bob, "user", "alice", shop.send(200, "alice", "bob", "one")["order"])
+	s.expectStatus(204, "PUT /v1/blocks/alice", bob, "")
+	s.expectStatus(200, "POST /v1/messages", alice, fmt.Sprintf(`{"id":%q,"to":{"user":"bob"},"payload":"aGk="}`, uuid.NewString()))
+	expect("map[deliveredUpTo:1 readUpTo:1]") // the block does not show
+	s.expectStatus(204, "DELETE /v1/blocks/alice", bob, "")
+	read(bob, "user", "alice", shop.send(200, "alice", "bob", "three")["order"])
+	expect("map[deliveredUpTo:3 readUpTo:3 undelivered:[map[first:2 last:2]]]")
+
+	// The name's next owner learns nothing.
+	shop.call(204, "DELETE /users/alice", "")
+	shop.call(201, "PUT /users/alice", "{}")
+	alice = shop.link("alice")
+	s.expectStatus(204, "PUT /v1/conversations/bob/mute", alice, "")
+	expect("<nil>")
+}

@@ -38,8 +38,8 @@ func conversationFeature() userFeature {
 }
 
 func (f convList) list(ask *nodepb.Ask) {
-	owner := f.owner(f.u.ctx.Now)
-	f.u.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: owner, after: ask.GetListConversations().GetAfter()}})
+	owner, m := f.owner(f.u.ctx.Now), ask.GetListConversations()
+	f.u.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: owner, after: m.GetAfter(), receipts: m.GetReceipts()}})
 }
 
 // peerKey sorts like the keys of a conversation's other rows.

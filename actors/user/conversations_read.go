@@ -27,6 +27,7 @@ import (
 type listOwner struct {
 	id                 string
 	created, startTime uint64 // as in storepb.AccountRow
+	startSeq           uint64 // likewise
 	now                uint64
 	lastRefs           map[string]uint64           // by group: the newest order that the mailbox refers to
 	disappeared        map[string][]*storepb.Range // by peer: the orders in the mailbox that a timer has ended
@@ -37,7 +38,7 @@ type listOwner struct {
 
 func (f convList) owner(now uint64) listOwner {
 	a := f.u.account
-	o := listOwner{id: f.u.id, created: a.GetCreated(), startTime: a.GetStartTime(), now: now, history: historyOf(f.u).view()}
+	o := listOwner{id: f.u.id, created: a.GetCreated(), startTime: a.GetStartTime(), startSeq: a.GetStartSeq(), now: now, history: historyOf(f.u).view()}
 	o.disappeared = disappearingOf(f.u).inMailbox(now)
 	o.listsReads, o.hasMutes = f.u.ctx.Level >= feature.ListedReads, a.GetHasMutes()
 	if f.u.index.refs == 0 {
@@ -59,15 +60,19 @@ func (f convList) owner(now uint64) listOwner {
 
 // listQuery answers ListConversations.
 type listQuery struct {
-	request uint64
-	owner   listOwner
-	after   string
+	request  uint64
+	owner    listOwner
+	after    string
+	receipts bool
 }
 
 // Run implements actor.Query.
 func (q listQuery) Run(rows actor.Rows) (proto.Message, error) {
 	r := newListReader(q.owner, rows, limits.ConversationsPart)
 	err := r.read(q.after)
+	if err == nil && q.receipts {
+		err = r.addReceipts()
+	}
 	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_Conversations{Conversations: r.list}}, err
 }
 
@@ -148,6 +153,21 @@ func (r *listReader) add(peer string, fill func(*nodepb.ConversationSummary, *st
 		r.list.Conversations = append(r.list.Conversations, c)
 	}
 	return errors.Join(muteErr, markErr, err)
+}
+
+// addReceipts gives each conversation the last receipt that went into the user's mailbox. So the
+// list tells nothing that a receipt has not told.
+func (r *listReader) addReceipts() error {
+	for _, c := range r.list.GetConversations() {
+		row, err := table.ReadStored[storepb.ReceiptRow](r.rows, mailbox.Receipt, mailbox.ReceiptSuffix(c.GetPeer(), c.GetPeer()))
+		if err != nil {
+			return err
+		}
+		if row.GetSeq() > r.startSeq { // or else it was a former owner's
+			c.Receipt = row.GetReceipt()
+		}
+	}
+	return nil
 }
 
 func (r *listReader) readMute(peer string) (*storepb.MuteRow, error) {

@@ -127,6 +127,9 @@ const (
 // OwnTTL marks the entries that expire by their sender's ttl.
 const OwnTTL = Level10
 
+// ListedReceipts are the receipts in the conversation list.
+const ListedReceipts = Level10
+
 // MediaRelays are the requests by which a node has another pass on an upload.
 const MediaRelays = Level10
 

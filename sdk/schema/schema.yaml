@@ -131,7 +131,10 @@ types:
     fields: {conversation: string, time: time, unread: int, order: int, muted: bool, mutedUntil: "time?", last: "Event?"}
   InboxItem:
     doc: One line of the conversation list, with the details of its user or group. Those that the user may not see are empty.
-    fields: {conversation: string, time: time, unread: int, order: int, muted: bool, mutedUntil: "time?", last: "Event?", name: string, picture: string, data: "json?"}
+    fields: {conversation: string, time: time, unread: int, order: int, muted: bool, mutedUntil: "time?", last: "Event?", name: string, picture: string, data: "json?", receipt: "ListedReceipt?"}
+  ListedReceipt:
+    doc: What the last receipt said of the user's own messages. A new device learns their ticks from it.
+    fields: {deliveredUpTo: int, readUpTo: int, undelivered: "OrderRange[]="}
   Inbox:
     doc: The conversation list with details.
     fields:

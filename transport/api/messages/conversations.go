@@ -49,6 +49,7 @@ type conversationJSON struct {
 	MutedUntil   time.Time         `json:"mutedUntil,omitzero"`
 	Accepted     bool              `json:"accepted,omitempty"`
 	Last         json.RawMessage   `json:"last,omitempty"`
+	Receipt      *receiptJSON      `json:"receipt,omitempty"`
 	details
 
 	peer string
@@ -62,6 +63,7 @@ func conversationOf(s *nodepb.ConversationSummary) conversationJSON {
 	out := conversationJSON{
 		Conversation: map[string]string{kind: s.GetPeer()}, Time: s.GetTime(), Order: s.GetOrder(), ReadUpTo: s.GetReadUpTo(),
 		Unread: uint32(min(s.GetUnread(), math.MaxInt32)), Muted: s.GetMuted(), Accepted: s.GetAccepted(), peer: s.GetPeer(),
+		Receipt: receiptOf(s.GetReceipt()),
 	}
 	if s.GetMutedUntil() != 0 {
 		out.MutedUntil = rest.FromMillis(s.GetMutedUntil())
@@ -119,7 +121,7 @@ func listConversations(c *rest.Call, fill FillLast) (rest.Reply, *nodepb.Fault) 
 	if f != nil {
 		return rest.Reply{}, f
 	}
-	all, f := readConversations(c)
+	all, f := readConversations(c, o.details && c.Level() >= feature.ListedReceipts)
 	if f != nil {
 		return rest.Reply{}, f
 	}
@@ -175,7 +177,7 @@ func encodeConversations(c *rest.Call, list []*nodepb.ConversationSummary) (_ []
 // readConversations reads all of the caller's conversations. No row is keyed by time, since
 // each message would have to move it. The actor gives them in parts, so that a long list does
 // not hold up its event loop.
-func readConversations(c *rest.Call) (all []*nodepb.ConversationSummary, f *nodepb.Fault) {
+func readConversations(c *rest.Call, receipts bool) (all []*nodepb.ConversationSummary, f *nodepb.Fault) {
 	after := ""
 	for parts := 1; parts <= limits.Conversations/limits.ConversationsPart; parts++ {
 		if weight := parts * conversationsWeight; parts > 1 && !c.ByBackend() && weight <= c.DeviceRate().Burst {
@@ -186,7 +188,7 @@ func readConversations(c *rest.Call) (all []*nodepb.ConversationSummary, f *node
 			}
 		}
 		q := c.OwnRequest()
-		q.Body = &nodepb.Ask_ListConversations{ListConversations: &nodepb.ListConversations{After: after}}
+		q.Body = &nodepb.Ask_ListConversations{ListConversations: &nodepb.ListConversations{After: after, Receipts: receipts}}
 		part, f := rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetConversations)
 		if f != nil {
 			return nil, f

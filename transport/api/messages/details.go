@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/moderation/rules"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/frames"
 )
@@ -15,6 +16,29 @@ type details struct {
 	Name    string          `json:"name,omitempty"`
 	Picture string          `json:"picture,omitempty"`
 	Data    json.RawMessage `json:"data,omitempty"`
+}
+
+// receiptJSON is an object of its own, because an item's readUpTo says how far the caller has read.
+type receiptJSON struct {
+	DeliveredUpTo uint64      `json:"deliveredUpTo,string"`
+	ReadUpTo      uint64      `json:"readUpTo,string"`
+	Undelivered   []rangeJSON `json:"undelivered,omitempty"`
+}
+
+type rangeJSON struct {
+	First uint64 `json:"first,string"`
+	Last  uint64 `json:"last,string"`
+}
+
+func receiptOf(r *storepb.Receipt) *receiptJSON {
+	if r == nil {
+		return nil
+	}
+	out := &receiptJSON{DeliveredUpTo: r.GetDelivered(), ReadUpTo: r.GetRead()}
+	for _, u := range r.GetUndelivered() {
+		out.Undelivered = append(out.Undelivered, rangeJSON{u.GetFirst(), u.GetLast()})
+	}
+	return out
 }
 
 // fillDetails gives the items of a page their details. It leaves out those of a user or group that

@@ -112,6 +112,21 @@ interface ConversationRow extends Pick<InboxItem, "unread" | "muted" | "accepted
   readUpTo?: string;
   mutedUntil?: string;
   last?: JsonValue;
+  receipt?: ReceiptRow;
+}
+
+interface ReceiptRow {
+  deliveredUpTo: string;
+  readUpTo: string;
+  undelivered?: { first: string; last: string }[];
+}
+
+function listedReceipt({ deliveredUpTo, readUpTo, undelivered = [] }: ReceiptRow): InboxItem["receipt"] {
+  return {
+    deliveredUpTo: Number(deliveredUpTo),
+    readUpTo: Number(readUpTo),
+    undelivered: undelivered.map(({ first, last }) => ({ first: Number(first), last: Number(last) })),
+  };
 }
 
 /** The server's list of conversations, which is the same on all devices. */
@@ -129,7 +144,7 @@ export class Conversations {
     return this.#items(await this.#login.pages<ConversationRow>("/v1/conversations", "conversations"), last);
   }
 
-  /** Is `list` with names, pictures, `data` and the total of unread messages. `unread` leaves out what is read, and `limit` all but the newest. */
+  /** Is `list` with names, pictures, `data`, receipts and the total of unread messages. `unread` leaves out what is read, and `limit` all but the newest. */
   async inbox({ unread = false, limit }: { unread?: boolean; limit?: number } = {}): Promise<Inbox> {
     const most = limit ? checkCount("limit", limit) : Infinity;
     const rows: ConversationRow[] = [];
@@ -157,6 +172,7 @@ export class Conversations {
       ...(row.name && { name: row.name }),
       ...(row.picture && { picture: row.picture }),
       ...(row.data && { data: row.data }),
+      ...(row.receipt && { receipt: listedReceipt(row.receipt) }),
       ...lasts.get(row.conversation.user ?? row.conversation.group ?? ""),
     }));
   }

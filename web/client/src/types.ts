@@ -410,6 +410,11 @@ export interface InboxItem extends ConversationSummary {
   /** A user's picture or a group's icon. */
   picture?: string;
   data?: Data;
+  /**
+   * What the last receipt said of the user's own messages. Absent if there was none, and from an older server.
+   * Ignore the part of `undelivered` that the device already knows as delivered.
+   */
+  receipt?: Pick<ReceiptEvent, "deliveredUpTo" | "readUpTo" | "undelivered">;
 }
 
 export interface Inbox {

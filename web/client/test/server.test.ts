@@ -315,4 +315,10 @@ test("a new device pages, searches, removes, exports and clears the server's his
   const { conversations: newest, unreadTotal } = await alice.conversations.inbox({ limit: 1 });
   assert.deepEqual([unreadTotal, newest.map((item) => [item.name, item.picture, item.data])], [1, [["Order", "box", { order: 7 }]]]);
   assert.deepEqual((await alice.conversations.inbox({ unread: true })).conversations.map((item) => item.conversation), [bob.user]);
+
+  const [{ order }] = (await alice.conversations.inbox({ unread: true })).conversations;
+  await alice.next("message", ({ message }) => message.from.user === bob.user && message.order === order);
+  await alice.read(bob.user, order);
+  const { deliveredUpTo, undelivered } = await bob.next("receipt", ({ by, readUpTo }) => by === alice.user && readUpTo === order);
+  assert.deepEqual((await bob.conversations.inbox()).conversations[0].receipt, { deliveredUpTo, readUpTo: order, undelivered });
 });

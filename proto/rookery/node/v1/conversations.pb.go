@@ -27,8 +27,10 @@ const (
 // ListConversations reads a bounded part of the asker's conversations, in the order of
 // their rows: groups first. Answered by ConversationList.
 type ListConversations struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"` // ConversationList.next
+	state protoimpl.MessageState `protogen:"open.v1"`
+	After string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"` // ConversationList.next
+	// receipts, from feature level 10 on, asks for ConversationSummary.receipt.
+	Receipts      bool `protobuf:"varint,2,opt,name=receipts,proto3" json:"receipts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -68,6 +70,13 @@ func (x *ListConversations) GetAfter() string {
 		return x.After
 	}
 	return ""
+}
+
+func (x *ListConversations) GetReceipts() bool {
+	if x != nil {
+		return x.Receipts
+	}
+	return false
 }
 
 type ConversationList struct {
@@ -145,7 +154,9 @@ type ConversationSummary struct {
 	// accepted means that the user has read or written in this direct conversation.
 	Accepted bool `protobuf:"varint,260,opt,name=accepted,proto3" json:"accepted,omitempty"`
 	// read_up_to, from feature level 9 on, is the user's read watermark.
-	ReadUpTo      uint64 `protobuf:"varint,280,opt,name=read_up_to,json=readUpTo,proto3" json:"read_up_to,omitempty"`
+	ReadUpTo uint64 `protobuf:"varint,280,opt,name=read_up_to,json=readUpTo,proto3" json:"read_up_to,omitempty"`
+	// receipt is the last one that the user got for its own messages.
+	Receipt       *v1.Receipt `protobuf:"bytes,7,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -241,6 +252,13 @@ func (x *ConversationSummary) GetReadUpTo() uint64 {
 		return x.ReadUpTo
 	}
 	return 0
+}
+
+func (x *ConversationSummary) GetReceipt() *v1.Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
 }
 
 // SetMute mutes a conversation or ends that. Answered by Done.
@@ -416,13 +434,14 @@ var File_rookery_node_v1_conversations_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_conversations_proto_rawDesc = "" +
 	"\n" +
-	"#rookery/node/v1/conversations.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\")\n" +
+	"#rookery/node/v1/conversations.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\"E\n" +
 	"\x11ListConversations\x12\x14\n" +
-	"\x05after\x18\x01 \x01(\tR\x05after\"\x84\x01\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x1a\n" +
+	"\breceipts\x18\x02 \x01(\bR\breceipts\"\x84\x01\n" +
 	"\x10ConversationList\x12J\n" +
 	"\rconversations\x18\x01 \x03(\v2$.rookery.node.v1.ConversationSummaryR\rconversations\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x10\n" +
-	"\x03end\x18\x03 \x01(\bR\x03end\"\x8c\x02\n" +
+	"\x03end\x18\x03 \x01(\bR\x03end\"\xc1\x02\n" +
 	"\x13ConversationSummary\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x16\n" +
@@ -434,7 +453,8 @@ const file_rookery_node_v1_conversations_proto_rawDesc = "" +
 	"\x04last\x18\x8c\x01 \x01(\v2\x17.rookery.store.v1.EntryR\x04last\x12\x1b\n" +
 	"\baccepted\x18\x84\x02 \x01(\bR\baccepted\x12\x1d\n" +
 	"\n" +
-	"read_up_to\x18\x98\x02 \x01(\x04R\breadUpTo\"i\n" +
+	"read_up_to\x18\x98\x02 \x01(\x04R\breadUpTo\x123\n" +
+	"\areceipt\x18\a \x01(\v2\x19.rookery.store.v1.ReceiptR\areceipt\"i\n" +
 	"\aSetMute\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05muted\x18\x02 \x01(\bR\x05muted\x12\x14\n" +
@@ -469,15 +489,17 @@ var file_rookery_node_v1_conversations_proto_goTypes = []any{
 	(*Dismiss)(nil),             // 4: rookery.node.v1.Dismiss
 	(*GetTimers)(nil),           // 5: rookery.node.v1.GetTimers
 	(*v1.Entry)(nil),            // 6: rookery.store.v1.Entry
+	(*v1.Receipt)(nil),          // 7: rookery.store.v1.Receipt
 }
 var file_rookery_node_v1_conversations_proto_depIdxs = []int32{
 	2, // 0: rookery.node.v1.ConversationList.conversations:type_name -> rookery.node.v1.ConversationSummary
 	6, // 1: rookery.node.v1.ConversationSummary.last:type_name -> rookery.store.v1.Entry
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	7, // 2: rookery.node.v1.ConversationSummary.receipt:type_name -> rookery.store.v1.Receipt
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_conversations_proto_init() }

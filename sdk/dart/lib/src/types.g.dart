@@ -784,7 +784,7 @@ final class ConversationSummary extends Value {
 
 /// One line of the conversation list, with the details of its user or group. Those that the user may not see are empty.
 final class InboxItem extends Value {
-  const InboxItem({required this.conversation, required this.time, required this.unread, required this.order, required this.muted, this.mutedUntil, this.last, required this.name, required this.picture, this.data});
+  const InboxItem({required this.conversation, required this.time, required this.unread, required this.order, required this.muted, this.mutedUntil, this.last, required this.name, required this.picture, this.data, this.receipt});
 
   factory InboxItem.fromJson(Object? json) => InboxItem(
     conversation: asString(asObject(json)['conversation']),
@@ -797,6 +797,7 @@ final class InboxItem extends Value {
     name: asString(asObject(json)['name']),
     picture: asString(asObject(json)['picture']),
     data: optional(asObject(json)['data'], asJson),
+    receipt: optional(asObject(json)['receipt'], ListedReceipt.fromJson),
   );
 
   final String conversation;
@@ -809,6 +810,7 @@ final class InboxItem extends Value {
   final String name;
   final String picture;
   final Map<String, Object?>? data;
+  final ListedReceipt? receipt;
 
   @override
   Map<String, Object?> toJson() => {
@@ -822,10 +824,36 @@ final class InboxItem extends Value {
     'name': name,
     'picture': picture,
     if (data case final data?) 'data': data,
+    if (receipt case final receipt?) 'receipt': receipt.toJson(),
   };
 
   @override
   String toString() => 'InboxItem(conversation: $conversation, order: $order)';
+}
+
+/// What the last receipt said of the user's own messages. A new device learns their ticks from it.
+final class ListedReceipt extends Value {
+  const ListedReceipt(this.deliveredUpTo, this.readUpTo, {this.undelivered = const []});
+
+  factory ListedReceipt.fromJson(Object? json) => ListedReceipt(
+    asInt(asObject(json)['deliveredUpTo']),
+    asInt(asObject(json)['readUpTo']),
+    undelivered: optional(asObject(json)['undelivered'], listOf(OrderRange.fromJson)) ?? const [],
+  );
+
+  final int deliveredUpTo;
+  final int readUpTo;
+  final List<OrderRange> undelivered;
+
+  @override
+  Map<String, Object?> toJson() => {
+    'deliveredUpTo': deliveredUpTo,
+    'readUpTo': readUpTo,
+    'undelivered': [for (final item in undelivered) item.toJson()],
+  };
+
+  @override
+  String toString() => 'ListedReceipt()';
 }
 
 /// The conversation list with details.

@@ -208,6 +208,16 @@ internal fun asInboxItem(v: Any?): InboxItem {
         o["mutedUntil"]?.let { asTime(it) },
         o["last"]?.let { asEvent(it) },
         o["data"]?.let { asJson(it) },
+        o["receipt"]?.let { asListedReceipt(it) },
+    )
+}
+
+internal fun asListedReceipt(v: Any?): ListedReceipt {
+    val o = asJson(v)
+    return ListedReceipt(
+        asInt(o["deliveredUpTo"]),
+        asInt(o["readUpTo"]),
+        asList(o["undelivered"]) { e -> asOrderRange(e) },
     )
 }
 
@@ -796,7 +806,8 @@ internal fun encode(v: Any): Any = when (v) {
     is MediaLink -> Fields().with("url", v.url).with("expiresAt", v.expiresAt)
     is OrderRange -> Fields().with("first", v.first).with("last", v.last)
     is ConversationSummary -> Fields().with("conversation", v.conversation).with("time", v.time).with("unread", v.unread).with("order", v.order).with("muted", v.muted).with("mutedUntil", v.mutedUntil).with("last", v.last)
-    is InboxItem -> Fields().with("conversation", v.conversation).with("time", v.time).with("unread", v.unread).with("order", v.order).with("muted", v.muted).with("name", v.name).with("picture", v.picture).with("mutedUntil", v.mutedUntil).with("last", v.last).with("data", v.data)
+    is InboxItem -> Fields().with("conversation", v.conversation).with("time", v.time).with("unread", v.unread).with("order", v.order).with("muted", v.muted).with("name", v.name).with("picture", v.picture).with("mutedUntil", v.mutedUntil).with("last", v.last).with("data", v.data).with("receipt", v.receipt)
+    is ListedReceipt -> Fields().with("deliveredUpTo", v.deliveredUpTo).with("readUpTo", v.readUpTo).unlessEmpty("undelivered", v.undelivered)
     is Inbox -> Fields().with("conversations", v.conversations).with("unreadTotal", v.unreadTotal)
     is MessagePage -> Fields().with("events", v.events).with("before", v.before).with("after", v.after)
     is HistoryPage -> Fields().with("events", v.events).with("next", v.next).with("end", v.end)

@@ -319,6 +319,14 @@ public data class InboxItem(
     val mutedUntil: Instant? = null,
     val last: Event? = null,
     val data: JsonObject? = null,
+    val receipt: ListedReceipt? = null,
+)
+
+/** What the last receipt said of the user's own messages. A new device learns their ticks from it. */
+public data class ListedReceipt(
+    val deliveredUpTo: Long,
+    val readUpTo: Long,
+    val undelivered: List<OrderRange> = emptyList(),
 )
 
 /** The conversation list with details. */

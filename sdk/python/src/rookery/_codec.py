@@ -151,6 +151,15 @@ def decode_inbox_item(j: Any) -> m.InboxItem:
         name=j["name"],
         picture=j["picture"],
         data=j.get("data"),
+        receipt=None if j.get("receipt") is None else decode_listed_receipt(j["receipt"]),
+    )
+
+
+def decode_listed_receipt(j: Any) -> m.ListedReceipt:
+    return m.ListedReceipt(
+        delivered_up_to=j["deliveredUpTo"],
+        read_up_to=j["readUpTo"],
+        undelivered=[] if j.get("undelivered") is None else [decode_order_range(x) for x in j["undelivered"]],
     )
 
 

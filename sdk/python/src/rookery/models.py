@@ -282,6 +282,17 @@ class InboxItem:
     muted_until: datetime | None = None
     last: Event | None = None
     data: dict[str, Any] | None = None
+    receipt: ListedReceipt | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ListedReceipt:
+    """What the last receipt said of the user's own messages. A new device learns their ticks from it."""
+
+    delivered_up_to: int
+    read_up_to: int
+    _: KW_ONLY
+    undelivered: Sequence[OrderRange] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
@@ -935,6 +946,7 @@ __all__ = [
     "Invite",
     "Kind",
     "Limits",
+    "ListedReceipt",
     "LocationContent",
     "Media",
     "MediaContent",

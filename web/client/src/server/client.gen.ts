@@ -111,7 +111,7 @@ export class ServerClient extends Transport {
       params,
       ids: { id },
       query: ["after", "limit", "details", "unread"],
-      output: { conversations: { time: "uint64", order: "uint64", readUpTo: "uint64", last: { deliver: { seq: "uint64", order: "uint64", time: "uint64", payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", payload: "bytes" } } } },
+      output: { conversations: { time: "uint64", order: "uint64", readUpTo: "uint64", last: { deliver: { seq: "uint64", order: "uint64", time: "uint64", payload: "bytes" }, groupEvent: { seq: "uint64", order: "uint64", time: "uint64", created: { members: { epoch: "uint64" } }, roleChanged: { members: { epoch: "uint64" } }, updated: { members: { epoch: "uint64" } } }, post: { order: "uint64", time: "uint64", payload: "bytes" } }, receipt: { deliveredUpTo: "uint64", readUpTo: "uint64", undelivered: { first: "uint64", last: "uint64" } } } },
     }, options);
   }
 

@@ -171,6 +171,18 @@ export interface HistoryFrame {
   post?: Post;
 }
 
+export interface OrderRange {
+  first: bigint;
+  last: bigint;
+}
+
+/** With `details`, the last receipt for the user's own messages. Absent if there was none, and below feature level 10. */
+export interface ListedReceipt {
+  deliveredUpTo: bigint;
+  readUpTo: bigint;
+  undelivered?: OrderRange[];
+}
+
 export interface ConversationSummary {
   conversation: Conversation;
   /** The time of the last message. */
@@ -193,6 +205,7 @@ export interface ConversationSummary {
   picture?: string;
   /** An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it. */
   data?: Record<string, unknown>;
+  receipt?: ListedReceipt;
 }
 
 export interface Conversations {
@@ -478,11 +491,6 @@ export interface WebhookMessage {
   removedBy?: string;
 }
 
-export interface OrderRange {
-  first: bigint;
-  last: bigint;
-}
-
 /** Covers the messages of `from` up to `order`, except the `undelivered` ones. */
 export interface WebhookReceipt {
   from: WebhookSender;
@@ -550,7 +558,7 @@ export interface ListConversationsParams {
   /** The `next` of the previous page. */
   after?: string;
   limit?: number;
-  /** Adds `name`, `picture` and `data` to each item. */
+  /** Adds `name`, `picture`, `data` and `receipt` to each item. */
   details?: boolean;
   /** Lists only the conversations with unread messages. */
   unread?: boolean;

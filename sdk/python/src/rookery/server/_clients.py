@@ -159,7 +159,7 @@ class ServerClient(BlockingTransport):
 
         Args:
             after: The `next` of the previous page.
-            details: Adds `name`, `picture` and `data` to each item.
+            details: Adds `name`, `picture`, `data` and `receipt` to each item.
             unread: Lists only the conversations with unread messages.
         """
         return self._call(m.Conversations, Request(
@@ -888,7 +888,7 @@ class AsyncServerClient(AsyncTransport):
 
         Args:
             after: The `next` of the previous page.
-            details: Adds `name`, `picture` and `data` to each item.
+            details: Adds `name`, `picture`, `data` and `receipt` to each item.
             unread: Lists only the conversations with unread messages.
         """
         return await self._call(m.Conversations, Request(

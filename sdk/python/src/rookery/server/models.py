@@ -203,6 +203,20 @@ class HistoryFrame(Model):
 
 
 @dataclass(frozen=True, kw_only=True)
+class OrderRange(Model):
+    first: int
+    last: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListedReceipt(Model):
+    """With `details`, the last receipt for the user's own messages. Absent if there was none, and below feature level 10."""
+    delivered_up_to: int
+    read_up_to: int
+    undelivered: list[OrderRange] = field(default_factory=list)
+
+
+@dataclass(frozen=True, kw_only=True)
 class ConversationSummary(Model):
     conversation: Conversation
     time: int
@@ -225,6 +239,7 @@ class ConversationSummary(Model):
     """With `details`, the user's picture or the group's icon."""
     data: dict[str, Any] | None = None
     """An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it."""
+    receipt: ListedReceipt | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -547,12 +562,6 @@ class WebhookMessage(Model):
     mentions: list[str] = field(default_factory=list)
     """User ids, or `*key` if the message has passed the hook or the rules only as a key."""
     removed_by: str | None = None
-
-
-@dataclass(frozen=True, kw_only=True)
-class OrderRange(Model):
-    first: int
-    last: int
 
 
 @dataclass(frozen=True, kw_only=True)
