@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/apps/chat/plain"
@@ -52,6 +53,8 @@ type record struct {
 	// Sender and PagedText replace From and Text in an isPaged record, which must name nobody.
 	Sender    string `json:"sender,omitempty"`
 	PagedText string `json:"pagedText,omitempty"`
+	// Seconds is a timer's duration. Programs up to 0.4 have it only in Label.
+	Seconds uint32 `json:"seconds,omitempty"`
 	// SafetyNumber belongs to an isAbsent record.
 	SafetyNumber string `json:"safetyNumber,omitempty"`
 	// Instead replaces Is. Older programs report an unknown Is as damage, but ignore the name of nobody.
@@ -60,12 +63,21 @@ type record struct {
 
 func (r *record) setBody(b talk.Body) {
 	r.Text, r.Kind, r.Size, r.Label, r.File, r.ReplyTo = string(b.Text), b.Kind, b.Size, string(b.Label), b.File, b.ReplyTo
-	r.Protection, r.Mentions, r.ByAdmin = b.Protection, b.Mentions, b.ByAdmin
+	r.Protection, r.Mentions, r.ByAdmin, r.Seconds = b.Protection, b.Mentions, b.ByAdmin, b.Seconds
 }
 
 func (r *record) body() talk.Body {
 	return talk.Body{Text: plain.Clean(r.Text), Kind: string(plain.Name(r.Kind)), Size: r.Size, Label: plain.Clean(r.Label), File: r.File, ReplyTo: r.ReplyTo,
-		Protection: r.Protection, Mentions: r.Mentions, ByAdmin: r.ByAdmin}
+		Protection: r.Protection, Mentions: r.Mentions, ByAdmin: r.ByAdmin, Seconds: r.timerSeconds()}
+}
+
+// timerSeconds also reads the older form: a Label of "off", or of "after" and a duration.
+func (r *record) timerSeconds() uint32 {
+	if r.Kind != talk.KindTimer || r.Seconds != 0 {
+		return r.Seconds
+	}
+	after, _ := time.ParseDuration(strings.TrimPrefix(r.Label, "after ")) // "off" gives 0
+	return uint32(max(after, 0).Seconds())
 }
 
 // The kinds of records.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -116,5 +117,31 @@ func TestHistoryWithIDsOfChangesOpens(t *testing.T) {
 		if after := offer.Reactions[0].Emoji; before != "👎" || after != "" {
 			t.Errorf("%s: the reaction is %q before its removal, and %q after it", when, before, after)
 		}
+	}
+}
+
+// A timer's duration does not depend on its wording. The fixture's first two timers have only the label,
+// as in 0.4, which must still find it in the third after a rollback.
+func TestTimersOpenInBothForms(t *testing.T) {
+	stored, err := os.ReadFile("testdata/timers.history")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := bytes.SplitAfter(stored, []byte("\n"))[1:]
+	var timer talk.Arrived
+	for i, seconds := range []uint32{86400, 0, 90} {
+		e, err := decode(lines[i])
+		if timer, _ = e.(talk.Arrived); err != nil || timer.Body != talk.TimerBody(seconds) {
+			t.Errorf("%s gives %+v, %v", lines[i], timer.Body, err)
+		}
+	}
+	if line, _ := encode(timer); !bytes.Equal(line, lines[2]) {
+		t.Errorf("the record has changed: %s", line)
+	}
+
+	timer.Body.Label = "soon"
+	line, _ := encode(timer)
+	if got, err := decode(line); err != nil || got != timer {
+		t.Errorf("with another label: %+v, %v", got, err)
 	}
 }

@@ -17,6 +17,8 @@ type Body struct {
 	Size int
 	// Label describes content that is not text, such as a file's name and size.
 	Label plain.Text
+	// Seconds is the duration of a timer, or 0 if it is off.
+	Seconds uint32
 	// File is the pointer to a file, in JSON. Text is then its caption.
 	File string
 	// ReplyTo is the id of the message that this one answers or changes.

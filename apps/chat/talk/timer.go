@@ -3,28 +3,25 @@ package talk
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/apps/chat/plain"
 )
 
-// KindTimer is the Body.Kind of a disappearing timer. Its Label is "off", or "after" and a duration.
+// KindTimer is the Body.Kind of a disappearing timer.
 const KindTimer = "disappearing messages"
 
 // TimerBody returns the body of a timer.
 func TimerBody(seconds uint32) Body {
-	if seconds == 0 {
-		return Body{Kind: KindTimer, Label: "off"}
+	b := Body{Kind: KindTimer, Seconds: seconds, Label: "off"}
+	if seconds > 0 {
+		b.Label = plain.Text("after " + b.Timer().String())
 	}
-	return Body{Kind: KindTimer, Label: plain.Text("after " + (time.Duration(seconds) * time.Second).String())}
+	return b
 }
 
 // Timer returns the duration of a timer, which is 0 if it is off.
-func (b Body) Timer() time.Duration {
-	after, _ := time.ParseDuration(strings.TrimPrefix(string(b.Label), "after ")) // "off" gives 0
-	return after
-}
+func (b Body) Timer() time.Duration { return time.Duration(b.Seconds) * time.Second }
 
 // ClockCompared: the server's clock is this far ahead of the device's.
 type ClockCompared struct{ Ahead time.Duration }
