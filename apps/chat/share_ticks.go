@@ -22,7 +22,7 @@ func encodeHeader(events []talk.Event) ([]byte, error) {
 		}
 	}
 	for _, e := range events {
-		if r, ok := e.(talk.Receipt); ok {
+		if r, ok := e.(talk.Receipt); ok && r.By == r.Conversation {
 			for _, u := range r.Undelivered {
 				add(r.Conversation, fmt.Sprint("undelivered:", u.First), u.Last)
 			}

@@ -28,18 +28,38 @@ func (b Body) editable() bool { return b.Kind == "" || b.File != "" || b.isCusto
 // isCustom is false for a malformed custom message, of which only the size is known.
 func (b Body) isCustom() bool { return b.Kind == KindCustom && b.Size == 0 }
 
+func (b Body) customType() plain.Text {
+	if b.isCustom() {
+		return b.Label
+	}
+	return ""
+}
+
 func (l *Line) edit(e Arrived) {
-	l.Body.Text, l.Edited = e.Body.Text, e.Time
+	l.Body.Text, l.Edited, l.editOrder = e.Body.Text, e.Time, e.Order
 	if l.Body.isCustom() && e.Body.Label != "" {
 		l.Body.Label = e.Body.Label
 	}
+}
+
+// rank decides which of a user's changes of one message counts.
+type rank struct{ order, time uint64 }
+
+func (e Arrived) rank() rank { return rank{e.Order, e.Time} }
+
+// above goes by order. Older histories have changes without one, so those go by time.
+func (r rank) above(other rank) bool {
+	if r.order == 0 || other.order == 0 {
+		return r.time > other.time
+	}
+	return r.order > other.order
 }
 
 // Reaction is a user's latest reaction to a line. Emoji is empty if the user removed it.
 type Reaction struct {
 	User  string
 	Emoji plain.Text
-	time  uint64
+	rank  rank
 	id    string
 }
 
@@ -128,13 +148,13 @@ func (c *Conversation) asReactionRemoval(e Arrived) Arrived {
 	return e
 }
 
-// change applies a change. The latest by the server's clock wins, so one that is delivered
+// change applies a change. The highest rank wins, so one that is delivered
 // again cannot bring an older text back.
 func (m *Model) change(c *Conversation, e Arrived) []Effect {
 	l := c.find(func(l *Line) bool {
 		return l.ID == e.Body.ReplyTo && (l.From == e.From || e.Body.Kind == KindReaction || e.Body.ByAdmin)
 	})
-	if l == nil {
+	if l == nil || l.Body.Kind == KindTimer { // only another timer ends a timer
 		return nil
 	}
 	if l.Body.Kind == KindDeleted {
@@ -145,11 +165,11 @@ func (m *Model) change(c *Conversation, e Arrived) []Effect {
 	}
 	switch e.Body.Kind {
 	case KindReaction:
-		if !l.react(Reaction{e.From, e.Body.Text, e.Time, e.ID}) {
+		if !l.react(Reaction{e.From, e.Body.Text, e.rank(), e.ID}) {
 			return nil
 		}
 	case KindEdit:
-		if !l.Body.editable() || e.Time <= l.Edited {
+		if !l.Body.editable() || !e.rank().above(rank{l.editOrder, l.Edited}) {
 			return nil
 		}
 		l.edit(e)
@@ -168,7 +188,7 @@ func (l *Line) react(r Reaction) bool {
 	switch i := slices.IndexFunc(l.Reactions, func(o Reaction) bool { return o.User == r.User }); {
 	case i < 0:
 		l.Reactions = append(l.Reactions, r)
-	case l.Reactions[i].time < r.time:
+	case r.rank.above(l.Reactions[i].rank):
 		l.Reactions[i] = r
 	default:
 		return false
@@ -202,10 +222,12 @@ func (l *Line) changes(peer string) []Event {
 		events = append(events, e)
 	}
 	if l.Edited != 0 {
-		add(Arrived{Conversation: peer, From: l.From, Time: l.Edited, Body: Body{Kind: KindEdit, Text: l.Body.Text, ReplyTo: l.ID}})
+		add(Arrived{Conversation: peer, From: l.From, Order: l.editOrder, Time: l.Edited,
+			Body: Body{Kind: KindEdit, Label: l.Body.customType(), Text: l.Body.Text, ReplyTo: l.ID}})
 	}
 	for _, r := range l.Reactions {
-		add(Arrived{Conversation: peer, ID: r.id, From: r.User, Time: r.time, Body: Body{Kind: KindReaction, Text: r.Emoji, ReplyTo: l.ID}})
+		add(Arrived{Conversation: peer, ID: r.id, From: r.User, Order: r.rank.order, Time: r.rank.time,
+			Body: Body{Kind: KindReaction, Text: r.Emoji, ReplyTo: l.ID}})
 	}
 	if l.Body.Kind == KindDeleted && l.own != nil {
 		events = append(events, l.own[0]) // the deletion

@@ -54,6 +54,8 @@ type Line struct {
 	// Writing marks a message that its sender is still writing.
 	Writing bool
 
+	editOrder uint64 // of the last edit
+
 	paged   bool   // only the server's history has brought it
 	typed   string // as it was typed, while it has no result
 	failed  bool
@@ -117,6 +119,7 @@ type Conversation struct {
 	undelivered     []Range
 	unreadable      map[string][]string // by the id of one's own line: who cannot read it, sorted
 	read            uint64              // how far one has read oneself
+	readElsewhere   uint64              // how far the user's other devices have
 	touched         time.Time
 	typing          map[string]time.Time // until when
 	known           map[lineKey]bool
@@ -190,16 +193,20 @@ func (c *Conversation) pending(id string) (int, *Line) {
 
 // Unread counts the unread lines from users other than me.
 func (c *Conversation) Unread(me string) int {
-	n := 0
+	var listed, later int // the server's count covers only the first
 	for _, l := range c.Lines {
-		if c.isUnread(l, me) {
-			n++
+		switch {
+		case !c.isUnread(l, me):
+		case l.Order <= c.listed.Order:
+			listed++
+		default:
+			later++
 		}
 	}
 	if c.read < c.listed.Order {
-		return max(n, c.listed.Unread)
+		listed = max(listed, c.listed.Unread)
 	}
-	return n
+	return listed + later
 }
 
 // newest is the highest order of what others wrote.

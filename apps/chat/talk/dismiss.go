@@ -17,5 +17,6 @@ func (m *Model) dismiss(c *Conversation, l *Line) []Effect {
 }
 
 func (c *Conversation) isUnread(l *Line, me string) bool {
-	return l.From != me && !l.IsEvent() && l.Body.Kind != KindDeleted && !l.paged && l.Order > c.read
+	isMessage := !l.IsEvent() && l.Body.Kind != KindDeleted && l.Body.Kind != KindTimer
+	return isMessage && l.From != me && !l.paged && l.Order > c.read
 }

@@ -25,7 +25,7 @@ func (l *Line) noteOwn(e Arrived, me string) bool {
 		return false
 	case i < 0:
 		l.own = append(l.own, e)
-	case l.own[i].Time < e.Time:
+	case e.rank().above(l.own[i].rank()):
 		l.own[i] = e
 	default:
 		return false

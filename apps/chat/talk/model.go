@@ -61,7 +61,7 @@ func (m *Model) Step(e Event) []Effect {
 	case Noted:
 		return m.noted(e)
 	case Listed:
-		m.listed(e)
+		return m.listed(e)
 	case Paged:
 		return m.paged(e)
 	case Cleared:
@@ -165,7 +165,7 @@ func (m *Model) arrived(e Arrived) []Effect {
 		return m.changeArrived(e)
 	}
 	c := m.at(e.Conversation)
-	e = c.takeOver(e)
+	e, pagedChanges := c.takeOver(e)
 	l := &Line{ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Body: e.Body, Number: e.Number, paged: e.Paged}
 	if !c.insert(l) {
 		return m.replace(c, e)
@@ -179,6 +179,9 @@ func (m *Model) arrived(e Arrived) []Effect {
 	}
 	delete(c.typing, e.From)
 	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
+	for _, change := range pagedChanges {
+		out = append(out, m.Step(change)...)
+	}
 	out = append(out, m.markRead()...)
 	return append(out, m.watch()...)
 }
@@ -237,10 +240,10 @@ func (m *Model) delayed(e Delayed) []Effect {
 func (m *Model) receipt(e Receipt) []Effect {
 	c := m.at(e.Conversation)
 	if e.By == m.Me {
-		if e.ReadUpTo <= c.read {
+		if e.ReadUpTo <= c.readElsewhere {
 			return nil
 		}
-		c.read = e.ReadUpTo
+		c.read, c.readElsewhere = max(c.read, e.ReadUpTo), e.ReadUpTo
 		return []Effect{Save{e}}
 	}
 	out := []Effect{Save{e}}

@@ -23,6 +23,7 @@ type Listed struct {
 	At           time.Time
 	Unread       int
 	Order        uint64
+	Receipt      Receipt // the last one for the user's own messages, or zero
 }
 
 // Paged: a page of the server's history has arrived, or has Failed to. Before is empty in the last one.
@@ -75,11 +76,18 @@ func (c *Conversation) StartPage(l *Line, n int) bool {
 	return true
 }
 
-func (m *Model) listed(e Listed) {
+func (m *Model) listed(e Listed) []Effect {
 	c := m.at(e.Conversation)
 	if len(c.Lines) == 0 {
 		c.listed, c.touched = e, e.At
 	}
+	if e.Receipt.Delivered <= c.delivered && e.Receipt.ReadUpTo <= c.seen {
+		return nil // or each start would save a receipt for every conversation
+	}
+	return slices.DeleteFunc(m.receipt(e.Receipt), func(f Effect) bool {
+		moved, ok := f.(Moved)
+		return ok && moved.Line.paged // the line itself was not announced
+	})
 }
 
 // doubtful reports whether a line of an encrypted conversation rests on the server's word alone.
@@ -136,21 +144,26 @@ func (m *Model) pagedMessage(c *Conversation, a Arrived) []Effect {
 	return slices.DeleteFunc(m.arrived(a), func(f Effect) bool { _, moved := f.(Moved); return moved })
 }
 
-// takeOver removes the paged copy of a message that now arrives, and gives the message its number. The
-// message's changes follow it, but a deleted text must not come back until then.
-func (c *Conversation) takeOver(e Arrived) Arrived {
-	if c.known[lineKey{e.From, e.ID}] {
-		c.remove(func(l *Line) bool {
-			if !l.paged || l.From != e.From || l.ID != e.ID {
-				return false
-			}
-			if e.Number = l.Number; l.Body.Kind == KindDeleted {
-				e.Body = l.Body
-			}
-			return true
-		})
+// takeOver removes the paged copy of a message that now arrives, and gives the message its number.
+// An older text must not come back until the message's changes follow, so a deleted one stays
+// deleted, and a plaintext one gets the copy's changes, which are returned.
+func (c *Conversation) takeOver(e Arrived) (_ Arrived, changes []Event) {
+	if !c.known[lineKey{e.From, e.ID}] {
+		return e, nil
 	}
-	return e
+	c.remove(func(l *Line) bool {
+		if !l.paged || l.From != e.From || l.ID != e.ID {
+			return false
+		}
+		e.Number = l.Number
+		if l.Body.Kind == KindDeleted {
+			e.Body = l.Body
+		} else if e.Body.Protection == "" && !l.doubtful() {
+			changes = l.changes(c.Peer)
+		}
+		return true
+	})
+	return e, changes
 }
 
 func (m *Model) cleared(e Cleared) (out []Effect) {

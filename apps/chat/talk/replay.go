@@ -78,6 +78,9 @@ func (c *Conversation) events(me string, horizon uint64) []Event {
 	if c.keptUpTo > 0 {
 		events = append(events, Kept{c.Peer, c.keptUpTo})
 	}
+	if c.readElsewhere > 0 {
+		events = append(events, Receipt{Conversation: c.Peer, By: me, ReadUpTo: c.readElsewhere})
+	}
 	if c.read > 0 {
 		events = append(events, ReadHere{c.Peer, c.read})
 	}

@@ -70,6 +70,8 @@ func (m *Model) Target(cmd Command) (*Line, error) {
 	case cmd.Name == "resend" && cmd.Text == "" && len(c.LostChanges(l, m.Me)) > 0:
 	case l.Body.Kind == KindDeleted:
 		return nil, fmt.Errorf("message #%d was deleted", l.Number)
+	case l.Body.Kind == KindTimer && slices.Contains([]string{"react", "unreact", "delete"}, cmd.Name):
+		return nil, fmt.Errorf("#%d is a timer, and /%s needs a message", l.Number, cmd.Name)
 	case cmd.Name == "resend" && !c.lost(l, m.Me):
 		return nil, fmt.Errorf("message #%d is neither unreadable nor expired", l.Number)
 	case own && l.From != m.Me && !(cmd.Name == "delete" && IsGroup(c.Peer)): // the user may be an admin

@@ -137,15 +137,15 @@ func (c *Conversation) placeholder(from, id string) *Line {
 }
 
 // replace puts a message in the place of its placeholder, if it has one. The message is unread,
-// even if its placeholder was seen.
+// even if its placeholder was seen here. Plaintext never replaces one, because the server can write it.
 func (m *Model) replace(c *Conversation, e Arrived) []Effect {
 	l := c.placeholder(e.From, e.ID)
-	if l == nil || e.Body.Protection == Unreadable {
+	if l == nil || e.Body.Protection == Unreadable || e.Body.Protection == Downgraded {
 		return nil
 	}
 	l.Body = e.Body
 	c.noteTimer(l)
-	if l.From != m.Me && l.Order > 0 {
+	if l.From != m.Me && l.Order > c.readElsewhere {
 		c.read = min(c.read, l.Order-1)
 	}
 	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
