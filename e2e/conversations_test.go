@@ -168,10 +168,10 @@ func TestClusterListsReceipts(t *testing.T) {
 	expect(fmt.Sprintf("map[deliveredUpTo:%v readUpTo:%[1]v]", order))
 
 	read(bob, "user", "alice", shop.send(200, "alice", "bob", "one")["order"])
-	s.expectStatus(204, "PUT /v1/blocks/alice", bob, "")
+	s.expectStatus(204, "PUT /v1/users/bob/blocks/alice", bob, "")
 	s.expectStatus(200, "POST /v1/messages", alice, fmt.Sprintf(`{"id":%q,"to":{"user":"bob"},"payload":"aGk="}`, uuid.NewString()))
 	expect("map[deliveredUpTo:1 readUpTo:1]") // the block does not show
-	s.expectStatus(204, "DELETE /v1/blocks/alice", bob, "")
+	s.expectStatus(204, "DELETE /v1/users/bob/blocks/alice", bob, "")
 	read(bob, "user", "alice", shop.send(200, "alice", "bob", "three")["order"])
 	expect("map[deliveredUpTo:3 readUpTo:3 undelivered:[map[first:2 last:2]]]")
 
