@@ -55,11 +55,31 @@ func summary(a talk.Arrived) string {
 	return screen.When(client.Time(a.Time).Wall(), time.Now()) + " " + text
 }
 
+// fetchChats returns all conversations. Only the newest have their receipts, because details count
+// in the device's rate limit, and a long list would time out.
+func fetchChats(ctx context.Context, sdk *client.Client) ([]client.InboxItem, error) {
+	const detailed = 256
+	inbox, err := sdk.Inbox(ctx, client.InboxOptions{Limit: detailed})
+	if err != nil || len(inbox.Conversations) < detailed {
+		return inbox.Conversations, err
+	}
+	receipts := map[client.Conversation]*client.ListedReceipt{}
+	for _, item := range inbox.Conversations {
+		receipts[item.Conversation] = item.Receipt
+	}
+	all, err := sdk.Conversations(ctx)
+	items := make([]client.InboxItem, len(all))
+	for i, s := range all {
+		items[i] = client.InboxItem{ConversationSummary: s, Receipt: receipts[s.Conversation]}
+	}
+	return items, err
+}
+
 // listChats adds the server's conversations to the list.
 func (d *controller) listChats(show bool) {
 	d.past.listed = true
 	d.startGroupCall(func(ctx context.Context) groupResult {
-		all, err := d.sdk.Conversations(ctx)
+		all, err := fetchChats(ctx, d.sdk)
 		groups, _ := d.sdk.Groups(ctx) // without their names, groups show their ids
 		return groupResult{groups: groups, err: err, finish: func(r *groupResult) {
 			d.past.listed = err == nil
@@ -68,7 +88,7 @@ func (d *controller) listChats(show bool) {
 				if talk.CheckPeer(peer) != nil {
 					continue
 				}
-				d.stepFor(r, talk.Listed{Conversation: peer, At: s.Time.Wall(), Unread: s.Unread, Order: s.Order})
+				d.stepFor(r, listed(s))
 				row := string(d.model.Title(peer))
 				if s.Unread > 0 {
 					row += fmt.Sprintf(", %d unread", s.Unread)

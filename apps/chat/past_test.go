@@ -75,6 +75,32 @@ func TestFreshLogin(t *testing.T) {
 	}
 }
 
+// Alice's first device has taken Bob's receipt, so only the list can give her next one the ticks.
+func TestNewDeviceLearnsTicks(t *testing.T) {
+	url, _ := startNode(t, withHistory)
+	alice, bob := newPerson(t, url, "alice"), newPerson(t, url, "bob")
+	alice.o.noEncryption, bob.o.noEncryption = true, true
+	a, b := alice.sit(), bob.sit()
+	defer b.leave()
+	isRead := func() bool {
+		c := a.model.Conversation("bob")
+		return c != nil && c.State(&talk.Line{From: "alice", Order: 1, Time: 1}, "alice") == talk.Seen
+	}
+	_, err := a.say("bob", "hello", a.model.Now)
+	succeed(t, err)
+	b.until("bob has it", func() bool { c := b.model.Conversation("alice"); return c != nil && len(c.Lines) > 0 })
+	_, err = b.perform(b.model.Read("alice"))
+	succeed(t, err)
+	a.until("the receipt", isRead)
+	a.leave()
+
+	alice = newPerson(t, url, "alice")
+	alice.o.noEncryption, alice.o.register = true, false
+	a = alice.sit()
+	defer a.leave()
+	a.until("the new device has the ticks", isRead)
+}
+
 // Mentions and an admin's removal work with and without encryption. A draft's text travels only without.
 func TestMentionsDraftsAndRemoval(t *testing.T) {
 	url, _ := startNode(t, withHistory)

@@ -32,11 +32,7 @@ func translate(e client.Event, now time.Time) talk.Event {
 	case *client.GroupEvent:
 		return eventLine(e)
 	case *client.Receipt:
-		r := talk.Receipt{Conversation: e.Conversation.String(), By: e.By, Delivered: e.DeliveredUpTo, ReadUpTo: e.ReadUpTo}
-		for _, u := range e.Undelivered {
-			r.Undelivered = append(r.Undelivered, talk.Range(u))
-		}
-		return r
+		return talk.Receipt{Conversation: e.Conversation.String(), By: e.By, Delivered: e.DeliveredUpTo, ReadUpTo: e.ReadUpTo, Undelivered: ranges(e.Undelivered)}
 	case *client.Settled:
 		s := talk.Settled{Conversation: e.To.String(), ID: e.ID, Order: e.Sent.Order, Time: uint64(e.Sent.Time)}
 		if e.Err != nil {
@@ -68,6 +64,22 @@ func translate(e client.Event, now time.Time) talk.Event {
 	default:
 		return nil
 	}
+}
+
+func listed(item client.InboxItem) talk.Listed {
+	peer := item.Conversation.String()
+	e := talk.Listed{Conversation: peer, At: item.Time.Wall(), Unread: item.Unread, Order: item.Order}
+	if r := item.Receipt; r != nil {
+		e.Receipt = talk.Receipt{Conversation: peer, By: peer, Delivered: r.DeliveredUpTo, ReadUpTo: r.ReadUpTo, Undelivered: ranges(r.Undelivered)}
+	}
+	return e
+}
+
+func ranges(orders []client.OrderRange) (out []talk.Range) {
+	for _, r := range orders {
+		out = append(out, talk.Range(r))
+	}
+	return out
 }
 
 // isKeyTraffic reports whether a device without encryption has got what the SDKs' encryption sends
