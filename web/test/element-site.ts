@@ -11,35 +11,42 @@ import ts from "typescript";
 import { build, type Rolldown } from "vite";
 import { binary, freeAddress, startNode } from "./node.js";
 
-function example(language: string, nth = 1): string {
+export function example(language: string, nth = 1): string {
   const guide = readFileSync(new URL("../../docs/developers/element.md", import.meta.url), "utf8");
   return guide.split("```" + language + "\n")[nth]?.split("```")[0] ?? assert.fail(`the guide has no example in ${language}`);
 }
 
-/** Only React's development build has strict mode. */
-async function reactApp(): Promise<string> {
+/** Hydrates its first view, as Next.js does. Only React's development build has strict mode. */
+async function reactApp(server: string, loader: string): Promise<string> {
   const source = `
     import React from "react";
-    import { createRoot } from "react-dom/client";
-    ${example("jsx")}
+    import { hydrateRoot } from "react-dom/client";
+    import { renderToString } from "react-dom/server";
+    ${example("tsx").replace("https://chat.example.org", server)}
     function Offer({ data }) {
       const [taken, take] = React.useState(false);
       React.useEffect(() => (window.cards++, () => window.cards--), []);
       return <button onClick={() => take(true)}>{taken ? "Taken" : "Take"} {data.price}</button>;
     }
-    const root = createRoot(document.querySelector("main"));
+    let root;
+    function render(view) {
+      if (root) return root.render(view);
+      root = hydrateRoot(Object.assign(document.querySelector("main"), { innerHTML: renderToString(view) }), view);
+    }
     window.cards = 0;
-    window.show = (props) => root.render(
-      <React.StrictMode>{props && <Chat {...props} getToken={(request) => getToken(request)} onUnread={(event) => (window.unread = event.detail.count)} />}</React.StrictMode>,
+    window.show = (props) => render(
+      <React.StrictMode>{props && <Chat {...props} getToken={(request) => window.getToken(request)} onrookery-unread={(event) => (window.unread = event.detail.count)} />}</React.StrictMode>,
     );`;
   const code = ts.transpile(source, { jsx: ts.JsxEmit.React, target: ts.ScriptTarget.ES2022 });
   const input = fileURLToPath(new URL("react-app.js", import.meta.url));
+  const sources: Record<string, string> = { [input]: code, "./rookery-chat.js": loader };
   const built = await build({
     configFile: false,
     logLevel: "error",
     define: { "process.env.NODE_ENV": '"development"' },
-    plugins: [{ name: "source", resolveId: (id) => (id === input ? id : null), load: (id) => (id === input ? code : null) }],
-    build: { write: false, minify: false, rolldownOptions: { input } },
+    resolve: { alias: { "@rookery/client/element": fileURLToPath(new URL("../client/src/element.ts", import.meta.url)) } },
+    plugins: [{ name: "source", enforce: "pre", resolveId: (id) => (id in sources ? id : null), load: (id) => sources[id] }],
+    build: { write: false, minify: false, rolldownOptions: { input, output: { codeSplitting: false } } },
   });
   return (built as Rolldown.RolldownOutput).output[0].code;
 }
@@ -57,7 +64,7 @@ export async function startSite() {
   /** The user of each device that a page has asked for. */
   const linked: string[] = [];
   const head = `<!doctype html><meta charset="utf-8"><title>Shop</title><input aria-label="Search" autofocus><main></main><script>
-    const getToken = ({ user }) => sessionStorage.broken ? Promise.reject(new Error("no session")) : fetch("/chat-token?user=" + user).then((r) => r.json());
+    window.getToken = ({ user }) => sessionStorage.broken ? Promise.reject(new Error("no session")) : fetch("/chat-token?user=" + user).then((r) => r.json());
     const add = (properties) => document.body.appendChild(Object.assign(document.createElement("rookery-chat"), { getToken }, properties));
     const codes = [];
     for (const name of ["rookery-error", "rookery-failed"]) addEventListener(name, (event) => codes.push(event.detail.code), true);
@@ -74,8 +81,8 @@ export async function startSite() {
     "/old-copy": () => withCopy.replace("/rookery-chat.js", "/old.js"),
     // The first loader that sites could copy. Never update it.
     "/old.js": () => readFileSync(new URL("testdata/first-loader.txt", import.meta.url), "utf8"),
-    "/react": () => `${head}${script}<script type="module" src="react.js"></script>`,
-    "/react.js": reactApp,
+    "/react": () => `${head}<script type="module" src="react.js"></script>`,
+    "/react.js": () => reactApp(node.url, copy),
     "/chat-token": async (user) => {
       linked.push(user);
       return JSON.stringify(await api("POST", `/users/${user}/devices`, { backlog: true, replaceOldest: true }));
