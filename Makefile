@@ -249,7 +249,7 @@ web-lint: web/node_modules ## ESLint and a check for import cycles on all of web
 	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
 	cd web && for project in */tsconfig.json; do npx tsc -p $$project || exit 1; done
-	web/node_modules/.bin/eslint --max-warnings 0 --config web/eslint.config.js --rule 'no-undef: off' examples/marketplace
+	web/node_modules/.bin/eslint --max-warnings 0 --config web/eslint.config.js --rule 'no-undef: off' examples/marketplace examples/react
 	web/node_modules/.bin/tsc -p examples/marketplace
 
 .PHONY: web-test

@@ -3,15 +3,16 @@
 import assert from "node:assert/strict";
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { build } from "vite";
+import type { Page } from "playwright-core";
+import { build, preview } from "vite";
 import { startBrowser } from "../../test/browser.js";
-import { startSite } from "../../test/element-site.js";
+import { example as elementExample, startSite } from "../../test/element-site.js";
 import { createApiKey, freeAddress, startCluster, startNode, until } from "../../test/node.js";
 import type { Client } from "../src/index.js";
 
@@ -213,4 +214,87 @@ test("the manual's example of the element works in a page that a bundler has bui
   await page.evaluate('import("/built/page.js")');
   await page.evaluate('document.querySelector("rookery-chat").send("from the package")');
   await until("the message", async () => JSON.stringify(await site.api("GET", "/users/bob/conversations")).includes(btoa("from the package")));
+});
+
+test("the first guide's client shows what the guide says", async (t) => {
+  const node = await startNode({ args });
+  t.after(() => node.stop());
+  await sdk.register({ url: node.url, user: "echo", password: "correct horse" });
+  const guide = await readFile(join(source, "../../docs/developers/first-app.md"), "utf8");
+  const blocks = [...guide.replaceAll("http://127.0.0.1:8080", node.url).matchAll(/```(\w*)\n(.*?)\n```/gs)];
+  const [bot, client, output] = blocks.filter(([, language]) => language !== "sh").map(([, , text]) => text);
+
+  let printed = "";
+  for (const program of [bot, client]) {
+    const child = spawn(process.execPath, ["--input-type=module", "--eval", program], { cwd: folder, stdio: ["ignore", "pipe", "inherit"] });
+    t.after(() => child.kill("SIGKILL"));
+    child.stdout.on("data", (text) => (printed += text));
+  }
+  await until("the guide's output", () => printed.includes(output));
+});
+
+/** Copies examples/react to where it finds the packed SDK, and links its other dependencies from the workspace. */
+async function installReactExample(): Promise<string> {
+  const root = join(folder, "react-example");
+  await cp(join(source, "../../examples/react"), root, { recursive: true, filter: (path) => basename(path) !== "node_modules" });
+  await mkdir(join(folder, "node_modules/@types"), { recursive: true });
+  const { dependencies, devDependencies } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
+  for (const name of Object.keys({ ...dependencies, ...devDependencies })) {
+    await symlink(join(source, "../node_modules", name), join(folder, "node_modules", name));
+  }
+  return root;
+}
+
+test("the React example shows an inbox, changes and ticks, also in a new browser", async (t) => {
+  const site = new URL(`http://${await freeAddress()}`);
+  const [node, browser] = await Promise.all([startNode({ args: [...args, "--history", "forever", "--cors-origin", site.origin] }), startBrowser()]);
+  t.after(() => Promise.all([browser.close(), node.stop()]));
+  const root = await installReactExample();
+  assert.ok((await readFile(join(root, "main.tsx"), "utf8")).split("\n").length < 100);
+
+  // One run of the compiler also checks the element's guide.
+  await writeFile(join(root, "guide.tsx"), `${elementExample("tsx")}
+    declare function Offer(props: object): null;
+    // @ts-expect-error: getToken is a function
+    <rookery-chat getToken="token" />;`);
+  await run(process.execPath, ["../node_modules/typescript/bin/tsc"], { cwd: root }).catch(({ stdout }) => assert.fail(stdout));
+  await writeFile(join(root, ".env"), `VITE_ROOKERY_URL=${node.url}`);
+  await build({ root, logLevel: "error" });
+  const server = await preview({ root, preview: { host: site.hostname, port: Number(site.port) } });
+  t.after(() => server.close());
+
+  const enter = async (page: Page, field: string, text: string): Promise<void> => {
+    await page.getByPlaceholder(field).fill(text);
+    await page.getByPlaceholder(field).press("Enter");
+  };
+  const logIn = async (user: string): Promise<Page> => {
+    const page = await browser.newPage();
+    await page.goto(site.href);
+    await page.getByPlaceholder("User").fill(user);
+    await enter(page, "Password", "correct horse");
+    return page;
+  };
+  const click = (page: Page, name: string) => page.getByRole("button", { name }).click();
+  const shows = (page: Page, hasText: RegExp) => page.getByRole("paragraph").filter({ hasText }).waitFor();
+  for (const user of ["alice", "bob"]) await sdk.register({ url: node.url, user, password: "correct horse" });
+  const [alice, bob] = [await logIn("alice"), await logIn("bob")];
+
+  await enter(alice, "Write to", "bob");
+  await enter(alice, "Message", "at seven");
+  await shows(alice, /at seven.*delivered/);
+  await click(bob, "alice (1) at seven");
+  await click(bob, "Accept");
+  await shows(alice, /at seven.*read/);
+
+  await click(bob, "Like");
+  alice.once("dialog", (dialog) => dialog.accept("at eight"));
+  await click(alice, "Edit");
+  for (const page of [alice, bob]) await shows(page, /at eight.*edited.*👍 1/);
+  assert.equal(await bob.getByRole("button", { name: "Edit" }).count(), 0);
+
+  const laptop = await logIn("alice");
+  await click(laptop, "bob");
+  await shows(laptop, /at eight.*edited.*👍 1.*read/);
+  await click(laptop, "Delete");
+  await shows(bob, /alice: deleted/);
 });
