@@ -245,7 +245,8 @@ torture-cluster: build ## mixed faults injected into a real cluster, for an hour
 	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
 
 .PHONY: web-lint
-web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, and tsc on its source (needs Node 20)
+web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, tsc on its source, and Prettier on the model of a chat (needs Node 20)
+	cd web && npx prettier --check "client/{src,test}/chats/**/*.ts"
 	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
 	cd web && for project in */tsconfig.json; do npx tsc -p $$project || exit 1; done

@@ -1,0 +1,124 @@
+// The public types of @rookery/client/chats. Times are Unix milliseconds.
+import type { Content, Conversation, Group, GroupChange, Protection, StoredEvent } from "../types.js";
+
+export interface ChatsOptions {
+  /** Begins the names of the IndexedDB databases; `rookery-chats` by default. With false, and in Node, the chats are in memory. */
+  database?: string | false;
+  /** Takes the place of `client.receiveBatch`. It runs after the events are saved, and before they are acked. */
+  onEvents?: (events: StoredEvent[]) => unknown;
+  /** Gets the failures of work in the background. The default is `console.error`. */
+  onError?: (error: unknown) => void;
+}
+
+/** A value that changes. Both functions work unbound, as React's `useSyncExternalStore` needs. */
+export interface Live<T> {
+  /** Calls the listener after each change. The result ends that. */
+  readonly subscribe: (listener: () => void) => () => void;
+  /** Returns the same immutable value until something changes. Its unchanged items keep their identity too. */
+  readonly getSnapshot: () => T;
+}
+
+/** The chats of one client. They stop changing when it closes. */
+export interface Chats {
+  /** Newest first. */
+  readonly list: Live<readonly ChatSummary[]>;
+  /** Returns the same timeline for each call with one id. The conversation need not exist yet. */
+  timeline(conversation: Conversation): Timeline;
+  /** Closes the client, and deletes its chats from this device. Call it after `client.logout()`. */
+  erase(): Promise<void>;
+}
+
+export interface ChatSummary {
+  readonly id: Conversation;
+  readonly time: number;
+  readonly last?: ChatMessage;
+  readonly unread: number;
+  /** A stranger has begun this chat. Nothing is marked as read until the user accepts it or writes in it. */
+  readonly request: boolean;
+  /** False in a group that the user has left, or in which only others may write. */
+  readonly canSend: boolean;
+  /** New messages disappear after this many seconds, unless it is 0. */
+  readonly timerSeconds: number;
+  readonly group?: Group;
+}
+
+/** One chat. What sends resolves once it is saved on this device, also offline, and shows at once. */
+export interface Timeline extends Live<TimelineSnapshot> {
+  /** Adds older messages, from this device or the server's history. */
+  loadOlder(): Promise<void>;
+  /** Resolves to the message's id. For a file, pass the result of `client.media.upload`. */
+  send(content: string | MessageContent, options?: { replyTo?: string }): Promise<string>;
+  /** Replaces the text or caption of a message that has `canEdit`. */
+  edit(id: string, text: string): Promise<void>;
+  /** Deletes a message that has `canDelete`, for everyone. */
+  delete(id: string): Promise<void>;
+  /** Sets the user's one reaction. An empty one removes it. On a poll it is a vote, such as "2" or "1,3". */
+  react(id: string, emoji: string): Promise<void>;
+  /** Sends a `failed` message again, under a new id. */
+  retry(id: string): Promise<void>;
+  /** Marks all that has arrived as read. It does nothing in a request, or if nothing is new. */
+  markRead(): Promise<void>;
+  /** Accepts a request, and marks it as read. */
+  accept(): Promise<void>;
+}
+
+export interface TimelineSnapshot {
+  /** Oldest first, with their edits, deletions and reactions applied. */
+  readonly messages: readonly ChatMessage[];
+  /** Whether `loadOlder` may find more. */
+  readonly hasOlder: boolean;
+  /** Set until the first messages are there, and while a page is on its way. */
+  readonly loading: boolean;
+}
+
+export interface ChatMessage {
+  /** Unique in its chat. */
+  readonly id: string;
+  /** A user id. A notice may have the group's id instead, or none. */
+  readonly from: string;
+  readonly time: number;
+  readonly content: ChatContent;
+  /** The text or caption, or empty. */
+  readonly text: string;
+  readonly replyTo?: string;
+  /** Warn of `unverified` and `downgraded`. `unreadable` marks a placeholder, which the message may yet replace. */
+  readonly protection?: Protection;
+  readonly edited: boolean;
+  /** The most used first. A poll has none. */
+  readonly reactions: readonly { readonly emoji: string; readonly users: readonly string[] }[];
+  readonly poll?: ChatPoll;
+  /** Only on what the user has sent. */
+  readonly tick?: Tick;
+  /** Why the tick is `failed`, as in a `RookeryError`. */
+  readonly error?: { readonly code: string; readonly reason: string; readonly message: string };
+  readonly canEdit: boolean;
+  readonly canDelete: boolean;
+}
+
+export interface ChatPoll {
+  readonly question: string;
+  readonly multiple: boolean;
+  readonly votes: readonly { readonly option: string; readonly users: readonly string[] }[];
+}
+
+/** Content that is shown itself, and changes no other message. */
+export type MessageContent = Exclude<Content, { type: "reaction" | "edit" | "delete" }>;
+
+/** Later releases may add types. */
+export type ChatContent =
+  | MessageContent
+  | { type: "deleted" }
+  | { type: "event"; change: GroupChange }
+  | { type: "trust"; change: "safetyNumberChanged" | "unapprovedDevice" | "certificateReplaced" }
+  /** This device encrypts for these users from now on, as in a `ReadersEvent`. `left` marks former members. */
+  | { type: "readers"; source: "listed" | "announced" | "unannounced"; users: string[]; left?: boolean };
+
+/**
+ * How far a message has come. It is `waiting` until the server has it, and then `sent`, `delivered` and `read`. Otherwise:
+ *
+ * - `failed`: it was refused.
+ * - `undelivered`: it has expired before a recipient fetched it.
+ * - `unconfirmed`: the server was restored, and does not know whether it arrived.
+ * - `unreadable`: a recipient has it, and cannot decrypt it.
+ */
+export type Tick = "waiting" | "sent" | "delivered" | "read" | "failed" | "undelivered" | "unconfirmed" | "unreadable";

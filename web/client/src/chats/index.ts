@@ -1,0 +1,100 @@
+// The model of a chat: the list of chats, and each chat's timeline. docs/reference/chats.md is its reference.
+//
+//   rules/    what an event does to the rows; no network, clock or database of their own
+//   storage/  the rows in IndexedDB or in memory
+//   sync/     what must be asked of the server
+//   sending/  the way into the client's outbox
+//
+// Only this file and api.ts are public. The web app is built with the source, and also uses the parts.
+import type { Client } from "../client.js";
+import { checkName } from "../ids.js";
+import { indexedDBStore } from "../indexeddb.js";
+import { clear, get, memoryStore, type Store } from "../store.js";
+import type { Chats, ChatsOptions, ChatSummary, Timeline } from "./api.js";
+import { Model } from "./model.js";
+import { isOnList } from "./rules/kinds.js";
+import { keepUnchanged, live, summaryOf } from "./snapshots.js";
+import { start } from "./start.js";
+import { IndexedDBStorage } from "./storage/indexeddb.js";
+import { memoryStorage } from "./storage/memory.js";
+import type { Notes } from "./storage/storage.js";
+import { markSharer } from "./sync/marks.js";
+import { followRequests } from "./sync/strangers.js";
+import { openTimeline } from "./timeline.js";
+
+export type * from "./api.js";
+
+const opened = new WeakMap<Client, Promise<Chats>>();
+
+/**
+ * Opens a client's chats, which needs no connection. Call it in every tab, in place of `client.receive`.
+ * Another call for the same client returns the same chats, and ignores the options.
+ */
+export function openChats(client: Client, options: ChatsOptions = {}): Promise<Chats> {
+  const chats = opened.get(client) ?? open(client, options);
+  opened.set(client, chats);
+  chats.catch(() => opened.delete(client));
+  return chats;
+}
+
+async function open(client: Client, options: ChatsOptions): Promise<Chats> {
+  const { database = "rookery-chats", onEvents, onError = console.error } = options;
+  // The user is part of the name, so that the next one in this browser sees nothing of the last.
+  const name = database !== false && typeof indexedDB !== "undefined" && `${database} ${client.user}`;
+  const storage = name ? new IndexedDBStorage(name) : memoryStorage();
+  const noteStore = name ? indexedDBStore(`${name}-notes`) : memoryStore();
+
+  const model = new Model(client, storage, await openNotes(noteStore, client.device, onError), onError);
+  client.on("state", ({ state }) => state.status === "closed" && model.close());
+  const list = followList(model);
+  const { sender } = await start(model, (events) => onEvents?.(events));
+  if (client.state.status === "closed") model.close();
+
+  followRequests(model);
+  const shareMarks = markSharer(model, () => client.state.synced);
+  client.on("state", shareMarks);
+
+  const timelines = new Map<string, Timeline>();
+  return {
+    list,
+    timeline(id) {
+      const timeline = timelines.get(id) ?? openTimeline(model, sender, shareMarks, checkName("conversation", id));
+      timelines.set(id, timeline);
+      return timeline;
+    },
+    async erase() {
+      await client.close();
+      await clear(noteStore);
+      await storage.erase();
+    },
+  };
+}
+
+/** A note that is lost, or that another tab has set, only makes this tab repeat a step. */
+async function openNotes(store: Store, device: number, onError: (error: unknown) => void): Promise<Notes> {
+  if ((await get(store, "device")) !== String(device))
+    await store.write({ device: String(device), historyGap: "yes" }, true);
+  const notes = new Map<string, string | undefined>(await store.list(""));
+  return {
+    get: (name) => notes.get(name),
+    set(name, value) {
+      if (notes.get(name) !== value) store.write({ [name]: value }, false).catch(onError);
+      notes.set(name, value);
+    },
+  };
+}
+
+function followList(model: Model): Chats["list"] {
+  const [list, set] = live<readonly ChatSummary[]>([], model.onError);
+  model.loaded.add((rows) => {
+    const changed = new Set(rows.map(({ id }) => id));
+    const old = list.getSnapshot();
+    const summaries = [
+      ...old.filter(({ id }) => !changed.has(id)),
+      ...rows.filter(isOnList).map((row) => summaryOf(row, model.me)),
+    ];
+    summaries.sort((a, b) => b.time - a.time || (a.id < b.id ? -1 : 1));
+    set(keepUnchanged(old, summaries));
+  });
+  return list;
+}

@@ -1,0 +1,41 @@
+// Tells the server what the user has read, and which unread messages are gone.
+import { hasCode } from "../errors.js";
+import type { Model } from "./model.js";
+import { isChannel, isStranger } from "./rules/kinds.js";
+import { markSeen } from "./rules/unread.js";
+import { coalesce } from "./tasks.js";
+
+const retryMs = 3000;
+
+/** Marks everything that has arrived in a chat as read. A stranger must not learn of that. */
+export async function markRead(model: Model, id: string): Promise<void> {
+  const chat = model.chats.get(id);
+  if (!chat || chat.received <= chat.seen || isStranger(id, chat, model.me)) return;
+  await model.update(id, (stored) => markSeen(stored, chat.received));
+  // This comes second, so that it covers a placeholder that was replaced before the write.
+  if (!isChannel(chat) && !chat.left) model.client.read(id, chat.received);
+}
+
+/** Keeps the server's counts, and so the badges, equal to the list's. */
+export function startDismissing(model: Model): void {
+  const dismissAll = coalesce(async () => {
+    if (!model.client.state.synced) return;
+    try {
+      for (const { id, gone } of model.chats.values()) if (gone?.length) await dismiss(model, id, gone);
+    } catch {
+      model.later("dismiss", retryMs, dismissAll);
+    }
+  });
+  model.loaded.add(() => void dismissAll());
+  model.client.on("state", () => void dismissAll());
+  void dismissAll();
+}
+
+async function dismiss(model: Model, id: string, orders: number[]): Promise<void> {
+  await model.client.conversations.dismiss(id, orders).catch((error: unknown) => {
+    // A cluster that is not fully upgraded keeps counting them.
+    if (!hasCode(error, "not_found", "failed_precondition")) throw error;
+  });
+  await model.update(id, (chat) => (chat.gone = chat.gone?.filter((order) => !orders.includes(order))));
+  await model.refresh();
+}

@@ -1,0 +1,28 @@
+// What the user may do.
+import { isFile, isNotice, isOnlyHere } from "./kinds.js";
+import { pollOf } from "./polls.js";
+import type { Listing, Message } from "./rows.js";
+
+export function maySend({ left, group }: Listing): boolean {
+  const reserved = group?.whoMaySend === "ADMINS" && group.role === "MEMBER";
+  return !left && !reserved;
+}
+
+/** A forwarded text is another's words. A poll would lose its votes, and a custom message differ from its data. */
+export function mayEdit({ from, state, body }: Message, me: string): boolean {
+  if (from !== me || state) return false;
+  if ("forwarded" in body || pollOf({ body })) return false;
+  return body.type === "text" ? !body.custom : isFile(body);
+}
+
+/** What the server does not have yet can be deleted also where the user may no longer write. */
+export function mayDelete({ from, state, body }: Message, chat: Listing, me: string): boolean {
+  if (from !== me || body.type === "deleted" || isNotice(body)) return false;
+  return state !== undefined || maySend(chat);
+}
+
+/** A reaction must not overtake its target. */
+export function mayReact(message: Message, chat: Listing): boolean {
+  if (isOnlyHere(message) || message.body.type === "deleted" || isNotice(message.body)) return false;
+  return maySend(chat);
+}

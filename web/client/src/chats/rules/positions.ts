@@ -1,0 +1,43 @@
+// A position sorts a chat as text. It is the server's clock, 12 digits that break a tie, and the sender.
+import { isGroup } from "../../ids.js";
+import type { Message as Accepted, Outgoing } from "../../types.js";
+import type { Message } from "./rows.js";
+
+/** These sort before and after every position and clock. */
+export const chatStart = "";
+export const chatEnd = "~";
+
+const hex = (value: number | bigint, digits: number) => value.toString(16).padStart(digits, "0");
+
+export function positionAt(clock: string, rank: number, from: string): string {
+  return clock + hex(rank, 12) + from;
+}
+
+/** Each direction of a direct chat has its own orders, so there the user id decides before the order does. */
+export function positionOf({ conversation, clock, order, from }: Accepted, me: string): string {
+  const recipient = from.user === me ? conversation : me;
+  const sortsSecond = !isGroup(conversation) && order > 0 && from.user > recipient;
+  return positionAt(clock, sortsSecond ? 2 ** 47 + order : order, from.user);
+}
+
+/** The position of what the server has not stamped. It sorts as the server's clock at that time would. */
+export function localPosition(time: number): string {
+  return `${hex(Math.floor(time), 12)}ffff`;
+}
+
+/** A message or a change sorts after all clocks until the server has it. */
+export function waitingPosition({ id, queuedAt }: Outgoing): string {
+  return `w${localPosition(queuedAt)}${id}`;
+}
+
+export function byPosition(a: Pick<Message, "position">, b: Pick<Message, "position">): number {
+  return a.position < b.position ? -1 : 1;
+}
+
+export const clockOf = (position: string): string => position.slice(0, 16);
+export const senderOf = (position: string): string => position.slice(28);
+export const timeOf = (clock: string): number => parseInt(clock.slice(0, 12), 16);
+
+export function shiftClock(clock: string, steps: number): string {
+  return hex(BigInt(`0x${clock}`) + BigInt(steps), 16);
+}

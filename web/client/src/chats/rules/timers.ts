@@ -1,0 +1,95 @@
+// Disappearing messages. For a timer from before the user joined, or before this device first saw the chat, the
+// server is asked once. Its answer never reaches back, so that it cannot end older messages.
+import { isGroup } from "../../ids.js";
+import type { GroupTimer } from "../../types.js";
+import { isNotice } from "./kinds.js";
+import { byPosition, chatEnd, shiftClock, timeOf } from "./positions.js";
+import type { Chat, Message, Records, Timers } from "./rows.js";
+
+const maxTimers = 64;
+
+/** Begins the id of a timer whose own message this device does not have. */
+export const adoptedPrefix = "00000000-0000-8000-";
+
+/** The vault derives the same id. */
+export function adoptedId(clock: string): string {
+  return `${adoptedPrefix}${clock.slice(0, 4)}-${clock.slice(4)}`;
+}
+
+export function addTimer(chat: Timers, seconds: number, position: string): void {
+  chat.timers = [...chat.timers, { seconds, position }].sort(byPosition).slice(-maxTimers);
+  if (chat.timers.at(-1)?.position === position) chat.timerState = undefined;
+}
+
+export function hasTimer(chat: Timers, clock: string): boolean {
+  return chat.timers.some(({ position }) => position.startsWith(clock));
+}
+
+/** The seconds after which a message at this position disappears, or 0. The default position is a new message's. */
+export function timerAt(chat: Timers | undefined, position = chatEnd): number {
+  return chat?.timers.findLast((timer) => timer.position < position)?.seconds ?? 0;
+}
+
+/** When a message disappears under a timer. Notices stay, and an unsent message has no time of the server yet. */
+export function expiryOf({ state, body, time }: Message, seconds: number): number | undefined {
+  return seconds === 0 || state || isNotice(body) ? undefined : time + seconds * 1000;
+}
+
+/** Corrects messages that were stored before their timer. */
+export async function applyTimers(records: Records, chat: Timers, messages: Message[]): Promise<void> {
+  for (const message of messages) {
+    const expiresAt = expiryOf(message, timerAt(chat, message.position));
+    if (expiresAt !== message.expiresAt) await records.put({ ...message, expiresAt });
+  }
+}
+
+/** Makes the server's timer due, if this is the clock of the chat's first entry on this device. */
+export function oweTimer(chat: Chat, clock: string): void {
+  const toldByPeer = !isGroup(chat.id) && chat.timers.length > 0;
+  if (!chat.timerKnown && !toldByPeer) chat.timerOwed ??= notBefore(clock, chat.newestEncrypted);
+}
+
+/** The timer may have changed while the user was no member. A row of an older release lacks `newestEncrypted`. */
+export function oweTimerOnJoining(chat: Chat, clock: string): void {
+  const last = chat.encrypted ? chat.last?.position.match(/^[0-9a-f]{16}/)?.[0] : undefined;
+  chat.timerOwed ??= notBefore(clock, chat.newestEncrypted ?? last);
+}
+
+/** The server could backdate an entry to end encrypted messages. A timer is adopted one step before the result. */
+function notBefore(clock: string, newestEncrypted = ""): string {
+  return clock < newestEncrypted ? shiftClock(newestEncrypted, 2) : clock;
+}
+
+/** The server's timers that the chat lacks from the clock `from` on. */
+export function missingTimers(chat: Chat, from: string, timers: GroupTimer[]): GroupTimer[] {
+  // A direct chat's later timers all arrive as messages, which tell whether they may be forged.
+  const later = isGroup(chat.id) ? timers.filter(({ clock }) => clock >= from && !hasTimer(chat, clock)) : [];
+  const first = timers.findLast(({ clock }) => clock < from);
+  if (!first || first.seconds === timerAt(chat, from)) return later;
+  return [{ seconds: first.seconds, clock: shiftClock(from, -1) }, ...later];
+}
+
+/** Stores timers as notices from the group or the peer, and applies them to the messages that have arrived meanwhile. */
+export async function adoptTimers(
+  records: Records,
+  chat: Chat,
+  timers: GroupTimer[],
+  arrived: Message[],
+): Promise<void> {
+  for (const { seconds, clock } of timers) {
+    addTimer(chat, seconds, clock);
+    const place = { chat: chat.id, order: 0, time: timeOf(clock), position: clock };
+    await records.put({ ...place, id: adoptedId(clock), from: chat.id, body: { type: "timer", seconds }, revision: 0 });
+  }
+  await applyTimers(records, chat, arrived);
+}
+
+/** The seconds of a timer that someone lacks and cannot get from the server, or 0. */
+export function untoldTimer(chat: Chat | undefined): number {
+  return chat?.timerState === "untold" && !chat.group?.timers?.length ? timerAt(chat) : 0;
+}
+
+/** The server drops a change after its ttl, also from the history. So that follows the target's timer, not the chat's. */
+export function ttlOfChange(chat: Timers | undefined, { state, time, expiresAt = time }: Message): number {
+  return state ? timerAt(chat) : Math.ceil((expiresAt - time) / 1000);
+}

@@ -1,0 +1,106 @@
+// The rows of what the server does not have. What is sent to a user who has no device that could read it is held
+// until that user is back. Changes have no row, so their chat keeps them.
+import { isGroup } from "../../ids.js";
+import type { Outgoing } from "../../types.js";
+import { isAmendment } from "./kinds.js";
+import { localPosition, waitingPosition } from "./positions.js";
+import type { Absence, Chat, Message, Records } from "./rows.js";
+
+/** Why a message that has waited needs its sender's consent. */
+export const resetProblem = {
+  code: "failed_precondition",
+  reason: "reset_while_waiting",
+  message: "the safety number changed while the message waited",
+};
+
+/** The row of a message in the outbox. An amendment has none. */
+export function waitingMessage(records: Records, outgoing: Outgoing): Message | undefined {
+  const { conversation: chat, id, content: body, replyTo, mentions } = outgoing;
+  if (isAmendment(body)) return undefined;
+  const place = { order: 0, time: records.serverTime(outgoing.queuedAt), position: waitingPosition(outgoing) };
+  return { ...place, chat, id, from: records.me, body, replyTo, mentions, state: "queued", revision: 0 };
+}
+
+/** Stores a message behind all that wait, even if the device's clock has been set back. */
+export async function recordHeld(records: Records, message: Message): Promise<void> {
+  (await records.chat(message.chat)).hidden = false;
+  const later = (await records.since(message.chat, message.position)).at(-1);
+  await records.put({ ...message, state: "held", position: later ? `${later.position}+` : message.position });
+}
+
+/** Stores a message that has entered the outbox, unless the server's answer was faster. A held one keeps its place. */
+export async function recordQueued(records: Records, outgoing: Outgoing): Promise<void> {
+  const message = waitingMessage(records, outgoing);
+  const stored = await records.get(outgoing.conversation, outgoing.id);
+  if (!message || (stored && stored.state !== "held")) return;
+  (await records.chat(message.chat)).hidden = false;
+  const { position, unreadableFor, revision } = stored ?? message;
+  await records.put({ ...message, position, unreadableFor, revision });
+}
+
+/** A message that was not sent stops sorting last, so that later ones appear below it. */
+export function failed(message: Message, error: unknown): Message {
+  return {
+    ...message,
+    state: "failed",
+    problem: storableProblem(error),
+    position: localPosition(message.time) + message.id,
+  };
+}
+
+/** What an app needs to explain anything that was thrown. */
+export function storableProblem(error: unknown): NonNullable<Message["problem"]> {
+  const { reason, code, name, message } = Object(error) as Record<string, unknown>;
+  const fields = Object.entries({ reason, code, name, message });
+  return Object.fromEntries(fields.filter(([, value]) => typeof value === "string"));
+}
+
+/** Reports whether a refused message is held until its recipient is back. */
+export function waitsForRecipient({ conversation }: Outgoing, { reason }: { reason: string }): boolean {
+  return reason === "no_readable_device" && !isGroup(conversation);
+}
+
+/** Reports whether a chat waits for its user, or has changes left from such a wait. */
+export function isWaiting(chat: Absence | undefined): boolean {
+  return Boolean(chat?.absence ?? chat?.heldChanges?.length);
+}
+
+export async function recordRefusal(records: Records, outgoing: Outgoing, error: { reason: string }): Promise<void> {
+  const stored = await records.get(outgoing.conversation, outgoing.id);
+  if (stored?.order) return; // the server has accepted an earlier attempt
+  const message = stored ?? waitingMessage(records, outgoing);
+
+  if (waitsForRecipient(outgoing, error)) {
+    (await records.chat(outgoing.conversation)).absence ??= {};
+    await (message ? records.put({ ...message, state: "held" }) : holdChange(records, outgoing));
+  } else if (message) {
+    await records.put(failed(message, error));
+  }
+}
+
+export async function holdChange(records: Records, change: Outgoing): Promise<void> {
+  const chat = await records.chat(change.conversation);
+  const target = await records.get(chat.id, change.replyTo ?? "");
+  // Nobody has the message, so it need not leave only to be deleted.
+  if (change.content.type === "delete" && target?.state === "held") return records.remove(target);
+  const others = (chat.heldChanges ?? []).filter(({ id }) => id !== change.id);
+  chat.heldChanges = [...others, change].sort((a, b) => a.queuedAt - b.queuedAt);
+}
+
+/** Fails a held message, unless the user has deleted it meanwhile. */
+export async function failHeld(records: Records, { chat, id }: Message, error: unknown): Promise<void> {
+  const message = await records.get(chat, id);
+  if (message?.state === "held") await records.put(failed(message, error));
+}
+
+/** Ends the wait for a user who is back with this safety number. `held` are the chat's held messages. */
+export async function endAbsence(records: Records, chat: Chat, number: string, held: Message[]): Promise<void> {
+  const before = chat.absence?.number;
+  chat.absence = undefined;
+  if (!before || before === number) return;
+
+  // A password is enough for a reset, so the user decides whether the new key gets what has waited.
+  for (const message of held) await failHeld(records, message, resetProblem);
+  chat.refusedChanges = [...(chat.refusedChanges ?? []), ...(chat.heldChanges ?? [])];
+  chat.heldChanges = undefined;
+}

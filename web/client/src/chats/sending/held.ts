@@ -1,0 +1,142 @@
+// Moves held messages and changes to the outbox, in order, once their files are uploaded and their recipient is there.
+import type { MediaContent } from "../../types.js";
+import type { Model } from "../model.js";
+import { isContent, isFile } from "../rules/kinds.js";
+import { byPosition, chatEnd, waitingPosition } from "../rules/positions.js";
+import type { Message } from "../rules/rows.js";
+import { endAbsence, failHeld, isWaiting, waitsForRecipient } from "../rules/unsent.js";
+import { coalesce, Listeners, patiently } from "../tasks.js";
+import type { Queue } from "./queue.js";
+import { renew, upload } from "./uploads.js";
+
+/** How often the client is asked about a user who is logged out. No event reports a login. */
+const absenceRecheckMs = 5000;
+
+export class Held {
+  /** Reports the fraction of a message's upload that is done, and none at its end. */
+  readonly progress = new Listeners<{ id: string; done?: number }>();
+  readonly #model: Model;
+  readonly #queue: Queue;
+  readonly #releasers = new Map<string, () => Promise<void>>();
+
+  constructor(model: Model, queue: Queue) {
+    this.#model = model;
+    this.#queue = queue;
+
+    const { client, chats } = model;
+    client.on("state", () => model.online && this.resume());
+    client.on(
+      "message",
+      ({ message: { conversation } }) => isWaiting(chats.get(conversation)) && this.release(conversation),
+    );
+    client.on(
+      "failed",
+      ({ message, error }) => waitsForRecipient(message, error) && this.release(message.conversation),
+    );
+    if (model.online) this.resume();
+  }
+
+  /** A chat's held messages, oldest first. */
+  async messages(chat: string): Promise<Message[]> {
+    const held = await this.#model.storage.read((tables) => tables.held());
+    return held.filter((message) => message.chat === chat).sort(byPosition);
+  }
+
+  /** Goes on with all chats, also where a tab that is now closed had begun. */
+  resume(): void {
+    const held = this.#model.storage.read((tables) => tables.held());
+    this.#model.attempt(held.then((messages) => messages.forEach(({ chat }) => this.release(chat))));
+    this.#recheckAbsent();
+  }
+
+  /** Releases as much of a chat as can go now. The lock keeps other tabs from repeating an upload. */
+  release(chat: string): void {
+    const locked = () => this.#model.storage.lock(`upload-${chat}`, () => this.#releaseAll(chat));
+    const releaser = this.#releasers.get(chat) ?? coalesce(locked);
+    this.#releasers.set(chat, releaser);
+    this.#model.attempt(releaser());
+  }
+
+  #recheckAbsent(): void {
+    if (!this.#model.online) return;
+    for (const chat of this.#model.chats.values()) if (isWaiting(chat)) this.release(chat.id);
+    this.#model.later("absence", absenceRecheckMs, () => this.#recheckAbsent());
+  }
+
+  async #releaseAll(chat: string): Promise<void> {
+    await this.#checkAbsence(chat);
+    for (const { id, position } of await this.messages(chat)) {
+      // An earlier message may have been refused just now.
+      if ((await this.#model.storedChat(chat)).absence) return;
+      await this.#releaseChanges(chat, position);
+      if (!(await this.#releaseMessage(chat, id))) return;
+    }
+    await this.#releaseChanges(chat, chatEnd);
+  }
+
+  /** Notes the safety number at the start of a wait, and ends the wait once the user is back or nothing is left. */
+  async #checkAbsence(user: string): Promise<void> {
+    const model = this.#model;
+    const { absence, heldChanges = [] } = await model.storedChat(user);
+    if (!absence) return;
+    if (heldChanges.length + (await this.messages(user)).length === 0) {
+      return model.update(user, (chat) => (chat.absence = undefined));
+    }
+    if (!model.online) return;
+
+    const { encryption } = model.client;
+    const safetyNumber = async () => (await encryption.safety(user)).number ?? "";
+    if (absence.number === undefined) {
+      const number = await safetyNumber();
+      await model.update(user, (chat) => (chat.absence &&= { number }));
+    } else if (await encryption.hasReader(user)) {
+      const number = await safetyNumber();
+      const held = await this.messages(user);
+      await model.update(user, (chat, writer) => endAbsence(writer, chat, number, held));
+    }
+  }
+
+  /** Queues the held changes that were made before a position. */
+  async #releaseChanges(id: string, before: string): Promise<void> {
+    const model = this.#model;
+    const { absence, heldChanges = [] } = await model.storedChat(id);
+    if (absence) return;
+    for (const change of heldChanges.filter((change) => waitingPosition(change) < before)) {
+      await this.#queue.add(change, await model.message(id, change.replyTo ?? ""));
+      await model.update(id, (chat) => (chat.heldChanges &&= chat.heldChanges.filter(({ id }) => id !== change.id)));
+    }
+  }
+
+  /** Queues a held message, or marks it as failed. It returns false if the message must wait for the connection. */
+  async #releaseMessage(conversation: string, id: string): Promise<boolean> {
+    const model = this.#model;
+    const message = await model.message(conversation, id);
+    const queued = model.client.outbox.some((outgoing) => outgoing.id === id);
+    if (message?.state !== "held" || !isContent(message.body) || queued) return true;
+
+    const { body, replyTo, mentions } = message;
+    const mustWait = () => isFile(body) && !model.online;
+    if (mustWait()) return false;
+    try {
+      const content = isFile(body) ? await this.#withFileOnServer(message, body) : body;
+      const stillHeld = (await model.message(conversation, id))?.state === "held";
+      if (stillHeld) await this.#queue.add({ conversation, id, content, replyTo, mentions });
+    } catch (error) {
+      if (mustWait()) return false;
+      await model.write((writer) => failHeld(writer, message, error));
+    }
+    return true;
+  }
+
+  /** A file that was uploaded may have expired while its message waited. */
+  async #withFileOnServer(message: Message, body: MediaContent): Promise<MediaContent> {
+    if (await patiently(() => renew(this.#model, body.media.id))) return body;
+    const { id } = message;
+    try {
+      const onProgress = (bytes: number, total: number) => this.progress.emit({ id, done: bytes / total });
+      return { ...body, ...(await upload(this.#model, message, body, onProgress)) };
+    } finally {
+      this.progress.emit({ id });
+    }
+  }
+}

@@ -1,0 +1,85 @@
+// Puts messages into the client's outbox, with the options and the timer that their chat needs.
+import { isGroup, newId } from "../../ids.js";
+import type { Content, Group, Outgoing } from "../../types.js";
+import type { Model } from "../model.js";
+import { markAccepted } from "../requests.js";
+import { changesOthers, isAmendment, textOf } from "../rules/kinds.js";
+import { findMentions } from "../rules/mentions.js";
+import { maySend } from "../rules/permissions.js";
+import type { Message } from "../rules/rows.js";
+import { timerAt, ttlOfChange, untoldTimer } from "../rules/timers.js";
+import { recordQueued } from "../rules/unsent.js";
+import { isFinal } from "../tasks.js";
+
+export type Unsent = Omit<Outgoing, "queuedAt">;
+
+/** Only the user's own words in a group notify anyone. */
+export function mentionsIn(chat: string, content: Content): string[] {
+  if (!isGroup(chat) || isAmendment(content) || "forwarded" in content) return [];
+  return findMentions(textOf(content));
+}
+
+export class Queue {
+  readonly #model: Model;
+  /** For each chat, the position of the last timer when this tab sent another. */
+  readonly #replacedTimers = new Map<string, string | undefined>();
+  /** For each group, its order when this tab last offered its timer. */
+  readonly #offeredTimers = new Map<string, number>();
+
+  constructor(model: Model) {
+    this.#model = model;
+  }
+
+  /** `target` is the message that an amendment changes. */
+  async add({ conversation, id, content, replyTo, mentions }: Unsent, target?: Message): Promise<void> {
+    const model = this.#model;
+    const chat = model.chats.get(conversation);
+    if (content.type === "timer") this.#replacedTimers.set(conversation, chat?.timers.at(-1)?.position);
+    if (!changesOthers(content)) this.#repeatTimer(conversation);
+
+    // A timer or a deletion must arrive however late.
+    const lasts = content.type === "timer" || content.type === "delete";
+    const seconds = target ? ttlOfChange(chat, target) : timerAt(chat);
+    const outgoing = await model.client.queue(conversation, content, {
+      id,
+      replyTo,
+      mentions: mentions ?? mentionsIn(conversation, content),
+      ttlSeconds: lasts || seconds === 0 ? undefined : seconds,
+      push: changesOthers(content) ? "NONE" : undefined,
+    });
+
+    // The message will be sent whether or not its row can be stored.
+    model.attempt(markAccepted(model, [conversation]));
+    if (!isAmendment(content)) model.attempt(model.write((writer) => recordQueued(writer, outgoing)));
+  }
+
+  /** Gives the server a group's timer. It waits at random, because all members see a joining at once, and one is enough. */
+  offerTimer({ group, order, memberCount }: Group): void {
+    if (this.#offeredTimers.get(group) === order) return;
+    this.#offeredTimers.set(group, order);
+
+    const model = this.#model;
+    model.later(`timer ${group}`, Math.random() * Math.min(100 * memberCount, 5000), async () => {
+      try {
+        if (!maySend(await model.storedChat(group))) return;
+        if ((await model.client.conversations.timers(group)).timers.length === 0) this.#repeatTimer(group);
+      } catch (error) {
+        if (!isFinal(error)) this.#offeredTimers.delete(group);
+      }
+    });
+  }
+
+  /** Sets the timer again for someone who lacks it. */
+  #repeatTimer(conversation: string): void {
+    const seconds = untoldTimer(this.#model.chats.get(conversation));
+    if (seconds === 0 || this.#timerMayChange(conversation)) return;
+    this.#model.attempt(this.add({ conversation, id: newId(), content: { type: "timer", seconds } }));
+  }
+
+  /** A repeated timer must not undo a change that is on its way, in either direction. */
+  #timerMayChange(id: string): boolean {
+    const { client, chats } = this.#model;
+    if (!client.state.synced || this.#replacedTimers.get(id) === chats.get(id)?.timers.at(-1)?.position) return true;
+    return client.outbox.some(({ conversation, content }) => conversation === id && content.type === "timer");
+  }
+}

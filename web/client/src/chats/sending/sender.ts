@@ -1,0 +1,113 @@
+// Everything that the user sends. The client's outbox cannot take a message back or let it wait, so the model holds
+// a file until it is uploaded, whatever is for a user who is logged out, and the later messages of such a chat.
+import { newId } from "../../ids.js";
+import type { Media, MediaContent, MediaType } from "../../types.js";
+import { removeMessage } from "../deleting.js";
+import type { Model } from "../model.js";
+import { isContent, isFile } from "../rules/kinds.js";
+import type { Amendment, Message } from "../rules/rows.js";
+import { holdChange, isWaiting, recordHeld, waitingMessage } from "../rules/unsent.js";
+import { Held } from "./held.js";
+import { mentionsIn, Queue, type Unsent } from "./queue.js";
+import { renew, requireFile } from "./uploads.js";
+
+export interface Attachment extends Pick<Media, "name" | "caption" | "width" | "height" | "durationMs" | "thumbnail"> {
+  type: MediaType;
+  file: Blob;
+  forwarded?: true;
+}
+
+export class Sender {
+  readonly queue: Queue;
+  readonly held: Held;
+  readonly #model: Model;
+  #lastSend = Promise.resolve();
+  #unstored = 0;
+
+  constructor(model: Model) {
+    this.#model = model;
+    this.queue = new Queue(model);
+    this.held = new Held(model, this.queue);
+  }
+
+  /** Whether something that the user has sent is not stored yet. */
+  get storing(): boolean {
+    return this.#unstored > 0;
+  }
+
+  send(unsent: Unsent): Promise<void> {
+    const { conversation } = unsent;
+    return this.#inOrder(async () => {
+      const behindOthers = (await this.held.messages(conversation)).length > 0;
+      const mustWait = behindOthers || isWaiting(await this.#model.storedChat(conversation));
+      await (mustWait ? this.#hold(unsent) : this.queue.add(unsent));
+    });
+  }
+
+  /** The file is stored before its upload starts, so a reload continues it. */
+  sendFile(conversation: string, { type, file, forwarded, ...details }: Attachment, replyTo?: string): Promise<void> {
+    const media = { id: "", sha256: "", contentType: file.type, size: file.size, ...details };
+    const content: MediaContent = { type, media, ...(forwarded && { forwarded }) };
+    return this.#inOrder(() => this.#hold({ conversation, id: newId(), content, replyTo }, file));
+  }
+
+  /** Sends a message's content again, with a new id. Its mentions belong to its own chat. */
+  async sendCopy(message: Message, conversation: string, replyTo?: string): Promise<void> {
+    const { body } = message;
+    if (!isContent(body)) return;
+    if (isFile(body) && !(await renew(this.#model, body.media.id))) {
+      const file = await requireFile(this.#model, message);
+      const { name, caption, width, height, durationMs, thumbnail } = body.media;
+      const details = { name, caption, width, height, durationMs, thumbnail };
+      return this.sendFile(conversation, { type: body.type, file, forwarded: body.forwarded, ...details }, replyTo);
+    }
+    const mentions = conversation === message.chat ? message.mentions : [];
+    return this.send({ conversation, id: newId(), content: body, replyTo, mentions });
+  }
+
+  /** A refused id cannot be used again, so another attempt is a new message. */
+  async retry(message: Message): Promise<void> {
+    await this.sendCopy(message, message.chat, message.replyTo);
+    await this.remove(message);
+  }
+
+  /** Deletes a message for this user only, which may let those behind it go. */
+  async remove(message: Message): Promise<void> {
+    await removeMessage(this.#model, message);
+    if (message.state === "held") this.held.release(message.chat);
+  }
+
+  /** A change does not wait behind an upload, only for its recipient. */
+  async amend(target: Message, content: Amendment): Promise<void> {
+    const change = { conversation: target.chat, id: newId(), content, replyTo: target.id };
+    if (!isWaiting(await this.#model.storedChat(target.chat))) return this.queue.add(change, target);
+    await this.#model.write((writer) => holdChange(writer, { ...change, queuedAt: Date.now() }));
+    this.held.release(target.chat);
+  }
+
+  /** Carries out the user's decision about the changes that have waited through a reset. */
+  async settleRefusedChanges(id: string, decision: "send" | "discard"): Promise<void> {
+    await this.#model.update(id, (chat) => {
+      if (decision === "send") chat.heldChanges = [...(chat.refusedChanges ?? []), ...(chat.heldChanges ?? [])];
+      chat.refusedChanges = undefined;
+    });
+    this.held.release(id);
+  }
+
+  async #hold(unsent: Unsent, file?: Blob): Promise<void> {
+    const { conversation, id, content, mentions = mentionsIn(conversation, content) } = unsent;
+    await this.#model.write(async (writer) => {
+      const message = waitingMessage(writer, { ...unsent, mentions, queuedAt: Date.now() });
+      if (message) await recordHeld(writer, message);
+      if (file) writer.tables.putFile(conversation, id, file);
+    });
+    this.held.release(conversation);
+  }
+
+  /** Keeps the order of sends that do not await each other. */
+  #inOrder(work: () => Promise<void>): Promise<void> {
+    this.#unstored++;
+    this.#lastSend = this.#lastSend.then(work, work).finally(() => this.#unstored--);
+    return this.#lastSend;
+  }
+}

@@ -1,0 +1,89 @@
+// The public form of the rows.
+import type { ChatMessage, ChatSummary, Live } from "./api.js";
+import { countReactions } from "./rules/amend.js";
+import { isContent, isStranger, textOf } from "./rules/kinds.js";
+import { mayDelete, mayEdit, maySend } from "./rules/permissions.js";
+import { countVotes, pollOf } from "./rules/polls.js";
+import type { Chat, Message } from "./rules/rows.js";
+import { tickOf } from "./rules/ticks.js";
+import { timerAt } from "./rules/timers.js";
+import { Listeners } from "./tasks.js";
+
+export function summaryOf(chat: Chat, me: string): ChatSummary {
+  return {
+    id: chat.id,
+    time: chat.time,
+    last: chat.last && messageOf(chat.last, chat, me),
+    unread: chat.unread.length,
+    request: isStranger(chat.id, chat, me),
+    canSend: maySend(chat),
+    timerSeconds: timerAt(chat),
+    group: chat.group,
+  };
+}
+
+export function messageOf(row: Message, chat: Chat, me: string): ChatMessage {
+  const { id, from, time, body, replyTo, protection, problem } = row;
+  const poll = pollOf(row);
+  const sentByUser = from === me && (isContent(body) || body.type === "deleted");
+  return {
+    id,
+    from,
+    time,
+    content: body,
+    text: textOf(body),
+    replyTo,
+    protection,
+    edited: row.editOrder !== undefined,
+    reactions: poll ? [] : countReactions(row),
+    poll: poll && { question: poll.question, multiple: poll.multiple, votes: countVotes(poll, row.reactions) },
+    tick: sentByUser ? tickOf(row, chat) : undefined,
+    error: problem && {
+      code: problem.code ?? "internal",
+      reason: problem.reason ?? "",
+      message: problem.message ?? "",
+    },
+    canEdit: mayEdit(row, me) && maySend(chat),
+    canDelete: mayDelete(row, chat, me),
+  };
+}
+
+/** Returns the items, each replaced by its old value if that is equal. */
+export function keepUnchanged<T extends { id: string }>(old: readonly T[], items: T[]): readonly T[] {
+  const known = new Map(old.map((item) => [item.id, item]));
+  const kept = items.map((item) => {
+    const before = known.get(item.id);
+    return before && isEqual(before, item) ? before : Object.freeze(item);
+  });
+  return isEqual(old, kept) ? old : Object.freeze(kept);
+}
+
+function isEqual(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b)) return true;
+  if (!isObject(a) || !isObject(b)) return false;
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => key in b && isEqual(a[key], b[key]));
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null;
+}
+
+/** Returns a live value, and the function that sets it. A listener that throws keeps no other from being called. */
+export function live<T>(value: T, onError: (error: unknown) => void): [Live<T>, (next: T) => void] {
+  const listeners = new Listeners<undefined>();
+  const subscribe = (listener: () => void) =>
+    listeners.add(() => {
+      try {
+        listener();
+      } catch (error) {
+        onError(error);
+      }
+    });
+  const set = (next: T) => {
+    if (isEqual(value, next)) return;
+    value = Object.freeze(next);
+    listeners.emit(undefined);
+  };
+  return [{ subscribe, getSnapshot: () => value }, set];
+}

@@ -1,0 +1,93 @@
+// The chats in memory. Transactions take turns. No write can fail, so none is rolled back.
+import { chatStart } from "../rules/positions.js";
+import type { Chat, Message } from "../rules/rows.js";
+import type { Storage, Tables } from "./storage.js";
+
+export function memoryStorage(): Storage {
+  let tables = emptyTables();
+  let last: Promise<unknown> = Promise.resolve();
+
+  function transact<T>(work: (tables: Tables) => Promise<T>): Promise<T> {
+    const result = last.then(() => work(tables));
+    last = result.catch(() => undefined);
+    return result;
+  }
+
+  return {
+    read: transact,
+    write: transact,
+    lock: (_name, work) => work(),
+    join: () => ({ post: () => undefined, leave: () => undefined }),
+    async erase() {
+      await last;
+      tables = emptyTables();
+    },
+  };
+}
+
+function emptyTables(): Tables {
+  const chats = new Map<string, Chat>();
+  const contents = new Map<string, { sorted: Message[]; byId: Map<string, Message>; files: Map<string, Blob> }>();
+  // These spare each change a pass over all messages.
+  const held = new Set<Message>();
+  const expiring = new Map<Message, number>();
+
+  function of(chat: string) {
+    const found = contents.get(chat) ?? {
+      sorted: [],
+      byId: new Map<string, Message>(),
+      files: new Map<string, Blob>(),
+    };
+    contents.set(chat, found);
+    return found;
+  }
+  // Most work is near a chat's end.
+  const countBefore = (chat: string, end: string) => of(chat).sorted.findLastIndex((m) => m.position < end) + 1;
+  const countUpTo = (chat: string, end: string) => of(chat).sorted.findLastIndex((m) => m.position <= end) + 1;
+
+  function deleteMessage(chat: string, id: string): void {
+    const { sorted, byId } = of(chat);
+    const message = byId.get(id);
+    if (!message) return;
+    sorted.splice(sorted.lastIndexOf(message), 1);
+    byId.delete(id);
+    held.delete(message);
+    expiring.delete(message);
+  }
+
+  function putMessage(message: Message): void {
+    const { chat, id, position, state, expiresAt } = message;
+    deleteMessage(chat, id);
+    of(chat).sorted.splice(countUpTo(chat, position), 0, message);
+    of(chat).byId.set(id, message);
+    if (state === "held") held.add(message);
+    if (expiresAt) expiring.set(message, expiresAt);
+  }
+
+  const answer = <T>(value: T) => Promise.resolve(value);
+  return {
+    chats: () => answer(structuredClone([...chats.values()])),
+    chat: (id) => answer(structuredClone(chats.get(id))),
+    message: (chat, id) => answer(of(chat).byId.get(id)),
+    since: (chat, position, limit) => answer(of(chat).sorted.slice(countBefore(chat, position)).slice(0, limit)),
+    count: (chat, from, to) => answer(countUpTo(chat, to) - countBefore(chat, from)),
+    positionBefore: (chat, position, count) =>
+      answer(of(chat).sorted[countUpTo(chat, position) - 1 - count]?.position ?? chatStart),
+    findLast: (chat, test, skip = 0) =>
+      answer(of(chat).sorted.findLast((m, i, all) => i < all.length - skip && test(m))),
+    held: () => answer([...held]),
+    expired: (time) => answer([...expiring].filter(([, at]) => at <= time).map(([message]) => message)),
+    nextExpiry: () => answer([...expiring.values()].sort((a, b) => a - b)[0]),
+    file: (chat, id) => answer(of(chat).files.get(id)),
+
+    putChat: (chat) => chats.set(chat.id, chat),
+    putMessage,
+    putFile: (chat, id, file) => of(chat).files.set(id, file),
+    deleteMessage,
+    deleteFile: (chat, id) => of(chat).files.delete(id),
+    clear(chat) {
+      for (const { id } of of(chat).sorted.toReversed()) deleteMessage(chat, id);
+      contents.delete(chat);
+    },
+  };
+}

@@ -1,0 +1,73 @@
+// One transaction, as the rules see it.
+import { forgetContent } from "../rules/changes.js";
+import { isQuiet } from "../rules/kinds.js";
+import { chatStart, timeOf } from "../rules/positions.js";
+import { newChat, type Chat, type Message, type Records } from "../rules/rows.js";
+import { isMissed } from "../rules/ticks.js";
+import { forgetUnfetched } from "../rules/unfetched.js";
+import type { Tables } from "./storage.js";
+
+export class Writer implements Records {
+  readonly #touched = new Map<string, Chat>();
+
+  constructor(
+    readonly tables: Tables,
+    readonly me: string,
+    readonly serverTime: (local?: number) => number,
+  ) {}
+
+  async chat(id: string): Promise<Chat> {
+    const chat = this.#touched.get(id) ?? (await this.tables.chat(id)) ?? newChat(id);
+    this.#touched.set(id, chat);
+    return chat;
+  }
+
+  get(chat: string, id: string): Promise<Message | undefined> {
+    return this.tables.message(chat, id);
+  }
+
+  since(chat: string, position: string): Promise<Message[]> {
+    return this.tables.since(chat, position);
+  }
+
+  async sentSince(chat: string, order: number): Promise<Message[]> {
+    const isSent = (message: Message) => message.from === this.me && message.order > 0;
+    const earlier = await this.tables.findLast(chat, (message) => isSent(message) && message.order < order);
+    const later = await this.since(chat, earlier?.position ?? chatStart);
+    return later.filter((message) => isSent(message) && message.order >= order);
+  }
+
+  async put(message: Message): Promise<void> {
+    await this.chat(message.chat);
+    this.tables.putMessage({ ...message, revision: message.revision + 1 });
+  }
+
+  async remove(message: Message): Promise<void> {
+    await forgetContent(this, await this.chat(message.chat), message);
+    this.tables.deleteMessage(message.chat, message.id);
+  }
+
+  async removeFile({ chat, id }: Message): Promise<void> {
+    forgetUnfetched(await this.chat(chat), id);
+    this.tables.deleteFile(chat, id);
+  }
+
+  /** Saves each chat that the transaction has touched, once, and returns their ids. */
+  async finish(): Promise<string[]> {
+    for (const chat of this.#touched.values()) await saveChat(this.tables, chat);
+    return [...this.#touched.keys()];
+  }
+}
+
+/** Saves a chat with its last message, so that the list needs no other row. */
+export async function saveChat(tables: Tables, chat: Chat): Promise<void> {
+  chat.last = await tables.findLast(chat.id, ({ body }) => !isQuiet(body));
+  chat.time = Math.max(chat.last?.time ?? chat.time, timeOf(chat.sealed?.at(-1)?.clock ?? "0"));
+
+  let newest = chat.last;
+  if (newest?.body.type === "trust") {
+    newest = await tables.findLast(chat.id, ({ body }) => body.type !== "trust" && !isQuiet(body));
+  }
+  chat.missed = newest && isMissed(newest, chat) ? newest : undefined;
+  tables.putChat(chat);
+}

@@ -1,0 +1,40 @@
+// Finds out which requests are from users whom the account knows. No event says so. The web app has these lists
+// anyway, and calls `settleRequests` itself.
+import type { Model } from "../model.js";
+import { isRequest, markAccepted, requesterOf, settleRequests } from "../requests.js";
+import { coalesce, ignoreFinal, patiently } from "../tasks.js";
+
+const retryMs = 10_000;
+
+/** Checks each request once on each connection. */
+export function followRequests(model: Model): void {
+  const checked = new Set<string>();
+  const check = coalesce(async () => {
+    if (!model.client.state.synced) return checked.clear();
+    const chats = [...model.chats.values()];
+    const requests = chats.filter((chat) => isRequest(chat, model.me) && !checked.has(chat.id));
+    const requesters = requests.flatMap((chat) => requesterOf(chat) ?? []);
+    try {
+      await (requesters.length > 0 ? askAbout(model, requesters) : settleRequests(model, [], () => false));
+      for (const { id } of requests) checked.add(id);
+    } catch {
+      model.later("requests", retryMs, check);
+    }
+  });
+  model.loaded.add(() => void check());
+  model.client.on("state", () => void check());
+  void check();
+}
+
+async function askAbout(model: Model, users: string[]): Promise<void> {
+  const { account, contacts, conversations } = model.client;
+  const listed = await patiently(() => conversations.list({ last: false }));
+  const accepted = listed.filter(({ accepted }) => accepted).map(({ conversation }) => conversation);
+  await markAccepted(model, [...accepted, ...(await patiently(() => contacts.list()))]);
+
+  const bots = new Set<string>();
+  for (const user of users.filter((user) => model.chats.get(user)?.stranger)) {
+    if ((await patiently(() => account.profile(user)).catch(ignoreFinal))?.bot) bots.add(user);
+  }
+  await settleRequests(model, await patiently(() => account.blocked()), (user) => bots.has(user));
+}
