@@ -272,8 +272,8 @@ web-browser-test: build marketplace web/node_modules ## the web app in Chromium 
 	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-concurrency=2 --test-reporter=spec $(WEB_TEST_FLAGS) test/*.test.ts
 
 .PHONY: web-app-test
-web-app-test: web/node_modules ## the web app's unit tests (needs Node 20)
-	cd web && node --import tsx --test $$(find app/src operator/src -name '*.test.ts')
+web-app-test: web/node_modules ## the unit tests of the web app and of the model of a chat (needs Node 20)
+	cd web && node --import tsx --test $$(find app/src client/test/chats operator/src -name '*.test.ts')
 
 # The module is committed only as part of the app's build. These settings make its bytes the same everywhere.
 WASM    := web/client/wasm

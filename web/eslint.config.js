@@ -21,7 +21,7 @@ export default defineConfig(
   {
     // The rules that need types cover what tsc covers: the source.
     files: ["*/src/**/*.{ts,tsx}"],
-    ignores: ["**/*.test.{ts,tsx}", "app/src/history/testing.ts"],
+    ignores: ["**/*.test.{ts,tsx}"],
     extends: [tseslint.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
   },

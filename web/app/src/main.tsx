@@ -49,11 +49,11 @@ async function enter(credentials?: Credentials): Promise<void> {
 
 async function start(): Promise<void> {
   await startPeople();
-  await startChats((events) => {
+  const started = await startChats((events) => {
     acceptHistories(events);
     answerMarks(events);
   }, plugins.onMessage);
-  startSending();
+  startSending(started);
   startFetching();
   guardUnload();
   startStreams();

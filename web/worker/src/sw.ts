@@ -87,7 +87,7 @@ async function t(text: string): Promise<string> {
   }
 }
 
-/** A push has only ids. The rest is in the app's history (web/app/src/history/database.ts), if it has met them. */
+/** A push has only ids. The rest is in the app's history (web/client/src/chats/storage/indexeddb.ts), if it has met them. */
 function stored(store: "chats" | "people", id: string) {
   return new Promise<{ name?: string; group?: { name: string }; stranger?: boolean } | undefined>((resolve) => {
     const opening = indexedDB.open(scoped("rookery-history"));

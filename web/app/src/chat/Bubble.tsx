@@ -2,9 +2,7 @@ import { useComputed } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { PlainMark, showEncryption, Warning } from "../encryption/marks";
 import { LostChanges, Outlook, Unreadable } from "../encryption/unreadable";
-import { isFile, isGroup, isNotice, isPlaceholder, isQuiet, isSuspect, textOf, type Message } from "../history/model";
-import { choicesIn, pollOf } from "../history/polls";
-import { countReactions, type Tick } from "../history/rules";
+import { choicesIn, countReactions, isFile, isGroup, isMentioned, isNotice, isPlaceholder, isQuiet, isSuspect, pollOf, textOf, type Message, type Tick } from "../history/model";
 import { plugins } from "../plugins";
 import { chatOf, isChannel, summaryOf, whyReadOnly } from "../state/chats";
 import { openChat, wantedMessage } from "../state/navigation";
@@ -13,10 +11,9 @@ import { retry } from "../state/sending";
 import { me } from "../state/session";
 import { isStarred } from "../state/stars";
 import { maxReaders, shownText } from "../text/describe";
-import { describeFailure } from "../text/errors";
+import { describeError } from "../text/errors";
 import { colorOf, formatTime, isOnlyEmoji, isRightToLeft, opening } from "../text/format";
 import { rightToLeft, t } from "../text/language";
-import { isMentioned } from "../text/mentions";
 import { Avatar } from "../ui/Avatar";
 import { BotMark } from "../ui/BotMark";
 import { Icon } from "../ui/Icon";
@@ -52,7 +49,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
       <div class={body.type === "readers" && !isQuiet(body) ? "message notice alarming" : "message notice"} data-id={id}>
         <span>
           {summaryOf(message)}
-          {message.state && (message.error ? `. ${t("Not sent: {reason}", { reason: describeFailure(message) })}` : ` ${t("(waiting)")}`)}
+          {message.state && (message.problem ? `. ${t("Not sent: {reason}", { reason: describeError(message.problem) })}` : ` ${t("(waiting)")}`)}
           {body.type === "readers" && body.users.length > maxReaders && (
             <details>
               <summary>{t("All usernames")}</summary>
@@ -79,7 +76,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   const card = plugins.card?.(message);
   const text = poll || card ? "" : shownText(textOf(body));
   const picture = body.type === "image" || body.type === "video";
-  const look = [picture && "picture", picture && !text && !message.error && !missed && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
+  const look = [picture && "picture", picture && !text && !message.problem && !missed && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
   if (!own && isMentioned(me(), message.mentions)) look.push("mentioned");
   const onContextMenu = (event: MouseEvent) => {
     // Links and selected text keep the browser's menu.
@@ -138,7 +135,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
           {changed && <LostChanges message={message} />}
           {message.state === "failed" && (
             <p class="failure">
-              {t("Not sent.")} {describeFailure(message)}{" "}
+              {t("Not sent.")} {describeError(message.problem)}{" "}
               <button type="button" class="link-button" onClick={() => attempt(retry(message))}>
                 {t("Try again")}
               </button>

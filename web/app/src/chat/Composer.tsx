@@ -2,7 +2,7 @@ import { signal, type Signal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { checkLock } from "../encryption/state";
-import { textOf } from "../history/model";
+import { mayEdit, textOf } from "../history/model";
 import { getMessage, messagesFrom, positionBefore } from "../history/queries";
 import { host } from "../site";
 import { isChannel, markAccepted } from "../state/chats";
@@ -10,7 +10,7 @@ import { draftOf, sendDraft, updateDraft } from "../state/drafts";
 import { recordings, startRecording } from "../state/recordings";
 import { isRequest } from "../state/requests";
 import { amendMessage, send } from "../state/sending";
-import { client } from "../state/session";
+import { client, me } from "../state/session";
 import { t } from "../text/language";
 import { typedMention } from "../text/mentions";
 import { closeDialog, isDialogShown, showDialog } from "../ui/Dialog";
@@ -19,7 +19,7 @@ import { isShortcut } from "../ui/keys";
 import { MenuButton, type MenuItem } from "../ui/Menu";
 import { lazy } from "../ui/Panel";
 import { attempt } from "../ui/toast";
-import { EmojiPicker, leaveChat, leaveEdit, mayEdit, startEdit } from "./actions";
+import { EmojiPicker, leaveChat, leaveEdit, startEdit } from "./actions";
 import { Suggestions, useSuggestions } from "./mentions";
 import { Recorder } from "./Recorder";
 import { Quote } from "./Summary";
@@ -75,13 +75,13 @@ function typingReporter(chat: string): (on: boolean) => void {
 
 async function editLastMessage(chat: string): Promise<void> {
   const recent = await messagesFrom(chat, await positionBefore(chat, undefined, 50), 100);
-  const message = recent.findLast(mayEdit);
+  const message = recent.findLast((message) => mayEdit(message, me()));
   if (message) startEdit(message);
 }
 
 async function saveEdit(chat: string, id: string, text: string): Promise<void> {
   const message = await getMessage(chat, id);
-  if (!message || !mayEdit(message)) throw new Error(t("the message that you are editing is gone"));
+  if (!message || !mayEdit(message, me())) throw new Error(t("the message that you are editing is gone"));
   if (text === "" && message.body.type === "text") throw new Error(t("a message cannot be empty. To remove it, choose Delete in its menu"));
   if (text !== textOf(message.body)) await amendMessage(message, { type: "edit", text });
   updateDraft(chat, { edit: undefined });

@@ -1,8 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { LockButton, Refusal } from "../encryption/marks";
 import { ReportBar } from "../encryption/unreadable";
-import { isGroup } from "../history/model";
-import { timerAt } from "../history/rules";
+import { isGroup, timerAt } from "../history/model";
 import { ChatSearch } from "../list/Search";
 import { plugins } from "../plugins";
 import { useBack } from "../state/back";

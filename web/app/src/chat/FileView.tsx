@@ -1,8 +1,7 @@
 import { useComputed } from "@preact/signals";
 import type { Media, MediaContent } from "@rookery/client";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { Message } from "../history/model";
-import { mostFetchedBytes } from "../history/unfetched";
+import { mostFetchedBytes, type Message } from "../history/model";
 import { isStranger } from "../state/chats";
 import { removeMessage, uploadProgress } from "../state/sending";
 import { online } from "../state/session";
@@ -39,7 +38,7 @@ export function FileView({ message, content: { type, media } }: { message: Messa
 }
 
 function Transfer({ message, media }: Props) {
-  if (message.state === "uploading") {
+  if (message.state === "held") {
     const done = uploadProgress(message.id).value;
     return (
       <div class="transfer">

@@ -1,6 +1,5 @@
 import { useRef, useState } from "preact/hooks";
-import type { Message } from "../history/model";
-import { choicesIn, countVotes, mayLackVotes, type Poll } from "../history/polls";
+import { choicesIn, countVotes, mayLackVotes, type Message, type Poll } from "../history/model";
 import { amendMessage } from "../state/sending";
 import { me } from "../state/session";
 import { plural, t } from "../text/language";

@@ -1,9 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
 import { whoCouldNotRead } from "../encryption/reports";
 import { onChange } from "../history/database";
-import { isPlaceholder, isSuspect, type Body, type Message } from "../history/model";
+import { isPlaceholder, isSuspect, type Body, type Message, type Tick } from "../history/model";
 import { getMessage } from "../history/queries";
-import type { Tick } from "../history/rules";
 import { summaryOf } from "../state/chats";
 import { nameOf } from "../state/people";
 import { me, serverHistory } from "../state/session";

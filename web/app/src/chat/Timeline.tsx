@@ -1,16 +1,13 @@
 import { useSignal, useSignalEffect } from "@preact/signals";
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { onChange } from "../history/database";
-import { isAmendment, isNotice, type Message } from "../history/model";
+import { isNotice, tickOf, type Message } from "../history/model";
 import { firstUnread, getMessage } from "../history/queries";
-import { tickOf } from "../history/rules";
-import { spanAt } from "../history/spans";
 import { chatOf, markRead } from "../state/chats";
 import { wantedMessage } from "../state/navigation";
-import { fetchAround, hasPast } from "../state/past";
+import { fetchAround, hasMoreOnServer } from "../state/past";
 import { sendCount } from "../state/sending";
-import { client, me, online } from "../state/session";
+import { me, online } from "../state/session";
 import { formatDay, startOfDay } from "../text/format";
 import { plural, t } from "../text/language";
 import { Icon } from "../ui/Icon";
@@ -20,7 +17,7 @@ import { Bubble } from "./Bubble";
 import { MentionButton } from "./MentionButton";
 import { Scroller } from "./scroller";
 import { Streams } from "./Streams";
-import { MessageWindow } from "./window";
+import { openWindow } from "./window";
 
 /** The window moves when the user is this many pixels from its edge. */
 const preloadDistance = 900;
@@ -29,7 +26,7 @@ const runMs = 5 * 60_000;
 const sealedText = t("Earlier messages are end-to-end encrypted, so the server cannot show them to a new login. They come from the device that approves this one, or with your recovery key.");
 
 export function Timeline({ chat }: { chat: string }) {
-  const view = useMemo(() => new MessageWindow(chat), [chat]);
+  const view = useMemo(() => openWindow(chat), [chat]);
   const box = useRef<HTMLDivElement>(null);
   const scroller = useRef<Scroller | undefined>(undefined);
   const moving = useRef(false);
@@ -38,7 +35,7 @@ export function Timeline({ chat }: { chat: string }) {
   const [target, setTarget] = useState<{ id: string; flash: boolean }>();
   const slice = view.slice.value;
   const summary = chatOf(chat);
-  const moreOnServer = hasPast(summary) && spanAt(summary?.spans, slice?.messages[0]?.position ?? "~")?.from !== "";
+  const moreOnServer = hasMoreOnServer(summary, slice?.messages[0]?.position);
 
   const readIfSeen = () => {
     if (view.slice.peek() && scroller.current?.pinned && scroller.current.visible && document.hasFocus()) attempt(markRead(chat));
@@ -84,12 +81,9 @@ export function Timeline({ chat }: { chat: string }) {
     };
     attempt(open());
 
-    const reload = () => attempt(view.load());
     addEventListener("focus", readIfSeen);
     const stops = [
-      onChange((chats) => chats.includes(chat) && view.slice.peek() && reload()),
-      client().on("queued", ({ message }) => message.conversation === chat && isAmendment(message.content) && reload()),
-      client().on("failed", reload),
+      view.watch(),
       () => resizes.disconnect(),
       () => removeEventListener("focus", readIfSeen),
     ];
@@ -185,7 +179,7 @@ export function Timeline({ chat }: { chat: string }) {
   );
 }
 
-function Earlier({ view }: { view: MessageWindow }) {
+function Earlier({ view }: { view: ReturnType<typeof openWindow> }) {
   if (!online.value) return <Label text={t("Earlier messages need a connection.")} />;
   if (view.fetching.value === "running") return <Label text={t("Loading earlier messages…")} />;
   return (

@@ -1,9 +1,7 @@
 // The menus of a conversation and of a message.
 import { checkLock } from "../encryption/state";
-import { isFile, isUserId, textOf, type Message } from "../history/model";
-import { pollOf } from "../history/polls";
+import { isFile, isUserId, mayEdit, pollOf, textOf, timerAt, type Message } from "../history/model";
 import { getMessage } from "../history/queries";
-import { timerAt } from "../history/rules";
 import { arrangeMenu } from "../list/arrange";
 import { showReport } from "../panels/showReport";
 import { plugins } from "../plugins";
@@ -82,11 +80,6 @@ export function react(message: Message, emoji: string): void {
   attempt(amendMessage(message, { type: "reaction", emoji: same ? "" : emoji }));
 }
 
-export function mayEdit({ from, state, body }: Message): boolean {
-  if ("forwarded" in body || pollOf({ body })) return false;
-  return from === me() && !state && ((body.type === "text" && !body.custom) || isFile(body));
-}
-
 export function mayForward({ state, body }: Message): boolean {
   return !state && body.type !== "deleted" && body.type !== "raw";
 }
@@ -123,7 +116,7 @@ export function showMessageMenu(event: MouseEvent, message: Message): void {
   const starred = isStarred(chat, message.id);
   const items: (MenuItem | false)[] = [
     answerable && { label: t("Reply"), icon: "reply", run: () => startReply(message) },
-    answerable && mayEdit(message) && { label: t("Edit"), icon: "edit", run: () => startEdit(message) },
+    answerable && mayEdit(message, me()) && { label: t("Edit"), icon: "edit", run: () => startEdit(message) },
     // A page that is served over plain http has no clipboard.
     text !== "" && "clipboard" in navigator && { label: t("Copy text"), icon: "copy", run: () => attempt(navigator.clipboard.writeText(text).then(() => toast(t("Copied.")))) },
     isFile(body) && { label: t("Save"), icon: "download", run: () => attempt(saveFile(message, body.media)) },

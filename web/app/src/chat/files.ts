@@ -1,6 +1,7 @@
 import type { Media } from "@rookery/client";
 import { useEffect, useMemo } from "preact/hooks";
-import { database, write } from "../history/database";
+import { write } from "../history/database";
+import { getFile } from "../history/queries";
 import { isFile, type Message } from "../history/model";
 import { keyedSignals } from "../state/keyed";
 import { client } from "../state/session";
@@ -13,7 +14,7 @@ export const downloadProgress = keyedSignals<number | undefined>(() => undefined
 const downloads = new Map<string, Promise<Blob>>();
 
 export async function storedFile({ chat, id }: Message, media: Media): Promise<Blob | undefined> {
-  const file = await (await database()).get("files", [chat, id]);
+  const file = await getFile(chat, id);
   return file && safeBlob(file, media.contentType);
 }
 
@@ -35,7 +36,7 @@ async function download(message: Message, media: Media): Promise<Blob> {
     const keep = write(async (writer) => {
       const current = await writer.get(message.chat, message.id);
       // The message may have been deleted meanwhile, or have given way to another with its id.
-      if (current && isFile(current.body) && current.body.media.id === media.id) await writer.putFile(message, file);
+      if (current && isFile(current.body) && current.body.media.id === media.id) writer.tables.putFile(message.chat, message.id, file);
     });
     // A full disk must not keep the user from seeing the file.
     await keep.catch(() => undefined);

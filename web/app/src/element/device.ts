@@ -1,6 +1,8 @@
 // The element's device. All elements and tabs of one site share one for each user.
 import { Client, RookeryError, type Credentials } from "@rookery/client";
-import { database, write } from "../history/database";
+import { readMessages, storeNames, tablesOf } from "../../../client/src/chats/storage/indexeddb";
+import { saveChat } from "../../../client/src/chats/storage/writer";
+import { storage } from "../history/database";
 import { newChat } from "../history/model";
 import { draftPrefix } from "../state/drafts";
 import { lostDevice } from "../state/lostDevice";
@@ -40,25 +42,20 @@ async function withDevice<T>(work: (device?: number) => Promise<T>): Promise<T> 
 
 /** An unlinked device may be a stolen one, so its history goes. Drafts and unsent messages have no other copy, and stay. */
 async function eraseDelivered(): Promise<void> {
-  const db = await database();
-  const tx = db.transaction(db.objectStoreNames, "readwrite");
-  const [messages, files, chats] = [tx.objectStore("messages"), tx.objectStore("files"), tx.objectStore("chats")];
-  const unsent = await messages.index("state").getAll();
-  const kept = await Promise.all(unsent.map(async (message) => ({ message, file: await files.get([message.chat, message.id]), chat: await chats.get(message.chat) })));
-  for (const name of db.objectStoreNames) await tx.objectStore(name).clear();
-  for (const { message, file, chat } of kept) {
-    await messages.put(message);
-    await chats.put({ ...newChat(message.chat), stranger: false, timers: chat?.timers ?? [] });
-    if (file) await files.put(file, [message.chat, message.id]);
-  }
-  await tx.done;
-  // This gives the conversations their last messages.
-  await write(async (writer) => {
-    for (const { chat } of unsent) await writer.chat(chat);
+  await storage.transact(storeNames, async (tx) => {
+    const tables = tablesOf(tx);
+    const unsent = await readMessages(tx.objectStore("messages").index("state").getAll());
+    const kept = await Promise.all(unsent.map(async (message) => ({ message, file: await tables.file(message.chat, message.id), chat: await tables.chat(message.chat) })));
+    for (const name of storeNames) tx.objectStore(name).clear();
+    for (const { message, file, chat } of kept) {
+      tables.putMessage(message);
+      if (file) tables.putFile(message.chat, message.id, file);
+      await saveChat(tables, { ...newChat(message.chat), stranger: false, timers: chat?.timers ?? [] });
+    }
   });
-  for (const storage of [localStorage, sessionStorage]) {
-    for (const key of Object.keys(storage)) {
-      if (key.startsWith(accountPrefix) && !key.startsWith(draftPrefix)) storage.removeItem(key);
+  for (const area of [localStorage, sessionStorage]) {
+    for (const key of Object.keys(area)) {
+      if (key.startsWith(accountPrefix) && !key.startsWith(draftPrefix)) area.removeItem(key);
     }
   }
 }

@@ -1,7 +1,6 @@
 // Tells the page what happens in the user's conversations.
 import { computed } from "@preact/signals";
-import { waitsForRecipient } from "../history/absence";
-import { isAmendment, isSuspect } from "../history/model";
+import { isAmendment, isSuspect, waitsForRecipient } from "../history/model";
 import { chatList } from "../state/chats";
 import { client } from "../state/session";
 import type { Host } from "./contract";

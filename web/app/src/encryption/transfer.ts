@@ -1,11 +1,10 @@
 // Moves the chat history between the user's devices, as an encrypted file.
 import { decodeHistory, encodeHistory, newId, type Media } from "@rookery/client";
-import { database, write } from "../history/database";
-import { lastingEntries, markEntries, recordMarks, tickEntries, type Entry } from "../history/marks";
-import { isGroup, type Chat } from "../history/model";
-import { record } from "../history/record";
-import { replay, replayTimers, restoreUnread } from "../history/replay";
-import { adoptTimers } from "../history/timers";
+import { write } from "../history/database";
+import { findMessages } from "../history/queries";
+import { applyTimers, isGroup, lastingEntries, markEntries, recordMarks, restoreUnread, tickEntries, type Chat, type Entry } from "../history/model";
+import { record } from "../../../client/src/chats/rules/record";
+import { replay, replayTimers } from "../../../client/src/chats/rules/replay";
 import { chatOf, everyChat, isChannel, refreshGroup } from "../state/chats";
 import { patiently } from "../state/past";
 import { client, me } from "../state/session";
@@ -15,7 +14,7 @@ const batchSize = 200;
 
 /** This device's history, as a history file. */
 export async function storedHistory(marks = everyChat().flatMap(lastingEntries)): Promise<Blob> {
-  const stored = (await (await database()).getAll("messages")).filter(({ chat }) => !isChannel(chat));
+  const stored = (await findMessages((store) => store.getAll())).filter(({ chat }) => !isChannel(chat));
   return encodeHistory([...replayTimers(sharedChats(), stored), ...replay(stored, newId, { user: me(), chatOf })].sort((a, b) => a.time - b.time), undefined, marks);
 }
 
@@ -51,7 +50,7 @@ export async function importHistory(media: Media): Promise<number> {
     for (const { id } of everyChat()) {
       const chat = await writer.chat(id);
       const last = chat.timers.at(-1);
-      if (last?.seconds) await adoptTimers(writer, chat, [], await writer.since(id, last.position));
+      if (last?.seconds) await applyTimers(writer, chat, await writer.since(id, last.position));
     }
   });
   return skipped;
@@ -64,7 +63,7 @@ export async function importText(history: string): Promise<number> {
   for (let i = 0; i < messages.length; i += batchSize) {
     // An approved device vouches for these, so they replace placeholders, and its changes count.
     const events = messages.slice(i, i + batchSize).map((message) => ({ type: "message", message: { ...message, replaces: true } }) as const);
-    await write((writer) => record(writer, events, me(), true));
+    await write((writer) => record(writer, events, "import"));
   }
   const imported = new Set(messages.map(({ conversation }) => conversation));
   if (imported.size > 0) await importUnread(imported);

@@ -2,10 +2,7 @@
 import { RookeryError } from "@rookery/client";
 import { useState } from "preact/hooks";
 import { write } from "../history/database";
-import { isContent, isGroup, textOf, type Amendment, type Message, type SentChange } from "../history/model";
-import { pollOf } from "../history/polls";
-import { closeReports, lostChanges } from "../history/reports";
-import { timerAt } from "../history/rules";
+import { closeReports, isContent, isGroup, lostChanges, pollOf, textOf, timerAt, type Amendment, type Message, type SentChange } from "../history/model";
 import { chatOf } from "../state/chats";
 import { wantedMessage } from "../state/navigation";
 import { nameOf } from "../state/people";

@@ -1,49 +1,48 @@
-import { isMentioned } from "../text/mentions";
-import { serverTime } from "./clock";
-import { database, within, write } from "./database";
-import { isNotice, isWorthKeeping, type Chat, type Message } from "./model";
+// What the views ask of the stored messages.
+import { readMessage, type StoredMessage } from "../../../client/src/chats/storage/format";
+import { within } from "../../../client/src/chats/storage/indexeddb";
+import { resultOf } from "../../../client/src/indexeddb";
+import { request, storage } from "./database";
+import { canBeUnread, chatEnd, isMentioned, isWorthKeeping, type Chat, type Message } from "./model";
 
-export async function getMessage(chat: string, id: string): Promise<Message | undefined> {
-  return (await database()).get("messages", [chat, id]);
+export const storedChats = () => storage.read((tables) => tables.chats());
+export const getMessage = (chat: string, id: string) => storage.read((tables) => tables.message(chat, id));
+export const getFile = (chat: string, id: string) => storage.read((tables) => tables.file(chat, id));
+
+export async function findMessages(query: (messages: IDBObjectStore) => IDBRequest): Promise<Message[]> {
+  return (await request<StoredMessage[]>("messages", query)).map(readMessage);
 }
 
 /** Up to `count` messages from a position on, oldest first. */
-export async function messagesFrom(chat: string, position: string, count: number): Promise<Message[]> {
-  return (await database()).getAllFromIndex("messages", "position", within(chat, position), count);
+export function messagesFrom(chat: string, position: string, count?: number): Promise<Message[]> {
+  return storage.read((tables) => tables.since(chat, position, count));
 }
 
 /** The position that lies `count` messages before another, or before the end. It is empty if fewer precede. */
-export async function positionBefore(chat: string, position: string | undefined, count: number): Promise<string> {
-  const index = (await database()).transaction("messages").store.index("position");
-  const cursor = await index.openKeyCursor(within(chat, "", position), "prev");
-  return (await cursor?.advance(count))?.key[1] ?? "";
+export function positionBefore(chat: string, position: string | undefined, count: number): Promise<string> {
+  return storage.read((tables) => tables.positionBefore(chat, position ?? chatEnd, count));
 }
 
 /** The oldest unread message of a conversation. */
 export async function firstUnread({ id, unread }: Chat, me: string): Promise<Message | undefined> {
   const [order] = unread;
   if (order === undefined) return undefined;
-  const index = (await database()).transaction("messages").store.index("position");
-  let cursor = await index.openCursor(within(id), "prev");
   // The other unread messages follow it, so that many need not be read.
-  if (cursor && unread.length > 1) cursor = await cursor.advance(unread.length - 1);
-  for (; cursor; cursor = await cursor.continue()) {
-    const message = cursor.value;
-    if (message.from !== me && !isNotice(message.body) && message.body.type !== "deleted" && message.order <= order) return message;
-  }
-  return undefined;
+  return storage.read((tables) => tables.findLast(id, (message) => canBeUnread(message, me) && message.order <= order, unread.length - 1));
 }
 
 /** The newest unread message that passes the test, among a conversation's last 1,000. */
-export async function lastUnread(chat: string, me: string, test: (message: Message) => boolean): Promise<Message | undefined> {
-  const tx = (await database()).transaction(["chats", "messages"]);
-  const unread = new Set((await tx.objectStore("chats").get(chat))?.unread);
-  let cursor = await tx.objectStore("messages").index("position").openCursor(within(chat), "prev");
-  for (let left = 1000; cursor && unread.size > 0 && left > 0; left--, cursor = await cursor.continue()) {
-    const message = cursor.value;
-    if (message.from !== me && !isNotice(message.body) && unread.delete(message.order) && test(message)) return message;
-  }
-  return undefined;
+export function lastUnread(chat: string, me: string, test: (message: Message) => boolean): Promise<Message | undefined> {
+  return storage.read(async (tables) => {
+    const unread = new Set((await tables.chat(chat))?.unread);
+    let found: Message | undefined;
+    let left = 1000;
+    await tables.findLast(chat, (message) => {
+      if (canBeUnread(message, me) && unread.delete(message.order) && test(message)) found = message;
+      return found !== undefined || unread.size === 0 || --left === 0;
+    });
+    return found;
+  });
 }
 
 /** The ids of the unread messages that mention the user, oldest first. */
@@ -51,18 +50,17 @@ export async function unreadMentions(chat: Chat, me: string): Promise<string[]> 
   const first = await firstUnread(chat, me);
   if (!first) return [];
   const unread = new Set(chat.unread);
-  const messages = await (await database()).getAllFromIndex("messages", "position", within(chat.id, first.position));
+  const messages = await messagesFrom(chat.id, first.position);
   return messages.filter(({ from, order, mentions }) => from !== me && unread.has(order) && isMentioned(me, mentions)).map(({ id }) => id);
 }
 
 /** The newest messages that pass the test, in one conversation or in all. */
 export async function searchMessages(test: (message: Message) => boolean, chat: string | undefined, limit: number, signal: AbortSignal): Promise<Message[]> {
   const page = 1000;
-  const db = await database();
   let found: Message[] = [];
   let range = chat ? within(chat) : undefined;
   while (!signal.aborted) {
-    const messages = await db.getAll("messages", range, page);
+    const messages = await findMessages((store) => store.getAll(range, page));
     const hits = messages.filter(test);
     found = [...found, ...hits].sort((a, b) => b.time - a.time).slice(0, limit);
     const last = messages[page - 1];
@@ -72,28 +70,18 @@ export async function searchMessages(test: (message: Message) => boolean, chat: 
   return found;
 }
 
-export async function hasMessagesWorthKeeping(): Promise<boolean> {
-  let cursor = await (await database()).transaction("messages").store.openCursor();
-  while (cursor && !isWorthKeeping(cursor.value)) cursor = await cursor.continue();
-  return cursor !== null;
-}
-
-/** Deletes the disappearing messages that are due, and returns when the next one is. */
-export async function removeExpired(me: string): Promise<number | undefined> {
-  const db = await database();
-  const due = await db.getAllFromIndex("messages", "expiresAt", IDBKeyRange.upperBound(serverTime()));
-  if (due.length > 0) {
-    await write(async (writer) => {
-      for (const message of due) await writer.remove(message, me);
-    });
-  }
-  return (await db.transaction("messages").store.index("expiresAt").openKeyCursor())?.key;
+export function hasMessagesWorthKeeping(): Promise<boolean> {
+  return storage.read(async (tables) => {
+    for (const { id } of await tables.chats()) if (await tables.findLast(id, isWorthKeeping)) return true;
+    return false;
+  });
 }
 
 /** Keeps the files of unsent messages. It only deletes, because a full browser refuses any other write. */
-export async function removeSavedFiles(): Promise<void> {
-  const tx = (await database()).transaction(["messages", "files"], "readwrite");
-  const unsent = new Set((await tx.objectStore("messages").index("state").getAllKeys()).map(String));
-  const files = tx.objectStore("files");
-  await Promise.all([...(await files.getAllKeys()).filter((key) => !unsent.has(String(key))).map((key) => files.delete(key)), tx.done]);
+export function removeSavedFiles(): Promise<void> {
+  return storage.transact(["messages", "files"], async (tx) => {
+    const unsent = new Set((await resultOf(tx.objectStore("messages").index("state").getAllKeys())).map(String));
+    const files = tx.objectStore("files");
+    for (const key of (await resultOf(files.getAllKeys())) as string[][]) if (!unsent.has(String(key))) files.delete(key);
+  });
 }

@@ -1,9 +1,7 @@
 import { useComputed } from "@preact/signals";
 import { Summary, Ticks } from "../chat/Summary";
 import { openReport } from "../encryption/reports";
-import { hasMark } from "../history/marks";
-import { isGroup, isNotice, type Chat } from "../history/model";
-import { tickOf } from "../history/rules";
+import { hasMark, isGroup, isNotice, tickOf, type Chat } from "../history/model";
 import { plugins } from "../plugins";
 import { chatTitle, isChannel } from "../state/chats";
 import { draftOf } from "../state/drafts";

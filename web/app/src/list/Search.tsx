@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { onChange } from "../history/database";
 import { isSuspect, isUserId, type Message } from "../history/model";
 import { searchMessages } from "../history/queries";
-import { searchText } from "../history/rules";
+import { searchText } from "../text/searchText";
 import { chatList, chatSearchText, chatTitle } from "../state/chats";
 import { closePanel, openChat } from "../state/navigation";
 import { noteHistoryOff, patiently, unknownHits } from "../state/past";

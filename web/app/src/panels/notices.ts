@@ -1,14 +1,13 @@
 // A chat's notification shows its newest unread message, as that is now.
 import type { Notice } from "../../../worker/src/messages";
 import { onChange } from "../history/database";
-import { isGroup, isSuspect, type Message } from "../history/model";
+import { isGroup, isMentioned, isSuspect, type Message } from "../history/model";
 import { lastUnread } from "../history/queries";
 import { chatTitle, isChannel, summaryOf } from "../state/chats";
 import { coalesce } from "../state/keyed";
 import { loadNames, nameOf } from "../state/people";
 import { me } from "../state/session";
 import { describeWarning } from "../text/describe";
-import { isMentioned } from "../text/mentions";
 import { attempt } from "../ui/toast";
 import { muted } from "./lists";
 import { notifiedChats, notify, tellWorker, wanted } from "./notifications";

@@ -2,7 +2,8 @@
 import { RookeryError } from "@rookery/client";
 import { saveBlob } from "../chat/files";
 import { storedHistory } from "../encryption/transfer";
-import { database, write } from "../history/database";
+import { request, write } from "../history/database";
+import { getFile, getMessage } from "../history/queries";
 import { isFile, type Message } from "../history/model";
 import { copy, Form } from "../panels/parts";
 import { site } from "../site";
@@ -48,10 +49,9 @@ function nameNewKey(): string {
 
 /** The vault keeps only files that the server has. It returns the number of files that could not be put back. */
 async function uploadExpiredFiles(): Promise<number> {
-  const db = await database();
   let missing = 0;
-  for (const key of await db.getAllKeys("files")) {
-    const message = await db.get("messages", key);
+  for (const key of await request<[chat: string, id: string][]>("files", (store) => store.getAllKeys())) {
+    const message = await getMessage(...key);
     if (!message || message.state || message.expiresAt || isChannel(message.chat)) continue;
     await patiently(() => uploadIfExpired(message)).catch(() => missing++);
     requireConnection();
@@ -61,7 +61,7 @@ async function uploadExpiredFiles(): Promise<number> {
 
 async function uploadIfExpired({ chat, id, body }: Message): Promise<void> {
   if (!isFile(body) || (await renew(body.media.id))) return;
-  const file = await (await database()).get("files", [chat, id]);
+  const file = await getFile(chat, id);
   if (!file) return;
   const { media } = await client().media.upload(file, { type: "document" });
   await write(async (writer) => {

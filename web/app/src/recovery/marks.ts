@@ -1,7 +1,7 @@
 // Keeps pins, stars and ticks in the vault.
 import { computed, effect } from "@preact/signals";
-import { database } from "../history/database";
-import { lastingEntries } from "../history/marks";
+import { storedChats } from "../history/queries";
+import { lastingEntries } from "../history/model";
 import { coalesce } from "../state/keyed";
 import { client } from "../state/session";
 import { vault } from "./state";
@@ -13,7 +13,7 @@ let kept = new Set<string>();
 
 /** Passes on what has changed since the last call. */
 export const keepMarks = coalesce(async () => {
-  const entries = active.peek() ? (await (await database()).getAll("chats")).flatMap(lastingEntries) : [];
+  const entries = active.peek() ? (await storedChats()).flatMap(lastingEntries) : [];
   const changed = entries.filter((entry) => !kept.has(entry.join()));
   if (changed.length > 0) await client().recovery.keepMarks(changed);
   kept = new Set(entries.map((entry) => entry.join()));

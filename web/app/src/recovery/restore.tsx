@@ -3,7 +3,8 @@ import { RookeryError } from "@rookery/client";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { trustChanged } from "../encryption/state";
 import { importText } from "../encryption/transfer";
-import { inTurn } from "../history/database";
+import { inTurn } from "../../../client/src/chats/start";
+import { model } from "../history/database";
 import { Field, Form } from "../panels/parts";
 import { client, requireConnection } from "../state/session";
 import { plural, t } from "../text/language";
@@ -43,7 +44,7 @@ export async function restore(key: string, done?: () => void): Promise<void> {
   try {
     const { history, lost, approved } = await client().recovery.recover(key);
     trustChanged();
-    const damaged = lost + (await inTurn(() => importText(history)));
+    const damaged = lost + (await inTurn(model(), () => importText(history)));
     sessionStorage.removeItem(typedKey);
     restoreUnfinished.value = false;
     done?.();

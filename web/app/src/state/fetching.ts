@@ -2,10 +2,9 @@
 import { effect } from "@preact/signals";
 import { RookeryError } from "@rookery/client";
 import { loadFile, storedFile } from "../chat/files";
-import { database, write } from "../history/database";
-import { isFile } from "../history/model";
+import { request, write } from "../history/database";
+import { dueFiles, forgetUnfetched, isFile } from "../history/model";
 import { getMessage } from "../history/queries";
-import { dueFiles, forgetUnfetched } from "../history/unfetched";
 import { host, scoped } from "../site";
 import { attempt } from "../ui/toast";
 import { everyChat } from "./chats";
@@ -29,7 +28,7 @@ async function spaceLeft(): Promise<number> {
   const storage = navigator.storage as Partial<StorageManager> | undefined;
   const { quota, usage = 0 } = (await storage?.estimate?.().catch(() => undefined)) ?? {};
   if (quota) return quota / 2 - usage;
-  const files = await (await database()).getAll("files");
+  const files = await request<Blob[]>("files", (store) => store.getAll());
   return files.reduce((left, { size }) => left - size, fallbackBytes);
 }
 

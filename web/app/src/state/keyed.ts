@@ -10,16 +10,4 @@ export function keyedSignals<T>(initial: (key: string) => T): (key: string) => S
   };
 }
 
-/** Returns a function that runs `work`, never twice at once. Calls during a run cause one more run. */
-export function coalesce(work: () => Promise<void>): () => Promise<void> {
-  let running: Promise<void> = Promise.resolve();
-  let next: Promise<void> | undefined;
-  return () => {
-    const start = () => {
-      next = undefined;
-      return work();
-    };
-    next ??= running = running.then(start, start);
-    return next;
-  };
-}
+export { coalesce } from "../../../client/src/chats/tasks";

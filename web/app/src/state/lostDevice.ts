@@ -2,8 +2,6 @@
 import { scoped } from "../site";
 
 const lostKey = scoped("rookery.account.lostDevice");
-/** Set from the successor's login until the history has noted that it may have a gap. */
-export const gapKey = scoped("rookery.account.historyGap");
 const loginKey = scoped("rookery.logInAgain");
 
 export function lostDevice(): number | undefined {

@@ -1,7 +1,7 @@
 // Profiles, presence and typing of other users.
 import { effect } from "@preact/signals";
 import { RookeryError, type Presence } from "@rookery/client";
-import { database } from "../history/database";
+import { request } from "../history/database";
 import { isUserId, type Person } from "../history/model";
 import { daysAgo, formatDay, formatTime } from "../text/format";
 import { plural, t } from "../text/language";
@@ -94,7 +94,7 @@ export async function refreshProfile(user: string): Promise<Person> {
     person = { user, name: profiles(user).peek().name, missing: true };
   }
   showProfile(person);
-  await (await database()).put("people", person);
+  await request("people", (store) => store.put(person), "readwrite");
   return person;
 }
 
@@ -128,7 +128,7 @@ function setTyping(chat: string, user: string, on: boolean): void {
 }
 
 export async function startPeople(): Promise<void> {
-  for (const person of await (await database()).getAll("people")) showProfile(person);
+  for (const person of await request<Person[]>("people", (store) => store.getAll())) showProfile(person);
   client().on("presence", (presence) => (presences(presence.user).value = presence));
   client().on("typing", ({ conversation, from, on }) => setTyping(conversation, from.user, on));
   client().on("message", ({ message: { conversation, from } }) => {

@@ -1,14 +1,14 @@
-// Message requests. Accepting one marks it as read, from which the other devices and later logins learn of it.
+// Message requests, with the app's lists of contacts and blocks.
 import { computed, effect, untracked } from "@preact/signals";
-import { write } from "../history/database";
-import { isGroup, isPlaceholder, type Chat } from "../history/model";
-import { markGone } from "../history/rules";
+import * as rules from "../../../client/src/chats/requests";
+import { model } from "../history/database";
+import { isGroup } from "../history/model";
 import { accepted, blocked, contacts, refreshLists, setContact } from "../panels/lists";
 import { scoped } from "../site";
 import { attempt } from "../ui/toast";
-import { chatList, chatOf, isStranger, markAccepted, markRead } from "./chats";
+import { chatList, chatOf, isStranger, markAccepted } from "./chats";
 import { coalesce } from "./keyed";
-import { setMarks } from "./marks";
+import { publishMarks } from "./marks";
 import { profileOf } from "./people";
 import { client, me, online } from "./session";
 
@@ -23,18 +23,11 @@ export function isRequest(chat: string): boolean {
   return requests.value.some(({ id }) => id === chat);
 }
 
-/** A device cannot mark as read what it cannot decrypt, so there the contact list keeps the acceptance. */
-export function acceptsAsContact(user: string): boolean {
-  const { received, last } = chatOf(user) ?? {};
-  return !received || (last !== undefined && isPlaceholder(last));
-}
+export const acceptsAsContact = (user: string) => rules.acceptsAsContact(chatOf(user));
 
 export async function accept(chat: string): Promise<void> {
-  // A group may have no message to mark as read.
-  if (isGroup(chat)) await setMarks(chat, { request: false });
-  else if (acceptsAsContact(chat)) await setContact(chat, true);
-  await markAccepted([chat]);
-  await markRead(chat);
+  await rules.accept(model(), chat, (user) => setContact(user, true));
+  if (isGroup(chat)) publishMarks();
 }
 
 /** Asks whether another device or the backend has made a stranger a contact. */
@@ -42,21 +35,6 @@ export const recheckStrangers = coalesce(async () => {
   await refreshLists();
   await new Promise((resolve) => setTimeout(resolve, recheckMs));
 });
-
-/** Takes a request off the list and out of the unread counts, without a receipt. */
-function hide(user: string): Promise<void> {
-  return write(async (writer) => {
-    const chat = await writer.chat(user);
-    for (const order of chat.unread) markGone(chat, order);
-    chat.hidden = true;
-  });
-}
-
-/** The contacts and profiles may come after the request. Only the operator can make a bot. */
-function isFromKnownUser({ id, addedBy }: Chat): boolean {
-  const user = isGroup(id) ? addedBy : id;
-  return user !== undefined && (!isStranger(user) || profileOf(user).bot === true);
-}
 
 export function noteCreated(user: string): void {
   localStorage.setItem(createdKey, user);
@@ -74,11 +52,11 @@ export function startRequests(): void {
   });
   let count = requests.peek().length;
   effect(() => {
-    const users = requests.value.map(({ id }) => id);
-    if (users.length > count) void recheckStrangers();
-    count = users.length;
-    for (const user of users) if (blocked.value.includes(user)) attempt(hide(user));
-    attempt(markAccepted(requests.value.filter(isFromKnownUser).map(({ id }) => id)));
+    if (requests.value.length > count) void recheckStrangers();
+    count = requests.value.length;
+    // The profiles may come after the request.
+    const bots = requests.value.flatMap((chat) => rules.requesterOf(chat) ?? []).filter((user) => profileOf(user).bot);
+    attempt(rules.settleRequests(model(), blocked.value, bots));
   });
   effect(() => {
     if (online.value && localStorage.getItem(createdKey) === me()) attempt(hidePresence());

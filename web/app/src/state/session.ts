@@ -1,11 +1,13 @@
 import { computed, effect, signal, untracked } from "@preact/signals";
 import { Client, indexedDBStore, RookeryError, type ConnectionState, type Rule } from "@rookery/client";
+import { Model } from "../../../client/src/chats/model";
+import type { Notes } from "../../../client/src/chats/storage/storage";
 import { followClock } from "../history/clock";
-import { createdHistory, database, dataCleared, eraseHistory, reloadOtherTabs } from "../history/database";
+import { createdHistory, dataCleared, model, reloadOtherTabs, setModel, storage } from "../history/database";
 import { appUrl, host, scoped, site } from "../site";
 import { t } from "../text/language";
-import { toast } from "../ui/toast";
-import { gapKey, lostDevice, setLostDevice } from "./lostDevice";
+import { toast, toastError } from "../ui/toast";
+import { lostDevice, setLostDevice } from "./lostDevice";
 
 /** Names the device that the local history belongs to. */
 const ownerKey = scoped("rookery.owner");
@@ -15,9 +17,6 @@ export const accountPrefix = scoped("rookery.account.");
 export const noticeKey = scoped("rookery.notice");
 /** Set from a logout to the next login. The identity provider's session must not let the next person in unasked. */
 export const askAgainKey = scoped("rookery.providerUsed");
-/** Holds how far the server's clock was ahead, for a start without a connection. */
-const clockKey = `${accountPrefix}serverAhead`;
-const historyKey = `${accountPrefix}serverHistory`;
 const rulesKey = `${accountPrefix}cannot`;
 /** Set once the history notes what the user deletes. */
 export const deletionsKey = `${accountPrefix}notesDeletions`;
@@ -31,8 +30,19 @@ let leaving = false;
 
 export const connection = signal<ConnectionState>({ status: "connecting", synced: false });
 export const online = computed(() => connection.value.status === "online");
+
+const notes: Notes = {
+  get: (name) => localStorage.getItem(accountPrefix + name) ?? undefined,
+  set(name, value) {
+    if (leaving) return;
+    if (value === undefined) localStorage.removeItem(accountPrefix + name);
+    else localStorage.setItem(accountPrefix + name, value);
+    if (name === "serverHistory") serverHistory.value = value === "true";
+  },
+};
+
 /** Whether the server keeps delivered messages, as it last said. */
-export const serverHistory = signal(localStorage.getItem(historyKey) === "true");
+export const serverHistory = signal(notes.get("serverHistory") === "true");
 
 /** What has arrived cannot be stored for lack of space. */
 export const storageFull = signal(false);
@@ -103,7 +113,7 @@ export async function openSession(credentials?: Credentials): Promise<void> {
   if (!opened) return openSession(credentials); // the chats were those of a deleted account
   const owner = `${opened.user}/${opened.device}`;
   if (!credentials) {
-    await database();
+    await storage.open();
     if (createdHistory) toast(t("This browser has cleared your chat history. New messages still arrive."), true);
     // A browser that has cleared only localStorage still has this device's history.
     if (!localStorage.getItem(ownerKey)) localStorage.setItem(ownerKey, owner);
@@ -123,8 +133,9 @@ export async function openSession(credentials?: Credentials): Promise<void> {
 /** Makes this the client of the whole app. */
 export function followClient(opened: Client): void {
   current = opened;
-  if (opened.device > (lostDevice() ?? Infinity)) localStorage.setItem(gapKey, "yes");
-  followClock(() => opened.serverAhead ?? Number(localStorage.getItem(clockKey)));
+  if (opened.device > (lostDevice() ?? Infinity)) notes.set("historyGap", "yes");
+  setModel(new Model(opened, storage, notes, toastError));
+  followClock(model().serverTime);
   opened.on("state", ({ state }) => followState(state));
   followState(opened.state);
   followStorage(opened);
@@ -152,12 +163,10 @@ export function mayBeLifted(error?: { reason: string }): boolean {
 }
 
 function followState(state: ConnectionState): void {
-  if (state.status === "online" && !leaving) localStorage.setItem(historyKey, String((serverHistory.value = state.history ?? false)));
   if (state.status === "online" && !leaving) localStorage.setItem(rulesKey, (cannot.value = state.cannot?.join() ?? ""));
   if (state.status === "online" || client().device > (lostDevice() ?? Infinity)) setLostDevice(undefined);
   if (state.error?.reason === "device_lost" && !leaving) setLostDevice(client().device);
   connection.value = state;
-  if (state.status === "online" && !leaving) localStorage.setItem(clockKey, String(client().serverAhead ?? 0));
   // An unlinked device may be a stolen one.
   if (state.status !== "closed" || state.error?.code !== "unauthenticated" || mayBeLifted(state.error) || leaving || host) return;
   sessionStorage.setItem(noticeKey, t("This device was logged out."));
@@ -170,10 +179,10 @@ addEventListener("storage", (event) => {
 });
 
 async function eraseLocalData(): Promise<void> {
-  await eraseHistory(); // first, so that no history is left without its owner's name
-  for (const storage of [localStorage, sessionStorage]) {
-    for (const key of Object.keys(storage)) {
-      if (key === ownerKey || key.startsWith(accountPrefix)) storage.removeItem(key);
+  await storage.erase(); // first, so that no history is left without its owner's name
+  for (const area of [localStorage, sessionStorage]) {
+    for (const key of Object.keys(area)) {
+      if (key === ownerKey || key.startsWith(accountPrefix)) area.removeItem(key);
     }
   }
 }

@@ -1,6 +1,6 @@
 // The work that only this browser has, because it was never sent.
-import { database } from "../history/database";
-import { marksId } from "../history/marks";
+import { findMessages, storedChats } from "../history/queries";
+import { marksId } from "../history/model";
 import { isolate, locale, plural, t } from "../text/language";
 import { holdsInput } from "../ui/Dialog";
 import { chatTitle } from "./chats";
@@ -15,8 +15,7 @@ const chatsNamed = 5;
 export async function describeUnsent(): Promise<string> {
   // Work moves between the outbox and the history, so the outbox is read before and after that.
   const queued = client().outbox;
-  const tx = (await database()).transaction(["messages", "chats"]);
-  const [bubbles, chats] = await Promise.all([tx.objectStore("messages").index("state").getAll(), tx.objectStore("chats").getAll()]);
+  const [bubbles, chats] = await Promise.all([findMessages((store) => store.index("state").getAll()), storedChats()]);
   const changes = chats.flatMap(({ heldChanges = [], refusedChanges = [] }) => [...heldChanges, ...refusedChanges]);
   const outgoing = [...queued, ...client().outbox, ...changes].filter(({ replyTo }) => replyTo !== marksId);
   const messages = new Map([...bubbles.map(({ id, chat }) => [id, chat] as const), ...outgoing.map(({ id, conversation }) => [id, conversation] as const)]);

@@ -1,10 +1,8 @@
 // Messages as one line of text, for previews, quotes, notices and notifications.
 import type { GroupChange } from "@rookery/client";
-import { adoptedPrefix, isGroup, statusAudience, textOf, type Message, type Readers } from "../history/model";
-import { pollOf, pollSign } from "../history/polls";
+import { adoptedPrefix, isGroup, pollOf, pollSign, statusAudience, textOf, withoutMarks, type Message, type Readers } from "../history/model";
 import { formatDuration, formatList, formatPeriod } from "./format";
 import { isolate, plural, t } from "./language";
-import { withoutMarks } from "./marks";
 import { nameMentions } from "./mentions";
 
 export interface Names {

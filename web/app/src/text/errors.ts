@@ -63,6 +63,7 @@ export function describeError(error: unknown): string {
   const { reason, code, name, message } = Object(error) as Record<string, unknown>;
   if (reason === "refused" && typeof message === "string") return message; // the operator's own words
   if (reason === "banned" && code === "permission_denied") return t("This account is banned from the group. Only an admin can lift the ban.");
+  if (reason === "file_gone") return describeError(new Error(t("the file is no longer available")));
   for (const key of [reason, code, name]) {
     const known = typeof key === "string" && explanations.get(key);
     if (known) return known;
@@ -74,14 +75,4 @@ export function describeError(error: unknown): string {
   const sentence = text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?؟।]$/.test(text) ? "" : ".");
   // What has a code comes from the server or the SDK, in English.
   return language === "en" || typeof code !== "string" ? sentence : `${summaries.get(code) ?? t("Something went wrong. Try again.")} ${isolate(sentence)}`;
-}
-
-/** What `describeError` needs of an error, in a form that can be stored. */
-export function problemOf(error: unknown): Record<string, string> {
-  const { reason, code, name, message } = Object(error) as Record<string, unknown>;
-  return Object.fromEntries(Object.entries({ reason, code, name, message }).filter((entry): entry is [string, string] => typeof entry[1] === "string"));
-}
-
-export function describeFailure({ error = "", problem }: { error?: string; problem?: object }): string {
-  return problem ? describeError(problem) : error;
 }

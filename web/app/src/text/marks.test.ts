@@ -1,8 +1,8 @@
 // Marks apply where a person means them, and leave all other text as it was typed.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseMarks, withoutMarks, type Part } from "./marks";
-import { findMentions, typedMention } from "./mentions";
+import { findMentions, parseMarks, withoutMarks, type Part } from "../history/model";
+import { typedMention } from "./mentions";
 
 const draw = (parts: Part[]): string => parts.map((part) => (typeof part === "string" ? part : `${part.tag}${part.number ?? ""}[${draw(part.parts)}]`)).join("");
 

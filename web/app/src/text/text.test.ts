@@ -5,7 +5,8 @@ import { describeError } from "./errors";
 import { previewSize, safeBlob } from "./files";
 import { formatDuration, formatPeriod, formatSize, initials, isOnlyEmoji, opening } from "./format";
 import { findLinks } from "./links";
-import { findMentions, nameMentions } from "./mentions";
+import { findMentions } from "../history/model";
+import { nameMentions } from "./mentions";
 import { excerpt, matches, searchWords } from "./search";
 
 await test("links end where the sentence goes on, and only web addresses become links", () => {

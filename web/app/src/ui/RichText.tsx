@@ -1,6 +1,6 @@
 import { mentionedUser, mentionName } from "../state/people";
 import { findLinks } from "../text/links";
-import { isMentioned, splitMentions } from "../text/mentions";
+import { isMentioned, splitMentions } from "../history/model";
 
 /** A user's text, with its web addresses as links and its mentions marked. */
 export function RichText({ text, mentions }: { text: string; mentions?: string[] }) {

@@ -84,7 +84,7 @@ export interface ChatMessage {
   /** Warn of `unverified` and `downgraded`. `unreadable` marks a placeholder, which the message may yet replace. */
   readonly protection?: Protection;
   readonly edited: boolean;
-  /** The most used first. A poll has none. */
+  /** The most used first. On a poll they are the votes, which `poll` counts. */
   readonly reactions: readonly { readonly emoji: string; readonly users: readonly string[] }[];
   readonly poll?: ChatPoll;
   /** Only on what the user has sent. */

@@ -39,9 +39,10 @@ export async function accept(model: Model, id: string, addContact: (user: string
 }
 
 /** Ends the requests that the user need not decide: those of blocked and known users, and of the operator's bots. */
-export async function settleRequests(model: Model, blocked: string[], isBot: (user: string) => boolean): Promise<void> {
+export async function settleRequests(model: Model, blocked: string[], bots: string[]): Promise<void> {
   const requests = [...model.chats.values()].filter((chat) => isRequest(chat, model.me));
-  const isKnown = (user?: string) => user && (!isStranger(user, model.chats.get(user), model.me) || isBot(user));
+  const isKnown = (user?: string) =>
+    user && (!isStranger(user, model.chats.get(user), model.me) || bots.includes(user));
   const known = requests.filter((chat) => isKnown(requesterOf(chat))).map(({ id }) => id);
 
   for (const { id } of requests) if (blocked.includes(id)) await model.update(id, hide);

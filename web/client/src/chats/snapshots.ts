@@ -35,7 +35,7 @@ export function messageOf(row: Message, chat: Chat, me: string): ChatMessage {
     replyTo,
     protection,
     edited: row.editOrder !== undefined,
-    reactions: poll ? [] : countReactions(row),
+    reactions: countReactions(row),
     poll: poll && { question: poll.question, multiple: poll.multiple, votes: countVotes(poll, row.reactions) },
     tick: sentByUser ? tickOf(row, chat) : undefined,
     error: problem && {

@@ -12,8 +12,13 @@ import { Sync } from "./sync/sync.js";
 /** Runs before the ack, in the one tab that is connected. `unread` are the messages that have become unread. */
 export type OnStored = (events: StoredEvent[], unread: Message[]) => unknown;
 
+export interface Started {
+  sender: Sender;
+  sync: Sync;
+}
+
 /** Loads the chats, which needs no connection, and takes the client's events from then on. */
-export async function start(model: Model, onStored: OnStored): Promise<{ sender: Sender; sync: Sync }> {
+export async function start(model: Model, onStored: OnStored): Promise<Started> {
   await startExpiry(model);
   await model.loadAll();
   if (model.notes.get("historyGap")) await noteSuccession(model);

@@ -1,7 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { database } from "../../history/database";
-import { isFile, type Message } from "../../history/model";
-import { spanAt } from "../../history/spans";
+import { model } from "../../history/database";
+import { isFile, spanAt, type Message } from "../../history/model";
 import { chatTitle } from "../../state/chats";
 import { hasPast, patiently, reach } from "../../state/past";
 import { describeError } from "../../text/errors";
@@ -17,8 +16,8 @@ import { zip, type Entry } from "./zip";
 /** Fetches the rest of the server's history, and reports whether it has reached the start. */
 async function fetchPast(id: string, signal: AbortSignal): Promise<boolean> {
   for (let cursor: string | undefined = ""; ; ) {
-    const chat = await (await database()).get("chats", id);
-    const span = spanAt(chat?.spans, "~");
+    const chat = await model().storedChat(id);
+    const span = spanAt(chat.spans, "~");
     if (!hasPast(chat) || span?.from === "") return true;
     if (span?.before === cursor || signal.aborted) return false;
     cursor = span?.before;

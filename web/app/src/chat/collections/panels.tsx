@@ -1,8 +1,7 @@
 // The starred messages, and the gallery of a conversation.
 import { useState } from "preact/hooks";
 import { Warning } from "../../encryption/marks";
-import { isFile, textOf, type Message } from "../../history/model";
-import { spanAt } from "../../history/spans";
+import { isFile, spanAt, textOf, withoutMarks, type Message } from "../../history/model";
 import { chatOf, chatTitle, everyChat } from "../../state/chats";
 import { openChat, panels } from "../../state/navigation";
 import { hasPast, reach } from "../../state/past";
@@ -12,7 +11,6 @@ import { setStarred } from "../../state/stars";
 import { formatWhen } from "../../text/format";
 import { t } from "../../text/language";
 import { findLinks } from "../../text/links";
-import { withoutMarks } from "../../text/marks";
 import { IconButton } from "../../ui/Icon";
 import { moveFocus } from "../../ui/Menu";
 import { Empty, Panel } from "../../ui/Panel";

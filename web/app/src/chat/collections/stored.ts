@@ -1,9 +1,9 @@
 // Reads sets of messages for the selection, the stars, the gallery and the export. None of them keeps a copy.
 import { useEffect, useState } from "preact/hooks";
 import { serverTime } from "../../history/clock";
-import { database, onChange } from "../../history/database";
+import { onChange } from "../../history/database";
 import { isNotice, type Message } from "../../history/model";
-import { getMessage, positionBefore } from "../../history/queries";
+import { findMessages, getMessage, positionBefore } from "../../history/queries";
 import { coalesce } from "../../state/keyed";
 import { attempt } from "../../ui/toast";
 
@@ -25,7 +25,7 @@ export async function newestMessages(chat: string, wanted: (message: Message) =>
   const found: Message[] = [];
   for (let end = "\uffff"; end && found.length < limit; ) {
     const start = await positionBefore(chat, end, pageSize);
-    const page = await (await database()).getAllFromIndex("messages", "position", IDBKeyRange.bound([chat, start], [chat, end], false, true));
+    const page = await findMessages((store) => store.index("position").getAll(IDBKeyRange.bound([chat, start], [chat, end], false, true)));
     found.push(...page.filter((message) => isPresent(message) && wanted(message)).reverse());
     end = start;
   }

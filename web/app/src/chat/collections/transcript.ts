@@ -1,6 +1,5 @@
-import { isFile, isSuspect, textOf, type Message } from "../../history/model";
-import { countVotes, pollOf } from "../../history/polls";
-import { searchText } from "../../history/rules";
+import { countVotes, isFile, isSuspect, pollOf, textOf, type Message } from "../../history/model";
+import { searchText } from "../../text/searchText";
 import { summaryOf } from "../../state/chats";
 import { knownName } from "../../state/people";
 import { describeWarning, shownText } from "../../text/describe";

@@ -1,7 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { isGroup, type Message } from "../../history/model";
-import { choicesIn, countVotes, pollOf } from "../../history/polls";
-import { countReactions, tickOf } from "../../history/rules";
+import { choicesIn, countReactions, countVotes, isGroup, pollOf, tickOf, type Message } from "../../history/model";
 import { chatOf, isChannel } from "../../state/chats";
 import { knownName, nameOf } from "../../state/people";
 import { client, me } from "../../state/session";

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { longestLine, mostOptions, pollText } from "../../history/polls";
+import { longestLine, mostOptions, pollText } from "../../history/model";
 import { takeReply } from "../../state/drafts";
 import { send } from "../../state/sending";
 import { t } from "../../text/language";

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { openChat } from "../../state/navigation";
 import { nameOf } from "../../state/people";
 import { client, may, me } from "../../state/session";
-import { problemOf } from "../../text/errors";
+import { storableProblem } from "../../history/model";
 import { t } from "../../text/language";
 import { closeDialog, confirm, Dialog } from "../../ui/Dialog";
 import { MenuButton, type MenuItem } from "../../ui/Menu";
@@ -63,7 +63,7 @@ export function AddMembers({ group, members, changed }: { group: string; members
       for (const user of chosen.filter((user) => !members.includes(user))) {
         await client().groups.add(group, user).then(() => setChosen((rest) => rest.filter((other) => other !== user)), (error: unknown) => {
           if (error instanceof RookeryError && error.retryable) throw error; // the rest stay chosen, for another try
-          refused.push({ user, ...problemOf(error) });
+          refused.push({ user, ...storableProblem(error) });
         });
       }
     } finally {

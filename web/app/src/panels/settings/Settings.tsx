@@ -5,7 +5,7 @@ import { site } from "../../site";
 import { openPanel } from "../../state/navigation";
 import { nameOf, refreshProfile } from "../../state/people";
 import { client, may, me, serverHistory } from "../../state/session";
-import { problemOf } from "../../text/errors";
+import { storableProblem } from "../../history/model";
 import { language, languages, t } from "../../text/language";
 import { rich } from "../../text/rich";
 import { Avatar } from "../../ui/Avatar";
@@ -25,7 +25,7 @@ async function exportData(): Promise<void> {
     saveBlob(await client().history.export(), `rookery-${me()}.zip`);
   } catch (cause) {
     // The server ends the response when it cannot read a file, which looks like a network fault.
-    if (problemOf(cause).code !== "network") throw cause;
+    if (storableProblem(cause).code !== "network") throw cause;
     throw new Error(t("The export broke off. Your connection or the server's file storage may be down. Try again later."), { cause });
   }
 }

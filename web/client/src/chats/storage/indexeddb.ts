@@ -7,7 +7,7 @@ import type { StoredChat, StoredMessage } from "./format.js";
 import type { Storage, Tables } from "./storage.js";
 
 /** `people` has the web app's copies of profiles. */
-const storeNames = ["chats", "messages", "files", "people"] as const;
+export const storeNames = ["chats", "messages", "files", "people"] as const;
 export type StoreName = (typeof storeNames)[number];
 const modelStores: StoreName[] = ["chats", "messages", "files"];
 

@@ -15,7 +15,7 @@ export function followRequests(model: Model): void {
     const requests = chats.filter((chat) => isRequest(chat, model.me) && !checked.has(chat.id));
     const requesters = requests.flatMap((chat) => requesterOf(chat) ?? []);
     try {
-      await (requesters.length > 0 ? askAbout(model, requesters) : settleRequests(model, [], () => false));
+      await (requesters.length > 0 ? askAbout(model, requesters) : settleRequests(model, [], []));
       for (const { id } of requests) checked.add(id);
     } catch {
       model.later("requests", retryMs, check);
@@ -32,9 +32,9 @@ async function askAbout(model: Model, users: string[]): Promise<void> {
   const accepted = listed.filter(({ accepted }) => accepted).map(({ conversation }) => conversation);
   await markAccepted(model, [...accepted, ...(await patiently(() => contacts.list()))]);
 
-  const bots = new Set<string>();
+  const bots: string[] = [];
   for (const user of users.filter((user) => model.chats.get(user)?.stranger)) {
-    if ((await patiently(() => account.profile(user)).catch(ignoreFinal))?.bot) bots.add(user);
+    if ((await patiently(() => account.profile(user)).catch(ignoreFinal))?.bot) bots.push(user);
   }
-  await settleRequests(model, await patiently(() => account.blocked()), (user) => bots.has(user));
+  await settleRequests(model, await patiently(() => account.blocked()), bots);
 }

@@ -1,16 +1,29 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Content, Media, StoredEvent } from "@rookery/client";
-import { changeMark, markEntries, recordMarks } from "./marks";
-import { from, History, receipt, stamp, text } from "./testing";
-import { dueFiles } from "./unfetched";
+import type { Content, Media, StoredEvent } from "../../src/index.js";
+import { changeMark, markEntries, recordMarks } from "../../src/chats/rules/marks.js";
+import { dueFiles } from "../../src/chats/rules/unfetched.js";
+import { from, History, receipt, stamp, text } from "./testing.js";
 
 function addition(by: string, order: number): StoredEvent {
-  return { type: "group", group: "g_1", channel: false, order, by, change: { type: "added", members: [{ user: "me", role: "MEMBER" }] }, ...stamp(order) };
+  return {
+    type: "group",
+    group: "g_1",
+    channel: false,
+    order,
+    by,
+    change: { type: "added", members: [{ user: "me", role: "MEMBER" }] },
+    ...stamp(order),
+  };
 }
 
 await test("a group is a request only if a stranger has added the user", async () => {
-  for (const [by, request] of [["eve", true], ["ann", false], ["me", false], ["", false]] as const) {
+  for (const [by, request] of [
+    ["eve", true],
+    ["ann", false],
+    ["me", false],
+    ["", false],
+  ] as const) {
     const history = new History();
     await history.add(from("me", 1, text("hello"), undefined, "ann"), addition(by, 2));
     assert.equal((await history.chat("g_1")).stranger, request, `added by "${by}"`);
@@ -18,7 +31,8 @@ await test("a group is a request only if a stranger has added the user", async (
 });
 
 await test("a group's request reaches a new device, and no late device undoes its acceptance", async () => {
-  const share = async (source: History, target: History) => recordMarks(target, JSON.stringify(markEntries(await source.chat("g_1"), true)));
+  const share = async (source: History, target: History) =>
+    recordMarks(target, JSON.stringify(markEntries(await source.chat("g_1"), true)));
   const acceptances = [
     (history: History) => history.add(receipt("me", 0, 3)),
     (history: History) => history.add(from("me", 4, text("hi"))),
@@ -26,7 +40,8 @@ await test("a group's request reaches a new device, and no late device undoes it
   ];
   for (const accept of acceptances) {
     const [first, linked, late] = [new History(), new History(), new History()];
-    const requests = () => Promise.all([first, linked, late].map(async (history) => (await history.chat("g_1")).stranger));
+    const requests = () =>
+      Promise.all([first, linked, late].map(async (history) => (await history.chat("g_1")).stranger));
     await first.add(addition("eve", 2));
     await share(first, linked);
     assert.deepEqual(await requests(), [true, true, false]);

@@ -1,14 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { GroupChange, Media } from "@rookery/client";
-import { textOf } from "./model";
-import { record } from "./record";
-import { countReactions } from "./rules";
-import { from, History, receipt, stamp, text } from "./testing";
+import type { GroupChange, Media } from "../../src/index.js";
+import { countReactions } from "../../src/chats/rules/amend.js";
+import { textOf } from "../../src/chats/rules/kinds.js";
+import { record } from "../../src/chats/rules/record.js";
+import { from, History, receipt, stamp, text } from "./testing.js";
 
 await test("a batch that is repeated after a crash changes nothing", async () => {
   const history = new History();
-  const batch = [from("ann", 1, text("a")), from("ann", 2, { type: "edit", text: "b" }, "m1"), from("bob", 3, { type: "timer", seconds: 5 })];
+  const batch = [
+    from("ann", 1, text("a")),
+    from("ann", 2, { type: "edit", text: "b" }, "m1"),
+    from("bob", 3, { type: "timer", seconds: 5 }),
+  ];
   assert.equal((await history.add(...batch)).length, 1);
   const before = structuredClone([history.chats, history.messages]);
   assert.deepEqual(await history.add(...batch), []);
@@ -40,7 +44,10 @@ await test("the edit with the highest order counts, for a text or a caption", as
   const media: Media = { id: "m_1", sha256: "", contentType: "image/png", size: 1, name: "a.png", caption: "old" };
   await history.add(from("ann", 1, text("old")), from("ann", 2, { type: "image", media }));
   for (const id of ["m1", "m2"]) {
-    await history.add(from("ann", 9, { type: "edit", text: "newest" }, id), from("ann", 8, { type: "edit", text: "older" }, id));
+    await history.add(
+      from("ann", 9, { type: "edit", text: "newest" }, id),
+      from("ann", 8, { type: "edit", text: "older" }, id),
+    );
     assert.equal(textOf(history.message(id).body), "newest");
   }
   assert.equal(history.message("m2").body.type, "image");
@@ -49,8 +56,16 @@ await test("the edit with the highest order counts, for a text or a caption", as
 await test("a deletion is final, and takes the reactions and the file with it", async () => {
   const history = new History();
   const original = from("ann", 1, text("secret"));
-  await history.add(original, from("bob", 2, { type: "reaction", emoji: "👍" }, "m1"), from("ann", 3, { type: "delete" }, "m1"));
-  await history.add(original, from("ann", 4, { type: "edit", text: "back" }, "m1"), from("bob", 5, { type: "reaction", emoji: "👍" }, "m1"));
+  await history.add(
+    original,
+    from("bob", 2, { type: "reaction", emoji: "👍" }, "m1"),
+    from("ann", 3, { type: "delete" }, "m1"),
+  );
+  await history.add(
+    original,
+    from("ann", 4, { type: "edit", text: "back" }, "m1"),
+    from("bob", 5, { type: "reaction", emoji: "👍" }, "m1"),
+  );
   assert.deepEqual(history.message("m1").body, { type: "deleted" });
   assert.deepEqual(countReactions(history.message("m1")), []);
   assert.deepEqual(history.released, ["m1"]);
@@ -74,7 +89,13 @@ await test("the server removes a direct chat's reaction by its id, unless it was
 await test("each user has one reaction, and a removed one does not return", async () => {
   const history = new History();
   const react = (user: string, order: number, emoji: string) => from(user, order, { type: "reaction", emoji }, "m1");
-  await history.add(from("ann", 1, text("hi")), react("ann", 2, "😮"), react("bob", 3, "😢"), react("bob", 4, "👍"), react("__proto__", 5, "👍"));
+  await history.add(
+    from("ann", 1, text("hi")),
+    react("ann", 2, "😮"),
+    react("bob", 3, "😢"),
+    react("bob", 4, "👍"),
+    react("__proto__", 5, "👍"),
+  );
   await history.add(react("cat", 7, ""), react("cat", 6, "🙏"));
   assert.deepEqual(countReactions(history.message("m1")), [
     { emoji: "👍", users: ["bob", "__proto__"] },
@@ -84,8 +105,13 @@ await test("each user has one reaction, and a removed one does not return", asyn
 
 await test("only others' new messages are unread, until any device has read them", async () => {
   const history = new History();
-  await record(history, [from("ann", 1, text("from the group's history"))], "me", true);
-  await history.add(from("ann", 2, text("a")), from("me", 3, text("b")), from("ann", 4, text("c")), from("ann", 5, { type: "reaction", emoji: "👍" }, "m3"));
+  await record(history, [from("ann", 1, text("from the group's history"))], "import");
+  await history.add(
+    from("ann", 2, text("a")),
+    from("me", 3, text("b")),
+    from("ann", 4, text("c")),
+    from("ann", 5, { type: "reaction", emoji: "👍" }, "m3"),
+  );
   const chat = await history.chat("g_1");
   assert.deepEqual([chat.unread, chat.received], [[2, 4], 5]);
   await history.add(receipt("me", 0, 2));
@@ -107,9 +133,15 @@ await test("group events track the user's membership", async () => {
 });
 
 await test("an edit can add a mention in a group", async () => {
-  for (const [chat, mentions] of [["g_1", ["carla"]], ["ann", undefined]] as const) {
+  for (const [chat, mentions] of [
+    ["g_1", ["carla"]],
+    ["ann", undefined],
+  ] as const) {
     const history = new History();
-    await history.add(from("ann", 1, text("hey"), undefined, chat), from("ann", 2, { type: "edit", text: "hey @carla" }, "m1", chat));
+    await history.add(
+      from("ann", 1, text("hey"), undefined, chat),
+      from("ann", 2, { type: "edit", text: "hey @carla" }, "m1", chat),
+    );
     assert.deepEqual(history.message("m1", chat).mentions, mentions);
   }
 });

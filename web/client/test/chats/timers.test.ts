@@ -1,29 +1,43 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StoredEvent } from "@rookery/client";
-import { record } from "./record";
-import { replayTimers } from "./replay";
-import { from, having, History, said, stamp, text } from "./testing";
-import { adoptTimers, missingTimers, oweTimer, untoldTimer } from "./timers";
+import type { StoredEvent } from "../../src/index.js";
+import { record } from "../../src/chats/rules/record.js";
+import { replayTimers } from "../../src/chats/rules/replay.js";
+import { adoptTimers, missingTimers, oweTimerOnJoining, untoldTimer } from "../../src/chats/rules/timers.js";
+import { from, having, History, said, stamp, text } from "./testing.js";
 
 await test("a timer covers the messages after it, in whichever order they are stored", async () => {
   const history = new History();
   await history.add(from("ann", 4, { type: "timer", seconds: 0 }), from("bob", 2, { type: "timer", seconds: 60 }));
   await history.add(from("ann", 1, text("before")), from("ann", 3, text("during")), from("ann", 5, text("after")));
-  assert.deepEqual(history.shown().map((id) => history.message(id).expiresAt), [undefined, undefined, 63_000, undefined, undefined]);
+  assert.deepEqual(
+    history.shown().map((id) => history.message(id).expiresAt),
+    [undefined, undefined, 63_000, undefined, undefined],
+  );
 });
 
 await test("the server names a group's earlier timer once, and not for older messages", async () => {
   const history = new History();
-  await record(history, [from("ann", 3, text("imported"))], "me", true);
-  await history.add(from("ann", 5, text("during")), from("ann", 6, { type: "timer", seconds: 0 }), from("ann", 7, text("after")));
+  await record(history, [from("ann", 3, text("imported"))], "import");
+  await history.add(
+    from("ann", 5, text("during")),
+    from("ann", 6, { type: "timer", seconds: 0 }),
+    from("ann", 7, text("after")),
+  );
   const chat = await history.chat("g_1");
-  const timers = [{ seconds: 5, ...stamp(1) }, { seconds: 60, ...stamp(2) }, { seconds: 0, ...stamp(6) }];
+  const timers = [
+    { seconds: 5, ...stamp(1) },
+    { seconds: 60, ...stamp(2) },
+    { seconds: 0, ...stamp(6) },
+  ];
   await adoptTimers(history, chat, missingTimers(chat, chat.timerOwed ?? "", timers), [...history.messages.values()]);
-  assert.deepEqual(history.shown().map((id) => history.message(id).expiresAt), [undefined, undefined, 65_000, undefined, undefined]);
-  chat.timerOwed = "";
+  assert.deepEqual(
+    history.shown().map((id) => history.message(id).expiresAt),
+    [undefined, undefined, 65_000, undefined, undefined],
+  );
+  Object.assign(chat, { timerOwed: undefined, timerKnown: true });
   await history.add(from("ann", 8, text("later")));
-  assert.equal(chat.timerOwed, "");
+  assert.equal(chat.timerOwed, undefined);
 });
 
 await test("a device without the history gets the timer, which does not undo a later change", async () => {
@@ -32,9 +46,16 @@ await test("a device without the history gets the timer, which does not undo a l
   const chats = [await old.chat("g_1")];
   assert.deepEqual(replayTimers(chats, [...old.messages.values()]), []);
   await fresh.add(from("ann", 3, { type: "timer", seconds: 0 }));
-  await record(fresh, replayTimers(chats, []).map((message) => ({ type: "message", message })), "me", true);
+  await record(
+    fresh,
+    replayTimers(chats, []).map((message) => ({ type: "message", message })),
+    "import",
+  );
   await fresh.add(from("ann", 2, text("during")), from("ann", 4, text("after")));
-  assert.deepEqual(fresh.shown().map((id) => fresh.message(id).expiresAt), [undefined, 62_000, undefined, undefined]);
+  assert.deepEqual(
+    fresh.shown().map((id) => fresh.message(id).expiresAt),
+    [undefined, 62_000, undefined, undefined],
+  );
 });
 
 await test("a timer is set again after a reset of keys, unless a change may have been missed", async () => {
@@ -42,7 +63,15 @@ await test("a timer is set again after a reset of keys, unless a change may have
   const chat = await history.chat("ann");
   const direct = (order: number, more = {}): StoredEvent => ({
     type: "message",
-    message: { conversation: "ann", id: `d${order}`, from: { user: "ann", device: 1 }, order, ...stamp(order), content: { type: "timer", seconds: 60 }, ...more },
+    message: {
+      conversation: "ann",
+      id: `d${order}`,
+      from: { user: "ann", device: 1 },
+      order,
+      ...stamp(order),
+      content: { type: "timer", seconds: 60 },
+      ...more,
+    },
   });
   const reset: StoredEvent = { type: "trust", change: "safetyNumberChanged", user: "ann", device: 0 };
   const unreadable = direct(3, { protection: "unreadable", content: { type: "raw", kind: "ENCRYPTED" } });
@@ -58,8 +87,13 @@ await test("a backdated joining brings no timer for the encrypted messages that 
   const history = new History();
   await history.add(having({ protection: "encrypted" }, said(5)));
   const chat = await history.chat("g_1");
-  chat.timerOwed = "";
-  oweTimer(chat, stamp(2).clock, true);
-  await adoptTimers(history, chat, missingTimers(chat, chat.timerOwed, [{ seconds: 1, ...stamp(1) }]), [...history.messages.values()]);
+  Object.assign(chat, { timerOwed: undefined, timerKnown: true });
+  oweTimerOnJoining(chat, stamp(2).clock);
+  await adoptTimers(
+    history,
+    chat,
+    missingTimers(chat, chat.timerOwed ?? assert.fail(), [{ seconds: 1, ...stamp(1) }]),
+    [...history.messages.values()],
+  );
   assert.equal(history.message("m5").expiresAt, undefined);
 });

@@ -1,13 +1,14 @@
 // What the tests of the history share.
 import assert from "node:assert/strict";
-import type { Content, Message as Accepted, MessagePage, StoredEvent } from "@rookery/client";
-import type { Records } from "./database";
-import { newChat, type Chat, type Message } from "./model";
-import { recordPage } from "./pages";
-import { record } from "./record";
+import type { Content, Message as Accepted, MessagePage, StoredEvent } from "../../src/index.js";
+import { recordPage } from "../../src/chats/rules/pages.js";
+import { record } from "../../src/chats/rules/record.js";
+import { type Records, newChat, type Chat, type Message } from "../../src/chats/rules/rows.js";
 
 /** The history of the user "me", in memory. */
 export class History implements Records {
+  readonly me = "me";
+  readonly serverTime = (local = 1e9) => local;
   readonly chats = new Map<string, Chat>();
   readonly messages = new Map<string, Message>();
   readonly released: string[] = [];
@@ -25,12 +26,14 @@ export class History implements Records {
     return Promise.resolve();
   }
   since(chat: string, position: string) {
-    return Promise.resolve([...this.messages.values()].filter((message) => message.chat === chat && message.position >= position));
+    return Promise.resolve(
+      [...this.messages.values()].filter((message) => message.chat === chat && message.position >= position),
+    );
   }
-  async sentSince(chat: string, me: string, order: number) {
-    return (await this.since(chat, "")).filter((message) => message.from === me && message.order >= order);
+  async sentSince(chat: string, order: number) {
+    return (await this.since(chat, "")).filter((message) => message.from === this.me && message.order >= order);
   }
-  release(message: Message) {
+  removeFile(message: Message) {
     this.released.push(message.id);
     return Promise.resolve();
   }
@@ -39,11 +42,20 @@ export class History implements Records {
     return Promise.resolve();
   }
   add(...events: StoredEvent[]) {
-    return record(this, events, "me");
+    return record(this, events, "live");
   }
-  async page(events: MessagePage["events"], cursors: Omit<MessagePage, "events"> = {}, follow?: [span: number, "before" | "after"]) {
+  async page(
+    events: MessagePage["events"],
+    cursors: Omit<MessagePage, "events"> = {},
+    follow?: [span: number, "before" | "after"],
+  ) {
     const chat = await this.chat("g_1");
-    await recordPage(this, chat, { events, ...cursors }, "me", follow && [chat.spans?.at(follow[0]) ?? assert.fail("no span"), follow[1]]);
+    await recordPage(
+      this,
+      chat,
+      { events, ...cursors },
+      follow && [chat.spans?.at(follow[0]) ?? assert.fail("no span"), follow[1]],
+    );
     return chat;
   }
   message(id: string, chat = "g_1"): Message {
@@ -56,14 +68,25 @@ export class History implements Records {
 }
 
 export const text = (text: string): Content => ({ type: "text", text });
-export const stamp = (order: number) => ({ time: order * 1000, clock: (order * 1000 * 65_536).toString(16).padStart(16, "0") });
+export const stamp = (order: number) => ({
+  time: order * 1000,
+  clock: (order * 1000 * 65_536).toString(16).padStart(16, "0"),
+});
 
 /** A message with the id "m" and its order, sent at that many seconds. */
 export function from(user: string, order: number, content: Content, replyTo?: string, conversation = "g_1") {
-  return { type: "message", message: { id: `m${order}`, conversation, from: { user, device: 1 }, order, content, replyTo, ...stamp(order) } } as const;
+  return {
+    type: "message",
+    message: { id: `m${order}`, conversation, from: { user, device: 1 }, order, content, replyTo, ...stamp(order) },
+  } as const;
 }
 
-export function receipt(by: string, deliveredUpTo: number, readUpTo: number, undelivered: Chat["undelivered"] = []): StoredEvent {
+export function receipt(
+  by: string,
+  deliveredUpTo: number,
+  readUpTo: number,
+  undelivered: Chat["undelivered"] = [],
+): StoredEvent {
   return { type: "receipt", conversation: "g_1", by, deliveredUpTo, readUpTo, undelivered };
 }
 
@@ -73,7 +96,14 @@ export function marked(event: ReturnType<typeof from>, marks: Partial<Accepted>)
 
 export const sealed = { type: "raw", kind: "ENCRYPTED", payload: new Uint8Array() } as const;
 
-export const having = (fields: Partial<Accepted>, { message }: ReturnType<typeof from>) => ({ type: "message", message: { ...message, ...fields } }) as const;
+export const having = (fields: Partial<Accepted>, { message }: ReturnType<typeof from>) =>
+  ({ type: "message", message: { ...message, ...fields } }) as const;
 export const said = (order: number) => from("ann", order, text(String(order)));
 
-export const report = (id: string, readable = false, user = "ben"): StoredEvent => ({ type: "readability", id, conversation: "g_1", users: [user], readable });
+export const report = (id: string, readable = false, user = "ben"): StoredEvent => ({
+  type: "readability",
+  id,
+  conversation: "g_1",
+  users: [user],
+  readable,
+});
