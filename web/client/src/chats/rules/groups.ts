@@ -23,7 +23,7 @@ export async function recordGroupEvent(records: Records, event: GroupEvent, sour
   const position = positionAt(clock, order, by);
   const body = { type: "event", change } as const;
   const notice = { chat: chat.id, id, from: by, order, time, position, body, revision: 0 };
-  await records.put(source === "page" ? { ...notice, fetched: true } : notice);
+  await records.put(source === "live" ? notice : { ...notice, fetched: true });
 }
 
 function isRepeated(stored: Message | undefined, source: Source): boolean {

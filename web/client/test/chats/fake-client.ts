@@ -1,0 +1,103 @@
+// A client of the user "me" whose events and answers a test chooses. The model on it is the real one, in memory.
+import { setImmediate } from "node:timers/promises";
+import { openChats } from "../../src/chats/index.js";
+import type * as sdk from "../../src/index.js";
+
+type Entries = sdk.MessagePage["events"];
+
+/** The model's work in memory is all promises, so it has ended by the next turn of the event loop. */
+export const settled = () => setImmediate();
+
+export class FakeClient {
+  readonly user = "me";
+  readonly device = 1;
+  state: sdk.ConnectionState = { status: "online", synced: false, history: true };
+  outbox: sdk.Outgoing[] = [];
+
+  /** What the server has. `entries` are both its newest page and its groups' log. */
+  readonly server = {
+    time: 0,
+    entries: [] as Entries,
+    inbox: [] as sdk.InboxItem[],
+    groups: [] as sdk.Group[],
+    read: 0,
+  };
+
+  readonly history = { page: async () => ({ events: this.server.entries }) };
+  readonly contacts = { list: async () => [], add: async () => undefined };
+  readonly account = { blocked: async () => [], devices: async () => [], profile: async () => ({}) };
+  readonly groups = {
+    list: async () => this.server.groups,
+    get: async () => this.server.groups[0],
+    history: async () => ({ events: this.server.entries, end: true }),
+  };
+  readonly conversations = {
+    list: async () => this.server.inbox,
+    inbox: async () => ({ conversations: this.server.inbox }),
+    timers: async () => ({ timers: [] }),
+    dismiss: async () => undefined,
+  };
+
+  readonly #listeners: [string, (event: sdk.ClientEvent) => void][] = [];
+  #handler?: (events: sdk.StoredEvent[]) => unknown;
+
+  /** The half second keeps the time from falling below a whole one between two readings of the device's clock. */
+  get serverAhead() {
+    return this.server.time + 500 - Date.now();
+  }
+
+  on(type: string, listener: (event: sdk.ClientEvent) => void) {
+    this.#listeners.push([type, listener]);
+  }
+
+  receiveBatch(handler: (events: sdk.StoredEvent[]) => unknown) {
+    this.#handler = handler;
+  }
+
+  read(_conversation: string, order: number) {
+    this.server.read = order;
+  }
+
+  async queue(conversation: string, content: sdk.Content, { id = "", replyTo }: sdk.SendOptions) {
+    const message = { conversation, content, id, replyTo, queuedAt: Date.now() };
+    this.outbox.push(message);
+    this.#emit({ type: "queued", message });
+    return message;
+  }
+
+  open() {
+    const onError = (error: unknown) => void Promise.reject(error); // which fails the test
+    return openChats(this as unknown as sdk.Client, { onError });
+  }
+
+  close() {
+    return this.setState({ status: "closed", synced: false });
+  }
+
+  async setState(change: Partial<sdk.ConnectionState>) {
+    this.state = { ...this.state, ...change };
+    this.#emit({ type: "state", state: this.state });
+    await settled();
+  }
+
+  async deliver(...events: sdk.StoredEvent[]) {
+    await this.#handler?.(structuredClone(events));
+    for (const event of events) {
+      if (event.type === "sent" || event.type === "failed")
+        this.outbox = this.outbox.filter(({ id }) => id !== event.message.id);
+      this.#emit(event);
+    }
+    await settled();
+  }
+
+  /** A gap makes an open timeline fetch the newest page. */
+  async deliverPage(entries: Entries) {
+    await settled();
+    this.server.entries = entries;
+    await this.deliver({ type: "skipped", count: 1 });
+  }
+
+  #emit(event: sdk.ClientEvent) {
+    for (const [type, listener] of this.#listeners) if (type === event.type) listener(event);
+  }
+}
