@@ -108,8 +108,8 @@ function rowOf(arrival: Arrival, body: Body, me: string, stored?: Message): Mess
 /** A page may have brought later changes. Plaintext keeps them, but an encrypted message takes nothing from the server. */
 async function succeedServersCopy(records: Records, message: Message, copy: Message): Promise<void> {
   if (message.protection === "encrypted" || message.protection === "unreadable") return records.removeFile(copy);
-  const { body, reactions, editOrder } = copy;
-  Object.assign(message, { body, reactions, editOrder });
+  const { body, reactions, editOrder, removed, replyTo, mentions } = copy;
+  Object.assign(message, { body, reactions, editOrder, removed, replyTo, mentions });
 }
 
 /** A recipient's report may come before the message, while it waits for the server's answer, or with it in a history. */
