@@ -246,7 +246,7 @@ torture-cluster: build ## mixed faults injected into a real cluster, for an hour
 
 .PHONY: web-lint
 web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, tsc on its source, and Prettier on the model of a chat (needs Node 20)
-	cd web && npx prettier --check "client/{src,test}/chats/**/*.ts"
+	cd web && npx prettier --check "client/{src,test}/chats/**/*.ts" client/test/chats.test.ts
 	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
 	cd web && for project in */tsconfig.json; do npx tsc -p $$project || exit 1; done

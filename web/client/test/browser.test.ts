@@ -11,11 +11,14 @@ import type { Browser, BrowserContext, Page } from "playwright-core";
 import { build, preview, type PreviewServer } from "vite";
 import { startBrowser } from "../../test/browser.js";
 import { freeAddress, startNode, until, type TestNode } from "../../test/node.js";
+import type * as model from "../src/chats/index.js";
 import * as nodeSdk from "../src/index.js";
 
 // The globals of a test page.
 declare const sdk: typeof nodeSdk;
 declare const client: nodeSdk.Client;
+declare const openChats: typeof model.openChats;
+declare const chats: model.Chats;
 declare const handled: string[];
 declare const heard: string[];
 
@@ -29,8 +32,8 @@ let port: number;
 before(async () => {
   root = await mkdtemp(join(tmpdir(), "rookery-page-"));
   port = Number((await freeAddress()).split(":")[1]);
-  await writeFile(join(root, "index.html"), '<script type="module">import * as sdk from "@rookery/client"; window.sdk = sdk;</script>');
-  const alias = { "@rookery/client": fileURLToPath(new URL("../src/index.ts", import.meta.url)) };
+  await writeFile(join(root, "index.html"), '<script type="module">import * as sdk from "@rookery/client"; import { openChats } from "chats"; Object.assign(window, { sdk, openChats });</script>');
+  const alias = { "@rookery/client": fileURLToPath(new URL("../src/index.ts", import.meta.url)), chats: fileURLToPath(new URL("../src/chats/index.ts", import.meta.url)) };
   await build({ root, configFile: false, logLevel: "error", resolve: { alias } });
   server = await preview({ root, configFile: false, preview: { host: "127.0.0.1", port, strictPort: true, allowedHosts: true } });
   node = await startNode({ args: ["--shards", "2", "--cors-origin", "*"] });
@@ -202,4 +205,34 @@ test(`a page under the app's content security policy shares a group's key with $
   const { protection, content } = await until("the message", () => received[0]);
   assert.deepEqual([protection, content], ["encrypted", { type: "text", text: "to all" }]);
   assert.equal(await page.evaluate(async () => (await sdk.indexedDBStore("test").list("e2ee/erin/1/m/olm/member")).length), members * 10);
+});
+
+test("tabs share their chats, which open and take messages while the node is down", async (t) => {
+  for (const user of ["tabs", "pal"]) await nodeSdk.register({ url: node.url, user, password });
+  const context = await browser.newContext();
+  t.after(() => context.close());
+  const open = async () => {
+    const page = await openTab(context, "127.0.0.1", "tabs");
+    await page.evaluate(async () => void Object.assign(window, { chats: await openChats(client) }));
+    return page;
+  };
+  const shows = (tab: Page, want: string) => tab.waitForFunction((want) => {
+    return chats.timeline("pal").getSnapshot().messages.map(({ text, tick }) => `${text} ${tick}`).join() === want;
+  }, want, { polling: 20 });
+
+  const [first, second] = [await open(), await open()];
+  await shows(first, "");
+  await second.evaluate(() => chats.timeline("pal").send("one"));
+  for (const tab of [first, second]) await shows(tab, "one sent");
+
+  await node.kill();
+  await second.evaluate(() => chats.timeline("pal").send("two"));
+  await Promise.all([first.close(), second.close()]);
+  const third = await open();
+  await shows(third, "one sent,two waiting");
+  await node.start();
+  await shows(third, "one sent,two sent");
+
+  await third.evaluate(() => client.logout().then(() => chats.erase()));
+  assert.deepEqual(await (await open()).evaluate(() => chats.list.getSnapshot()), []);
 });

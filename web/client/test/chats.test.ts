@@ -1,0 +1,100 @@
+// The public API of the model of a chat, against real nodes.
+import assert from "node:assert/strict";
+import { after, before, test, type TestContext } from "node:test";
+import { startNode, until, type TestNode } from "../../test/node.js";
+import { openChats, type Timeline } from "../src/chats/index.js";
+import { Client, register } from "../src/index.js";
+
+const password = "correct horse";
+let plain: TestNode;
+let keeping: TestNode;
+
+before(async () => {
+  const args = ["--shards", "2", "--rate-login", "1000/1000"];
+  plain = await startNode({ args });
+  keeping = await startNode({ args: [...args, "--history", "24h"] });
+});
+after(() => Promise.all([plain.stop(), keeping.stop()]));
+
+async function logIn(t: TestContext, { url }: TestNode, user: string, encrypt = false) {
+  const client = await Client.open({ url, user, password, encrypt });
+  t.after(() => client.close());
+  const chats = await openChats(client, { onError: assert.ifError });
+  await until("the backlog", () => client.state.synced);
+  if (encrypt) await client.encryption.status();
+  return { ...chats, client, user, first: () => chats.list.getSnapshot()[0] };
+}
+
+async function signUp(t: TestContext, node: TestNode, user: string, encrypt = false) {
+  await register({ url: node.url, user, password });
+  return logIn(t, node, user, encrypt);
+}
+
+const last = (timeline: Timeline) => timeline.getSnapshot().messages.at(-1);
+
+for (const [history, encrypt] of [
+  [false, false],
+  [true, false],
+  [true, true],
+]) {
+  test(`two users chat, with history ${history} and encryption ${encrypt}`, async (t) => {
+    const node = history ? keeping : plain;
+    const [ann, bob] = [
+      await signUp(t, node, `ann-${encrypt}`, encrypt),
+      await signUp(t, node, `bob-${encrypt}`, encrypt),
+    ];
+    const [hers, his] = [ann.timeline(bob.user), bob.timeline(ann.user)];
+
+    const id = await hers.send("at seven");
+    assert.equal(last(hers)?.text, "at seven");
+    await until("the delivery", () => last(hers)?.tick === "delivered");
+    await his.markRead();
+    assert.deepEqual([bob.first()?.request, bob.first()?.unread], [true, 1]);
+    assert.equal(last(his)?.protection, encrypt ? "encrypted" : undefined);
+    await his.accept();
+    await until("the blue ticks", () => last(hers)?.tick === "read");
+
+    await assert.rejects(his.edit(id, "never"), { code: "failed_precondition" });
+    await assert.rejects(his.delete("unknown"), { code: "not_found" });
+    await hers.edit(id, "at eight");
+    assert.equal(last(hers)?.text, "at eight");
+    await his.react(id, "👍");
+    await until("both changes", () => last(his)?.edited && last(hers)?.reactions[0]?.emoji === "👍");
+
+    const unchanged = last(his);
+    await hers.delete(await hers.send("oops"));
+    await until("the deletion", () => last(his)?.content.type === "deleted" && bob.first()?.unread === 0);
+    assert.equal(his.getSnapshot().messages.at(-2), unchanged);
+  });
+}
+
+test("a contact's chat is no request, and a new device gets its ticks and older pages", async (t) => {
+  const [cat, dan] = [await signUp(t, keeping, "cat"), await signUp(t, keeping, "dan")];
+  await dan.client.contacts.add("cat");
+  const texts = Array.from({ length: 120 }, (_, i) => String(i));
+  await Promise.all(texts.map((text) => cat.timeline("dan").send(text)));
+  await until("all messages", () => dan.first()?.unread === texts.length && !dan.first()?.request);
+  await dan.timeline("cat").markRead();
+  await until("the blue ticks", () => cat.first()?.last?.tick === "read");
+
+  const tablet = await logIn(t, keeping, "cat");
+  await until("the ticks on the new device", () => tablet.first()?.last?.tick === "read");
+  const timeline = tablet.timeline("dan");
+  await until("the newest page", () => !timeline.getSnapshot().loading);
+  assert.ok(timeline.getSnapshot().hasOlder);
+  await timeline.loadOlder();
+  const { messages, hasOlder } = timeline.getSnapshot();
+  assert.deepEqual([messages.map(({ text }) => text), hasOlder], [texts, false]);
+});
+
+test("a refused message says why, and can be sent again", async (t) => {
+  const timeline = (await signUp(t, plain, "eve")).timeline("fay");
+  const id = await timeline.send("hello");
+  await until("the refusal", () => last(timeline)?.tick === "failed");
+  assert.equal(last(timeline)?.error?.code, "not_found");
+
+  await signUp(t, plain, "fay");
+  await timeline.retry(id);
+  await until("the delivery", () => last(timeline)?.tick === "delivered");
+  assert.equal(timeline.getSnapshot().messages.length, 1);
+});
