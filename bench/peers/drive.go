@@ -26,6 +26,7 @@ type drive struct {
 	closes closing
 	rate   float64
 	limit  int
+	during time.Duration // if set, replaces --during
 	began  int64
 	halted func() error // if set, runs before the wait for open messages
 }

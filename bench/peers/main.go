@@ -88,7 +88,7 @@ func parse(args []string) (*options, error) {
 	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
 	fs.IntVar(&o.phones, "phones", 10_000, "phones: connected users")
 	fs.Float64Var(&o.deliveries, "deliveries", 1500, "phones: deliveries a second to connected users")
-	fs.BoolVar(&o.search, "search", true, "phones: find the highest rate that holds a p99 under 100 ms")
+	fs.BoolVar(&o.search, "search", true, "phones: find the highest rate that holds a p99 under 100 ms for 30 s")
 	fs.IntVar(&o.users, "users", 2000, "pairs: users")
 	fs.DurationVar(&o.warm, "warm", 3*time.Second, "phones, pairs, groups, channel: warm-up before each phase")
 	fs.DurationVar(&o.during, "during", 20*time.Second, "phones, pairs, groups, channel: duration of each phase")

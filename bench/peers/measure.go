@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -129,7 +130,7 @@ func (b *bench) runDrive(ctx context.Context, name string, d drive) (p report.Ph
 		return p, err
 	}
 	last, series := from, []report.Second(nil)
-	for end := from.at + int64(b.opts.during); last.at < end && ctx.Err() == nil; {
+	for end := from.at + int64(cmp.Or(d.during, b.opts.during)); last.at < end && ctx.Err() == nil; {
 		if err := f.runFor(ctx, min(time.Second, time.Duration(end-last.at))); err != nil {
 			return p, err
 		}

@@ -30,30 +30,33 @@ func phones(ctx context.Context, b *bench, r *report.Result) error {
 	if err := b.connect(ctx, 0, all.All); err != nil {
 		return err
 	}
-	tried := map[float64]report.Chat{}
-	try := func(rate float64) (bool, error) {
-		p, err := b.phonesPhase(ctx, all, fmt.Sprintf("direct-%.0f", rate), rate/all.Reach(chats))
+	latest := map[float64]report.Phase{}
+	try := func(rate float64, during time.Duration) (bool, error) {
+		name := fmt.Sprintf("direct-%.0f", rate)
+		if during != b.opts.during {
+			name += "-confirm"
+		}
+		p, err := b.phonesPhase(ctx, all, name, rate/all.Reach(chats), during)
 		p.Overload = len(r.Phases) > 0
-		r.Phases, tried[rate] = append(r.Phases, p), p.Chat()
+		r.Phases, latest[rate] = append(r.Phases, p), p
 		return p.Holds() && b.fleet.book.open == 0, err
 	}
-	held, err := try(b.opts.deliveries)
+	held, err := try(b.opts.deliveries, b.opts.during)
 	if err != nil {
 		return err
 	}
 	first := r.Phases[0]
 	r.Direct, r.SentMs, r.DeliverMs, r.ReceiptMs = first.Chat(), first.SentMs, first.DeliverMs, first.ReceiptMs
-	if b.opts.search {
-		r.HighestRate, err = pace.Highest(b.opts.deliveries, held, try)
-		if r.AtHighest = tried[r.HighestRate]; r.HighestRate == 0 {
-			r.Note("no rate that was tried holds a p99 under %d ms", report.HoldsMs)
-		}
+	if !b.opts.search {
+		return nil
 	}
+	highest, err := pace.HighestConfirmed(b.opts.deliveries, held, b.opts.during, try)
+	r.SetHighest(highest, latest[highest])
 	return err
 }
 
 // phonesPhase sends while the offline users are away, and then lets them fetch their messages.
-func (b *bench) phonesPhase(ctx context.Context, all people.Population, name string, messages float64) (report.Phase, error) {
+func (b *bench) phonesPhase(ctx context.Context, all people.Population, name string, messages float64, during time.Duration) (report.Phase, error) {
 	// A server repeats messages whose last acks were cut off.
 	if err := b.fleet.runFor(ctx, noticeDelay); err != nil {
 		return report.Phase{}, err
@@ -62,7 +65,7 @@ func (b *bench) phonesPhase(ctx context.Context, all people.Population, name str
 	if err := b.fleet.runFor(ctx, noticeDelay); err != nil {
 		return report.Phase{}, err
 	}
-	return b.runDrive(ctx, name, drive{rate: messages, halted: func() error {
+	return b.runDrive(ctx, name, drive{rate: messages, during: during, halted: func() error {
 		if err := b.fleet.runFor(ctx, lastDeliveries); err != nil {
 			return err
 		}

@@ -79,6 +79,7 @@ func figures(r *Result) []place {
 	}
 	r.addHistory(add)
 	add("highestRate", &r.HighestRate, "deliveries/s", Higher)
+	add("highestRateConfirmedSeconds", &r.ConfirmedSeconds, "s", Neither)
 	chat("direct", &r.Direct)
 	add("floorRatio", &r.FloorRatio, "times the floor", Lower)
 	chat("groups8", &r.Groups8)

@@ -34,6 +34,7 @@ var partLabels = map[string]string{
 
 var labels = map[string]string{
 	"highestRate":                 "Highest rate with a 99th percentile under 100 ms",
+	"highestRateConfirmedSeconds": "Highest rate confirmed by a phase of",
 	"storeRatios":                 "Last store over the first",
 	"historyCpu":                  "CPU per delivery",
 	"historyPage":                 "Reading a page",

@@ -69,3 +69,12 @@ const HoldsMs = 100
 func (p *Phase) Holds() bool {
 	return p.Refused == 0 && len(p.Codes) == 0 && p.SentMs != nil && p.DeliverMs != nil && max(p.SentMs.P99, p.DeliverMs.P99) < HoldsMs
 }
+
+// SetHighest records the highest rate and the phase that confirmed it. A rate of 0 means that none held.
+func (r *Result) SetHighest(rate float64, confirmation Phase) {
+	if rate == 0 {
+		r.Note("no rate that was tried holds a p99 under %d ms", HoldsMs)
+		return
+	}
+	r.HighestRate, r.ConfirmedSeconds, r.AtHighest = rate, confirmation.Seconds, confirmation.Chat()
+}

@@ -1,6 +1,8 @@
 package report
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/rookery-im/rookery/bench/load/latency"
@@ -49,5 +51,18 @@ func TestFloorRatioOfANodeThatFellBehind(t *testing.T) {
 		if len(r.Notes) != notes {
 			t.Errorf("at %v a second: %q", rate, r.Notes)
 		}
+	}
+}
+
+// A reader can tell a confirmed rate from that of an older report.
+func TestReportSaysHowLongTheHighestRateHeld(t *testing.T) {
+	r := New("phones")
+	r.SetHighest(1900, Phase{Seconds: 30})
+	var text strings.Builder
+	if err := Table(&text, r); err != nil {
+		t.Fatal(err)
+	}
+	if !regexp.MustCompile(`highestRate +1,900 .*\nhighestRateConfirmedSeconds +30`).MatchString(text.String()) {
+		t.Error(text.String())
 	}
 }

@@ -65,13 +65,14 @@ type Result struct {
 	StoppedBy              string  `json:"stoppedBy,omitempty"`              // why there are fewer sessions than requested
 
 	// phones, whose latencies and costs per message are those of the last kind of chat
-	Population  string  `json:"population,omitempty"`  // waking or resident
-	HighestRate float64 `json:"highestRate,omitempty"` // deliveries/s, see Phase.Holds
-	AtHighest   Chat    `json:"atHighest,omitzero"`
-	Direct      Chat    `json:"direct,omitzero"`
-	Groups8     Chat    `json:"groups8,omitzero"`
-	Groups40    Chat    `json:"groups40,omitzero"`
-	Mixed       Chat    `json:"mixed,omitzero"`
+	Population       string  `json:"population,omitempty"`                  // waking or resident
+	HighestRate      float64 `json:"highestRate,omitempty"`                 // deliveries/s, see Phase.Holds
+	ConfirmedSeconds float64 `json:"highestRateConfirmedSeconds,omitempty"` // of the phase in which it held
+	AtHighest        Chat    `json:"atHighest,omitzero"`
+	Direct           Chat    `json:"direct,omitzero"`
+	Groups8          Chat    `json:"groups8,omitzero"`
+	Groups40         Chat    `json:"groups40,omitzero"`
+	Mixed            Chat    `json:"mixed,omitzero"`
 
 	// floor, and phones with direct chats
 	Floor      Chat    `json:"floor,omitzero"`

@@ -65,7 +65,7 @@ func (p *Phones) Flags(fs *flag.FlagSet) {
 	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after, which --self sets")
 	fs.BoolVar(&p.Resident, "resident", false, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
 	fs.BoolVar(&p.Floor, "floor", true, "run the scenario floor first, and give the cost of direct chats as a multiple of it; --floor=false skips that")
-	fs.BoolVar(&p.Search, "search", true, "find the highest rate at which the last of --chats holds a p99 under 100 ms; --search=false skips that")
+	fs.BoolVar(&p.Search, "search", true, "find the highest rate at which the last of --chats holds a p99 under 100 ms for 30 s; --search=false skips that")
 	fs.BoolVar(&p.Restarts, "restarts", false, "nodes may restart during a phase: account for every message, but take no server figures and skip the search")
 	fs.StringVar(&p.Profiles, "server-profiles", "", "write the first node's CPU profile of each phase into this `directory`")
 }
@@ -167,17 +167,21 @@ func (p *Phones) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 	return r, err
 }
 
-// search repeats a phase at other rates.
-func (p *Phones) search(ctx context.Context, w *phoneWorld, r *report.Result, first report.Phase) (err error) {
-	tried := map[float64]report.Chat{p.Rate: first.Chat()}
-	r.HighestRate, err = pace.Highest(p.Rate, first.Holds(), func(rate float64) (bool, error) {
-		step, err := p.measure(ctx, w, r, PhaseSpec{Name: fmt.Sprintf("%s-%.0f", first.Name, rate), Drive: w.traffic(first.Name, rate), Overload: true})
-		tried[rate] = step.Chat()
-		return step.Holds(), err
+// search repeats a phase at other rates, and confirms the highest that holds.
+func (p *Phones) search(ctx context.Context, w *phoneWorld, r *report.Result, first report.Phase) error {
+	latest := map[float64]report.Phase{p.Rate: first}
+	highest, err := pace.HighestConfirmed(p.Rate, first.Holds(), p.During, func(rate float64, during time.Duration) (bool, error) {
+		name := fmt.Sprintf("%s-%.0f", first.Name, rate)
+		if during != p.During {
+			name += "-confirm"
+		}
+		trial := *p
+		trial.During = during
+		phase, err := trial.measure(ctx, w, r, PhaseSpec{Name: name, Drive: w.traffic(first.Name, rate), Overload: true})
+		latest[rate] = phase
+		return phase.Holds(), err
 	})
-	if r.AtHighest = tried[r.HighestRate]; r.HighestRate == 0 {
-		r.Note("no rate that was tried holds a p99 under %d ms", report.HoldsMs)
-	}
+	r.SetHighest(highest, latest[highest])
 	return err
 }
 
