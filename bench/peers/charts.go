@@ -33,6 +33,9 @@ var durability = map[string]string{
 	"ejabberd":       "in memory, or for an offline user in Mnesia, not synced",
 }
 
+// threeNodes is among the settings of a cluster's result, as rookery bench writes it.
+const threeNodes = "3 nodes"
+
 func (c column) name() string { return cmp.Or(serverNames[c.label], c.label) }
 
 // title labels a figure. The main figures of pairs are those of window 8.
@@ -69,6 +72,9 @@ func (s *section) summarize(columns []column) {
 		}
 		if where := durability[c.label]; where != "" && s.Scenario == "phones" {
 			s.Method += fmt.Sprintf("%s: an accepted message is %s. ", c.name(), where)
+		}
+		if slices.Contains(c.result.Node.Set, threeNodes) {
+			s.Method += c.name() + ": three nodes with a replica each, measured together. "
 		}
 		if doubt := c.doubt(); doubt != "" {
 			s.Warnings = append(s.Warnings, "* "+c.name()+": "+doubt)

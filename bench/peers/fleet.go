@@ -41,7 +41,7 @@ type conn struct {
 type fleet struct {
 	// Immutable.
 	protocol protocol
-	target   string
+	targets  []string
 	partner  []int32 // to whom a user sends
 	contacts [][]int // of each sender; if set, they replace partner
 	filler   []byte
@@ -89,9 +89,9 @@ func newLatencies() latencies {
 }
 
 // newFleet creates a client for each user, without connecting it.
-func newFleet(p protocol, target string, partner []int32, senders, payload, atOnce int, seed uint64) (*fleet, error) {
+func newFleet(p protocol, targets []string, partner []int32, senders, payload, atOnce int, seed uint64) (*fleet, error) {
 	f := &fleet{
-		protocol: p, target: target, partner: partner, filler: make([]byte, payload), atOnce: atOnce, start: time.Now(),
+		protocol: p, targets: targets, partner: partner, filler: make([]byte, payload), atOnce: atOnce, start: time.Now(),
 		rng: rand.New(rand.NewPCG(seed, 0)), book: newAccount(senders, p.answers()), conns: make([]conn, len(partner)), helloAt: make([]int64, len(partner)),
 		made: make([]int, senders), latencies: newLatencies(),
 	}
@@ -108,6 +108,9 @@ func newFleet(p protocol, target string, partner []int32, senders, payload, atOn
 }
 
 func (f *fleet) close() error { return f.loop.Stop() }
+
+// target is the address of a user's server.
+func (f *fleet) target(i int) string { return f.targets[i%len(f.targets)] }
 
 // now is monotonic.
 func (f *fleet) now() int64 { return f.start.UnixNano() + int64(time.Since(f.start)) }
@@ -276,7 +279,7 @@ func (f *fleet) dial(i int) {
 		f.firstDial = f.now()
 	}
 	k := i / perSource
-	fd, err := dial(f.target, [4]byte{127, 1, byte(k / 250), byte(k%250 + 1)})
+	fd, err := dial(f.target(i), [4]byte{127, 1, byte(k / 250), byte(k%250 + 1)})
 	if err == nil {
 		c.id, err = f.loop.Attach(fd)
 	}

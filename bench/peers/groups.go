@@ -38,7 +38,7 @@ func channel(ctx context.Context, b *bench, r *report.Result) error {
 
 // joinGroup connects user 0, who sends, and the members who receive.
 func (b *bench) joinGroup(ctx context.Context, members int) error {
-	p := b.server.peer
+	p := b.peer
 	if p.newGroupProtocol == nil {
 		return fmt.Errorf("%s has no group scenario; choose nats or ejabberd", p.name)
 	}

@@ -75,8 +75,8 @@ func (p *jetStream) consume(f *fleet, i int, b []byte) (int, error) {
 }
 
 // prepareJetStream creates the stream and a durable consumer for each of the users, with pipelined
-// requests.
-func prepareJetStream(target string, users []int) error {
+// requests. A consumer has as many replicas as its stream.
+func prepareJetStream(target string, replicas int, users []int) error {
 	c, err := net.Dial("tcp", target)
 	if err != nil {
 		return fmt.Errorf("jetstream: %w", err)
@@ -102,7 +102,7 @@ func prepareJetStream(target string, users []int) error {
 	}
 	fmt.Fprint(out, "CONNECT {\"verbose\":false,\"pedantic\":false}\r\nSUB x 1\r\n")
 	if err := request("STREAM.CREATE."+streamName, map[string]any{
-		"name": streamName, "subjects": []string{"u.>"}, "storage": "file", "retention": "limits", "num_replicas": 1, "max_msgs": -1, "max_bytes": -1, "max_consumers": 65536, "discard": "old",
+		"name": streamName, "subjects": []string{"u.>"}, "storage": "file", "retention": "limits", "num_replicas": replicas, "max_msgs": -1, "max_bytes": -1, "max_consumers": 65536, "discard": "old",
 	}); err != nil {
 		return err
 	}

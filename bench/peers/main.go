@@ -37,7 +37,7 @@ type options struct {
 	peer, scenario       string
 	tools                tools
 	dir, json            string
-	runs                 int
+	runs, nodes          int
 	users, recipients    int
 	messages, window     int
 	sessions, payload    int
@@ -86,6 +86,7 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.dir, "dir", os.TempDir(), "parent of the temporary data directory")
 	fs.StringVar(&o.json, "json", "", "write the result to this file")
 	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
+	fs.IntVar(&o.nodes, "nodes", 1, "jetstream-sync: 1 or 3 servers, each with a replica; server figures are their sum")
 	fs.IntVar(&o.phones, "phones", 10_000, "phones: connected users")
 	fs.Float64Var(&o.deliveries, "deliveries", 1500, "phones: deliveries a second to connected users")
 	fs.BoolVar(&o.search, "search", true, "phones: find the highest rate that holds a p99 under 100 ms for 30 s")
@@ -133,10 +134,13 @@ func (o *options) validate(rest []string) error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	_, err := findPeer(o.peer)
+	p, err := findPeer(o.peer)
 	check(err == nil, "peer: %w", err)
 	check(scenarios()[o.scenario] != nil, "unknown scenario %q", o.scenario)
 	check(len(rest) == 0, "unexpected arguments %q", rest)
+	check(o.nodes == 1 || o.nodes == 3, "nodes: %d must be 1 or 3", o.nodes)
+	check(o.nodes == 1 || p.clusterConfig != "", "nodes: only jetstream-sync runs as a cluster")
+	check(o.nodes == 1 || o.crash == keptRunning, "nodes: cannot be combined with --kill")
 	check(o.runs >= 1, "runs: %d must be greater than 0", o.runs)
 	check(o.users >= 2 && o.users%2 == 0, "users: %d must be a positive even number", o.users)
 	check(o.sessions >= 2 && o.sessions%2 == 0, "sessions: %d must be a positive even number", o.sessions)
@@ -189,7 +193,7 @@ func run(ctx context.Context, args []string) error {
 	return r.Failed()
 }
 
-// once does one run on a fresh server.
+// once does one run on fresh servers.
 func (o *options) once(ctx context.Context) (_ *report.Result, err error) {
 	p, err := findPeer(o.peer)
 	if err != nil {
@@ -208,13 +212,15 @@ func (o *options) once(ctx context.Context) (_ *report.Result, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := startServer(ctx, p, o.tools, o.dir)
+	c, err := startCluster(ctx, p, o.tools, o.dir, o.nodes)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.close()) }()
-	b := &bench{server: s, out: os.Stderr, opts: o}
-	b.logf("%s at %s, process %d: %s", p.name, s.address, s.pid(), p.doc)
+	defer func() { err = errors.Join(err, c.close()) }()
+	b := &bench{peer: p, cluster: c, out: os.Stderr, opts: o}
+	for _, s := range c {
+		b.logf("%s at %s, process %d: %s", p.name, s.address, s.pid(), p.doc)
+	}
 	err = scenarios()[o.scenario](ctx, b, r)
 	if b.fleet != nil {
 		b.finish(r)
@@ -223,7 +229,10 @@ func (o *options) once(ctx context.Context) (_ *report.Result, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s, %s: %w", p.name, o.scenario, err)
 	}
-	r.Node = report.Node{Version: versionOf(p, o.tools), Go: p.name, Own: true, Set: s.settings()}
+	r.Node = report.Node{Version: versionOf(p, o.tools), Go: p.name, Own: true, Set: c[0].settings()}
+	if len(c) > 1 {
+		r.Node.Set = append(r.Node.Set, threeNodes)
+	}
 	after, err := machine.ProbeDisk(ctx, o.dir, o.probe)
 	if err != nil {
 		return nil, err

@@ -14,9 +14,10 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// bench is one run: a server, and the clients that play its users.
+// bench is one run: the servers of a peer, and the clients that play their users.
 type bench struct {
-	server  *server
+	peer    peer
+	cluster cluster
 	fleet   *fleet
 	out     io.Writer
 	opts    *options
@@ -37,7 +38,7 @@ type sample struct {
 
 func (b *bench) sample() (s sample, err error) {
 	s.at, s.tally, s.idle = b.fleet.now(), b.fleet.book.tally, b.fleet.idle
-	if s.process, err = machine.ReadProcess(b.server.pid()); err != nil {
+	if s.process, err = b.cluster.usage(); err != nil {
 		return s, err
 	}
 	if s.system, err = machine.ReadSystem(); err != nil {

@@ -18,8 +18,8 @@ const (
 
 // phones is the direct chats of Rookery's scenario of that name.
 func phones(ctx context.Context, b *bench, r *report.Result) error {
-	if b.server.peer.stores == storesNothing {
-		return fmt.Errorf("phones: %s: %w", b.server.peer.name, errStoresNothing)
+	if b.peer.stores == storesNothing {
+		return fmt.Errorf("phones: %s: %w", b.peer.name, errStoresNothing)
 	}
 	all := people.New(b.opts.phones, offlineShare, b.opts.seed)
 	if err := b.createUsers(make([]int32, all.All), all.Connected, 0); err != nil {

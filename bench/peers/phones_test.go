@@ -8,7 +8,7 @@ import (
 
 // A sender's messages may overtake those to its other contacts, but not those to the same one.
 func TestOrderIsPerContact(t *testing.T) {
-	f, err := newFleet(&jetStream{}, "", make([]int32, 40), 40, 100, 1, 1)
+	f, err := newFleet(&jetStream{}, nil, make([]int32, 40), 40, 100, 1, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 // fleetOf returns two users who send to each other, with no real connections.
 func fleetOf(t *testing.T, p protocol) *fleet {
 	t.Helper()
-	f, err := newFleet(p, "127.0.0.1:1", inPairs(2), 2, 100, 1, 1)
+	f, err := newFleet(p, []string{"127.0.0.1:1"}, inPairs(2), 2, 100, 1, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,11 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 root="$(cd "$here/../.." && pwd)"
 
 NATS_VERSION="${NATS_VERSION:-v2.15.2}"
+NODES="${NODES:-1}"
+if [ "$NODES" != 1 ]; then # only JetStream runs as a cluster
+  PEERS="${PEERS:-jetstream-sync}" SCENARIOS="${SCENARIOS:-phones}"
+  PHONES="${PHONES:-200}" DELIVERIES="${DELIVERIES:-50}" # each of its consumers is a Raft group
+fi
 PEERS="${PEERS:-nats jetstream jetstream-sync mosquitto ejabberd}"
 SCENARIOS="${SCENARIOS:-phones pairs offline offline-kill idle storm groups channel}"
 RUNS="${RUNS:-1}"
@@ -73,7 +78,7 @@ trap 'rm -rf "$data"' EXIT
 
 # ours and theirs take the same parameters.
 ours() { # scenario, file
-  local flags=(--self --dir "$data" --runs "$RUNS" --json "$2")
+  local flags=(--self --nodes "$NODES" --dir "$data" --runs "$RUNS" --json "$2")
   case "$1" in
   phones) flags=(phones "${flags[@]}" --chats direct --users "$PHONES" --rate "$DELIVERIES" --search="$SEARCH"
     --warm "$WARM" --during "$DURING") ;;
@@ -91,7 +96,7 @@ ours() { # scenario, file
 }
 
 theirs() { # peer, scenario, file
-  local flags=(--peer "$1" --scenario "${2%-kill}" --nats "$nats" --dir "$data" --runs "$RUNS" --json "$3"
+  local flags=(--peer "$1" --nodes "$NODES" --scenario "${2%-kill}" --nats "$nats" --dir "$data" --runs "$RUNS" --json "$3"
     --users "$USERS" --warm "$WARM" --during "$DURING" --messages "$MESSAGES" --sessions "$SESSIONS" --rest "$REST"
     --phones "$PHONES" --deliveries "$DELIVERIES" --search="$SEARCH"
     --members "$MEMBERS" --subscribers "$SUBSCRIBERS" --closes receipt --open-rate "$RATE")

@@ -49,19 +49,19 @@ func upTo(from, to int) []int {
 // createUsers creates the clients, and their accounts on the server. The users from index
 // recipients on receive messages.
 func (b *bench) createUsers(partner []int32, senders, recipients int) error {
-	return b.createClients(b.server.peer.newProtocol, partner, senders, recipients)
+	return b.createClients(b.peer.newProtocol, partner, senders, recipients)
 }
 
 func (b *bench) createClients(newProtocol func(users int) protocol, partner []int32, senders, recipients int) (err error) {
-	p := b.server.peer
+	p := b.peer
 	began := time.Now()
 	if p.prepare != nil {
-		if err := p.prepare(b.server, upTo(0, len(partner)), upTo(recipients, len(partner))); err != nil {
+		if err := p.prepare(b.cluster, upTo(0, len(partner)), upTo(recipients, len(partner))); err != nil {
 			return err
 		}
 	}
 	b.logf("%d users made in %.1f s", len(partner), time.Since(began).Seconds())
-	b.fleet, err = newFleet(newProtocol(len(partner)), b.server.address, partner, senders, b.opts.payload, b.opts.atOnce, b.opts.seed)
+	b.fleet, err = newFleet(newProtocol(len(partner)), b.cluster.addresses(), partner, senders, b.opts.payload, b.opts.atOnce, b.opts.seed)
 	return err
 }
 
@@ -114,14 +114,14 @@ func pairs(ctx context.Context, b *bench, r *report.Result) error {
 // offline stores messages for offline users and then connects them. With --kill, the server is
 // killed in between.
 func offline(ctx context.Context, b *bench, r *report.Result) error {
-	if b.server.peer.stores == storesNothing {
-		return fmt.Errorf("offline: %s: %w", b.server.peer.name, errStoresNothing)
+	if b.peer.stores == storesNothing {
+		return fmt.Errorf("offline: %s: %w", b.peer.name, errStoresNothing)
 	}
 	n := b.opts.recipients
 	if err := b.createUsers(oneWay(n), n, n); err != nil {
 		return err
 	}
-	if b.server.peer.introduced == bySession {
+	if b.peer.introduced == bySession {
 		if err := b.connect(ctx, n, 2*n); err != nil {
 			return err
 		}
@@ -182,12 +182,12 @@ func (b *bench) crash(ctx context.Context, r *report.Result, senders int) error 
 	if err := b.fleet.runFor(ctx, b.opts.killAfter); err != nil {
 		return err
 	}
-	if err := b.server.kill(); err != nil {
+	if err := b.cluster[0].kill(); err != nil {
 		return err
 	}
 	b.fleet.cut(0, senders)
 	began := time.Now()
-	if err := b.server.start(ctx); err != nil {
+	if err := b.cluster[0].start(ctx); err != nil {
 		return err
 	}
 	r.RecoverSeconds = time.Since(began).Seconds()
@@ -199,7 +199,7 @@ func (b *bench) crash(ctx context.Context, r *report.Result, senders int) error 
 type memoryUse struct{ resident, kernel float64 }
 
 func (b *bench) readMemory() (memoryUse, error) {
-	p, err := machine.ReadProcess(b.server.pid())
+	p, err := b.cluster.usage()
 	return memoryUse{float64(p.Resident), float64(machine.KernelMemory())}, err
 }
 

@@ -37,7 +37,11 @@ type peer struct {
 	// newGroupProtocol, if set, puts all users into one group.
 	newGroupProtocol func(users int) protocol
 	// prepare makes users that exist before they connect.
-	prepare func(s *server, users, recipients []int) error
+	prepare func(c cluster, users, recipients []int) error
+	// clusterConfig, in conf, is added to config in a cluster, and awaitCluster waits until that has
+	// formed. A peer without them runs only alone.
+	clusterConfig string
+	awaitCluster  func(context.Context, cluster) error
 	// stores is whether the server keeps messages for offline users.
 	stores storage
 	// introduced reports whether a user must have connected once to have a mailbox.
@@ -66,7 +70,7 @@ const xmppHost = "localhost"
 func peers() []peer {
 	natsCommand := func(t tools, config, _ string) *exec.Cmd { return exec.Command(t.nats, "-c", config) }
 	natsVersion := func(t tools) *exec.Cmd { return exec.Command(t.nats, "-v") }
-	streams := func(s *server, _, recipients []int) error { return prepareJetStream(s.address, recipients) }
+	streams := func(c cluster, _, recipients []int) error { return prepareJetStream(c[0].address, len(c), recipients) }
 	return []peer{
 		{
 			name: "nats", config: "nats.conf", doc: "NATS core: requests and replies, nothing stored",
@@ -79,6 +83,7 @@ func peers() []peer {
 		},
 		{
 			name: "jetstream-sync", config: "jetstream-sync.conf", doc: "the same with sync_interval: always",
+			clusterConfig: "nats-cluster.conf", awaitCluster: awaitJetStream,
 			command: natsCommand, version: natsVersion, newProtocol: func(int) protocol { return &jetStream{} }, prepare: streams, stores: storesMessages,
 		},
 		{
@@ -124,45 +129,58 @@ func ejabberd(t tools, config, data string) *exec.Cmd {
 
 // server is a running peer.
 type server struct {
-	peer    peer
-	tools   tools
-	dir     string
-	config  string
-	ports   target.Ports
-	address string // of clients
-	api     string // of administration, if there is one
-	cmd     *exec.Cmd
-	gone    chan struct{} // closed when the process has ended
+	peer     peer
+	tools    tools
+	dir      string
+	config   string
+	ports    target.Ports
+	address  string // of clients
+	api      string // of administration, if there is one
+	route    string // for the other servers of a cluster
+	template string // the configuration, with its placeholders
+	cmd      *exec.Cmd
+	gone     chan struct{} // closed when the process has ended
 }
 
 const startTimeout = 90 * time.Second
 
-// startServer starts a peer with its data in a new directory within dir.
-func startServer(ctx context.Context, p peer, t tools, dir string) (_ *server, err error) {
-	s := &server{peer: p, tools: t}
-	if s.dir, err = os.MkdirTemp(dir, "peer-"+p.name+"-"); err != nil {
-		return nil, fmt.Errorf("server: %w", err)
+// reserve gives the server its ports, and a new directory within dir.
+func (s *server) reserve(dir string) (err error) {
+	if s.dir, err = os.MkdirTemp(dir, "peer-"+s.peer.name+"-"); err != nil {
+		return fmt.Errorf("server: %w", err)
 	}
-	if s.address, err = s.ports.Reserve(); err != nil {
-		return nil, err
+	for _, address := range []*string{&s.address, &s.api, &s.route} {
+		if *address, err = s.ports.Reserve(); err != nil {
+			return err
+		}
 	}
-	if s.api, err = s.ports.Reserve(); err != nil {
-		return nil, err
+	return nil
+}
+
+// configure writes the configuration file. The routes are those of all servers, this one included.
+func (s *server) configure(routes []string) error {
+	files := []string{s.peer.config}
+	if len(routes) > 1 {
+		files = append(files, s.peer.clusterConfig)
 	}
-	text, err := configs.ReadFile("conf/" + p.config)
-	if err != nil {
-		return nil, fmt.Errorf("server: %w", err)
+	for _, name := range files {
+		text, err := configs.ReadFile("conf/" + name)
+		if err != nil {
+			return fmt.Errorf("server: %w", err)
+		}
+		s.template += string(text)
 	}
+
 	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
-	filled := strings.NewReplacer("@PORT@", port(s.address), "@API@", port(s.api), "@DATA@", s.dir, "@HOST@", xmppHost).Replace(string(text))
-	s.config = filepath.Join(s.dir, p.config)
+	filled := strings.NewReplacer(
+		"@PORT@", port(s.address), "@API@", port(s.api), "@DATA@", s.dir, "@HOST@", xmppHost,
+		"@ROUTE@", s.route, "@ROUTES@", "nats://"+strings.Join(routes, ", nats://"),
+	).Replace(s.template)
+	s.config = filepath.Join(s.dir, s.peer.config)
 	if err := os.WriteFile(s.config, []byte(filled), 0o600); err != nil {
-		return nil, fmt.Errorf("server: %w", err)
+		return fmt.Errorf("server: %w", err)
 	}
-	if err := s.start(ctx); err != nil {
-		return nil, errors.Join(err, s.close())
-	}
-	return s, nil
+	return nil
 }
 
 // start starts the process and waits until it takes connections.
@@ -238,11 +256,7 @@ func (s *server) close() error {
 
 // settings are the configuration's lines, for the report.
 func (s *server) settings() (out []string) {
-	text, err := configs.ReadFile("conf/" + s.peer.config)
-	if err != nil {
-		return nil
-	}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(s.template) {
 		if line = strings.TrimRight(line, "\n"); line != "" && !strings.HasPrefix(strings.TrimSpace(line), "#") {
 			out = append(out, line)
 		}
@@ -261,7 +275,7 @@ func versionOf(p peer, t tools) string {
 }
 
 // register makes accounts by ejabberd's HTTP API, some at a time.
-func register(s *server, users, _ []int) error {
+func register(c cluster, users, _ []int) error {
 	const atOnce = 8
 	client := &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: atOnce}}
 	defer client.CloseIdleConnections()
@@ -272,7 +286,7 @@ func register(s *server, users, _ []int) error {
 	for range atOnce {
 		wg.Go(func() {
 			for u := range work {
-				if err := registerOne(client, "http://"+s.api+"/api/register", u); err != nil {
+				if err := registerOne(client, "http://"+c[0].api+"/api/register", u); err != nil {
 					once.Do(func() { failed = err })
 				}
 			}

@@ -60,7 +60,7 @@ func (p *xmpp) forget(i int) { p.conns[i] = xmppConn{} }
 
 func (p *xmpp) hello(f *fleet, i int) {
 	f.write(i, fmt.Appendf(nil, "GET /ws HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
-		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: xmpp\r\n\r\n", f.target,
+		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: xmpp\r\n\r\n", f.target(i),
 		base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "%016d", i))))
 }
 
