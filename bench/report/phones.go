@@ -1,6 +1,10 @@
 package report
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/bench/load/pace"
+)
 
 // Title names the scenario and, if it has several, the population that was measured.
 func (r *Result) Title() string {
@@ -73,7 +77,7 @@ func (p *Phase) Holds() bool {
 // SetHighest records the highest rate and the phase that confirmed it. A rate of 0 means that none held.
 func (r *Result) SetHighest(rate float64, confirmation Phase) {
 	if rate == 0 {
-		r.Note("no rate that was tried holds a p99 under %d ms", HoldsMs)
+		r.Note("no rate that was tried holds a p99 under %d ms for %.0f s", HoldsMs, pace.ConfirmFor.Seconds())
 		return
 	}
 	r.HighestRate, r.ConfirmedSeconds, r.AtHighest = rate, confirmation.Seconds, confirmation.Chat()
