@@ -102,6 +102,7 @@ type Checker struct {
 	drops    bool                     // see AllowDrops
 	repeats  bool                     // see AllowRepeats
 	misdated func(millis uint64) bool // see AllowMisdated
+	latest   func() uint64            // see AllowMisdatedSessions
 	at       int
 	faults   []error
 	messages map[string]*message
@@ -274,7 +275,7 @@ func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 			j.fault("order %d from %s to %s given to %s and to %s", order, dir.from, dir.to, other.id, m.id)
 		}
 		j.byOrder[dir][order] = m
-		if !j.follows(time, m.after) {
+		if !j.followsDelivery(time, m.after) {
 			j.fault("%s has time %d, not later than %d, which its sender had been delivered before", m.id, time, m.after)
 		}
 		if m.change == "" {

@@ -261,7 +261,7 @@ func (w *world) planClock(from, to micros) {
 	leap := w.between(-2*3600*1000, 2*3600*1000)
 	set := func() {
 		n.skew += leap
-		w.slowest = min(w.slowest, n.skew)
+		w.slowest, w.fastest = min(w.slowest, n.skew), max(w.fastest, n.skew)
 	}
 	w.during(from, to, set, func() {}, "the clock of n%d leaps by %d ms", n.number, leap)
 }

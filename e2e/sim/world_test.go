@@ -64,6 +64,7 @@ type world struct {
 	accounts map[string]uint64 // by user
 	judge    *history.Checker
 	slowest  int64 // the lowest skew that a leap has given a node
+	fastest  int64 // the highest
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
 	theme    theme
