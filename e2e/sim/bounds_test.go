@@ -84,7 +84,7 @@ func (n *network) hears(from, to *node) bool {
 // look at all that is so until now.
 func (b *bounds) look() {
 	w := b.world
-	if w.now < b.next {
+	if w.now < b.next || w.census != nil {
 		return
 	}
 	b.next = w.now + glance

@@ -68,6 +68,10 @@ func (d *device) see(e history.Event) {
 		d.stolen.see(e)
 		return
 	}
+	if c := d.world.census; c != nil {
+		c.see(d, e)
+		return
+	}
 	d.world.see(e)
 }
 
@@ -98,7 +102,7 @@ func (d *device) connect() {
 
 // watch looks after the connection from time to time.
 func (d *device) watch() {
-	if d.ticks {
+	if d.ticks || d.world.census != nil {
 		return
 	}
 	d.ticks = true
@@ -286,7 +290,7 @@ func (d *device) answered(id string) {
 // act does what there is to do now: send, ack, read, or hang up.
 func (d *device) act() {
 	w := d.world
-	if d.socket == nil || !d.ready {
+	if d.socket == nil || !d.ready || w.census != nil {
 		return
 	}
 	if !w.healed && w.chance(400) {

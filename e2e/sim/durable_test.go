@@ -74,6 +74,7 @@ func (d *durable) Append(us []raftlog.Update) error {
 	if err == nil {
 		for _, u := range us {
 			d.changed(u)
+			d.node.world.census.count(work{entries: float64(len(u.Entries))})
 			// Only what is asked about: the entries are Raft's.
 			d.written = append(d.written, raftlog.Update{Group: u.Group, Entries: append(u.Entries[:0:0], u.Entries...)})
 		}
@@ -83,6 +84,7 @@ func (d *durable) Append(us []raftlog.Update) error {
 
 // Sync implements shard.Log.
 func (d *durable) Sync() error {
+	d.node.world.census.count(work{syncs: 1})
 	written := d.written
 	err := d.SegmentLog.Sync()
 	if err != nil {

@@ -30,6 +30,9 @@ func (n *node) level() feature.Level {
 
 // idleTime is when actors hibernate. At the shortest, most inputs and faults find them hibernated.
 func (w *world) idleTime() time.Duration {
+	if w.census != nil {
+		return time.Hour
+	}
 	return [...]time.Duration{3 * time.Second, 20 * time.Millisecond, 300 * time.Millisecond}[w.seed%3]
 }
 

@@ -37,6 +37,9 @@ func newNetwork(w *world) *network {
 
 func (n *network) delay(from, to int) micros {
 	w := n.world
+	if w.census != nil {
+		return hop
+	}
 	d := w.between(50, 800)
 	if w.chance(50) {
 		d = w.between(millisecond, 60*millisecond)
@@ -50,6 +53,7 @@ func (n *network) loose(from, to int, do func()) {
 	if n.cut[[2]int{from, to}] || w.random.IntN(1000) < n.loss {
 		return
 	}
+	w.census.countWrite(from, to)
 	times := 1
 	if n.loss > 0 && w.chance(40) {
 		times = 2
@@ -86,6 +90,7 @@ func (n *network) reliable(from, to int, do, lost func()) bool {
 		w.stats.full++
 		return false
 	}
+	w.census.countWrite(from, to)
 	l.queue = append(l.queue, carried{do, lost})
 	if len(l.queue) == 1 {
 		n.carry(l)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/control"
@@ -58,6 +57,7 @@ type node struct {
 	log         *raftlog.Log
 	durable     *durable
 	set         *shard.Set
+	raftOut     *shard.Batcher
 	system      *host.System
 	shards      map[uint32]*replica
 	order       []*replica
@@ -121,6 +121,7 @@ func (n *node) open() (err error) {
 		n.system.Close()
 	}
 	n.system = host.NewSystem()
+	n.raftOut = shard.NewBatcher(0, 0, n.sendBatch)
 	var found []uint32
 	for group, members := range w.places {
 		if n.founder && slices.Contains(members, uint64(n.number)) { //nolint:gosec // small
@@ -149,8 +150,8 @@ func (n *node) open() (err error) {
 	return n.openSessions()
 }
 
-// replicaID names a node's replica of a group.
-func replicaID(node int, group uint32) uint64 { return uint64(node)<<16 | uint64(group) } //nolint:gosec // small
+// replicaID names a node's replica of a group. It is as long as a random one.
+func replicaID(node int, group uint32) uint64 { return 1<<62 | uint64(node)<<16 | uint64(group) } //nolint:gosec // small
 
 func (n *node) bootstrap(group uint32) (shard.InitialConfig, error) {
 	first := shard.InitialConfig{Replica: replicaID(n.number, group), Replicas: map[uint64]string{}}
@@ -160,26 +161,22 @@ func (n *node) bootstrap(group uint32) (shard.InitialConfig, error) {
 	return first, nil
 }
 
+// send gives each message a batch of its own, so that each can be lost or overtaken.
 func (n *node) send(node string, group uint32, messages []*raftpb.Message) {
-	for _, m := range messages {
-		to := n.world.named[node]
-		data, err := proto.Marshal(m)
-		if err != nil {
-			n.world.fault("marshal a message: %w", err)
-			return
-		}
-		n.world.net.loose(n.number, to.number, func() { to.receive(n.name, group, data) })
+	for i := range messages {
+		n.raftOut.Add(node, group, messages[i:i+1])
+		n.raftOut.Flush()
 	}
 }
 
-func (n *node) receive(from string, group uint32, data []byte) {
-	m := &raftpb.Message{}
-	if err := proto.Unmarshal(data, m); err != nil {
-		n.world.fault("unmarshal a message: %w", err)
-		return
-	}
-	// What a term that is over says is refused; nobody waits for an answer.
-	_ = n.set.Step(from, group, m)
+func (n *node) sendBatch(node string, batch []byte) {
+	w, to := n.world, n.world.named[node]
+	w.census.count(work{raftMessages: 1, bytes: float64(len(batch[1:]))})
+	w.net.loose(n.number, to.number, func() {
+		if err := to.set.ReceiveRaft(n.name, batch[1:]); err != nil {
+			w.fault("%w", err)
+		}
+	})
 }
 
 // offload has the disk do its work, in its own time.
@@ -190,6 +187,8 @@ func (n *node) offload(work shard.Work, run func()) {
 	switch {
 	case work == shard.WorkCheckpoint:
 		takes += w.between(5*millisecond, 400*millisecond)
+	case w.census != nil:
+		takes = w.census.syncTime
 	case n.slow == 0 && !w.chance(4):
 		w.stats.syncs++
 		run() // as fast as makes no difference
@@ -242,6 +241,10 @@ func (n *node) wake(at micros) {
 func (n *node) round() {
 	// As much of it as a poll brings at once.
 	some := min(len(n.inbox), 1+n.world.random.IntN(24))
+	if c := n.world.census; c != nil {
+		some = len(n.inbox)
+		c.rounds++
+	}
 	inbox := n.inbox[:some:some]
 	n.inbox = n.inbox[some:]
 	for _, do := range inbox {
@@ -253,6 +256,13 @@ func (n *node) round() {
 	for _, r := range n.order {
 		if r.host != nil {
 			r.host.Flush()
+		}
+	}
+	if n.set.Proposing() {
+		for _, r := range n.order {
+			if r.host != nil {
+				r.host.Join()
+			}
 		}
 	}
 	if err := n.set.Round(); err != nil && !errors.Is(err, shard.ErrLog) {
@@ -454,18 +464,18 @@ type cache struct {
 
 var errUncached = errors.New("not in the cache")
 
-func (c cache) Has([]byte) bool { return c.world.chance(2) }
+func (c cache) Has([]byte) bool { return !c.world.mishap(2) }
 func (cache) Forget([]byte)     {}
 
 func (c cache) Get(key []byte) ([]byte, bool, error) {
-	if c.world.chance(8) {
+	if c.world.mishap(8) {
 		return nil, false, errUncached
 	}
 	return c.rows.Get(key)
 }
 
 func (c cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
-	if c.world.chance(4) {
+	if c.world.mishap(4) {
 		return errUncached
 	}
 	return c.rows.Scan(prefix, from, fn)

@@ -62,6 +62,7 @@ var errFull = errors.New("sim: the link is full")
 
 func (c peerTransport) Send(to string, body []byte) error {
 	other, kind := c.world.named[to], route.Kind(body[0])
+	c.world.census.count(work{bytes: float64(len(body))})
 	if !c.world.net.reliable(c.number, other.number, func() { other.routing.hub.Receive(kind, c.name, body[1:]) },
 		func() { c.routing.exchange.Undelivered(kind, to, [][]byte{body[1:]}) }) {
 		return errFull
@@ -71,6 +72,7 @@ func (c peerTransport) Send(to string, body []byte) error {
 
 func (c peerTransport) SendUnreliable(to string, body []byte) {
 	other := c.world.named[to]
+	c.world.census.count(work{bytes: float64(len(body))})
 	c.world.net.loose(c.number, other.number, func() { other.routing.hub.Receive(route.Kind(body[0]), c.name, body[1:]) })
 }
 
@@ -141,7 +143,7 @@ type users struct {
 
 func (u users) Tell(user string, msg nodepb.Input) error {
 	err := u.routing.hub.Port(u.loop).Tell(user, msg)
-	if m, ok := msg.(*nodepb.Send); ok && err == nil {
+	if m, ok := msg.(*nodepb.Send); ok && err == nil && u.world.census == nil {
 		u.world.bounds.told(u.node, m)
 	}
 	return err

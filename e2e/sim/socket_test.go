@@ -72,6 +72,9 @@ func (s *sockets) accept(d *device) *socket {
 // lag is how long something takes between a device and a gateway.
 func (c *socket) lag(last *micros) micros {
 	w := c.node.world
+	if w.census != nil {
+		return w.now + hop
+	}
 	at := w.now + w.between(200, 3*millisecond)
 	if w.chance(60) {
 		at += w.between(20*millisecond, 400*millisecond)

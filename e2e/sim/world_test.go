@@ -70,6 +70,7 @@ type world struct {
 	theme    theme
 	bugs     *bugs     // nil unless the theme is plantedBugs
 	progress *progress // nil unless the theme is brokenLink
+	census   *census   // nil unless work is counted
 	quiet    int       // a device that could send does so once in so many times
 	healed   bool
 	// dropping: one proposal in so many is dropped; gaps: one push in so many is
@@ -191,7 +192,9 @@ func (w *world) step() bool {
 	w.stats.steps++
 	w.bounds.look()
 	e.do()
-	w.fence.check()
+	if w.census == nil { // the checks would take most of its time
+		w.fence.check()
+	}
 	return len(w.faults) == 0
 }
 
@@ -242,6 +245,9 @@ func (w *world) between(from, to micros) micros { return from + w.random.Int64N(
 
 // chance is true once in n times.
 func (w *world) chance(n int) bool { return w.random.IntN(n) == 0 }
+
+// mishap is a chance of something that only costs time, which a census does without.
+func (w *world) mishap(n int) bool { return w.census == nil && w.chance(n) }
 
 // leads says which node leads a shard, and nil where none does.
 func (w *world) leads(shard uint32) *node {
