@@ -42,7 +42,8 @@ func (d *draft) nameFor(m Member) string {
 // its own. It then gets none: both directories exist, so neither replaces the other.
 func nameTaken(members iter.Seq[Member], was Member, name string) bool {
 	for o := range members {
-		if o.Node != was.Node && o.State != Removed && o.Name == name && (was.Name != name || o.joinedAfter(was)) {
+		hasTheName := o.Node != was.Node && o.State != Removed && o.Name == name
+		if hasTheName && (was.Name != name || o.joinedAfter(was)) {
 			return true
 		}
 	}
