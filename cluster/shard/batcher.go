@@ -1,19 +1,13 @@
 package shard
 
 import (
-	"encoding/binary"
 	"errors"
-	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
-
-	"github.com/rookery-im/rookery/internal/invariant"
 )
 
-// Batcher packs the Raft messages of one round into one batch per node. Each message is
-// encoded as group, length and protobuf bytes, the numbers as varints. Batches may be lost:
-// Raft retransmits. A Batcher belongs to the loop.
+// Batcher packs the Raft messages of one round into one batch per node (see wire.go).
+// Batches may be lost: Raft retransmits. A Batcher belongs to the loop.
 type Batcher struct {
 	send            func(node string, batch []byte)
 	prefix          byte
@@ -39,23 +33,21 @@ func isIdleHeartbeat(m *raftpb.Message) bool {
 // batchBytes is the size at which a batch is sent without waiting for Flush.
 const batchBytes = 256 << 10
 
+// firstBatchBytes is the room that a batch begins with.
+const firstBatchBytes = 128
+
 // Add encodes a group's messages for a node. It keeps no reference to them, because their
 // entries belong to the log.
 func (c *Batcher) Add(node string, group uint32, messages []*raftpb.Message) {
 	batch := c.batches[node]
 	for _, m := range messages {
-		size := proto.Size(m)
 		if batch == nil {
-			batch = append(make([]byte, 0, 1+2*binary.MaxVarintLen32+size), c.heartbeatPrefix)
+			batch = append(make([]byte, 0, firstBatchBytes), c.heartbeatPrefix)
 		}
 		if !c.urgent[node] && !isIdleHeartbeat(m) {
 			c.urgent[node] = true
 		}
-		batch = binary.AppendUvarint(batch, uint64(group))
-		batch = binary.AppendUvarint(batch, uint64(size)) //nolint:gosec // not negative
-		var err error
-		batch, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(batch, m)
-		invariant.Check(err == nil, "shard: encode a message of group %d: %v", group, err)
+		batch = appendMessage(batch, group, m)
 	}
 	c.batches[node] = batch
 	if len(batch) >= batchBytes {
@@ -91,28 +83,14 @@ func ReadBatch(batch []byte, take func(group uint32, m *raftpb.Message)) error {
 		if err != nil {
 			return err
 		}
-		m := &raftpb.Message{}
-		if err := proto.Unmarshal(data, m); err != nil {
-			return fmt.Errorf("%w: %w", ErrBadBatch, err)
+		m, err := data.decode()
+		if err != nil {
+			return err
 		}
 		batch = rest
 		take(group, m)
 	}
 	return nil
-}
-
-// nextMessage cuts the first message off a batch.
-func nextMessage(batch []byte) (group uint32, data, rest []byte, err error) {
-	number, n := binary.Uvarint(batch)
-	if n <= 0 || number > 1<<32-1 {
-		return 0, nil, nil, fmt.Errorf("%w: invalid group number", ErrBadBatch)
-	}
-	batch = batch[n:]
-	size, n := binary.Uvarint(batch)
-	if n <= 0 || size > uint64(len(batch)-n) { //nolint:gosec // not negative
-		return 0, nil, nil, fmt.Errorf("%w: invalid length", ErrBadBatch)
-	}
-	return uint32(number), batch[n:][:size], batch[n:][size:], nil
 }
 
 // ReceiveRaft handles a batch from another node. A message that no group accepts is counted

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
@@ -152,6 +153,13 @@ type Config struct {
 	// them. It may keep the messages but not the slice. Within a round it is called group by
 	// group. It is nil if there are no other replicas.
 	Send func(node string, group uint32, messages []*raftpb.Message)
+	// Flush, if set, is called before the log is written. It puts on their way the messages that Send has queued.
+	Flush func()
+	// FollowersMayLag selects the groups whose rows are read only on their leader. Their followers may
+	// apply an entry up to a heartbeat interval late. The default is none.
+	FollowersMayLag func(group uint32) bool
+	// Level returns the cluster's feature level. The default is feature.Base.
+	Level func() feature.Level
 	// Post runs f on the loop soon, or returns false. A lost call only costs time: the next
 	// Round finds the same work.
 	Post func(f func()) bool
@@ -232,6 +240,15 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Bootstrap == nil {
 		c.Bootstrap = c.singleVoter
+	}
+	if c.Flush == nil {
+		c.Flush = func() {}
+	}
+	if c.FollowersMayLag == nil {
+		c.FollowersMayLag = func(uint32) bool { return false }
+	}
+	if c.Level == nil {
+		c.Level = func() feature.Level { return feature.Base }
 	}
 	if c.Now == nil {
 		c.Now = time.Now

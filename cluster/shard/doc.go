@@ -6,9 +6,10 @@
 //
 //	feed       queued proposals and reads to Raft
 //	collect    the Ready of every group that has one
-//	append     all of them to the log, at once
-//	sync       once; the steps below wait for it
-//	send       messages to the other replicas
+//	replicate  a leader's new entries, at once (send.go)
+//	append     the entries of all groups to the log
+//	sync       once; the steps below wait for it, in the groups that have written
+//	send       the other messages
 //	apply      committed entries to the machines; confirm reads
 //	           repeat while any group has a Ready
 //
@@ -18,8 +19,8 @@
 //
 // The loop syncs inline while recent syncs were fast and the batch is small. If such a sync
 // stalls, another goroutine takes over the loop (handoff.go). Otherwise the committer
-// goroutine syncs while the loop continues. No group's next Ready is collected until the sync
-// has finished.
+// goroutine syncs while the loop continues. The groups that are not in that sync go on, and what
+// they write makes the next batch. Once a sync has run for two ticks, all groups wait.
 //
 // The loop never reads the log's files. Entries that are no longer in memory, for a follower or
 // for a replay, are read by other goroutines, and only what needs them waits (logread.go).

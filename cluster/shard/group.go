@@ -99,15 +99,20 @@ type RaftGroup struct {
 	skipTicks  uint64 // see alignHeartbeats
 	dirty      bool   // in set.dirty
 	queuedWork bool   // in set.intake
+	awaitsSync bool   // its Ready is in set.current or set.next
+
+	lastProposed uint64 // index of the machine's last proposal
+	mayProbe     bool   // a heartbeat was answered since the last Ready, so an empty append may look for lost entries
 
 	campaignDue bool // the only voter campaigns once it has replayed its log
 	catchUps    []*catchUp
 	lateOffers  int // offers that were answered after their timeout, since the last that succeeded
 
-	quiescent    bool   // see quiesce.go
-	idleTicks    int    // leader: ticks while quiescent; follower: minus the silent ticks that Raft had counted
-	lastActivity uint64 // Set.ticks at the last event other than a heartbeat
-	quorumTicks  int    // leader: ticks since Raft last checked its quorum
+	quiescent          bool     // see quiesce.go
+	idleTicks          int      // leader: ticks while quiescent; follower: minus the silent ticks that Raft had counted
+	lastActivity       uint64   // Set.ticks at the last event other than a heartbeat
+	quiescentFollowers []uint64 // quiescent leader: those whose last response was brief
+	quorumTicks        int      // leader: ticks since Raft last checked its quorum
 
 	applied, appliedTerm, checkpointed uint64
 	conf                               *raftpb.ConfState
@@ -224,7 +229,7 @@ func (g *RaftGroup) tick() {
 		g.offerSnapshots()
 	}
 	switch {
-	case g.dirty:
+	case g.dirty, g.awaitsSync:
 	case g.node.HasReady():
 		g.markDirty()
 		g.alignHeartbeats()
@@ -331,7 +336,7 @@ func (g *RaftGroup) observe(rd *raft.Ready) {
 	}
 	for _, e := range rd.Entries {
 		if e.GetTerm() == g.leadTerm && e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 {
-			g.proposal.index = e.GetIndex()
+			g.proposal.index, g.lastProposed = e.GetIndex(), e.GetIndex()
 		}
 	}
 }

@@ -46,10 +46,8 @@ func TestFirstStallLeavesTheLoop(t *testing.T) {
 			n.propose(1, "a=1")
 			begin := time.Now()
 			n.round()
-			n.want("apply a=1", "committed 1")
+			n.want("apply a=1", "committed 1", "confirmed 2")
 			took := time.Since(begin)
-			n.round()
-			n.want("confirmed 2")
 			if stalls != life+1 || took < 10*time.Millisecond || took > 20*time.Millisecond {
 				t.Errorf("%d stalls, the loop was blocked for %v", stalls, took)
 			}

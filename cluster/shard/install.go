@@ -45,7 +45,7 @@ func (s *Set) retire(g *RaftGroup) {
 // maybeChange starts saving the queued changes. It waits for a running checkpoint, which would
 // otherwise save outdated indexes after them.
 func (s *Set) maybeChange() {
-	if len(s.changes) == 0 || s.saving {
+	if len(s.changes) == 0 || s.saving || s.writing() || s.err != nil {
 		return
 	}
 	if f := s.checkpoint.frozen; f != nil {
@@ -108,7 +108,7 @@ func (s *Set) prepare(c *change) bool {
 	return err == nil
 }
 
-// remove stops ticking a group and delivering messages to it. No sync may be running.
+// remove stops ticking a group and delivering messages to it. No group may wait for a sync.
 func (s *Set) remove(g *RaftGroup) {
 	g.becomeFollower(dropNotLeading)
 	delete(s.groups, g.id)

@@ -5,6 +5,7 @@ package shard
 //
 //   - mutant_earlycommit: a proposal is called committed when it is on this
 //     node's disk.
+//   - mutant_earlyresponse: a follower, like a leader, sends before its sync.
 //   - mutant_skipsync: the log is not synced.
 //   - mutant_leaseread: a read is confirmed by the leader's lease, without
 //     asking a quorum.

@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -8,11 +10,11 @@ import (
 
 // An idle group becomes quiescent: its RawNode is neither ticked nor polled, which saves most
 // of the cost of hundreds of idle groups. This file then sends and receives the heartbeats,
-// exactly as Raft would. So each replica decides alone, and its peers see no difference.
+// when Raft would. So each replica decides alone. Between two quiescent ones they are brief (brief.go).
 //
 // Any other message, or two missed heartbeats, ends quiescence. Raft is then given the ticks
 // that it missed, so its timeouts expire as they would have. A heartbeat that arrives during a
-// sync also ends it, so that a node whose disk hangs stops responding.
+// stalled sync also ends it, so that a node whose disk hangs stops responding.
 
 // maxSilence is how many ticks a quiescent replica waits for its leader or for any follower.
 func (c *Config) maxSilence() int { return 2 * c.HeartbeatTicks }
@@ -20,7 +22,8 @@ func (c *Config) maxSilence() int { return 2 * c.HeartbeatTicks }
 // maybeQuiesce makes the group quiescent after an election timeout of nothing but heartbeats.
 func (g *RaftGroup) maybeQuiesce() {
 	c := &g.set.config
-	still := g.set.ticks-g.lastActivity >= uint64(c.ElectionTicks) && !g.queuedWork && !g.set.syncing && g.skipTicks == 0 && g.idle() //nolint:gosec // positive
+	hasWork := g.queuedWork || g.skipTicks > 0 || !g.idle()
+	still := g.set.ticks-g.lastActivity >= uint64(c.ElectionTicks) && !hasWork && !g.set.stalled() //nolint:gosec // positive
 	switch {
 	case !still || g.election.tries > 0:
 	case g.state == raft.StateFollower:
@@ -75,6 +78,10 @@ func (g *RaftGroup) tickQuiescent() {
 
 // sendHeartbeat sends a heartbeat or a heartbeat response, bypassing Raft.
 func (g *RaftGroup) sendHeartbeat(kind raftpb.MessageType, to uint64) {
+	if g.mayBeBrief(to) {
+		g.sendBrief(kind, to)
+		return
+	}
 	m := &raftpb.Message{Type: kind.Enum(), From: new(g.Replica()), To: &to, Term: new(g.term)}
 	if kind == raftpb.MsgHeartbeat {
 		m.Commit = new(g.applied)
@@ -85,10 +92,11 @@ func (g *RaftGroup) sendHeartbeat(kind raftpb.MessageType, to uint64) {
 // handleHeartbeat handles an idle heartbeat without Raft. It returns false if Raft must see
 // the message.
 func (g *RaftGroup) handleHeartbeat(m *raftpb.Message) bool {
-	if !isIdleHeartbeat(m) || m.GetTerm() != g.term || g.set.syncing {
+	if !isIdleHeartbeat(m) || m.GetTerm() != g.term || g.set.stalled() {
 		return false
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp {
+		g.quiescentFollowers = slices.DeleteFunc(g.quiescentFollowers, func(id uint64) bool { return id == m.GetFrom() })
 		return g.role == Leading
 	}
 	if g.role != Follower || m.GetFrom() != g.leader || m.GetCommit() > g.applied {
@@ -108,7 +116,7 @@ func (g *RaftGroup) unquiesce() {
 	if g.role == Follower {
 		missed = max(0, g.election.silent+g.idleTicks) // Raft's election timer matches ours
 	}
-	g.quiescent, g.lastActivity = false, g.set.ticks
+	g.quiescent, g.quiescentFollowers, g.lastActivity = false, nil, g.set.ticks
 	for range missed {
 		g.tickRaft()
 	}

@@ -1,9 +1,9 @@
 package shard
 
 import (
-	"cmp"
 	"slices"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
 
@@ -14,17 +14,22 @@ func (s *Set) Round() error {
 	if !s.closed {
 		defer s.logReads.start()
 	}
-	if s.err != nil || s.closed || s.syncing {
+	if s.err != nil || s.closed {
 		return s.err
 	}
+
 	s.maybeChange() // under load, a sync may be running at the end of every round
-	s.feed()
-	for s.err == nil && !s.syncing && s.collect() {
-		s.commit()
+	if s.collecting() {
+		s.feed()
 	}
-	if s.err == nil && !s.syncing {
-		s.maybeChange()
+	for s.collect() || s.syncDue() {
+		s.finish(&s.syncless)
+		if s.syncDue() {
+			s.commit()
+		}
 	}
+
+	s.maybeChange()
 	if s.err == nil {
 		s.maybeErase()
 	}
@@ -55,8 +60,26 @@ func (s *Set) collectResults() {
 	}
 }
 
-// feed passes queued proposals and reads to Raft. It does not run during a sync, so that if
-// the sync fails they can be reported as Dropped.
+// stallTicks is after how many ticks a running sync counts as stalled.
+const stallTicks = 2
+
+// stalled reports whether the disk hangs. The node then stops responding, so that others take over.
+func (s *Set) stalled() bool { return s.syncing && s.ticks-s.syncBegan >= stallTicks }
+
+// writing reports whether any group waits for a sync.
+func (s *Set) writing() bool { return s.syncing || len(s.next.readies) > 0 }
+
+// collecting reports whether groups may go on. A change of replicas needs a moment in which none of
+// them waits for a sync.
+func (s *Set) collecting() bool {
+	changeWaits := len(s.changes) > 0 && !s.saving && s.writing()
+	return s.err == nil && !s.stalled() && !changeWaits
+}
+
+// syncDue reports whether the next batch can be written now.
+func (s *Set) syncDue() bool { return s.err == nil && !s.syncing && len(s.next.readies) > 0 }
+
+// feed passes queued proposals and reads to Raft.
 func (s *Set) feed() {
 	intake := s.intake
 	s.intake = s.spareIntake[:0]
@@ -67,31 +90,49 @@ func (s *Set) feed() {
 	s.spareIntake = intake
 }
 
-// collect fills the batch. It returns false if no group has a Ready.
-func (s *Set) collect() bool {
-	s.batch, s.updates = s.batch[:0], s.updates[:0]
+// collect takes the Ready of each group that has one, and returns false if none has.
+func (s *Set) collect() (found bool) {
+	if !s.collecting() {
+		return false
+	}
 	dirty := s.dirty
 	s.dirty = s.spare[:0]
 	for _, g := range dirty {
 		g.dirty = false
-		next, ok := g.nextReady()
-		if !ok {
-			continue
+		if g.awaitsSync {
+			continue // finish marks it again
 		}
-		s.batch = append(s.batch, ready{g, next})
-		rd := &s.batch[len(s.batch)-1]
-		g.observe(&rd.Ready)
-		if rd.MustSync || g.hardState != nil && slices.ContainsFunc(rd.CommittedEntries, isChange) {
-			// A commit index is normally only written with the next entry. That of a
-			// configuration change is written before the change is applied. Otherwise a
-			// restart would need a majority of the old voters, some of which may be gone.
-			s.updates = append(s.updates, Update{Group: g.id, HardState: g.hardState, Entries: rd.Entries})
-			g.hardState = nil
+		if rd, ok := g.nextReady(); ok {
+			s.take(g, rd)
+			found = true
 		}
 	}
 	clear(dirty)
 	s.spare = dirty[:0]
-	return len(s.batch) > 0
+	return found
+}
+
+// take adds a Ready to its batch.
+func (s *Set) take(g *RaftGroup, rd raft.Ready) {
+	g.observe(&rd)
+	rd.Messages = g.withoutCommitNotices(rd.Messages)
+
+	// A commit index is normally only written with the next entry. That of a configuration
+	// change is written before the change is applied. Otherwise a restart would need a majority
+	// of the old voters, some of which may be gone.
+	commitsChange := g.hardState != nil && slices.ContainsFunc(rd.CommittedEntries, isChange)
+	if !rd.MustSync && !commitsChange {
+		s.syncless.readies = append(s.syncless.readies, ready{g, rd})
+		return
+	}
+
+	if !slices.ContainsFunc(rd.Messages, needsSync) {
+		s.send(g, rd.Messages)
+		rd.Messages = nil
+	}
+	s.next.readies = append(s.next.readies, ready{g, rd})
+	s.next.updates = append(s.next.updates, Update{Group: g.id, HardState: g.hardState, Entries: rd.Entries})
+	g.hardState, g.awaitsSync = nil, true
 }
 
 func isChange(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
@@ -100,19 +141,17 @@ func isChange(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
 // longer for that many bytes than waking the committer does.
 const largeBatch = 256 << 10
 
-// commit makes the batch durable and finishes it, either now or when the committer is done.
+// commit makes the next batch durable and finishes it, either now or when the committer is done.
 func (s *Set) commit() {
-	if len(s.updates) == 0 {
-		s.finish()
-		return
-	}
+	s.current, s.next = s.next, s.current
+	s.config.Flush() // the followers write while this node does
 	bytes := s.count()
-	if err := s.config.Log.Append(s.updates); err != nil {
+	if err := s.config.Log.Append(s.current.updates); err != nil {
 		s.fail(wrapLog("append", err))
 		return
 	}
 	s.syncs++
-	s.syncing = true
+	s.syncing, s.syncBegan = true, s.ticks
 	if s.config.Offload != nil {
 		here := true
 		s.config.Offload(WorkSync, func() {
@@ -161,17 +200,18 @@ func (s *Set) afterSync(r syncResult) {
 	if s.err != nil {
 		return // the log may have been repaired meanwhile, without this batch
 	}
-	s.finish()
+	s.finish(&s.current)
 }
 
-// finish sends and applies a batch that is durable.
-func (s *Set) finish() {
-	for i := range s.batch {
-		rd := &s.batch[i]
+// finish sends and applies a batch whose updates are durable, and empties it.
+func (s *Set) finish(b *batch) {
+	defer b.reset()
+	for i := range b.readies {
+		rd := &b.readies[i]
 		s.send(rd.group, rd.Messages)
 	}
-	for i := range s.batch {
-		rd := &s.batch[i]
+	for i := range b.readies {
+		rd := &b.readies[i]
 		if g := rd.group; mutantEarlyCommit && g.proposal.stage == proposed && g.proposal.index != 0 {
 			g.machine.Committed(g.endProposal())
 		}
@@ -183,6 +223,7 @@ func (s *Set) finish() {
 			return
 		}
 		rd.group.node.Advance(rd.Ready)
+		rd.group.awaitsSync = false
 		rd.group.markDirty()
 		if g := rd.group; g.campaignDue && !g.replaying() {
 			g.campaignDue = false
@@ -191,47 +232,19 @@ func (s *Set) finish() {
 			}
 		}
 	}
-	clear(s.batch)
-	clear(s.updates)
-}
-
-// send passes each node its messages, in Raft's order.
-func (s *Set) send(g *RaftGroup, messages []*raftpb.Message) {
-	if len(messages) == 0 {
-		return
-	}
-	if s.config.Send == nil {
-		s.drop(dropNoTransport, len(messages))
-		return
-	}
-	if len(messages) > 1 {
-		slices.SortStableFunc(messages, func(a, b *raftpb.Message) int { return cmp.Compare(a.GetTo(), b.GetTo()) })
-	}
-	for len(messages) > 0 {
-		to, n := messages[0].GetTo(), 1
-		for n < len(messages) && messages[n].GetTo() == to {
-			n++
-		}
-		if node, ok := g.nodeOf(to); ok {
-			s.config.Send(node, g.id, messages[:n:n])
-		} else {
-			s.drop(dropUnknown, n)
-		}
-		messages = messages[n:]
-	}
 }
 
 func (s *Set) count() (bytes int) {
 	entries := 0
-	for i := range s.updates {
-		entries += len(s.updates[i].Entries)
-		bytes += entryBytes(s.updates[i].Entries)
+	for _, u := range s.current.updates {
+		entries += len(u.Entries)
+		bytes += entryBytes(u.Entries)
 	}
 	if entries > 0 {
 		s.changeCount.Add(1)
 	}
 	s.logBytes += bytes
-	s.config.Metrics.BatchGroups.Observe(float64(len(s.updates)))
+	s.config.Metrics.BatchGroups.Observe(float64(len(s.current.updates)))
 	s.config.Metrics.BatchBytes.Observe(float64(bytes))
 	s.config.Metrics.Entries.Add(float64(entries))
 	return bytes

@@ -25,17 +25,21 @@ type Set struct {
 	groups  map[uint32]*RaftGroup
 	retired map[uint32]descriptor // groups whose replica here was removed
 
-	gone    map[string]bool // holders of replicas, passed to ForgetLeader, that have sent nothing since
-	err     error
-	closed  bool
-	dirty   []*RaftGroup // may have a Ready
-	intake  []*RaftGroup // have proposals or reads for the next round
-	batch   []ready
-	updates []Update
-	average time.Duration // of recent syncs
-	syncing bool          // the batch's sync is running
-	syncs   uint64        // number of the last one
-	handoff *handoff      // watches the loop's inline syncs
+	gone   map[string]bool // holders of replicas, passed to ForgetLeader, that have sent nothing since
+	err    error
+	closed bool
+	dirty  []*RaftGroup // may have a Ready
+	intake []*RaftGroup // have proposals or reads for the next round
+
+	syncless batch // has nothing to write
+	current  batch // is being synced
+	next     batch // waits for that sync to end
+
+	average   time.Duration // of recent syncs
+	syncing   bool          // the current batch's sync is running
+	syncBegan uint64        // the tick in which it began
+	syncs     uint64        // number of the last one
+	handoff   *handoff      // watches the loop's inline syncs
 
 	spare, spareIntake []*RaftGroup // buffers swapped with dirty and intake
 
@@ -71,6 +75,18 @@ type Set struct {
 type ready struct {
 	group *RaftGroup
 	raft.Ready
+}
+
+// batch is the Readies that are finished together, and what they write.
+type batch struct {
+	readies []ready
+	updates []Update
+}
+
+func (b *batch) reset() {
+	clear(b.readies)
+	clear(b.updates)
+	b.readies, b.updates = b.readies[:0], b.updates[:0]
 }
 
 type syncResult struct {
@@ -147,9 +163,9 @@ func (s *Set) Resume() error {
 		fresh[i].machine, fresh[i].checkpointed = g.machine, g.checkpointed
 		fresh[i].snapshotAt, fresh[i].leaving = g.snapshotAt, g.leaving
 	}
-	clear(s.batch)
-	clear(s.updates)
-	s.batch, s.updates, s.dirty, s.intake = s.batch[:0], s.updates[:0], nil, nil
+	s.current.reset()
+	s.next.reset()
+	s.dirty, s.intake = nil, nil
 	for i, g := range s.order {
 		*g = *fresh[i] // machines keep pointers to their groups
 	}
@@ -197,7 +213,8 @@ func (s *Set) Idle() bool {
 
 // Pending reports whether Round has work now, so that the loop should not block.
 func (s *Set) Pending() bool {
-	return s.err == nil && !s.syncing && (len(s.intake) > 0 || len(s.dirty) > 0 || s.logReads.startable())
+	groupsHaveWork := len(s.intake) > 0 || len(s.dirty) > 0 || s.logReads.startable()
+	return s.syncDue() || s.collecting() && groupsHaveWork
 }
 
 // Proposing reports whether a proposal or read was queued since the last Round.

@@ -277,10 +277,13 @@ func newSyncing(t *testing.T) *solo {
 	return n
 }
 
-// A proposal made during a sync has not reached Raft. If the sync fails, that proposal is certainly
+// A proposal made during a stalled sync has not reached Raft. If the sync fails, that proposal is certainly
 // not in the log, and the outcome of the others is unknown.
 func TestQueuedProposalIsDroppedWhenTheLogBreaks(t *testing.T) {
 	n := newSyncing(t)
+	for range stallTicks {
+		n.set.Tick()
+	}
 	if err := n.set.RaftGroup(2).Propose(2, []byte("b=1")); err != nil {
 		t.Fatal(err)
 	}

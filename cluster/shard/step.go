@@ -18,6 +18,8 @@ func (s *Set) Step(node string, group uint32, m *raftpb.Message) error {
 	switch {
 	case s.err != nil:
 		return fmt.Errorf("%w: %w", ErrBroken, s.err)
+	case g != nil && isBrief(m):
+		return g.stepBrief(node, m)
 	case g == nil || m.GetTo() != g.Replica():
 		return fmt.Errorf("%w: %x of group %d", ErrNoReplica, m.GetTo(), group)
 	case !g.acceptSender(node, m.GetFrom()):
@@ -56,6 +58,7 @@ func (g *RaftGroup) Step(m *raftpb.Message) error {
 		return nil
 	}
 	g.unquiesce()
+	g.mayProbe = g.mayProbe || m.GetType() == raftpb.MsgHeartbeatResp
 	err := g.node.Step(m)
 	g.markDirty()
 	if kind := m.GetType(); (kind == raftpb.MsgApp || kind == raftpb.MsgHeartbeat) && m.GetFrom() == g.leader && m.GetTerm() >= g.term {

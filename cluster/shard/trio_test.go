@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // trio is three nodes with one group, and a network that can be cut.
@@ -22,7 +24,10 @@ type trio struct {
 	queue []*raftpb.Message
 	cut   map[uint64]bool
 	// filter, if set, selects the messages that are delivered.
-	filter func(*raftpb.Message) bool
+	filter  func(*raftpb.Message) bool
+	level   feature.Level
+	mayLag  bool                       // see Config.FollowersMayLag
+	encoded map[*raftpb.Message][]byte // the brief messages, by what stands for them in the queue
 }
 
 type member struct {
@@ -38,7 +43,7 @@ func nodeName(id uint64) string { return fmt.Sprint("node-", id) }
 
 func newTrio(t *testing.T) *trio {
 	cryptotest.SetGlobalRandom(t, 1) // election timeouts
-	n := &trio{t: t, trace: &trace{}, clock: newClock(), cut: map[uint64]bool{}}
+	n := &trio{t: t, trace: &trace{}, clock: newClock(), cut: map[uint64]bool{}, encoded: map[*raftpb.Message][]byte{}, level: feature.Newest}
 	for id := uint64(1); id <= 3; id++ {
 		m := &member{id: id, log: newMemLog(&trace{}, n.clock), store: newMemStore(&trace{})}
 		m.m = &recorder{trace: n.trace, name: fmt.Sprintf("%d: ", id), store: m.store, seen: map[uint64]string{}, t: t}
@@ -56,10 +61,15 @@ func (n *trio) start(m *member) {
 		Log: m.log, Store: m.store, InitialGroups: []uint32{1}, Machine: always(m.m), Node: nodeName(m.id), Now: n.clock.Now,
 		Post:     func(func()) bool { return false },
 		SyncWait: time.Hour,
+		Level:    func() feature.Level { return n.level }, FollowersMayLag: func(uint32) bool { return n.mayLag },
 		Bootstrap: func(uint32) (InitialConfig, error) {
 			return InitialConfig{m.id, map[uint64]string{1: nodeName(1), 2: nodeName(2), 3: nodeName(3)}}, nil
 		},
 		Send: func(node string, _ uint32, ms []*raftpb.Message) {
+			if isBrief(ms[0]) {
+				n.sendBrief(m.id, node, ms[0])
+				return
+			}
 			for _, m := range ms {
 				if m.GetTo() <= 3 && node != nodeName(m.GetTo()) {
 					n.t.Errorf("a message to %d goes to %s", m.GetTo(), node)
@@ -90,6 +100,10 @@ func (n *trio) settle() {
 		}
 		for _, m := range queue {
 			if m.GetTo() > 3 || n.cut[m.GetFrom()] || n.cut[m.GetTo()] || (n.filter != nil && !n.filter(m)) {
+				continue
+			}
+			if batch, brief := n.encoded[m]; brief {
+				must(n.nodes[m.GetTo()].set.ReceiveRaft(nodeName(m.GetFrom()), batch))
 				continue
 			}
 			// Messages from an unknown term or a removed replica are refused, which no test checks.

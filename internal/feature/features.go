@@ -139,6 +139,9 @@ const (
 	RoundTrips = Level10 // links measure their round trip
 )
 
+// BriefHeartbeats pass between the replicas of an idle Raft group.
+const BriefHeartbeats = Level10
+
 // ParkedSteps are the rows of the work that a quarantined actor owes.
 const ParkedSteps = Level10
 

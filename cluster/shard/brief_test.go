@@ -1,0 +1,53 @@
+package shard
+
+import (
+	"testing"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/rookery-im/rookery/internal/feature"
+)
+
+func (n *trio) sendBrief(from uint64, node string, m *raftpb.Message) {
+	for to := uint64(1); to <= 3; to++ {
+		if nodeName(to) == node {
+			addressed := &raftpb.Message{Type: m.GetType().Enum(), From: &from, To: &to}
+			n.queue, n.encoded[addressed] = append(n.queue, addressed), appendMessage(nil, 1, m)
+		}
+	}
+}
+
+// An older node would take a brief message for a malformed batch.
+func TestBriefHeartbeatsNeedTheirLevel(t *testing.T) {
+	n := newTrio(t)
+	n.level = feature.BriefHeartbeats - 1
+	n.elect(1)
+	n.quiet(3 * DefaultHeartbeatTicks)
+	if len(n.encoded) > 0 {
+		t.Fatalf("%d brief messages below their level", len(n.encoded))
+	}
+
+	n.level++
+	n.tick(DefaultHeartbeatTicks)
+	clear(n.encoded)
+	n.tick(DefaultHeartbeatTicks)
+	if len(n.encoded) != 4 {
+		t.Errorf("%d of 2 heartbeats and 2 responses are brief", len(n.encoded))
+	}
+}
+
+// A restart forgets the last commit index, which a brief heartbeat does not bring back.
+func TestRestartedFollowerGetsAFullHeartbeat(t *testing.T) {
+	n := newTrio(t)
+	n.propose(n.elect(1), 7, "a=1")
+	n.quiet(2 * DefaultHeartbeatTicks)
+
+	two := n.nodes[2]
+	two.set.Close()
+	two.log, two.store = two.log.crash(0), two.store.crash()
+	two.m.store = two.store
+	n.start(two)
+	n.trace.take()
+	n.tick(2 * DefaultHeartbeatTicks)
+	n.want(2, n.trace.take(), "apply a=1")
+}

@@ -1,0 +1,5 @@
+//go:build mutant_earlyresponse
+
+package shard
+
+const mutantEarlyResponse = true

@@ -1,0 +1,59 @@
+package shard
+
+import (
+	"cmp"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// needsSync reports whether a message must wait until its Ready is durable. A leader's appends and
+// heartbeats claim nothing about its disk: its term was synced before it asked for votes, and Raft
+// counts its own copy of an entry only from Advance on (Ongaro's thesis, section 10.2.1).
+func needsSync(m *raftpb.Message) bool {
+	if mutantEarlyResponse && m.GetType() == raftpb.MsgAppResp {
+		return false
+	}
+	return m.GetType() != raftpb.MsgApp && m.GetType() != raftpb.MsgHeartbeat
+}
+
+// withoutCommitNotices removes the appends that only say that the machine's last proposal is
+// committed. With their responses they would double the messages of an entry. The next append or
+// heartbeat has the commit index too.
+func (g *RaftGroup) withoutCommitNotices(messages []*raftpb.Message) []*raftpb.Message {
+	mayProbe := g.mayProbe
+	g.mayProbe = false
+	if mayProbe || !g.set.config.FollowersMayLag(g.id) {
+		return messages
+	}
+	return slices.DeleteFunc(messages, func(m *raftpb.Message) bool {
+		emptyAppend := m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0
+		return emptyAppend && m.GetIndex() == g.lastProposed && m.GetCommit() == g.lastProposed
+	})
+}
+
+// send passes each node its messages, in Raft's order.
+func (s *Set) send(g *RaftGroup, messages []*raftpb.Message) {
+	if len(messages) == 0 {
+		return
+	}
+	if s.config.Send == nil {
+		s.drop(dropNoTransport, len(messages))
+		return
+	}
+	if len(messages) > 1 {
+		slices.SortStableFunc(messages, func(a, b *raftpb.Message) int { return cmp.Compare(a.GetTo(), b.GetTo()) })
+	}
+	for len(messages) > 0 {
+		to, n := messages[0].GetTo(), 1
+		for n < len(messages) && messages[n].GetTo() == to {
+			n++
+		}
+		if node, ok := g.nodeOf(to); ok {
+			s.config.Send(node, g.id, messages[:n:n])
+		} else {
+			s.drop(dropUnknown, n)
+		}
+		messages = messages[n:]
+	}
+}
