@@ -457,3 +457,5 @@ func (s *network) register(name string) {
 		s.runUntilIdle()
 	}
 }
+
+func (i *fakeNode) SendSoon(to string, body []byte) error { return i.Send(to, body) }

@@ -108,12 +108,17 @@ func (m *Mux) currentLinks() *peer.Links {
 
 // Send sends a message made by NewMessage. It arrives once and in order while
 // both nodes run. An error means that it will never arrive.
-func (m *Mux) Send(to string, msg []byte) error {
+func (m *Mux) Send(to string, msg []byte) error { return m.send((*peer.Links).Send, to, msg) }
+
+// SendSoon is Send, but the message may wait up to limits.LinkDelay for another.
+func (m *Mux) SendSoon(to string, msg []byte) error { return m.send((*peer.Links).SendSoon, to, msg) }
+
+func (m *Mux) send(by func(*peer.Links, string, []byte) error, to string, msg []byte) error {
 	l := m.currentLinks()
 	if l == nil {
 		return fmt.Errorf("%w: %s: this node has no peer links", peer.ErrUnknown, to)
 	}
-	return l.Send(to, msg)
+	return by(l, to, msg)
 }
 
 // SendUnreliable sends a message that may be lost.
@@ -133,15 +138,9 @@ func (m *Mux) Sender(k Kind) func(to string, payload []byte) error {
 
 // Receive queues reliable messages. It blocks while the queue is full.
 func (m *Mux) Receive(ctx context.Context, from string, msgs [][]byte) error {
-	stop := context.AfterFunc(ctx, func() {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.notFull.Broadcast()
-	})
-	defer stop()
 	m.mu.Lock()
-	for m.bytes+m.behind >= limits.PeerQueueBytes && !m.closed && ctx.Err() == nil {
-		m.notFull.Wait()
+	if m.full() {
+		m.awaitSpace(ctx)
 	}
 	switch {
 	case m.closed:
@@ -153,6 +152,21 @@ func (m *Mux) Receive(ctx context.Context, from string, msgs [][]byte) error {
 	}
 	m.putAndUnlock(envelope{node: from, msgs: msgs})
 	return nil
+}
+
+func (m *Mux) full() bool { return m.bytes+m.behind >= limits.PeerQueueBytes }
+
+// awaitSpace also returns when the Mux is closed or the context ends. It needs mu.
+func (m *Mux) awaitSpace(ctx context.Context) {
+	stop := context.AfterFunc(ctx, func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.notFull.Broadcast()
+	})
+	defer stop()
+	for m.full() && !m.closed && ctx.Err() == nil {
+		m.notFull.Wait()
+	}
 }
 
 // ReceiveUnreliable queues unreliable messages, or drops them if the queue is full.

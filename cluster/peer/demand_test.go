@@ -64,3 +64,20 @@ func TestSlowHandshakeIsNotRepeated(t *testing.T) {
 		t.Errorf("dialed %d times", n)
 	}
 }
+
+// A message that may wait keeps its place, and arrives even if nothing follows it.
+func TestSendSoon(t *testing.T) {
+	a, b := start(t, "a", 1, nil), start(t, "b", 1, nil)
+	meet(a, b)
+	for n, send := range []func(string, []byte) error{a.SendSoon, a.Send, a.SendSoon, a.SendSoon} {
+		if err := send("b", body(n)); err != nil {
+			t.Fatal(err)
+		}
+		if n > 0 {
+			b.until(func() bool { return len(b.got) > n })
+		}
+	}
+	if !slices.Equal(b.got, []int{0, 1, 2, 3}) {
+		t.Errorf("received %v", b.got)
+	}
+}

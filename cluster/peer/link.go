@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 
@@ -33,6 +34,7 @@ type link struct {
 	sender   sender
 	supports feature.Level // the peer's, from its last welcome; unknownLevel before the first
 	address  string
+	delayed  *time.Timer // set from a SendSoon until the next write
 	onDemand bool
 	lastSend time.Time          // only if onDemand
 	refused  bool               // the last dial was refused
@@ -54,7 +56,7 @@ func newLink(l *Links, node, address string) *link {
 	return k
 }
 
-func (k *link) send(body []byte) error {
+func (k *link) put(body []byte) error {
 	k.mu.Lock()
 	if !k.links.passes(k.supports, body) {
 		k.mu.Unlock()
@@ -70,7 +72,6 @@ func (k *link) send(body []byte) error {
 		return err
 	}
 	k.links.cfg.Metrics.Frames.Inc()
-	k.nudge()
 	return nil
 }
 
@@ -97,6 +98,26 @@ func (k *link) nudge() {
 	case k.wake <- struct{}{}:
 	default:
 	}
+}
+
+// nudgeSoon has the queue written within limits.LinkDelay.
+func (k *link) nudgeSoon() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.delayed == nil {
+		k.delayed = time.AfterFunc(limits.LinkDelay, k.nudge)
+	}
+}
+
+// take returns the next batch to write, or nil.
+func (k *link) take() *peerpb.Up {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.delayed != nil {
+		k.delayed.Stop()
+		k.delayed = nil
+	}
+	return k.sender.take()
 }
 
 // move changes the address for the next stream. One that is open shows that the peer has not moved.
@@ -341,9 +362,7 @@ func (k *link) read(up grpc.ClientStream, calm *time.Timer) error {
 // write sends queued messages until the stream ends.
 func (k *link) write(ctx context.Context, up grpc.ClientStream) error {
 	for {
-		k.mu.Lock()
-		batch := k.sender.take()
-		k.mu.Unlock()
+		batch := k.take()
 		if batch == nil {
 			select {
 			case <-ctx.Done():

@@ -138,12 +138,21 @@ func (l *Links) SetPeers(peers map[string]string, onDemand ...string) {
 // Send queues a reliable message. It keeps body, without a copy, until the peer has
 // acknowledged it. After ErrUnknown, ErrFull, ErrTooLarge or ErrOutdated nothing was
 // queued.
-func (l *Links) Send(to string, body []byte) error {
+func (l *Links) Send(to string, body []byte) error { return l.send(to, body, (*link).nudge) }
+
+// SendSoon is Send, but the message may wait up to limits.LinkDelay to share a write with a later one.
+func (l *Links) SendSoon(to string, body []byte) error { return l.send(to, body, (*link).nudgeSoon) }
+
+func (l *Links) send(to string, body []byte, nudge func(*link)) error {
 	k := l.to(to)
 	if k == nil {
 		return fmt.Errorf("%w: %s", ErrUnknown, to)
 	}
-	return k.send(body)
+	err := k.put(body)
+	if err == nil {
+		nudge(k)
+	}
+	return err
 }
 
 // SendUnreliable sends a message that may be lost.

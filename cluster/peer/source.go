@@ -205,7 +205,7 @@ func newDownstream(stream grpc.ServerStream, received uint64) *downstream {
 // ackDelay is how long acknowledgements are coalesced. The delay costs only the
 // sender's memory, and writing and reading an acknowledgement costs more than most
 // messages.
-const ackDelay = 5 * time.Millisecond
+const ackDelay = 100 * time.Millisecond
 
 // acked schedules an acknowledgement of all frames up to a number. Unreliable messages
 // are not acknowledged.

@@ -48,6 +48,7 @@ func (s *fakeNode) Send(_ string, batch []byte) error {
 	return nil
 }
 func (s *fakeNode) SendUnreliable(to string, batch []byte) { _ = s.Send(to, batch) }
+func (s *fakeNode) SendSoon(to string, batch []byte) error { return s.Send(to, batch) }
 
 func (s *fakeNode) Number(node string) (uint16, bool) { return uint16(node[0] - '0'), node == "2" }
 func (s *fakeNode) Node(number uint16) (string, bool) { return "2", number == 2 }

@@ -25,4 +25,5 @@ type muxTransport struct{ mux *mux.Mux }
 
 func (t muxTransport) NewMessage(k Kind, size int) []byte   { return mux.NewMessage(muxKinds[k], size) }
 func (t muxTransport) Send(to string, msg []byte) error     { return t.mux.Send(to, msg) }
+func (t muxTransport) SendSoon(to string, msg []byte) error { return t.mux.SendSoon(to, msg) }
 func (t muxTransport) SendUnreliable(to string, msg []byte) { t.mux.SendUnreliable(to, msg) }

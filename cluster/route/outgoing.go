@@ -12,8 +12,9 @@ import (
 type outgoing struct {
 	number      uint16
 	batches     [KindRelay + 1][]byte
-	detaches    []*wirepb.Request // essential requests that the link did not accept
-	needsResync bool              // deliveries were dropped and the node has not been told
+	awaited     [KindRelay + 1]bool // the batch has more than acks and receipts
+	detaches    []*wirepb.Request   // essential requests that the link did not accept
+	needsResync bool                // deliveries were dropped and the node has not been told
 	lastResync  time.Time
 }
 
@@ -34,11 +35,22 @@ func (x *Router) enqueue(o *outgoing, k Kind, field int, m encoder) error {
 		b = x.newBatch(o, k)
 	}
 	b, err := appendMessage(b, protoField(field), m)
-	o.batches[k] = b
+	o.batches[k], o.awaited[k] = b, o.awaited[k] || !mayWait(m)
 	if err == nil && len(b) >= limits.RouteBatchBytes {
 		x.send(o, k)
 	}
 	return err
+}
+
+// mayWait reports whether a message is only a part of an ack or a receipt.
+func mayWait(m encoder) bool {
+	switch m := m.(type) {
+	case *wirepb.Request:
+		return m.GetAck() != nil
+	case *wirepb.RelayMessage:
+		return m.GetKind() == wirepb.RelayMessage_CONFIRM || m.GetStep().GetWatermark() != nil
+	}
+	return false
 }
 
 func (x *Router) newBatch(o *outgoing, k Kind) []byte {
@@ -92,12 +104,14 @@ func (x *Router) Flush() {
 }
 
 func (x *Router) send(o *outgoing, k Kind) {
-	batch := o.batches[k]
-	o.batches[k] = nil
+	batch, awaited := o.batches[k], o.awaited[k]
+	o.batches[k], o.awaited[k] = nil, false
 	to, ok := x.cfg.Members.Node(o.number)
 	var err error
-	if ok {
+	if ok && awaited {
 		err = x.cfg.Transport.Send(to, batch)
+	} else if ok {
+		err = x.cfg.Transport.SendSoon(to, batch)
 	}
 	if ok && err == nil {
 		return

@@ -41,6 +41,8 @@ type Transport interface {
 	// Send sends a batch that arrives once and in order while both nodes run, or else
 	// is passed to Router.Undelivered. An error means that it was not accepted.
 	Send(to string, batch []byte) error
+	// SendSoon is Send, but the batch may wait up to limits.LinkDelay for another.
+	SendSoon(to string, batch []byte) error
 	// SendUnreliable sends a batch that may be lost.
 	SendUnreliable(to string, batch []byte)
 }

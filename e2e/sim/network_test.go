@@ -1,5 +1,7 @@
 package sim
 
+import "slices"
+
 // network carries what nodes say to each other. Loose messages may be lost,
 // doubled and overtaken. Reliable ones arrive once and in order as long as both
 // ends live, as cluster/peer has it: a cut delays them, the end of a process
@@ -21,8 +23,10 @@ type network struct {
 type link struct {
 	from, to   int
 	queue      []carried // on their way
-	incarnates [2]int    // of both ends, when the queue began
-	last       micros    // when the last one arrives
+	held       []carried // wait for the next write
+	writes     int
+	incarnates [2]int // of both ends, when the queue began
+	last       micros // when the last one arrives
 }
 
 // carried is something on a link, and what its sender does when it is returned.
@@ -53,7 +57,7 @@ func (n *network) loose(from, to int, do func()) {
 	if n.cut[[2]int{from, to}] || w.random.IntN(1000) < n.loss {
 		return
 	}
-	w.census.countWrite(from, to)
+	n.write(from, to)
 	times := 1
 	if n.loss > 0 && w.chance(40) {
 		times = 2
@@ -74,6 +78,11 @@ func (n *network) loose(from, to int, do func()) {
 // False where the link is full. What a life of the other end has not got is given
 // back when the next one begins.
 func (n *network) reliable(from, to int, do, lost func()) bool {
+	return n.reliableWithin(0, from, to, do, lost)
+}
+
+// reliableWithin lets the message wait that long for another.
+func (n *network) reliableWithin(wait micros, from, to int, do, lost func()) bool {
 	w := n.world
 	if w.nodes[to].gone {
 		return true // and it waits there for ever
@@ -90,12 +99,32 @@ func (n *network) reliable(from, to int, do, lost func()) bool {
 		w.stats.full++
 		return false
 	}
-	w.census.countWrite(from, to)
-	l.queue = append(l.queue, carried{do, lost})
-	if len(l.queue) == 1 {
+	l.held = append(l.held, carried{do, lost})
+	if wait == 0 {
+		n.write(from, to)
+		return true
+	}
+	writes := l.writes
+	w.after(wait, func() {
+		if l.writes == writes {
+			n.write(from, to)
+		}
+	})
+	return true
+}
+
+// write puts on their way the messages that a link holds. They end with their sender.
+func (n *network) write(from, to int) {
+	n.world.census.countWrite(from, to)
+	l, sender := n.links[[2]int{from, to}], n.world.nodes[from]
+	if l == nil || len(l.held) == 0 || !sender.up || sender.incarnation != l.incarnates[0] {
+		return
+	}
+	if len(l.queue) == 0 {
 		n.carry(l)
 	}
-	return true
+	l.queue, l.held = append(l.queue, l.held...), nil
+	l.writes++
 }
 
 // began: a node has started anew.
@@ -113,7 +142,7 @@ func (n *network) began(to *node) {
 		}
 		incarnation := from.incarnation
 		w.after(w.between(millisecond, 100*millisecond), func() {
-			for _, c := range l.queue {
+			for _, c := range slices.Concat(l.queue, l.held) {
 				if c.lost != nil && from.up && from.incarnation == incarnation {
 					w.stats.returned++
 					from.post(c.lost)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
@@ -60,10 +61,16 @@ func (peerTransport) NewMessage(k route.Kind, room int) []byte {
 
 var errFull = errors.New("sim: the link is full")
 
-func (c peerTransport) Send(to string, body []byte) error {
+func (c peerTransport) Send(to string, body []byte) error { return c.send(to, body, 0) }
+
+func (c peerTransport) SendSoon(to string, body []byte) error {
+	return c.send(to, body, limits.LinkDelay.Microseconds())
+}
+
+func (c peerTransport) send(to string, body []byte, within micros) error {
 	other, kind := c.world.named[to], route.Kind(body[0])
 	c.world.census.count(work{bytes: float64(len(body))})
-	if !c.world.net.reliable(c.number, other.number, func() { other.routing.hub.Receive(kind, c.name, body[1:]) },
+	if !c.world.net.reliableWithin(within, c.number, other.number, func() { other.routing.hub.Receive(kind, c.name, body[1:]) },
 		func() { c.routing.exchange.Undelivered(kind, to, [][]byte{body[1:]}) }) {
 		return errFull
 	}

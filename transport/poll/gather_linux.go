@@ -16,8 +16,7 @@ const (
 )
 
 // gathering makes a loop with a crowd read its sockets only every Config.Gather. A loop that reads
-// at once runs a round, and often a sync, for nearly each frame. Gathering saves a fifth of the CPU
-// at 1,500 direct deliveries a second.
+// at once runs a round, and often a sync, for nearly each frame.
 //
 // Only quiet connections count, because a client that waits for each answer would just be slowed down.
 type gathering struct {
