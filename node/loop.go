@@ -2,7 +2,6 @@ package node
 
 import (
 	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,8 +24,8 @@ import (
 // The loop's periods.
 const (
 	raftTick         = 100 * time.Millisecond
-	hostTick         = 10 * time.Millisecond // while a shard has an open batch
-	quietTick        = 100 * time.Millisecond
+	hostTick         = 50 * time.Millisecond
+	busyHostTick     = 10 * time.Millisecond // while a shard has more work than fits into one
 	sweepTick        = 250 * time.Millisecond
 	maintenanceEvery = time.Hour
 
@@ -82,6 +81,7 @@ type loop struct {
 	hosts       []*host.Shard // the same as shards, but quick to iterate
 	due         timers
 	ticked      int           // hosts that have had the current tick
+	hostsBehind bool          // one of them has left work for the next
 	lag         time.Duration // the longest recent round
 	replayed    bool          // every replica has applied the log it started with
 	hook        *review.Hook  // the one that its sessions have
@@ -153,7 +153,7 @@ func (l *loop) round() {
 	}
 	if l.replicas.Proposing() {
 		for _, s := range l.hosts {
-			s.Join()
+			s.Join(now)
 		}
 	}
 	if l.due.elapsed(&l.due.sample, overload.Every) {
@@ -172,13 +172,13 @@ func (l *loop) dispatchPeers() {
 
 // finish sends the round's output to peers and clients.
 func (l *loop) finish() {
-	l.raftOut.Flush()
 	if !l.node.served.Load() {
 		l.publishHealth() // become ready in the round that finishes the replay
 	}
 	l.sessions.Flush()
 	l.conns.Gate.SetCongested(l.index, l.sessions.Congested())
-	l.port.Flush() // after the sessions, so that their retries leave in this round
+	l.raftOut.Flush() // next to the port, so that they share a write
+	l.port.Flush()    // after the sessions, so that their retries leave in this round
 	l.conns.Flush()
 	l.worked = time.Since(l.polled)
 	l.lag = max(time.Since(l.due.now), l.lag-l.lag/256) // a decaying maximum
@@ -213,12 +213,8 @@ func (l *loop) tick() {
 			l.node.tickCluster(due.now, beats)
 		}
 	}
-	every := quietTick
-	if l.batchOpen() {
-		every = hostTick
-	}
-	if l.ticked >= len(l.hosts) && due.elapsed(&due.host, every) {
-		l.ticked = 0
+	if l.ticked >= len(l.hosts) && due.elapsed(&due.host, l.hostTickInterval()) {
+		l.ticked, l.hostsBehind = 0, false
 	}
 	l.tickShards()
 	if due.elapsed(&due.sweep, sweepTick) {
@@ -226,7 +222,7 @@ func (l *loop) tick() {
 		l.repairer.Tick(due.now)
 		l.publishHealth()
 	}
-	every = raftTick
+	every := raftTick
 	if l.scanning {
 		every = scanPause
 	}
@@ -239,7 +235,9 @@ func (l *loop) tick() {
 // tickShards continues with the shards that have not had the current tick.
 func (l *loop) tickShards() {
 	for begin := time.Now(); l.ticked < len(l.hosts) && time.Since(begin) < tickFor; l.ticked++ {
-		l.hosts[l.ticked].Tick()
+		s := l.hosts[l.ticked]
+		s.Tick()
+		l.hostsBehind = l.hostsBehind || s.Behind()
 	}
 }
 
@@ -263,7 +261,7 @@ func (l *loop) scanDeadlines() {
 }
 
 // pollTimeout returns how long Poll may block: not at all if work is pending,
-// briefly while a batch is open, and never past the next Raft tick.
+// and never past the deadline of an open batch or the next Raft tick.
 func (l *loop) pollTimeout() time.Duration {
 	if l.shards.Relay().Pending() || l.ticked < len(l.hosts) || l.replicas.Pending() {
 		return 0
@@ -279,18 +277,22 @@ func (l *loop) pollTimeout() time.Duration {
 	if l.scanning {
 		wait = min(wait, scanPause)
 	}
+	now := l.node.clock.LatestMillis()
 	for _, s := range l.hosts {
 		if s.Due() {
 			return 0
 		}
 		if s.Pending() {
-			wait = min(wait, hostTick)
+			wait = min(wait, s.Pause(now), l.hostTickInterval())
 		}
 	}
 	return wait
 }
 
-// batchOpen reports whether a shard has a batch that waits for its timer.
-func (l *loop) batchOpen() bool {
-	return slices.ContainsFunc(l.hosts, (*host.Shard).Pending)
+// hostTickInterval returns how often the shards get a tick. Only an open batch makes the loop wake for it.
+func (l *loop) hostTickInterval() time.Duration {
+	if l.hostsBehind {
+		return busyHostTick
+	}
+	return hostTick
 }

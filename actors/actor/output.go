@@ -13,7 +13,9 @@ type Output struct {
 	Mutations []*storepb.Mutation
 	// Lazy mutations may wait up to limits.LazyDelay to share a batch with others. They may wait
 	// up to limits.RideDelay if the step has no effects but Notify and unhurried Posts.
-	Lazy    bool
+	Lazy bool
+	// Receipt extends limits.LazyDelay to limits.ReceiptDelay, for a step that only moves ticks.
+	Receipt bool
 	Effects []Effect
 	// Events go to an operator's traces once the step's batch is durable. They are no Effects, so that
 	// a trace neither hurries nor fills a batch.

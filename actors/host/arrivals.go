@@ -58,7 +58,7 @@ func (a *activation) arrived(in actor.Input) {
 	case x.pair != nil:
 		s.relay.taken(x)
 	case x.step.GetWatermark() != nil:
-		b := s.batches.begin()
+		b := s.batches.within(forReceipt)
 		b.early = append(b.early, earlyReceipt{x.src, x.step})
 	}
 }

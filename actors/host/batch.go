@@ -33,9 +33,8 @@ type batch struct {
 	resumes  []listChange          // those in data
 	owed     []owedChange          // those in data
 	eager    bool                  // flush as soon as possible
-	joins    bool                  // flush along with any other shard, see Shard.Join
 	since    uint64                // time of the first output, in milliseconds
-	wait     uint64                // how long after that it must be flushed
+	wait     patience              // counted from then
 }
 
 // span is the part of a batch's data that one step wrote.

@@ -3,8 +3,6 @@ package host
 import (
 	"slices"
 	"time"
-
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // batcher moves a shard's batches through Raft, one at a time. The open batch
@@ -30,23 +28,6 @@ type held struct {
 // logHeldAfter keeps the short refusals during a leadership transfer out of the log.
 const logHeldAfter = 2 * time.Second
 
-// Pending reports whether there is something to flush, now or within limits.RideDelay.
-func (s *Shard) Pending() bool { return !s.batches.open.empty() }
-
-// Due reports whether Flush has work to do at once. A refused batch is not due: it
-// waits for the next tick, because a disk may stay full for a long time.
-func (s *Shard) Due() bool {
-	p := &s.batches
-	return (s.broadcasts.due() || p.flight == nil && !p.held.is && (p.open.eager || p.open.full())) && s.Leading()
-}
-
-// Waits reports whether Flush has nothing to do at a time that the caller has read from Config.Now.
-// Most shards have a batch that waits, and reading the clock for each took 3% of a node's CPU.
-func (s *Shard) Waits(now uint64) bool {
-	b := s.batches.open
-	return len(s.broadcasts.queue) == 0 && !b.eager && !b.full() && !elapsed(now, b.since, b.wait)
-}
-
 // Flush continues the broadcasts. Then it proposes the open batch, unless one is in
 // flight or all of it may wait.
 func (s *Shard) Flush() {
@@ -56,7 +37,7 @@ func (s *Shard) Flush() {
 		return
 	}
 	b, now := p.open, s.cfg.Now()
-	if !b.eager && !b.full() && !elapsed(now, b.since, b.wait) {
+	if b.waits(now) {
 		return
 	}
 	data, count := len(b.data), b.count
@@ -76,14 +57,6 @@ func (s *Shard) Flush() {
 	}
 	p.held.is, p.commits.began = false, now
 	p.flight, p.open = b, p.fresh(b.token+1)
-}
-
-// Join flushes low-priority sends. Call it in a round that syncs the log anyway.
-func (s *Shard) Join() {
-	if b := s.batches.open; b.joins {
-		b.eager = true
-		s.Flush()
-	}
 }
 
 // Committed reports that the batch in flight is applied.
@@ -120,28 +93,6 @@ func (s *Shard) Dropped(token uint64) {
 	s.cfg.Metrics.dropBatch.Inc()
 	s.actors.revive()
 	out.send(s.cfg.Gateway)
-}
-
-// begin returns the open batch, and has it flushed within limits.LazyDelay.
-func (p *batcher) begin() *batch {
-	return p.flushWithin(p.shard.cfg.Now(), uint64(limits.LazyDelay.Milliseconds()))
-}
-
-// ride returns the open batch for a write that nobody awaits, and has it flushed within
-// limits.RideDelay. The deadlines of all shards coincide, so that they share a sync of the log.
-func (p *batcher) ride() *batch {
-	now, longest := p.shard.cfg.Now(), uint64(limits.RideDelay.Milliseconds())
-	return p.flushWithin(now, longest-now%(longest/2))
-}
-
-func (p *batcher) flushWithin(now, wait uint64) *batch {
-	switch b := p.open; {
-	case b.since == 0:
-		b.since, b.wait = now, wait
-	case now >= b.since: // otherwise the clock was set back, and the batch is due
-		b.wait = min(b.wait, now-b.since+wait)
-	}
-	return p.open
 }
 
 // newest is the token of the last batch that holds anything.

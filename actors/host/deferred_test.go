@@ -70,7 +70,7 @@ func (w *talk) ack(o *nodepb.Origin, seq uint64) {
 // A low-priority send shares another shard's sync, or is proposed alone after a short delay.
 func TestLowPrioritySendSharesASync(t *testing.T) {
 	w := newTalk(t)
-	for _, company := range []func(){w.shards[2].Join, func() { w.now += uint64(limits.LazyDelay.Milliseconds()) }} {
+	for _, company := range []func(){func() { w.shards[2].Join(w.now) }, func() { w.now += uint64(limits.LazyDelay.Milliseconds()) }} {
 		w.numbers++
 		w.tell("bob2", &nodepb.Send{
 			Origin: w.alice, To: "bob2", Tag: 7, Number: w.numbers, Previous: w.numbers - 1, Unhurried: true,
@@ -95,9 +95,9 @@ func TestEarlyReceipt(t *testing.T) {
 	w := newTalk(t)
 	w.send()
 	w.ack(w.bob, 2)
-	w.after(100 * time.Millisecond)
+	w.after(forReceipts)
 	w.ack(w.alice, 2)
-	w.after(100*time.Millisecond + limits.RideDelay)
+	w.after(forReceipts + limits.RideDelay)
 	w.expect(`
 		-- shard 2: committed accept bob2/2
 		10 < sent 2 order 2
@@ -110,7 +110,8 @@ func TestEarlyReceipt(t *testing.T) {
 	`)
 	w.send()
 	w.ack(w.bob, 3)
-	w.after(100 * time.Millisecond)
+	w.settle()
+	w.after(forReceipts)
 	w.ack(w.alice, 3)
 	w.trace.Reset()
 	w.after(limits.AckDelay + limits.RideDelay)
@@ -150,7 +151,7 @@ func TestEarlyReceiptTwice(t *testing.T) {
 	w.ack(w.bob, 2)
 	w.mail[0]()
 	w.mail = nil
-	w.now += 50
+	w.now += millis(limits.ReceiptDelay)
 	w.shards[1].Flush()
 	w.shards[1].commit()
 	w.mail = nil
@@ -174,7 +175,7 @@ func TestEarlyReceiptInALostBatch(t *testing.T) {
 	w.ack(w.bob, 2)
 	w.mail[0]()
 	w.mail = nil
-	w.now += 50
+	w.now += millis(limits.ReceiptDelay)
 	w.shards[1].Flush()
 	w.shards[1].drop()
 	w.settle()
@@ -203,10 +204,10 @@ func TestAckIsForgotten(t *testing.T) {
 	w.mail[0]()
 	w.mail = nil
 	w.shards[2].crash(2)
-	w.after(100 * time.Millisecond)
+	w.after(forReceipts)
 	w.bob = w.attach("bob2", 21)
 	w.ack(w.bob, 2)
-	w.after(100*time.Millisecond + limits.RideDelay)
+	w.after(forReceipts + limits.RideDelay)
 	w.expect(`
 		tell 2>1
 		-- shard 2: crashes, leads term 2
@@ -258,3 +259,6 @@ func TestInputsAroundADeferredAck(t *testing.T) {
 		t.Error("an ack still waits")
 	}
 }
+
+// forReceipts is long enough for a receipt to be proposed, and too short for an ack.
+const forReceipts = limits.ReceiptDelay + 25*time.Millisecond

@@ -16,8 +16,8 @@
 //	Apply      writes the rows, without reading any
 //	Committed  carries out the effects, in the order of the steps
 //
-// A batch is proposed at once if a client waits for it, within limits.LazyDelay if it holds
-// a receipt, and otherwise within limits.RideDelay.
+// A batch is proposed at once if a client waits for it, within limits.ReceiptDelay if it holds
+// a receipt, and otherwise within limits.RideDelay (patience.go).
 // Acks are applied late, so that their receipts can bypass the outbox (deferred.go).
 // Work that leaves the cluster waits in durable queues (jobs.go).
 //

@@ -63,7 +63,7 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
 		a.batch = b.token
 		b.requests = appendRequest(b.requests, a.id, traits)
-		p.schedule(b.effects[effects:], wrote, out.Lazy, traits.LowPriority)
+		p.schedule(b.effects[effects:], wrote, &out, traits.LowPriority)
 	}
 	// These come last: a gateway may react with another input, whose step reuses
 	// the memory of out.
@@ -85,8 +85,8 @@ func immediate(e actor.Effect) bool {
 
 // schedule decides how long the open batch may wait, now that it has a step with these effects.
 // It also lists the actors that the step notifies.
-func (p *batcher) schedule(effects []pending, wrote, lazy, lowPriority bool) {
-	awaited := !lazy
+func (p *batcher) schedule(effects []pending, wrote bool, out *actor.Output, lowPriority bool) {
+	awaited := !out.Lazy
 	for _, x := range effects {
 		switch e := x.effect.(type) {
 		case actor.Notify:
@@ -101,8 +101,10 @@ func (p *batcher) schedule(effects []pending, wrote, lazy, lowPriority bool) {
 	case !awaited:
 		p.ride()
 	case wrote && lowPriority:
-		p.begin().joins = true
-	case wrote && lazy:
+		p.within(forLowPriority)
+	case wrote && out.Lazy && out.Receipt:
+		p.within(forReceipt)
+	case wrote && out.Lazy:
 		p.begin()
 	default:
 		p.open.eager = true

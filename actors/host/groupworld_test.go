@@ -71,7 +71,7 @@ func (c *chat) Write(line []byte) (int, error) {
 }
 
 // rest lets timers and lazy batches run out.
-func (c *chat) rest() { c.after(700 * time.Millisecond) }
+func (c *chat) rest() { c.after(900 * time.Millisecond) }
 
 // jump moves the clock without the rounds between.
 func (c *chat) jump(d time.Duration) {

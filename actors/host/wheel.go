@@ -119,6 +119,9 @@ func (w *wheel) advance(now uint64, budget int, fire func(key uint32)) {
 	}
 }
 
+// behind reports whether advance has left timers that are due.
+func (w *wheel) behind() bool { return w.heads[w.tick%wheelSlots] != 0 }
+
 // wheelBack is the number of ticks by which the clock may go back before the wheel
 // follows. Timers can be late by that much, about a second.
 const wheelBack = 16

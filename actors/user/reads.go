@@ -12,7 +12,7 @@ import (
 
 // markRead applies the read of a session.
 func (cs *conversations) markRead(m *nodepb.Read) {
-	cs.u.out.Lazy = true
+	cs.u.out.Lazy, cs.u.out.Receipt = true, true
 	o := m.GetOrigin()
 	d := cs.u.devices.get(o.GetDevice())
 	if d == nil || d.att.Session != o.GetSession() {

@@ -70,7 +70,7 @@ func (u *State) takeCopy(m *storepb.Step) {
 
 // takeWatermark turns a peer's progress with the user's messages into a receipt.
 func (u *State) takeWatermark(w *storepb.Watermark) {
-	u.out.Lazy = true
+	u.out.Lazy, u.out.Receipt = true, true
 	if w.GetToGeneration() != u.account.GetGeneration() {
 		// A group knows its members by account, and names no generation.
 		fromOwnGroup := u.convs.get(w.GetPeer()).group != nil && membershipsOf(u).has(w.GetPeer())

@@ -3,7 +3,8 @@
 //
 // The tests run the real sessions, actors, host and store in one goroutine, on a simulated clock.
 // Sockets and Raft are left out: a proposal is committed at once. Devices behave as in
-// `rookery bench phones`. TestHeapOfIdleSession in package node counts the memory of a session.
+// `rookery bench phones`. TestHeapOfIdleSession in package node counts the memory of a session, and
+// TestCostsOfACluster in e2e/sim the work of Raft and the links.
 //
 // To see the counts, and where the allocations are:
 //

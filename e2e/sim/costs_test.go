@@ -19,9 +19,9 @@ type work struct{ entries, syncs, raftMessages, writes, bytes, rounds float64 }
 // recordedWork is the work as it was last counted: of one direct message with its acks, receipts
 // and half a read, or of an idle minute. Lower a figure when a change has lowered it.
 var recordedWork = map[string]work{
-	"light": {10.56, 7.41, 39.8, 23.69, 3219, 31.3},
-	"heavy": {4.54, 3.28, 12.9, 9.52, 2116, 12.4},
-	"idle":  {0.00, 0.00, 52000.0, 2480.00, 1500578, 3918.0},
+	"light": {9.16, 3.33, 23.0, 8.74, 2690, 15.1},
+	"heavy": {3.54, 2.51, 5.5, 6.23, 1878, 10.2},
+	"idle":  {0.00, 0.00, 52000.0, 2480.00, 235778, 3923.0},
 }
 
 // A clock is too noisy to show that a change has added a tenth to a cluster's work. Counts are not.
@@ -46,7 +46,7 @@ func TestCostsOfACluster(t *testing.T) {
 	for _, load := range []struct {
 		rate, messages int
 		mostSyncs      float64
-	}{{1, 15, 2.2}, {400, 600, 5.6}} {
+	}{{1, 15, 1.2}, {400, 600, 3}} {
 		c.chat(load.rate, load.messages)
 		slices.Sort(c.waits)
 		inARow := float64(c.waits[len(c.waits)/2]) / float64(c.syncTime)

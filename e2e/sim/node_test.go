@@ -23,7 +23,7 @@ import (
 // The periods of a node's loop, as node has them.
 const (
 	raftTick  = 100 * millisecond
-	hostTick  = 10 * millisecond
+	hostTick  = 50 * millisecond
 	quietTick = 100 * millisecond
 	sweepTick = 250 * millisecond
 	moveTick  = 200 * millisecond
@@ -143,6 +143,8 @@ func (n *node) open() (err error) {
 		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: func(id uint32) { n.routing.port(id).BecameLeader(id) }, Holders: func(id uint32) []string { return wanted(n.agent.view, id) }, Now: w.mono, Offload: n.offload,
 		CheckpointEvery: 1500 * time.Millisecond,
 		Metrics:         w.fence.metrics.shard,
+		Level:           n.level,
+		FollowersMayLag: func(group uint32) bool { return group != placement.Control },
 		Standby:         n.isStandby(),
 	}); err != nil {
 		return err
@@ -261,7 +263,7 @@ func (n *node) round() {
 	if n.set.Proposing() {
 		for _, r := range n.order {
 			if r.host != nil {
-				r.host.Join()
+				r.host.Join(n.latest())
 			}
 		}
 	}
@@ -327,7 +329,7 @@ func (n *node) patience() micros {
 			return 30 * microsecond
 		}
 		if r.host.Pending() {
-			wait = hostTick
+			wait = min(wait, hostTick, max(30*microsecond, r.host.Pause(n.latest()).Microseconds()))
 		}
 	}
 	return min(wait, max(n.raft-n.world.now, millisecond))
