@@ -11,7 +11,7 @@ import (
 type bucket struct {
 	prefix string
 	leaves []leaf // in order; only a single one may be empty
-	name   [32]byte
+	name   [48]byte
 	first  [1]leaf
 
 	generation uint64 // of its overlay, at the last change; see sharing
@@ -21,8 +21,19 @@ type bucket struct {
 // capacity.
 const leafOverhead = 88
 
-func newBucket(prefix []byte) *bucket {
-	b := &bucket{}
+func newBucket(prefix []byte) *bucket { return new(bucket).init(prefix) }
+
+// newBucketWithSlots puts the first slots into the same allocation. Most buckets of an overlay need no more.
+func newBucketWithSlots(prefix []byte) *bucket {
+	var x struct {
+		bucket
+		slots [firstSlots]slot
+	}
+	x.first[0].slots = x.slots[:0]
+	return x.init(prefix)
+}
+
+func (b *bucket) init(prefix []byte) *bucket {
 	b.prefix, b.leaves = view(append(b.name[:0], prefix...)), b.first[:]
 	return b
 }
@@ -88,9 +99,9 @@ func (b *bucket) split(n int, suffix []byte) (its, grown int) {
 		lower, upper = upper, lower
 	case rows:
 	case at: // the lower leaf is unlikely to grow again
-		lower, upper = l.copied(0, cut, cut, l.size(0, cut)), l.packed(cut, rows, 0)
+		lower, upper = l.copied(0, cut, cut, l.size(0, cut)), l.packed(cut, rows)
 	default:
-		lower, upper = l.packed(0, cut, 0), l.packed(cut, rows, 0)
+		lower, upper = l.packed(0, cut), l.packed(cut, rows)
 	}
 	b.leaves[n] = lower
 	b.leaves = slices.Insert(b.leaves, n+1, upper)
@@ -140,7 +151,7 @@ func (b *bucket) shrink(n int) (grown int) {
 	const worthwhile = 256
 	if l := &b.leaves[n]; cap(l.data) > 2*int(l.used)+worthwhile {
 		grown = -l.bytes()
-		*l = l.packed(0, int(l.rows), 0)
+		*l = l.packed(0, int(l.rows))
 		grown += l.bytes()
 	}
 	return grown

@@ -81,7 +81,7 @@ func (c *Cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
 	}
-	at := cursor{prefix: prefix, single: true, key: make([]byte, 0, len(prefix)+64)}
+	at := cursor{prefix: prefix, single: true, key: make([]byte, 0, len(prefix)+24)}
 	for at.enter(p.rows, from); at.ok; at.next() {
 		if at.row.state != dead && !fn(at.key, at.row.value) {
 			break

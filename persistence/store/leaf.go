@@ -171,7 +171,7 @@ func (l *leaf) remove(i int) {
 	copy(l.slots[i:], l.slots[i+1:])
 	l.slots[len(l.slots)-1] = slot{at: s.at, head: uint16(min(space, leafBytes))}
 	if space > leafBytes || cap(l.data) > 4*int(l.used)+leafSlack {
-		*l = l.packed(0, int(l.rows), 0)
+		*l = l.packed(0, int(l.rows))
 	}
 }
 
@@ -185,7 +185,7 @@ func (l *leaf) reserve(space int) (at uint32) {
 		}
 	}
 	if len(l.data)+space > cap(l.data) || len(l.slots) >= 2*leafRows {
-		*l = l.packed(0, int(l.rows), space)
+		l.makeSpace(space)
 	}
 	at = uint32(len(l.data))
 	l.data = l.data[:int(at)+space]
@@ -194,15 +194,36 @@ func (l *leaf) reserve(space int) (at uint32) {
 	return at
 }
 
+// The first two sizes of a leaf hold the rows of a group member, and those of a direct message with its
+// receipt. Growing by half from the first row on would copy most leaves four times between two checkpoints.
+const firstSlots, firstBytes, secondBytes = 8, 192, 768
+
+// makeSpace drops the holes, and leaves space for a record. The leaf must not be shared.
+func (l *leaf) makeSpace(space int) {
+	l.slots = l.slots[:l.rows]
+	switch size := int(l.used) + space; {
+	case size <= cap(l.data) && len(l.data) <= secondBytes:
+		var old [secondBytes]byte
+		copy(old[:], l.data)
+		l.moveRecords(l.data[:0], old[:])
+	case l.rows == 0:
+		l.slots = slices.Grow(l.slots, firstSlots)
+		l.reallocate(max(firstBytes, withSpare(size)))
+	default:
+		l.reallocate(max(secondBytes, withSpare(size)))
+	}
+}
+
+// withSpare returns the capacity for records of a size.
+func withSpare(size int) int { return max(size, min(size+size/2, leafBytes)) }
+
 // leafSlack is spare memory that is not worth releasing, because a busy mailbox soon reuses
 // it.
 const leafSlack = 4 << 10
 
-// packed returns a leaf with the rows from to to-1 and no holes. It has space for more further
-// bytes, plus half its size.
-func (l *leaf) packed(from, to, more int) leaf {
-	size := l.size(from, to) + more
-	return l.copied(from, to, (to-from)*3/2+2, max(size, min(size+size/2, leafBytes)))
+// packed returns a leaf with the rows from to to-1 and no holes. It has space to grow by half.
+func (l *leaf) packed(from, to int) leaf {
+	return l.copied(from, to, (to-from)*3/2+2, withSpare(l.size(from, to)))
 }
 
 // size returns the bytes of the records of the rows from to to-1.
@@ -215,13 +236,21 @@ func (l *leaf) size(from, to int) (size int) {
 
 // copied is packed with the given capacities.
 func (l *leaf) copied(from, to, slots, size int) leaf {
-	p := leaf{rows: int32(to - from)}
+	p := leaf{rows: int32(to - from), data: l.data}
 	p.slots = append(slices.Grow(p.slots, slots), l.slots[from:to]...)
-	p.data = slices.Grow(p.data, size)
-	for i, s := range p.slots {
-		p.slots[i].at = uint32(len(p.data))
-		p.data = append(p.data, l.data[s.at:][:l.capacity(s)]...)
-	}
-	p.used = int32(len(p.data))
+	p.reallocate(size)
 	return p
+}
+
+// reallocate moves the records to new memory of that size.
+func (l *leaf) reallocate(size int) { l.moveRecords(slices.Grow([]byte(nil), size), l.data) }
+
+// moveRecords appends the record of each slot to an empty buffer, which becomes the leaf's data.
+func (l *leaf) moveRecords(to, from []byte) {
+	for i, s := range l.slots {
+		record := from[s.at:]
+		l.slots[i].at = uint32(len(to))
+		to = append(to, record[:binary.LittleEndian.Uint32(record)]...)
+	}
+	l.data, l.used = to, int32(len(to))
 }

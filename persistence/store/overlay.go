@@ -39,13 +39,14 @@ func (o *overlay) bucketFor(prefix []byte) *bucket {
 	}
 	b := o.buckets[view(prefix)]
 	if b == nil {
-		invariant.Check(len(o.buckets) == 0 || len(prefix) > 0 && o.buckets[""] == nil,
-			"store: Split gives nothing for some keys, such as %x", prefix)
-		b = newBucket(prefix)
+		if len(o.buckets) > 0 && (len(prefix) == 0 || o.buckets[""] != nil) { // a Check allocates its arguments
+			invariant.Check(false, "store: Split gives nothing for some keys, such as %x", prefix)
+		}
+		b = newBucketWithSlots(prefix)
 		b.generation = o.generation
 		o.buckets[b.prefix] = b
 		o.index.Set(b.prefix, b)
-		o.bytes += bucketOverhead
+		o.bytes += bucketOverhead + b.first[0].bytes()
 	} else if b.generation != o.generation {
 		b = o.own(b)
 	}
