@@ -350,16 +350,27 @@ func OutboxKey(space Space, to uint32, number uint64) []byte {
 
 // RowOf makes the mutation that writes one row of a user; a nil value deletes it.
 func RowOf(user string, kind Kind, suffix []byte, value proto.Message) (*storepb.Mutation, error) {
-	r := &storepb.Row{Key: append([]byte{byte(kind)}, suffix...)}
-	if value != nil {
-		b, err := proto.Marshal(value)
-		if err != nil {
-			return nil, fmt.Errorf("mailbox: encode row: %w", err)
-		}
-		if b == nil {
-			b = []byte{}
-		}
-		r.Value = b
+	if value == nil {
+		return new(RowMutation).Set(user, kind, suffix, nil), nil
 	}
-	return &storepb.Mutation{User: user, Op: &storepb.Mutation_Row{Row: r}}, nil
+	data, err := proto.MarshalOptions{}.MarshalAppend([]byte{}, value) // not nil, even if it is empty
+	if err != nil {
+		return nil, fmt.Errorf("mailbox: encode row: %w", err)
+	}
+	return new(RowMutation).Set(user, kind, suffix, data), nil
+}
+
+// RowMutation holds the mutation of one row in one allocation.
+type RowMutation struct {
+	mutation storepb.Mutation
+	op       storepb.Mutation_Row
+	row      storepb.Row
+	key      [40]byte
+}
+
+// Set is like RowOf for an encoded value. The result is valid until the next Set.
+func (m *RowMutation) Set(user string, kind Kind, suffix, value []byte) *storepb.Mutation {
+	m.mutation.User, m.mutation.Op, m.op.Row = user, &m.op, &m.row
+	m.row.Key, m.row.Value = append(append(m.key[:0], byte(kind)), suffix...), value
+	return &m.mutation
 }

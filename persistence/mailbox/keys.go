@@ -80,7 +80,11 @@ func (s Space) Prefix() []byte {
 
 // User is the prefix of every row of the user; the shard's own where user is empty.
 func (s Space) User(user string) []byte {
-	b := make([]byte, 0, 32+len(user))
+	return s.AppendUser(make([]byte, 0, 32+len(user)), user)
+}
+
+// AppendUser appends User to b.
+func (s Space) AppendUser(b []byte, user string) []byte {
 	b = binary.BigEndian.AppendUint32(b, s.Shard)
 	b = binary.BigEndian.AppendUint32(b, s.Version)
 	b = append(b, byte(len(user)))
@@ -150,5 +154,6 @@ func ResultSuffix(peer string, device uint32, row byte) []byte {
 
 // ReceiptSuffix of the receipt by a user in the conversation with a peer.
 func ReceiptSuffix(peer, by string) []byte {
-	return append(Peer(peer), by...)
+	b := make([]byte, 0, 1+len(peer)+len(by))
+	return append(append(append(b, byte(len(peer))), peer...), by...)
 }
