@@ -140,9 +140,13 @@ const (
 	refTag  = 1<<3 | byte(protowire.VarintType)
 	sendTag = 3<<3 | byte(protowire.BytesType)
 	ackTag  = 4<<3 | byte(protowire.BytesType)
+	readTag = 5<<3 | byte(protowire.BytesType)
 )
 
-// frameFor returns the frame to decode body into. For a send or an ack it has an empty body of
+// Field numbers of Send.to and Read.conversation.
+const sendTo, readConversation = 2, 1
+
+// frameFor returns the frame to decode body into. For a send, an ack or a read it has an empty body of
 // that kind, which the generated code fills instead of allocating one.
 func (s *scratch) frameFor(body []byte) *clientpb.ClientFrame {
 	f := &s.frame
@@ -155,10 +159,28 @@ func (s *scratch) frameFor(body []byte) *clientpb.ClientFrame {
 	case len(body) == 0:
 	case body[0] == sendTag:
 		s.send, s.sendBody.Send, f.Body = clientpb.Send{}, &s.send, &s.sendBody
+		s.send.To = s.peerFor(body[1:], sendTo)
 	case body[0] == ackTag:
 		s.ack, s.ackBody.Ack, f.Body = clientpb.Ack{}, &s.ack, &s.ackBody
+	case body[0] == readTag:
+		s.read, s.readBody.Read, f.Body = clientpb.Read{}, &s.read, &s.readBody
+		s.read.Conversation = s.peerFor(body[1:], readConversation)
 	}
 	return f
+}
+
+// peerFor returns the conversation to decode a field into, or nil if the length-prefixed message does
+// not have that field in its usual place.
+func (s *scratch) peerFor(prefixed []byte, field protowire.Number) *clientpb.Conversation {
+	message, _ := protowire.ConsumeBytes(prefixed)
+	in := fields{rest: message}
+	for range field {
+		if !in.atGroup() && in.next() && in.number == field {
+			s.peer = clientpb.Conversation{}
+			return &s.peer
+		}
+	}
+	return nil
 }
 
 func (d *Decoder) jsonFrame(line []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {

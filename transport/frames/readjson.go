@@ -27,6 +27,8 @@ type scratch struct {
 	group    clientpb.Conversation_Group
 	sendBody clientpb.ClientFrame_Send
 	ackBody  clientpb.ClientFrame_Ack
+	read     clientpb.Read
+	readBody clientpb.ClientFrame_Read
 }
 
 // view returns b as a string without a copy. b must not change while the string is in use.

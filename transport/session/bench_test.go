@@ -166,7 +166,7 @@ func BenchmarkWindow(b *testing.B) {
 
 // Only decoding and the input for the actor allocate. Writing allocates nothing.
 func TestHopsAllocate(t *testing.T) {
-	for enc, most := range map[frames.Encoding]map[string]float64{frames.Protobuf: {"send": 8, "ack": 3}, frames.JSON: {"send": 3, "ack": 1}} {
+	for enc, most := range map[frames.Encoding]map[string]float64{frames.Protobuf: {"send": 5, "ack": 1}, frames.JSON: {"send": 3, "ack": 1}} {
 		for name, hop := range hops(t, enc) {
 			if n := testing.AllocsPerRun(200, hop); n > most[name] {
 				t.Errorf("%v %s: %v allocations, at most %v", enc, name, n, most[name])
