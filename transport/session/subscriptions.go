@@ -191,7 +191,11 @@ func (c *subscriptions) readSome() {
 		c.readClock()
 		s := pop(&c.ready)
 		r := s.active.channels
-		if r.ready = false; s.state != attached || r.reading != nil || len(r.queue) == 0 || c.full(s) || c.g.pacer.holdBack(s) {
+		r.ready = false
+		if wantsPage := s.state == attached && r.reading == nil && len(r.queue) > 0; !wantsPage {
+			continue
+		}
+		if c.full(s) || c.g.pacer.holdBack(s) {
 			continue // Drained or the next sweep wakes a full one
 		}
 		sub := pop(&r.queue)
