@@ -23,23 +23,29 @@ func (s *Sender) Load(rows actor.Rows, user string) (lastOrder uint64, err error
 	if listed {
 		err = list.UnmarshalVT(value)
 	} else if err == nil {
-		err = rows.Scan(byte(mailbox.Sender), prefix, nil, func(k, _ []byte) error {
-			if k = k[len(prefix):]; len(k) != 4 {
-				return fmt.Errorf("damaged: suffix of %d bytes is no device", len(k))
-			}
-			list.Devices = append(list.Devices, binary.BigEndian.Uint32(k))
-			return nil
-		})
+		list.Devices, err = scanDevices(rows, prefix)
 	}
 	s.complete, s.hasList, s.listed = true, listed, len(list.GetDevices())
 	for _, number := range list.GetDevices() {
 		if err == nil {
 			d := s.Device(number)
-			err = d.load(rows, user)
+			err = d.load(rows, binary.BigEndian.AppendUint32(prefix, number))
 			lastOrder = max(lastOrder, d.order)
 		}
 	}
 	return lastOrder, err
+}
+
+// scanDevices finds the devices of a user who has no list of them.
+func scanDevices(rows actor.Rows, prefix []byte) (devices []uint32, err error) {
+	err = rows.Scan(byte(mailbox.Sender), prefix, nil, func(k, _ []byte) error {
+		if k = k[len(prefix):]; len(k) != 4 {
+			return fmt.Errorf("damaged: suffix of %d bytes is no device", len(k))
+		}
+		devices = append(devices, binary.BigEndian.Uint32(k))
+		return nil
+	})
+	return devices, err
 }
 
 // List returns the value of the user's row of kind mailbox.Senders if that must be written, or
@@ -85,15 +91,15 @@ func (s *Sender) Read(rows actor.Rows, l Lookup) error {
 		return nil
 	}
 	devices := len(s.devices)
-	d := s.Device(l.device)
+	d, suffix := s.Device(l.device), mailbox.SenderSuffix(l.user, l.device)
 	if len(s.devices) > devices {
-		if err := d.load(rows, l.user); err != nil || s.Knows(l) {
+		if err := d.load(rows, suffix); err != nil || s.Knows(l) {
 			return err
 		}
 	}
 	// A row is overwritten only once it has left the window, so the store's lag does not matter.
 	for d.unread > 0 && d.accepted-d.unread < limits.IdempotencyWindow {
-		if err := d.loadResults(rows, l.user); err != nil {
+		if err := d.loadResults(rows, suffix); err != nil {
 			return err
 		}
 	}
@@ -102,10 +108,10 @@ func (s *Sender) Read(rows actor.Rows, l Lookup) error {
 	return nil
 }
 
-// load reads the device's position, and its newest row of results.
-func (d *Device) load(rows actor.Rows, user string) error {
+// load reads the device's position, and its newest row of results. suffix is its mailbox.SenderSuffix.
+func (d *Device) load(rows actor.Rows, suffix []byte) error {
 	var row storepb.Sender
-	value, _, err := rows.Get(byte(mailbox.Sender), mailbox.SenderSuffix(user, d.number))
+	value, _, err := rows.Get(byte(mailbox.Sender), suffix)
 	if err = cmp.Or(err, row.UnmarshalVT(value)); err != nil {
 		return err
 	}
@@ -114,14 +120,14 @@ func (d *Device) load(rows actor.Rows, user string) error {
 	if d.accepted == 0 {
 		return nil
 	}
-	return d.loadResults(rows, user)
+	return d.loadResults(rows, suffix)
 }
 
-// loadResults reads the newest row that has not been read.
-func (d *Device) loadResults(rows actor.Rows, user string) error {
+// loadResults reads the newest row that has not been read. It uses the spare capacity of suffix.
+func (d *Device) loadResults(rows actor.Rows, suffix []byte) error {
 	var r storepb.Results
 	row := mailbox.ResultRow(d.unread)
-	value, _, err := rows.Get(byte(mailbox.Result), mailbox.ResultSuffix(user, d.number, row))
+	value, _, err := rows.Get(byte(mailbox.Result), append(suffix, row))
 	if err = cmp.Or(err, r.UnmarshalVT(value)); err != nil {
 		return err
 	}
