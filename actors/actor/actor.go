@@ -40,6 +40,7 @@ type Core interface {
 	// Empty reports whether the actor has never existed. It then hibernates early.
 	Empty() bool
 	// Attachments are the sessions and parked requests that outlive hibernation.
+	// The list is valid until the next call.
 	Attachments() []Attachment
 }
 
@@ -99,7 +100,7 @@ type Context struct {
 	// Rows are the actor's stored rows, as in Core.Prepare. The core must not keep them.
 	Rows Rows
 	// Scratch, if not nil, is where a kind may keep memory for reuse. No other step has it meanwhile.
-	Scratch *any
+	Scratch *Scratch
 }
 
 // Input is a message from a gateway (see package nodepb), or one that the host

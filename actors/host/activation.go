@@ -44,6 +44,13 @@ type activation struct {
 	applying *deferredAck
 	moved    *runner      // it has the core, on a worker
 	fault    *guard.Fault // on its way to the supervisor
+
+	// inline is where those slices begin, so that most activations are one allocation.
+	inline struct {
+		base     [40]byte
+		conns    [1]uint64
+		arrivals [1]arrival
+	}
 }
 
 // activationState has its transitions in the package comment.

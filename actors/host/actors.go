@@ -21,6 +21,7 @@ type actorTable struct {
 	// State of the call under way.
 	current *activation        // whose step is running
 	scratch []actor.Attachment // for reuse
+	rows    actorRows          // for reuse, by loads from the cache
 }
 
 func (t *actorTable) reset() {
@@ -128,7 +129,8 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 	if n == 0 {
 		n = t.records.add(id)
 	}
-	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, base: s.cfg.Space.User(id), used: s.cfg.Now()}
+	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, used: s.cfg.Now()}
+	a.base, a.conns = s.cfg.Space.AppendUser(a.inline.base[:0], id), a.inline.conns[:0]
 	if k := len(t.vacant); k > 0 {
 		a.slot, t.vacant = t.vacant[k-1], t.vacant[:k-1]
 		t.slots[a.slot] = a

@@ -39,7 +39,7 @@ func (t *actorTable) give(x arrival) error {
 		s.cfg.Metrics.dropBusy.Inc()
 		return ErrBusy
 	}
-	a.arrivals = append(a.arrivals, x)
+	a.arrivals = appendInline(a.arrivals, a.inline.arrivals[:], x)
 	err := s.engine.send(id, in)
 	if n := len(a.arrivals); err != nil {
 		a.arrivals = slices.Delete(a.arrivals, n-1, n)

@@ -139,8 +139,10 @@ func (b *batch) reset(token uint64) *batch {
 	clear(b.requests)
 	clear(b.trims)
 	clear(b.early)
+	clear(b.resumes)
 	*b = batch{
 		token: token, buffers: b.buffers, data: b.buffers.release(b.data), effects: b.effects[:0], requests: b.requests[:0], marks: b.marks[:0], trims: b.trims[:0], early: b.early[:0],
+		resumes: b.resumes[:0],
 	}
 	return b
 }

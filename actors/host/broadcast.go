@@ -13,6 +13,7 @@ type broadcasts struct {
 	shard  *Shard
 	queue  []broadcast
 	queued int // inputs in queue
+	inline [4]broadcast
 }
 
 type broadcast struct {
@@ -25,7 +26,7 @@ type broadcast struct {
 func (q *broadcasts) add(b broadcast) {
 	if len(b.to) > 0 {
 		b.since = q.shard.cfg.Now()
-		q.queue, q.queued = append(q.queue, b), q.queued+len(b.to)
+		q.queue, q.queued = appendInline(q.queue, q.inline[:], b), q.queued+len(b.to)
 	}
 }
 

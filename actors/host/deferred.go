@@ -21,6 +21,7 @@ import (
 type deferredAcks struct {
 	shard *Shard
 	queue []ackTimer      // oldest first
+	first [8]ackTimer     // inline space for queue
 	free  []*deferredAck  // for reuse
 	steps []*storepb.Step // for reuse
 }
@@ -69,7 +70,7 @@ func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
 	a.used = s.cfg.Now()
 	if a.deferred == nil {
 		a.deferred = d.newAck(o, a.used)
-		d.queue = append(d.queue, ackTimer{a, a.used})
+		d.queue = appendInline(d.queue, d.first[:], ackTimer{a, a.used})
 	}
 	a.deferred.ack.Seq = ack.GetSeq()
 	for _, step := range steps {

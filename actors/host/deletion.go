@@ -59,7 +59,7 @@ func asksDeletion(kind *actor.Kind, ask *nodepb.Ask) bool {
 
 func deleteRows(ctx actor.Context, r *faultRecord, page []actor.Row) (all actor.Output) {
 	for _, row := range page {
-		ctx.Scratch = new(any) // the outputs of all rows stay in use
+		ctx.Scratch = new(actor.Scratch) // the outputs of all rows stay in use
 		keep, out := r.kind.Deletion.Row(ctx, r.id, row)
 		all.Mutations, all.Effects = append(all.Mutations, out.Mutations...), append(all.Effects, out.Effects...)
 		if !keep {

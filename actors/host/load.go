@@ -60,18 +60,27 @@ func (a *activation) startLoad(first actor.Input) {
 		return
 	}
 	defer s.stopwatch().charge(a.id)
-	attachments := s.actors.records.attached(a.record, nil)
 	if a.cached = s.cfg.Cache != nil && s.cfg.Cache.Has(a.base); a.cached {
-		if a.adopt(a.tryLoad(s.cfg.Cache, attachments, first)); a.core != nil {
+		if a.adopt(a.tryCache(first)); a.core != nil {
 			return
 		}
 	}
+
+	attachments := s.actors.records.attached(a.record, nil)
 	var loaded loadedCore
 	a.await(func(r Reader) {
-		if loaded = a.tryLoad(r, attachments, first); loaded.core != nil {
+		if loaded = a.tryLoad(&actorRows{reader: r, base: a.base}, attachments, first); loaded.core != nil {
 			a.tryRead(r, a.readsOf(loaded.core, first))
 		}
 	}, func() { a.adopt(loaded) })
+}
+
+// tryCache is tryLoad on the loop, which can reuse the table's memory.
+func (a *activation) tryCache(first actor.Input) loadedCore {
+	t := &a.shard.actors
+	t.scratch = t.records.attached(a.record, t.scratch[:0])
+	t.rows.reader, t.rows.base = a.shard.cfg.Cache, append(t.rows.base[:0], a.base...)
+	return a.tryLoad(&t.rows, t.scratch, first)
 }
 
 type loadedCore struct {
@@ -80,8 +89,7 @@ type loadedCore struct {
 }
 
 // tryLoad returns no core after any failure. In the end the first input repeats the load, under supervision.
-func (a *activation) tryLoad(r Reader, attachments []actor.Attachment, first actor.Input) (loaded loadedCore) {
-	rows := &actorRows{reader: r, base: a.base}
+func (a *activation) tryLoad(rows *actorRows, attachments []actor.Attachment, first actor.Input) (loaded loadedCore) {
 	o := a.shard.call(a.id, rows, func() error {
 		core, err := a.kind.Load(a.id, rows, attachments)
 		if err == nil && core.Prepare(first, rows) == nil {

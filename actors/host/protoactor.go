@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strconv"
 
 	protoactor "github.com/asynkron/protoactor-go/actor"
 	cmap "github.com/orcaman/concurrent-map"
@@ -27,6 +26,7 @@ type System struct {
 
 	sources sources
 	runners runners
+	own     ownMutations
 	watch   guard.Watch
 }
 
@@ -172,7 +172,7 @@ func (e *engine) HandleFailure(_ *protoactor.ActorSystem, guardian protoactor.Su
 // because a stopping activation and its successor can exist at the same time.
 func (e *engine) spawn(a *activation) {
 	e.starting = a
-	pid, err := e.root.SpawnNamed(e.props, strconv.Itoa(int(e.shard.cfg.Shard))+e.system.system.ProcessRegistry.NextId())
+	pid, err := e.root.SpawnNamed(e.props, e.system.system.ProcessRegistry.NextId())
 	invariant.Check(err == nil, "host: spawn: %v", err)
 	e.starting, a.process.pid = nil, pid
 }

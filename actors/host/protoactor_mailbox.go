@@ -9,6 +9,7 @@ import protoactor "github.com/asynkron/protoactor-go/actor"
 type inlineMailbox struct {
 	invoker   protoactor.MessageInvoker
 	system    []any
+	inline    [1]any // for system
 	user      []any
 	runs      bool
 	suspended bool
@@ -31,7 +32,7 @@ func (p *inlineMailbox) PostUserMessage(m any) {
 
 // PostSystemMessage implements protoactor.Mailbox.
 func (p *inlineMailbox) PostSystemMessage(m any) {
-	p.system = append(p.system, m)
+	p.system = appendInline(p.system, p.inline[:], m)
 	p.run()
 }
 
@@ -102,4 +103,16 @@ func shift[T any](queue *[]T) T {
 		*queue = nil
 	}
 	return m
+}
+
+// appendInline appends to a queue that is mostly short. An empty one starts again in its owner's inline space.
+func appendInline[T any](queue, inline []T, v T) []T {
+	if len(queue) == 0 {
+		return append(inline[:0], v)
+	}
+	longer := append(queue, v) //nolint:gocritic // the capacities are compared
+	if cap(longer) != cap(queue) {
+		clear(inline) // the queue has moved
+	}
+	return longer
 }

@@ -141,9 +141,7 @@ func (r *relay) enqueue(b *batch, from string, e actor.Relay) error {
 	to := r.shard.cfg.ShardOf(e.Step.GetTo())
 	n := r.outbox.give(to)
 	b.effects = append(b.effects, pending{actor: from, effect: e, to: to, number: n})
-	return b.add(&storepb.Mutation{Op: &storepb.Mutation_OutboxPut{
-		OutboxPut: &storepb.OutboxPut{Shard: to, Number: n, Step: e.Step},
-	}})
+	return b.add(r.shard.cfg.System.own.outboxPut(to, n, e.Step))
 }
 
 // takeBack returns the numbers that enqueue gave to these effects.
@@ -218,10 +216,9 @@ func stepsOf(rows *actorRows, to uint32, from uint64, n int) ([]*storepb.Step, e
 // piggyback adds to an outgoing batch the inbox marks, and the deletion of confirmed
 // steps.
 func (r *relay) piggyback(b *batch, now uint64) {
+	own := &r.shard.cfg.System.own
 	for _, m := range b.marks {
-		r.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_InboxMark{
-			InboxMark: &storepb.InboxMark{Shard: m.src, Number: m.number},
-		}})
+		r.addOwn(b, own.inboxMark(m))
 	}
 	if b.count == 0 && len(b.effects)+len(b.early) > 0 {
 		return // a read stays a read
@@ -229,7 +226,7 @@ func (r *relay) piggyback(b *batch, now uint64) {
 	r.trimmedAt = now
 	for _, t := range r.outbox.trims() {
 		b.trims = append(b.trims, t)
-		r.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_OutboxTrim{OutboxTrim: t}})
+		r.addOwn(b, own.outboxTrim(t))
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/persistence/mailbox"
-	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // resumeList keeps, in the shard's own rows, the ids of the active actors whose kind sets
@@ -76,8 +75,7 @@ func (l *resumeList) remove(id string) {
 }
 
 func (l *resumeList) write(id string, value []byte) {
-	row := &storepb.Row{Key: append([]byte{byte(mailbox.Resume)}, id...), Value: value}
 	b := l.shard.batches.ride()
 	b.resumes = append(b.resumes, listChange{id, value != nil})
-	l.shard.relay.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
+	l.shard.relay.addOwn(b, l.shard.cfg.System.own.row.Set("", mailbox.Resume, []byte(id), value))
 }

@@ -26,7 +26,18 @@ type actorRows struct {
 }
 
 func (s *Shard) rowsIn(r Reader, id string) *actorRows {
-	return &actorRows{reader: r, space: &s.cfg.Space, base: s.cfg.Space.User(id)}
+	return newRows(r, nil, &s.cfg.Space, id)
+}
+
+// newRows returns an actor's rows, with the space for their keys in the same allocation.
+func newRows(r Reader, call *guard.Call, space *mailbox.Space, id string) *actorRows {
+	var x struct {
+		rows actorRows
+		key  [64]byte
+	}
+	key := space.AppendUser(x.key[:0], id) // every key begins with base, so the two can overlap
+	x.rows = actorRows{reader: r, call: call, space: space, base: slices.Clip(key), last: key}
+	return &x.rows
 }
 
 // memory returns the rows that the loop may read. Only the leader may use them.
@@ -67,7 +78,7 @@ func (r *actorRows) Local(id string) actor.Rows {
 	if r.space == nil {
 		return nil
 	}
-	return &actorRows{reader: r.reader, call: r.call, space: r.space, base: r.space.User(id)}
+	return newRows(r.reader, r.call, r.space, id)
 }
 
 func (r *actorRows) Get(kind byte, suffix []byte) (value []byte, ok bool, err error) {
@@ -107,15 +118,19 @@ func (r *actorRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value [
 	if from != nil {
 		from = r.key(kind, from)
 	}
-	var failed error
-	err := r.scan(r.key(kind, prefix), from, func(k, v []byte) bool {
+	var x struct { // one allocation
+		failed error
+		key    [48]byte
+	}
+	prefix = append(append(append(x.key[:0], r.base...), kind), prefix...)
+	err := r.scan(prefix, from, func(k, v []byte) bool {
 		r.call.LeaveStore(nil)
-		failed = fn(k[len(r.base)+1:], v)
+		x.failed = fn(k[len(r.base)+1:], v)
 		r.call.EnterStore()
-		return failed == nil
+		return x.failed == nil
 	})
-	if failed != nil && !errors.Is(failed, actor.SkipRest) {
-		return failed
+	if x.failed != nil && !errors.Is(x.failed, actor.SkipRest) {
+		return x.failed
 	}
 	return err
 }

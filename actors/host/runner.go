@@ -27,7 +27,7 @@ type runner struct {
 
 	// For reuse.
 	rows        actorRows
-	scratch     any
+	scratch     actor.Scratch
 	unreachable func(conn uint64) bool
 
 	task
@@ -78,7 +78,8 @@ func (p *runners) take() *runner {
 
 // put takes back a runner whose task has ended.
 func (p *runners) put(r *runner) {
-	if r.task = (task{}); len(p.idle) < idleRunners {
+	r.task, r.rows.base = task{}, nil // base would keep its activation in memory
+	if len(p.idle) < idleRunners {
 		p.idle = append(p.idle, r)
 		return
 	}

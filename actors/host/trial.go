@@ -130,7 +130,7 @@ func (q *quarantine) runAside(r *faultRecord, code func(actor.Context, *actorRow
 	ctx := s.context(s.cfg.Now())
 	fetch(s, func(own *actorRows) (outcome, error) {
 		rows := s.rowsIn(own.reader, r.id)
-		ctx.Rows, ctx.Scratch = rows, new(any)
+		ctx.Rows, ctx.Scratch = rows, new(actor.Scratch)
 		o := s.call(r.id, rows, func() error { return code(ctx, rows) })
 		return o, o.storeErr()
 	}, func(o outcome) {

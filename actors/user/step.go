@@ -43,12 +43,7 @@ func (k *kind) scratchFor(ctx actor.Context) *scratch {
 	if ctx.Scratch == nil {
 		return &k.scratch
 	}
-	s, ok := (*ctx.Scratch).(*scratch)
-	if !ok {
-		s = &scratch{}
-		*ctx.Scratch = s
-	}
-	return s
+	return actor.Reuse[scratch](ctx.Scratch)
 }
 
 func (s *scratch) begin(user string, ctx actor.Context) *step {
