@@ -35,8 +35,11 @@ func (c *cursor) target(last uint64) uint64 { return cmp.Or(c.until, last) }
 
 func (f *fanout) load(rows actor.Rows) error {
 	row, err := core.Get[storepb.FanoutRow](rows, core.FanoutRow, nil)
-	for _, c := range row.GetCursors() {
-		f.cursors = append(f.cursors, &cursor{shard: c.GetShard(), acked: c.GetAcked(), until: c.GetUntil()})
+	all := make([]cursor, len(row.GetCursors()))
+	f.cursors = slices.Grow(f.cursors, len(all))
+	for i, c := range row.GetCursors() {
+		all[i] = cursor{shard: c.GetShard(), acked: c.GetAcked(), until: c.GetUntil()}
+		f.cursors = append(f.cursors, &all[i])
 	}
 	return err
 }
@@ -63,9 +66,11 @@ func (f *fanout) hurry() {
 
 // save stores the cursors.
 func (f *fanout) save(o *core.Output) {
-	row := &storepb.FanoutRow{}
-	for _, c := range f.cursors {
-		row.Cursors = append(row.Cursors, &storepb.FanoutCursor{Shard: c.shard, Acked: c.acked, Until: c.until})
+	all := make([]storepb.FanoutCursor, len(f.cursors))
+	row := &storepb.FanoutRow{Cursors: make([]*storepb.FanoutCursor, len(all))}
+	for i, c := range f.cursors {
+		all[i] = storepb.FanoutCursor{Shard: c.shard, Acked: c.acked, Until: c.until}
+		row.Cursors[i] = &all[i]
 	}
 	o.Put(core.FanoutRow, "", row)
 	f.saveAt = 0

@@ -56,7 +56,7 @@ type publisher interface {
 	Publish(o *core.Output, e *storepb.Entry)
 }
 
-// step is one step of a group.
+// step is one step of a group. The next step reuses it, so no effect may refer to it.
 type step struct {
 	*group
 	output core.Output
@@ -117,7 +117,9 @@ func (g *group) Prepare(in actor.Input, rows actor.Rows) error {
 
 // Step implements actor.Core.
 func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
-	t := &step{group: g, output: core.Output{ID: g.id, Ctx: ctx}}
+	t := actor.Reuse[step](ctx.Scratch)
+	t.group = g
+	t.output.Begin(g.id, ctx)
 	g.kept.Settle(&t.output.Ctx)
 	switch m := in.(type) {
 	case *nodepb.Send:
@@ -140,6 +142,7 @@ func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 		t.tick()
 	}
 	t.removals.answer(t)
+	t.group = nil // the scratch outlives the activation
 	if err := t.output.Err; err != nil {
 		return actor.Output{Err: err}
 	}

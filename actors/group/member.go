@@ -33,6 +33,9 @@ type Budget = grouplog.Budget
 // BranchID is [branch.ID].
 func BranchID(group string) string { return branch.ID(group) }
 
+// WatermarkOf is [branch.WatermarkOf].
+func WatermarkOf(w *storepb.Watermark) branch.Watermark { return branch.WatermarkOf(w) }
+
 // ReadBacklog is [branch.ReadBacklog].
 func ReadBacklog(rows actor.Rows, user string, account, after uint64, budget *Budget) (Backlog, error) {
 	return branch.ReadBacklog(rows, user, account, after, budget)

@@ -2,13 +2,14 @@ package group
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group/branch"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -29,9 +30,15 @@ type progress struct {
 func (g *group) loadProgress(rows actor.Rows) error {
 	row, err := core.Get[storepb.GroupProgress](rows, core.ProgressRow, nil)
 	for _, w := range row.GetMembers() {
-		if m := g.named(w.GetPeer()); m != nil {
+		m := g.named(w.GetPeer())
+		if m == nil {
+			continue
+		}
+		g.progress.ahead[w.GetPeer()] = true
+		if m.GetProgress() == nil {
+			m.Progress, w.Peer = w, "" // there is nothing to merge it with
+		} else {
 			advance(m, w)
-			g.progress.ahead[w.GetPeer()] = true
 		}
 	}
 	return err
@@ -90,23 +97,36 @@ func (t *step) saveProgress() {
 		return
 	}
 	p.unsaved = false
-	row := &storepb.GroupProgress{}
+	row := make([]byte, 0, usualProgressBytes*min(len(p.ahead), progressSize))
 	for _, m := range t.members {
 		switch user, w := m.GetMember().GetUser(), m.GetProgress(); {
 		case !p.ahead[user]:
 		case len(p.ahead) > progressSize:
 			t.putMember(m)
 		default:
-			orders := &storepb.Watermark{Peer: user, Delivered: w.GetDelivered(), Read: w.GetRead()}
-			row.Members = append(row.Members, orders)
+			row = appendProgress(row, user, w)
 		}
 	}
-	if len(row.GetMembers()) > 0 {
-		t.output.Put(core.ProgressRow, "", row)
+	if len(row) > 0 {
+		t.output.Mutate(new(mailbox.RowMutation).Set(t.id, core.ProgressRow, nil, row))
 		return
 	}
 	clear(p.ahead)
 	t.output.Put(core.ProgressRow, "", nil)
+}
+
+// usualProgressBytes is about the size of one member in the progress row.
+const usualProgressBytes = 32
+
+// appendProgress adds a member to an encoded storepb.GroupProgress. Protobuf joins the lists of messages
+// that follow each other, so the row needs no Watermark in memory for each member, at ten times that size.
+func appendProgress(row []byte, user string, w *storepb.Watermark) []byte {
+	one := storepb.GroupProgress{Members: []*storepb.Watermark{{Peer: user, Delivered: w.GetDelivered(), Read: w.GetRead()}}}
+	at := len(row)
+	row = append(row, make([]byte, one.SizeVT())...)
+	_, err := one.MarshalToSizedBufferVTStrict(row[at:])
+	invariant.Check(err == nil, "group: encode progress: %v", err)
+	return row
 }
 
 // forgetProgress takes former members out of the progress row.
@@ -122,16 +142,26 @@ func (t *step) forgetProgress() {
 
 // confirmProgress sends the branches their reports back. It must follow saveProgress.
 func (t *step) confirmProgress() {
-	p, byShard := &t.progress, map[uint32][]*storepb.Watermark{}
-	for _, user := range slices.Sorted(maps.Keys(p.reported)) {
-		shard := t.set.ShardOf(user)
-		byShard[shard] = append(byShard[shard], p.reported[user])
+	type report struct {
+		shard uint32
+		mark  *storepb.Watermark
 	}
-	to := branch.ID(t.id)
-	for _, shard := range slices.Sorted(maps.Keys(byShard)) {
-		for part := range slices.Chunk(byShard[shard], branch.ReportSize) {
-			step := branch.ReportStep(to, part, false)
-			t.output.Effect(actor.Post{Shard: shard, Step: step, Unhurried: true})
+	p := &t.progress
+	reports := make([]report, 0, len(p.reported))
+	for user, w := range p.reported {
+		reports = append(reports, report{t.set.ShardOf(user), w})
+	}
+	slices.SortFunc(reports, func(a, b report) int {
+		return cmp.Or(cmp.Compare(a.shard, b.shard), cmp.Compare(a.mark.GetPeer(), b.mark.GetPeer()))
+	})
+
+	to, part := branch.ID(t.id), make([]*storepb.Watermark, 0, branch.ReportSize)
+	for i, r := range reports {
+		part = append(part, r.mark)
+		endsShard := i+1 == len(reports) || reports[i+1].shard != r.shard
+		if endsShard || len(part) == branch.ReportSize {
+			t.output.Effect(actor.Post{Shard: r.shard, Step: branch.ReportStep(to, part, false), Unhurried: true})
+			part = part[:0]
 		}
 	}
 	clear(p.reported)

@@ -51,7 +51,7 @@ type Writer struct {
 	expiry      uint64
 	headChanged bool
 	quota       uint64
-	out         actor.Output // a pointer to the step's would move every step of a group to the heap
+	out         actor.Output
 }
 
 // Change runs apply, and adds its mutations and effects to out. From quota bytes on, unless that is 0,

@@ -258,7 +258,7 @@ func (g *groupInbox) watermark(c *conv, w *storepb.Watermark) {
 		w.Done = c.group.refs[0] - 1
 	}
 	report := &storepb.Watermark{Delivered: w.GetDelivered(), Read: w.GetRead(), Undelivered: w.GetUndelivered(), Done: w.GetDone(), Wake: w.GetWake()}
-	g.u.effect(actor.Notify{To: group.BranchID(c.peer), Input: group.Progress{User: g.u.id, Watermark: report}})
+	g.u.effect(actor.Notify{To: group.BranchID(c.peer), Input: group.Progress{User: g.u.id, Watermark: group.WatermarkOf(report)}})
 }
 
 // save writes the watermarks that the step has changed and not written.

@@ -2,13 +2,13 @@ package branch
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/group/grouplog"
+	"github.com/rookery-im/rookery/actors/internal/small"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -28,7 +28,7 @@ type branch struct {
 	shardOf   func(id string) uint32
 
 	log     grouplog.Log
-	members map[string]*member // current, and former ones that still need entries
+	members small.Map[string, *member] // current, and former ones that still need entries
 
 	// Volatile.
 	current    []string // names of the current members, sorted; replaced, never changed
@@ -43,7 +43,7 @@ type branch struct {
 
 type member struct {
 	row      *storepb.BranchMemberRow
-	progress *storepb.Watermark
+	progress Watermark
 	reportAt uint64 // from when on reports include progress; 0 once the group is sure to have it
 
 	// Of a former member: whether its account has been read since its last progress, and was gone.
@@ -74,11 +74,11 @@ func Load(id string, shardOf func(id string) uint32, rows actor.Rows) (actor.Cor
 }
 
 func load(id string, shardOf func(id string) uint32, rows actor.Rows) (*branch, error) {
-	b := &branch{id: id, group: strings.TrimPrefix(id, Prefix), shardOf: shardOf, members: map[string]*member{}}
+	b := &branch{id: id, group: strings.TrimPrefix(id, Prefix), shardOf: shardOf}
 	err := errors.Join(
 		b.log.Load(rows),
 		core.Scan(rows, core.MemberRow, nil, nil, func(user []byte, row *storepb.BranchMemberRow) error {
-			b.members[string(user)] = &member{row: row}
+			b.members.Set(string(user), &member{row: row})
 			return nil
 		}),
 	)
@@ -86,27 +86,29 @@ func load(id string, shardOf func(id string) uint32, rows actor.Rows) (*branch, 
 	return b, err
 }
 
-// readWatermark reads a member's durable progress in a group, from the rows of a branch in its shard.
+// readWatermark reads a member's durable progress in a group, from the member's rows.
 // A member whose row is damaged has no progress, so the branch keeps its entries.
-func readWatermark(rows actor.Rows, user, group string) (*storepb.Watermark, error) {
-	theirs := rows.Local(user)
-	w, err := core.Get[storepb.Watermark](theirs, mailbox.Watermark, mailbox.Peer(group))
-	return w, actor.Blame(theirs, err)
+func readWatermark(theirs actor.Rows, group string) (w Watermark, found bool, err error) {
+	var row storepb.Watermark
+	if found, err = core.Decode(theirs, mailbox.Watermark, mailbox.Peer(group), row.UnmarshalVT); !found {
+		return Watermark{}, false, actor.Blame(theirs, err)
+	}
+	return WatermarkOf(&row), true, nil
 }
 
-func (b *branch) hasFormer() bool { return len(b.members) > len(b.current) }
+func (b *branch) hasFormer() bool { return b.members.Len() > len(b.current) }
 
 // names lists the current and former members, sorted. The caller must not change the list.
 func (b *branch) names() []string {
 	if !b.hasFormer() {
 		return b.current
 	}
-	return slices.Sorted(maps.Keys(b.members))
+	return slices.Sorted(b.members.Keys)
 }
 
 func (b *branch) listCurrent() {
-	b.current = make([]string, 0, len(b.members))
-	for user, m := range b.members {
+	b.current = make([]string, 0, b.members.Len())
+	for user, m := range b.members.All {
 		if m.open() != nil {
 			b.current = append(b.current, user)
 		}
@@ -115,25 +117,38 @@ func (b *branch) listCurrent() {
 	b.divideMembers()
 }
 
-// Prepare implements actor.Core. Once for each activation it reads the members'
-// watermarks, since a Progress may have been lost with an earlier one.
+// Prepare implements actor.Core.
 func (b *branch) Prepare(in actor.Input, rows actor.Rows) error {
-	if !b.refreshed && rows.Local(b.id) != nil {
-		for user, m := range b.members {
-			w, err := readWatermark(rows, user, b.group)
-			if err != nil {
-				return err
-			}
-			if m.progress = w; w != nil {
-				m.reportAt = core.AtOnce
-			}
-		}
-		b.refreshed = true
-		b.divideMembers()
+	if err := b.refresh(rows); err != nil {
+		return err
 	}
 	if tick, ok := in.(actor.Tick); ok {
 		return errors.Join(b.findDeleted(rows), b.log.PrepareTrim(rows, tick.Expiry))
 	}
+	return nil
+}
+
+// refresh reads the members' watermarks once for each activation, since a Progress may have been
+// lost with an earlier one.
+func (b *branch) refresh(rows actor.Rows) error {
+	if b.refreshed {
+		return nil
+	}
+	for user, m := range b.members.All {
+		theirs := rows.Local(user)
+		if theirs == nil {
+			return nil // the Prepare of the first step has them
+		}
+		w, found, err := readWatermark(theirs, b.group)
+		if err != nil {
+			return err
+		}
+		if m.progress = w; found {
+			m.reportAt = core.AtOnce
+		}
+	}
+	b.refreshed = true
+	b.divideMembers()
 	return nil
 }
 
@@ -142,7 +157,7 @@ func (b *branch) findDeleted(rows actor.Rows) error {
 	if !b.hasFormer() || rows.Local(b.id) == nil {
 		return nil
 	}
-	for user, m := range b.members {
+	for user, m := range b.members.All {
 		if !m.checked && m.open() == nil {
 			theirs := rows.Local(user)
 			account, err := core.Get[storepb.AccountRow](theirs, mailbox.Account, nil)
@@ -173,7 +188,8 @@ func (b *branch) Reads(actor.Input) actor.Reads {
 
 // Step implements actor.Core.
 func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
-	o := &core.Output{ID: b.id, Ctx: ctx}
+	o := actor.Reuse[core.Output](ctx.Scratch)
+	o.Begin(b.id, ctx)
 	if !b.stepped {
 		b.stepped, b.reportAt = true, ctx.Now+core.Millis(firstReportDelay)
 	}
@@ -189,7 +205,7 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 		b.takeStep(o, m.Step)
 	case actor.Resume:
 		b.reportAt = core.AtOnce
-		for _, m := range b.members {
+		for _, m := range b.members.All {
 			m.reportAt = min(m.reportAt, core.AtOnce) // the clock may have been set back
 		}
 		b.wake(o, Wake{Group: b.group}) // a Push may have been lost with the term
@@ -220,11 +236,11 @@ func (b *branch) takeStep(o *core.Output, step *storepb.Step) {
 func (b *branch) trimDone(o *core.Output) {
 	floor := b.log.Last
 	for _, user := range b.names() {
-		m := b.members[user]
-		done := max(m.progress.GetDone(), b.log.Head-1)
+		m := b.members.Get(user)
+		done := max(m.progress.Done, b.log.Head-1)
 		unfinished := m.spanAfter(done)
 		if unfinished == nil || m.deleted {
-			delete(b.members, user)
+			b.members.Delete(user)
 			o.Put(core.MemberRow, user, nil)
 			continue
 		}
@@ -247,7 +263,7 @@ func (b *branch) ClockDeadline() uint64 { return core.Earliest(b.reportAt, b.rep
 func (b *branch) Idle() bool { return b.reportAt == 0 && b.repeatAt == 0 }
 
 // Empty implements actor.Core.
-func (b *branch) Empty() bool { return len(b.members) == 0 }
+func (b *branch) Empty() bool { return b.members.Len() == 0 }
 
 // Attachments implements actor.Core. Sessions attach to users only.
 func (b *branch) Attachments() []actor.Attachment { return nil }

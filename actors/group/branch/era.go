@@ -54,7 +54,7 @@ func BeginEra(
 // keepOnly ends the spans of all but these members. It returns those of them that have no open span.
 func (b *branch) keepOnly(o *core.Output, members []*storepb.GroupMember) (missing []*storepb.GroupMember) {
 	for _, user := range b.current {
-		account := b.members[user].row.GetAccount()
+		account := b.members.Get(user).row.GetAccount()
 		i := slices.IndexFunc(members, func(m *storepb.GroupMember) bool {
 			return m.GetUser() == user && m.GetAccount() == account
 		})
@@ -118,11 +118,11 @@ func (b *branch) resumeIfAhead(o *core.Output, rows actor.Rows, members []*store
 	}
 	b.listCurrent()
 	for _, user := range b.current {
-		w, err := readWatermark(rows, user, b.group)
+		w, _, err := readWatermark(rows.Local(user), b.group)
 		if err != nil {
 			return err
 		}
-		if known := stored[user]; w.GetDelivered() > known.GetDelivered() || w.GetRead() > known.GetRead() {
+		if known := stored[user]; w.Delivered > known.GetDelivered() || w.Read > known.GetRead() {
 			row := &storepb.Row{Key: append([]byte{byte(mailbox.Resume)}, b.id...), Value: []byte{}}
 			o.Mutations = append(o.Mutations, &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
 			break

@@ -13,12 +13,13 @@ import (
 // trimHoles deletes the entries that no member needs, but that follow ones which a former member has
 // not acked. Trimming the head would keep a disappearing message there until it expires. So this does
 // nothing in a group that never had a timer. It reports whether more is left to delete.
-func (b *branch) trimHoles(o *core.Output) (more bool) {
+func (b *branch) trimHoles(o *core.Output) bool {
 	if !b.log.Timed() {
 		return false
 	}
 
 	var gone []uint64
+	more := false
 	budget := grouplog.StepBudget()
 	deleteRange := func(after, last uint64) (done uint64) {
 		done = after
@@ -51,7 +52,7 @@ type orders struct{ first, last uint64 }
 // neededOrders lists what the members still wait for, by first order. It ends with the order after the log.
 func (b *branch) neededOrders() []orders {
 	list := []orders{{b.log.Last + 1, b.log.Last + 1}}
-	for _, m := range b.members {
+	for _, m := range b.members.All {
 		list = m.appendNeeded(list, &b.log)
 	}
 	slices.SortFunc(list, func(x, y orders) int { return cmp.Compare(x.first, y.first) })
@@ -61,7 +62,7 @@ func (b *branch) neededOrders() []orders {
 // appendNeeded appends the orders that one member has not acked.
 func (m *member) appendNeeded(list []orders, l *grouplog.Log) []orders {
 	for _, span := range m.row.GetSpans() {
-		first, last := max(span.GetFirst(), m.progress.GetDone()+1, l.Head), cmp.Or(span.GetLast(), l.Last)
+		first, last := max(span.GetFirst(), m.progress.Done+1, l.Head), cmp.Or(span.GetLast(), l.Last)
 		if first <= last {
 			list = append(list, orders{first, last})
 		}

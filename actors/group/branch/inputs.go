@@ -36,7 +36,19 @@ func (Typing) Traits() nodepb.Traits { return nodepb.Traits{Brief: true, Overtak
 // Progress is the input that gives a branch a member's durable watermark.
 type Progress struct {
 	User      string
-	Watermark *storepb.Watermark
+	Watermark Watermark
+}
+
+// Watermark has the fields of a storepb.Watermark that a branch needs, which are a quarter of its size.
+type Watermark struct {
+	Delivered, Read, Done uint64
+	Undelivered           []*storepb.Range
+	Wake                  bool
+}
+
+// WatermarkOf returns those fields of a row.
+func WatermarkOf(w *storepb.Watermark) Watermark {
+	return Watermark{Delivered: w.GetDelivered(), Read: w.GetRead(), Done: w.GetDone(), Undelivered: w.GetUndelivered(), Wake: w.GetWake()}
 }
 
 // Traits implements actor.Input.

@@ -71,7 +71,7 @@ func (b *branch) trimOverdue(o *core.Output) (more bool) {
 // withoutAwaited leaves out the orders that a member with a device has not acked.
 func (b *branch) withoutAwaited(rows actor.Rows, list []*storepb.Range) ([]*storepb.Range, error) {
 	for _, user := range b.names() {
-		for _, needed := range b.members[user].appendNeeded(nil, &b.log) {
+		for _, needed := range b.members.Get(user).appendNeeded(nil, &b.log) {
 			if ranges.Count(list, needed.first, needed.last) == 0 {
 				continue
 			}

@@ -29,7 +29,7 @@ const (
 
 // takeProgress takes a member's durable watermark.
 func (b *branch) takeProgress(o *core.Output, p Progress) {
-	m := b.members[p.User]
+	m := b.members.Get(p.User)
 	if m == nil {
 		return
 	}
@@ -39,7 +39,7 @@ func (b *branch) takeProgress(o *core.Output, p Progress) {
 	if !sameProgress(was, m.progress) {
 		m.reportAt = core.AtOnce
 	}
-	if was.GetWake() != m.progress.GetWake() {
+	if was.Wake != m.progress.Wake {
 		b.divideMembers()
 	}
 
@@ -54,7 +54,7 @@ func (b *branch) takeProgress(o *core.Output, p Progress) {
 
 // expectsMoreProgress reports whether other watermarks may soon share a report with this one. Most
 // branches of a small group have one member, and waiting would only add a tick to each ack and read.
-func (b *branch) expectsMoreProgress(w *storepb.Watermark, now uint64) bool {
+func (b *branch) expectsMoreProgress(w Watermark, now uint64) bool {
 	switch {
 	case b.hasFormer(): // only a tick looks for their accounts
 		return true
@@ -62,15 +62,15 @@ func (b *branch) expectsMoreProgress(w *storepb.Watermark, now uint64) bool {
 		return true
 	}
 	return slices.ContainsFunc(b.current, func(user string) bool {
-		other := b.members[user].progress
-		return other.GetDone() < w.GetDone() || other.GetRead() < w.GetRead()
+		other := b.members.Get(user).progress
+		return other.Done < w.Done || other.Read < w.Read
 	})
 }
 
 // sameProgress compares the parts of two watermarks that the group needs.
-func sameProgress(a, b *storepb.Watermark) bool {
-	return a.GetDelivered() == b.GetDelivered() && a.GetRead() == b.GetRead() &&
-		ranges.Equal(a.GetUndelivered(), b.GetUndelivered())
+func sameProgress(a, b Watermark) bool {
+	return a.Delivered == b.Delivered && a.Read == b.Read &&
+		ranges.Equal(a.Undelivered, b.Undelivered)
 }
 
 func (b *branch) reportSoon(o *core.Output) {
@@ -86,12 +86,12 @@ func (b *branch) report(o *core.Output) {
 		return
 	}
 
-	var due []*storepb.Watermark
+	due := make([]*storepb.Watermark, 0, offerSize)
 	for _, user := range b.current {
-		m := b.members[user]
+		m := b.members.Get(user)
 		if p := m.progress; core.Due(m.reportAt, o.Ctx.Now) {
 			due = append(due, &storepb.Watermark{
-				Peer: user, Delivered: p.GetDelivered(), Read: p.GetRead(), Undelivered: p.GetUndelivered(),
+				Peer: user, Delivered: p.Delivered, Read: p.Read, Undelivered: p.Undelivered,
 			})
 			m.reportAt = 0
 			if repeats {
@@ -101,7 +101,8 @@ func (b *branch) report(o *core.Output) {
 		b.repeatAt = core.Earliest(b.repeatAt, m.reportAt)
 	}
 
-	for part := range slices.Chunk(due, ReportSize) {
+	for i := 0; i < len(due); i += ReportSize { // slices.Chunk would move due to the heap
+		part := due[i:min(i+ReportSize, len(due))]
 		if step := ReportStep(b.group, part, repeats); repeats {
 			o.Effect(actor.Hint{Shard: b.shardOf(b.group), Step: step})
 		} else {
@@ -114,23 +115,24 @@ func (b *branch) report(o *core.Output) {
 // confirmation may be late, or be meant for an earlier activation.
 func (b *branch) confirmed(stored *storepb.GroupProgress) {
 	for _, w := range stored.GetMembers() {
-		if m := b.members[w.GetPeer()]; m != nil && sameProgress(w, m.progress) {
+		if m := b.members.Get(w.GetPeer()); m != nil && sameProgress(WatermarkOf(w), m.progress) {
 			m.reportAt = 0
 		}
 	}
-	if !slices.ContainsFunc(b.current, func(user string) bool { return b.members[user].reportAt != 0 }) {
+	if !slices.ContainsFunc(b.current, func(user string) bool { return b.members.Get(user).reportAt != 0 }) {
 		b.repeatAt = 0
 	}
 }
 
-// ReportStep makes a report, or the confirmation of one, in one allocation.
+// ReportStep makes a report, or the confirmation of one, with a copy of the list. For one member it is one allocation.
 func ReportStep(to string, members []*storepb.Watermark, repeats bool) *storepb.Step {
 	var x struct {
 		step   storepb.Step
 		body   storepb.Step_GroupProgress
 		report storepb.GroupProgress
+		first  [1]*storepb.Watermark
 	}
 	x.step.To, x.step.Body, x.body.GroupProgress = to, &x.body, &x.report
-	x.report.Members, x.report.Repeats = members, repeats
+	x.report.Members, x.report.Repeats = append(x.first[:0], members...), repeats
 	return &x.step
 }

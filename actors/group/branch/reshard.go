@@ -23,8 +23,8 @@ func NewSplit(group string, rows actor.Rows, shardOf func(string) uint32) (*Spli
 	s := &Split{shardOf: shardOf, after: map[uint32]uint64{}}
 	return s, core.Scan(rows, core.MemberRow, nil, nil, func(name []byte, m *storepb.BranchMemberRow) error {
 		user := string(name)
-		w, _ := readWatermark(rows, user, group) // a member whose row is damaged keeps all entries
-		done := w.GetDone()
+		w, _, _ := readWatermark(rows.Local(user), group) // a member whose row is damaged keeps all entries
+		done := w.Done
 		if spans := m.GetSpans(); len(spans) > 0 {
 			done = max(done, spans[0].GetFirst()-1)
 		}

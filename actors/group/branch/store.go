@@ -20,11 +20,18 @@ func (b *branch) store(o *core.Output, f *storepb.Fanout) {
 		}
 		run.Entries = nil
 	}
+	extendRun := func(i int) {
+		if run.Entries == nil {
+			run.Entries = f.GetEntries()[i : i+1 : i+1] // most runs have one entry, and need no list of their own
+		} else {
+			run.Entries = append(run.Entries, f.GetEntries()[i])
+		}
+	}
 
 	if len(f.GetEntries()) == 0 {
 		b.log.SkipTo(o, o.Ctx.Era.Floor()) // a branch that a restore has skipped has caught up
 	}
-	for _, e := range f.GetEntries() {
+	for i, e := range f.GetEntries() {
 		if e.GetSeq() <= b.log.Last {
 			continue
 		}
@@ -42,7 +49,7 @@ func (b *branch) store(o *core.Output, f *storepb.Fanout) {
 			endRun()
 			b.append(o, e)
 			b.applyEvent(o, e.GetGroupEvent(), f.GetShard())
-			run.Entries = append(run.Entries, e)
+			extendRun(i)
 			continue
 		}
 
@@ -56,7 +63,7 @@ func (b *branch) store(o *core.Output, f *storepb.Fanout) {
 			b.reportSoon(o) // no member's progress will have the entry trimmed
 		}
 		b.append(o, e)
-		run.Entries = append(run.Entries, e)
+		extendRun(i)
 		mentions = b.noteMentions(o, e) || mentions
 	}
 
@@ -124,10 +131,10 @@ func (b *branch) applyEvent(o *core.Output, e *storepb.GroupEvent, shard uint32)
 }
 
 func (b *branch) beginSpan(o *core.Output, who *storepb.GroupMember, order uint64) {
-	m := b.members[who.GetUser()]
+	m := b.members.Get(who.GetUser())
 	if m == nil || m.row.GetAccount() != who.GetAccount() {
 		m = &member{row: &storepb.BranchMemberRow{Account: who.GetAccount()}}
-		b.members[who.GetUser()] = m
+		b.members.Set(who.GetUser(), m)
 	}
 	m.row.Spans = core.AppendLatest(m.row.Spans, &storepb.Range{First: order}, keptSpans)
 	b.saveMember(o, who.GetUser(), 0)
@@ -135,7 +142,7 @@ func (b *branch) beginSpan(o *core.Output, who *storepb.GroupMember, order uint6
 
 func (b *branch) endSpan(o *core.Output, user string, order uint64) {
 	// A restore may replay a removal whose addition has expired.
-	if m := b.members[user]; m != nil && m.open() != nil {
+	if m := b.members.Get(user); m != nil && m.open() != nil {
 		m.open().Last, m.checked = order, false
 		b.saveMember(o, user, order)
 	}
@@ -143,7 +150,7 @@ func (b *branch) endSpan(o *core.Output, user string, order uint64) {
 
 // saveMember stores a member's spans, and tells the user that it joined (until is 0) or left.
 func (b *branch) saveMember(o *core.Output, user string, until uint64) {
-	row := b.members[user].row
+	row := b.members.Get(user).row
 	o.Put(core.MemberRow, user, row)
 	o.Effect(actor.Relay{Step: &storepb.Step{To: user, Body: &storepb.Step_MembershipChange{
 		MembershipChange: &storepb.MembershipChange{Group: b.group, Account: row.GetAccount(), Until: until},

@@ -29,9 +29,14 @@ func (p Push) Coalesced() actor.Input { return Wake{Group: p.Group} }
 type audience struct{ waking, others []string }
 
 func (b *branch) divideMembers() {
+	wakes := func(user string) bool { return b.members.Get(user).progress.Wake }
+	if !slices.ContainsFunc(b.current, wakes) {
+		b.audience = audience{others: b.current}
+		return
+	}
 	b.audience = audience{}
 	for _, user := range b.current {
-		if b.members[user].progress.GetWake() {
+		if wakes(user) {
 			b.audience.waking = append(b.audience.waking, user)
 		} else {
 			b.audience.others = append(b.audience.others, user)
@@ -66,7 +71,7 @@ func (b *branch) noteMentions(o *core.Output, e *storepb.Entry) (found bool) {
 	}
 	for _, user := range b.audience.others {
 		if Mentions(e.GetMessage(), user) {
-			row := b.members[user].row
+			row := b.members.Get(user).row
 			row.Mentioned, found = e.GetSeq(), true
 			o.Put(core.MemberRow, user, row)
 		}
@@ -78,7 +83,7 @@ func (b *branch) noteMentions(o *core.Output, e *storepb.Entry) (found bool) {
 func (b *branch) wakeMentioned(o *core.Output, after uint64) {
 	var users []string
 	for _, user := range b.audience.others {
-		if m := b.members[user]; m.row.GetMentioned() > max(after, m.progress.GetDone()) {
+		if m := b.members.Get(user); m.row.GetMentioned() > max(after, m.progress.Done) {
 			users = append(users, user)
 		}
 	}

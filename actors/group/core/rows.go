@@ -57,6 +57,18 @@ func Get[T any, R row[T]](rows actor.Rows, kind mailbox.Kind, suffix []byte) (R,
 	return value, nil
 }
 
+// Decode is Get into a value of the caller, which can then stay on the stack.
+func Decode(rows actor.Rows, kind mailbox.Kind, suffix []byte, unmarshal func(data []byte) error) (found bool, err error) {
+	data, ok, err := rows.Get(byte(kind), suffix)
+	if !ok || err != nil {
+		return false, err
+	}
+	if err := unmarshal(data); err != nil {
+		return false, fmt.Errorf("row of kind %q: %w", rune(kind), err)
+	}
+	return true, nil
+}
+
 // AppendLatest appends to a bounded list, and drops the oldest items beyond the most that it may have.
 func AppendLatest[T any](list []T, item T, most int) []T {
 	return append(list[max(0, len(list)-most+1):], item)

@@ -33,11 +33,12 @@ func (l *Log) following(order uint64) uint64 {
 }
 
 // ReadGaps reads the gaps of a log that ends at last. It costs nothing without a restore.
-func ReadGaps(rows actor.Rows, last uint64) (gaps []*storepb.Range, err error) {
+func ReadGaps(rows actor.Rows, last uint64) ([]*storepb.Range, error) {
 	if last < actor.FirstEra.Floor() {
 		return nil, nil
 	}
-	err = core.Scan(rows, core.GapRow, nil, nil, func(_ []byte, gap *storepb.Range) error {
+	var gaps []*storepb.Range
+	err := core.Scan(rows, core.GapRow, nil, nil, func(_ []byte, gap *storepb.Range) error {
 		gaps = append(gaps, gap)
 		return nil
 	})

@@ -39,7 +39,8 @@ func Original() Log { return Log{Head: 1, expiry: expiry{own: true}} }
 
 // Load reads the state of the log.
 func (l *Log) Load(rows actor.Rows) error {
-	counters, err := ReadCounters(rows)
+	var counters storepb.MailboxRow
+	_, err := core.Decode(rows, mailbox.Mailbox, nil, counters.UnmarshalVT)
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,8 @@ func (l *Log) Load(rows actor.Rows) error {
 		return err
 	}
 
-	head, err := core.Get[storepb.HeadRow](rows, mailbox.Head, nil)
+	var head storepb.HeadRow
+	_, err = core.Decode(rows, mailbox.Head, nil, head.UnmarshalVT)
 	l.Head = max(1, head.GetHead())
 	if err != nil || l.Head > l.Last {
 		return err
@@ -141,18 +143,7 @@ func (l *Log) Added(o *core.Output, e *storepb.Entry) {
 // Append stores an entry, and deletes those that it removes.
 func (l *Log) Append(o *core.Output, e *storepb.Entry) {
 	l.Added(o, e)
-
-	var x struct { // one allocation
-		mutation storepb.Mutation
-		op       storepb.Mutation_Append
-		append   storepb.Append
-		counters storepb.MailboxRow
-	}
-	x.mutation.Op, x.op.Append = &x.op, &x.append
-	x.append.Entry, x.append.Mailbox = e, &x.counters
-	x.counters.LastSeq, x.counters.LastTime = l.Last, l.LastTime
-	o.Mutate(&x.mutation)
-
+	o.AppendEntry(e, l.LastTime)
 	l.Erase(o, e)
 }
 
@@ -228,8 +219,7 @@ func (l *Log) Erase(o *core.Output, e *storepb.Entry) { l.Delete(o, MessageOf(e)
 // Delete deletes the entries with these orders, if there are any, and stores the head.
 func (l *Log) Delete(o *core.Output, orders []uint64) {
 	if len(orders) > 0 {
-		progress := &storepb.Progress{Head: l.Head, Deleted: orders}
-		o.Mutate(&storepb.Mutation{Op: &storepb.Mutation_Progress{Progress: progress}})
+		o.DeleteEntries(orders, l.Head)
 	}
 }
 
