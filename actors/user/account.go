@@ -48,7 +48,7 @@ func (f accounts) create(name, password string) {
 	}
 	if f.u.ctx.Level >= feature.Generations {
 		f.u.account.Generation, f.u.account.StartSeq, f.u.account.StartTime = last, f.u.index.lastSeq, f.u.index.lastTime
-		for _, c := range f.u.convs.byPeer {
+		for _, c := range f.u.convs.byPeer.All {
 			f.u.convs.dropFormerReceipts(c)
 		}
 	}

@@ -89,8 +89,8 @@ func TestContactsAreReadSingly(t *testing.T) {
 		s := w.state("bob")
 		rows := w.rowsOf("bob")
 		err := cmp.Or(s.Prepare(in, rows), s.Step(actor.Context{Now: w.now, Level: w.level, Rows: rows}, in).Err)
-		if err != nil || !s.rows.Knows(table.Contacts, "u2") || s.rows.Knows(table.Contacts, "u1") || len(s.rows.InMemory(table.Statuses)) != 0 {
-			t.Errorf("%v read %q: %v", in, s.rows.InMemory(table.Contacts), err)
+		if err != nil || !s.rows.Knows(table.Contacts, "u2") || s.rows.Knows(table.Contacts, "u1") || s.rows.InMemory(table.Statuses).Len() != 0 {
+			t.Errorf("%v read %v: %v", in, s.rows.InMemory(table.Contacts), err)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/internal/small"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -16,7 +17,7 @@ import (
 // conversations holds the conversations that this activation has used.
 type conversations struct {
 	u       *State
-	byPeer  map[string]*conv
+	byPeer  small.Map[string, *conv]
 	recent  *conv   // the last one looked up
 	notices []*conv // whose SentNotice waits for a receipt, oldest first
 }
@@ -60,11 +61,17 @@ type conv struct {
 }
 
 func newConv(peer string) *conv {
-	c := &conv{peer: peer}
-	c.open = c.inline.open[:0]
+	var c *conv
 	if group.IsGroup(peer) {
-		c.group = &groupConv{}
+		var x struct { // one allocation
+			conv  conv
+			group groupConv
+		}
+		c, x.conv.group, x.group.branch = &x.conv, &x.group, group.BranchID(peer)
+	} else {
+		c = &conv{}
 	}
+	c.peer, c.open = peer, c.inline.open[:0]
 	return c
 }
 
@@ -80,7 +87,7 @@ type receipt struct {
 // cached returns the conversation with a peer, or nil if it is not in memory.
 func (cs *conversations) cached(peer string) *conv {
 	if cs.recent == nil || cs.recent.peer != peer {
-		cs.recent = cs.byPeer[peer]
+		cs.recent = cs.byPeer.Get(peer)
 	}
 	return cs.recent
 }
@@ -94,7 +101,8 @@ func (cs *conversations) get(peer string) *conv {
 		if cs.u.rows.Readable() {
 			cs.u.rows.Err = cs.load(c, cs.u.rows.Store)
 		}
-		cs.byPeer[peer], cs.recent = c, c
+		cs.byPeer.Set(peer, c)
+		cs.recent = c
 	}
 	return c
 }
@@ -156,7 +164,7 @@ func (c *conv) readRows(rows actor.Rows, reader string) error {
 	if c.group == nil {
 		c.lastOrder, l.err = c.sender.Load(rows, c.peer)
 	}
-	key := mailbox.Peer(c.peer)
+	key := mailbox.ReceiptSuffix(c.peer, c.peer)[:1+len(c.peer)] // mailbox.Peer, with space to append
 	for _, by := range [...]string{c.peer, reader} {
 		if by == "" {
 			continue
@@ -191,7 +199,7 @@ func (cs *conversations) derive(c *conv) error {
 		c.open = append(c.open, first)
 	}
 	if c.group != nil {
-		if c.group.refs = nil; unread != nil {
+		if c.group.refs = c.group.inline[:0]; unread != nil {
 			c.group.refs, c.lastOrder = []uint64{unread.GetFirstRef()}, unread.GetLastRef()
 		}
 	}

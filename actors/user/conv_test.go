@@ -126,7 +126,7 @@ func TestReceiptNeverDecreases(t *testing.T) {
 		w.step("bob", actor.Relayed{Step: &storepb.Step{To: "bob", Body: &storepb.Step_Watermark{Watermark: m}}})
 		w.done()
 	}
-	r := w.state("bob").convs.byPeer["alice"].receipt("alice")
+	r := w.state("bob").convs.byPeer.Get("alice").receipt("alice")
 	if r.delivered != 6 || r.read != 4 {
 		t.Errorf("receipt %v", r)
 	}

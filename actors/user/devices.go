@@ -22,8 +22,10 @@ type devices struct {
 
 	// inline holds the first device, to save a cache miss in each step.
 	inline struct {
-		devices [1]*device
-		device  device
+		devices     [1]*device
+		device      device
+		attachments [1]actor.Attachment // for State.Attachments
+		suffix      [4]byte
 	}
 }
 

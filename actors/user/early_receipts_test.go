@@ -48,11 +48,11 @@ func TestEarlyReceipts(t *testing.T) {
 	}
 	w.ask(&nodepb.Ask{User: "bob", Asker: "bob", Device: 1, Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: "alice"}}})
 	w.settle()
-	s.convs.byPeer["alice"].lose(4)
+	s.convs.byPeer.Get("alice").lose(4)
 	if got := told(last); got != "now" {
 		t.Errorf("with an order undelivered: sent early %q", got)
 	}
-	s.convs.byPeer["alice"].undelivered = nil
+	s.convs.byPeer.Get("alice").undelivered = nil
 	s.settings.MailboxEntries = 2 * (s.index.entries - 1)
 	if got := told(last); got != "now" {
 		t.Errorf("with the mailbox half full: sent early %q", got)
@@ -72,7 +72,7 @@ func TestEarlyReceiptsStopsAtWhatIsAcked(t *testing.T) {
 	seq := s.index.lastSeq
 	s.rows.Keep(table.Blocks, "alice", nil)
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("discarded, not durable")})
-	clear(s.rows.InMemory(table.Blocks))
+	s.rows.InMemory(table.Blocks).Delete("alice")
 	if steps, ok := s.EarlyReceipts(&nodepb.Ack{Origin: bob.origin(), Seq: seq}, nil); !ok || len(steps) != 1 || steps[0].GetWatermark().GetDelivered() != 4 {
 		t.Errorf("sent early %v, %t, want delivered 4", steps, ok)
 	}
@@ -91,7 +91,7 @@ func TestReceiptsComeInAnyOrder(t *testing.T) {
 			w.step("alice", actor.Relayed{Step: step})
 			w.settle()
 		}
-		r := w.state("alice").convs.byPeer["bob"].receipt("bob")
+		r := w.state("alice").convs.byPeer.Get("bob").receipt("bob")
 		if r.delivered != 9 || r.read != 3 || showRanges(r.undelivered) != " undelivered 2,4-7" {
 			t.Errorf("in the order %v they end in %v", order, r)
 		}

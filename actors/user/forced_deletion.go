@@ -72,7 +72,7 @@ func (f forcedDeletion) conversationRow(ctx actor.Context, id string, row actor.
 	}
 
 	u := f.begin(ctx, id)
-	u.convs.byPeer[peer] = c
+	u.convs.byPeer.Set(peer, c)
 	c.undelivered = ranges.Union(c.undelivered, []*storepb.Range{{First: c.delivered + 1, Last: c.lastOrder}})
 	c.advance()
 	u.index.progress(nil, nil, peer)

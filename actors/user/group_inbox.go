@@ -32,7 +32,8 @@ type groupInbox struct {
 	behind []string
 	synced bool
 
-	changed []*conv // in this step; their watermarks are written at its end
+	changed []*conv  // in this step; their watermarks are written at its end
+	inline  [1]*conv // where changed begins
 }
 
 // groupConv is the part of a conv that only a group has.
@@ -40,6 +41,25 @@ type groupConv struct {
 	refs  []uint64 // orders of the references in the mailbox, ascending
 	dirty bool     // the watermark has changed in this step
 	wake  bool     // as in the stored watermark
+
+	branch string    // its id
+	inline [1]uint64 // where refs begins
+}
+
+// refEntry holds a reference as it is stored. Devices get the group's entry in its place.
+type refEntry struct {
+	entry storepb.Entry
+	body  storepb.Entry_GroupRef
+	ref   storepb.GroupRef
+}
+
+// newRef returns the entry for the mailbox that refers to e. It is valid during the step.
+func (g *groupInbox) newRef(c *conv, e *storepb.Entry) (*storepb.Entry, *storepb.GroupRef) {
+	x := g.u.scratch.ref.Take()
+	x.entry.Body, x.body.GroupRef = &x.body, &x.ref
+	x.entry.Expires, x.entry.Disappears, x.entry.OwnTtl = e.GetExpires(), e.GetDisappears(), e.GetOwnTtl()
+	x.ref.Group, x.ref.Order, x.ref.Size = c.peer, e.GetSeq(), uint32(e.SizeVT())
+	return &x.entry, &x.ref
 }
 
 func (g *groupInbox) markBehind(id string) {
@@ -152,7 +172,7 @@ func (g *groupInbox) lastOrder(c *conv, named uint64) uint64 {
 		return c.lastOrder
 	}
 
-	branch := g.u.rows.Store.Local(group.BranchID(c.peer))
+	branch := g.u.rows.Store.Local(c.group.branch)
 	if branch == nil {
 		return c.lastOrder
 	}
@@ -196,12 +216,11 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 		removalsOf(g.u).dropRefs(c, e.GetMessage().GetErases())
 		c.lastOrder = e.GetSeq()
 		m := e.GetMessage()
-		ref := &storepb.GroupRef{Group: c.peer, Order: e.GetSeq(), Size: uint32(e.SizeVT())}
+		entry, ref := g.newRef(c, e)
 		ref.Receipted = m != nil && m.GetFrom() != g.u.id && e.GetSeq() > c.read // what was read is delivered already
 		ref.EncryptedAt = g.u.devices.encryptedAt(m)
-		var skip uint32
 		if m.GetFrom() == g.u.id {
-			skip = m.GetDevice()
+			entry.Skip = m.GetDevice()
 		}
 		counts := group.Counts(e, g.u.id) || g.u.ctx.Level < feature.ConversationList && ref.GetReceipted()
 		if !counts {
@@ -214,11 +233,9 @@ func (g *groupInbox) add(c *conv, entries []*storepb.Entry) {
 			if ref.GetReceipted() {
 				c.lose(e.GetSeq())
 			}
-		case len(g.u.devices.list) == 1 && g.u.devices.list[0].number() == skip: // no device would ack it
+		case len(g.u.devices.list) == 1 && g.u.devices.list[0].number() == entry.GetSkip(): // no device would ack it
 		default:
 			g.u.index.nextTimeSeen(max(m.GetTime(), e.GetGroupEvent().GetTime()))
-			entry := &storepb.Entry{Skip: skip, Expires: e.GetExpires(), Disappears: e.GetDisappears(), Body: &storepb.Entry_GroupRef{GroupRef: ref}}
-			entry.OwnTtl = e.GetOwnTtl()
 			g.u.push.markEntry(entry, m, m.GetPush())
 			g.u.index.appendRef(entry, e)
 			c.group.refs = append(c.group.refs, e.GetSeq())
@@ -257,8 +274,7 @@ func (g *groupInbox) watermark(c *conv, w *storepb.Watermark) {
 	if len(c.group.refs) > 0 {
 		w.Done = c.group.refs[0] - 1
 	}
-	report := &storepb.Watermark{Delivered: w.GetDelivered(), Read: w.GetRead(), Undelivered: w.GetUndelivered(), Done: w.GetDone(), Wake: w.GetWake()}
-	g.u.effect(actor.Notify{To: group.BranchID(c.peer), Input: group.Progress{User: g.u.id, Watermark: group.WatermarkOf(report)}})
+	g.u.effect(actor.Notify{To: c.group.branch, Input: group.Progress{User: g.u.id, Watermark: group.WatermarkOf(w)}})
 }
 
 // save writes the watermarks that the step has changed and not written.

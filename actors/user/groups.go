@@ -44,7 +44,8 @@ func (f memberships) has(id string) bool { return f.rows.Has(id) }
 
 // isMember reports whether the last that the user has heard of a group is that it joined.
 func (f memberships) isMember(id string) bool {
-	m := f.rows.Get(id)
+	var m storepb.MembershipRow
+	f.rows.Decode(id, m.UnmarshalVT)
 	return m.GetConfirmed() && m.GetUntil() == 0
 }
 

@@ -178,7 +178,7 @@ func (ix *index) store(e *storepb.Entry, replaces uint64) {
 	if replaces != 0 && !ix.remove(replaces) && !ix.u.summary.replace(replaces) {
 		replaces = 0
 	}
-	m := ix.u.scratch.appendRows()
+	m := ix.u.scratch.append.Take()
 	m.mutation.Op, m.op.Append = &m.op, &m.append
 	m.append.Entry, m.append.Replaces, m.append.Mailbox = e, replaces, &m.mailbox
 	if r := e.GetReceipt(); r != nil {
@@ -258,6 +258,7 @@ func addPeer(peers []string, it item) []string {
 // sweep removes from the index the entries that no device waits for, from position from up
 // to seq. It returns their seqs, and the senders of those that no device had acked.
 func (ix *index) sweep(from int, seq uint64) (gone []uint64, lost []string) {
+	gone = ix.u.scratch.swept.Take()[:0]
 	kept := from
 	i := from
 	for ; i < len(ix.items) && ix.items[i].seq <= seq; i++ {
@@ -313,7 +314,7 @@ type progressRows struct {
 
 // progress records a cursor, deletions and the watermarks of peers.
 func (ix *index) progress(gone []uint64, cursor *device, peers ...string) {
-	m := ix.u.scratch.progressRows()
+	m := ix.u.scratch.progress.Take()
 	m.mutation.Op, m.op.Progress = &m.op, &m.progress
 	p := &m.progress
 	p.Deleted, p.Cursors, p.Watermarks = gone, m.cursors[:0], m.marks[:0]

@@ -39,7 +39,7 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 		}
 	}
 	for _, d := range u.devices.list {
-		l.get(mailbox.Seen, mailbox.U32(d.number()), func(v []byte) error {
+		l.get(mailbox.Seen, u.devices.suffix(d.number()), func(v []byte) error {
 			var r storepb.SeenRow
 			err := r.UnmarshalVT(v)
 			d.seen, d.spared = max(d.seen, r.GetLastSeen()), r.GetSpared()
@@ -90,7 +90,7 @@ func (h *header) load(l *loader) {
 	if h.extended = row.GetHead() != 0; h.extended {
 		ix.head, h.tables = row.GetHead(), row.GetTables()
 		for pairs := row.GetCursors(); len(pairs) >= 2 && l.err == nil; pairs = pairs[2:] {
-			key, before := mailbox.U32(uint32(pairs[0])), len(devices.list)
+			key, before := devices.suffix(uint32(pairs[0])), len(devices.list)
 			l.get(mailbox.Device, key, func(v []byte) error { return devices.loadDevice(key, v) })
 			if l.err == nil && (len(devices.list) == before || pairs[1] > ix.lastSeq-devices.list[before].start) {
 				l.err = damagedIf(true, "device %d has no row, or a cursor before its start", pairs[0])
@@ -173,6 +173,11 @@ func number32(suffix []byte) (uint32, error) {
 		return 0, damagedIf(true, "suffix of %d bytes is no device", len(suffix))
 	}
 	return binary.BigEndian.Uint32(suffix), nil
+}
+
+// suffix is mailbox.U32 without an allocation. The result is valid until the next call.
+func (ds *devices) suffix(device uint32) []byte {
+	return binary.BigEndian.AppendUint32(ds.inline.suffix[:0], device)
 }
 
 func (ds *devices) loadDevice(k, v []byte) error {

@@ -63,7 +63,7 @@ func (f relations) describe(r *nodepb.Relation, ask *nodepb.Ask) {
 
 // everJoined lists the groups whose entries have reached the mailbox. Their watermarks outlast the membership.
 func (f relations) everJoined() (ids []string) {
-	for id, c := range f.u.convs.byPeer { // the store may lack the newest
+	for id, c := range f.u.convs.byPeer.All { // the store may lack the newest
 		if group.IsGroup(id) && c.lastOrder > 0 {
 			ids = append(ids, id)
 		}

@@ -57,7 +57,7 @@ func TestActivationReadsOnlyTheRowsOfItsPeers(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if b, g := len(s.rows.InMemory(table.Blocks)), len(s.rows.InMemory(table.Memberships)); b != c.blocks || g != c.groups {
+		if b, g := s.rows.InMemory(table.Blocks).Len(), s.rows.InMemory(table.Memberships).Len(); b != c.blocks || g != c.groups {
 			t.Errorf("%s read %d blocks and %d groups, want %d and %d", name, b, g, c.blocks, c.groups)
 		}
 	}

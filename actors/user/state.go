@@ -53,10 +53,11 @@ type State struct {
 func newState(id string, k *kind) *State {
 	u := &State{id: id, kind: k, settings: k.settings}
 	u.index = index{u: u, head: 1}
-	u.convs = conversations{u: u, byPeer: map[string]*conv{}}
+	u.convs = conversations{u: u}
 	u.quota.u, u.devices.u, u.sessions.u, u.answers.u = u, u, u, u
 	u.polls.u, u.acks.u, u.inbox.u, u.push.u = u, u, u, u
 	u.header.u, u.summary.u = u, u
+	u.inbox.changed = u.inbox.inline[:0]
 	u.rows.Writer = tableWriter{u}
 	return u
 }
@@ -99,7 +100,7 @@ func (u *State) Empty() bool {
 
 // Attachments implements actor.Core. It includes the sessions that are closing.
 func (u *State) Attachments() []actor.Attachment {
-	var a []actor.Attachment
+	a := u.devices.inline.attachments[:0]
 	for _, d := range u.devices.list {
 		if d.attached() {
 			a = append(a, d.att)
@@ -169,7 +170,7 @@ func (u *State) Check() {
 			d.number(), d.cursor, d.start, u.index.lastSeq)
 		invariant.Check(!d.att.Next && d.next.Next == (d.next.Conn != 0), "user: device %d has %+v, then %+v", d.number(), d.att, d.next)
 	}
-	for peer, c := range u.convs.byPeer {
+	for peer, c := range u.convs.byPeer.All {
 		var open []uint64
 		if first := u.summary.unreadOf(peer).GetFirstOpen(); first != 0 {
 			open = append(open, first)

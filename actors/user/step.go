@@ -23,20 +23,20 @@ type step struct {
 	untold []string
 
 	// Inline space for the output of a typical step.
-	mutations [1]*storepb.Mutation
-	effects   [2]actor.Effect
+	mutations [4]*storepb.Mutation
+	effects   [4]actor.Effect
 }
 
-// scratch is memory that each step reuses for its mutations. Entries, relayed
+// scratch is memory that each step reuses for its mutations. Pushed entries, relayed
 // steps and messages to sessions are never in it.
 type scratch struct {
 	current  step
 	accept   dedup.Rows
-	progress progressRows
-	append   appendRows
+	progress actor.Spare[progressRows]
+	append   actor.Spare[appendRows]
+	ref      actor.Spare[refEntry]
+	swept    actor.Spare[[4]uint64]
 	cursors  []uint64
-
-	progressed, appended bool // by the current step
 }
 
 func (k *kind) scratchFor(ctx actor.Context) *scratch {
@@ -47,28 +47,15 @@ func (k *kind) scratchFor(ctx actor.Context) *scratch {
 }
 
 func (s *scratch) begin(user string, ctx actor.Context) *step {
-	s.current, s.progressed, s.appended = step{user: user, ctx: ctx, scratch: s}, false, false
+	s.current = step{user: user, ctx: ctx, scratch: s}
+	s.progress.Release()
+	s.append.Release()
+	s.ref.Release()
+	s.swept.Release()
 	s.cursors = s.cursors[:0]
 	st := &s.current
 	st.out.Mutations, st.out.Effects = st.mutations[:0], st.effects[:0]
 	return st
-}
-
-func (s *scratch) progressRows() *progressRows {
-	if s.progressed {
-		return &progressRows{}
-	}
-	s.progress, s.progressed = progressRows{}, true
-	return &s.progress
-}
-
-// appendRows holds an Append mutation in one allocation.
-func (s *scratch) appendRows() *appendRows {
-	if s.appended {
-		return &appendRows{}
-	}
-	s.append, s.appended = appendRows{}, true
-	return &s.append
 }
 
 func (s *scratch) acceptRows() *dedup.Rows {

@@ -155,7 +155,7 @@ func (s *summary) take(entries storedEntries) {
 	})
 	s.unread, s.replaced = nil, nil
 	s.u.index.prepend(entries)
-	for _, c := range s.u.convs.byPeer {
+	for _, c := range s.u.convs.byPeer.All {
 		s.u.rows.Err = cmp.Or(s.u.rows.Err, s.u.convs.derive(c))
 	}
 }

@@ -275,7 +275,7 @@ func (w *world) check(user string) {
 		w.fail("%s cannot be loaded again: %v", user, err)
 		return
 	}
-	for peer := range s.convs.byPeer {
+	for peer := range s.convs.byPeer.All {
 		if err := loadConv(again, peer, rows); err != nil {
 			w.fail("%s cannot adopt %s again: %v", user, peer, err)
 		}
@@ -284,7 +284,11 @@ func (w *world) check(user string) {
 		if err := reading(again, rows, func() { again.rows.All(tb.Kind) }); err != nil {
 			w.fail("%s cannot read a table again: %v", user, err)
 		}
-		maps.DeleteFunc(again.rows.InMemory(tb.Kind), func(key string, _ []byte) bool { return !s.rows.Knows(tb.Kind, key) })
+		for key := range again.rows.InMemory(tb.Kind).Keys {
+			if !s.rows.Knows(tb.Kind, key) {
+				again.rows.InMemory(tb.Kind).Delete(key)
+			}
+		}
 	}
 	again.Check()
 	if d := difference(s, again); d != "" {
@@ -460,7 +464,7 @@ func difference(a, b *State) string {
 	diff("bytes", a.index.bytes, b.index.bytes)
 	diff("copies", a.index.copies, b.index.copies)
 	for _, tb := range a.kind.tables {
-		diff("table "+string(rune(tb.Kind)), a.rows.InMemory(tb.Kind), b.rows.InMemory(tb.Kind))
+		diff("table "+string(rune(tb.Kind)), maps.Collect(a.rows.InMemory(tb.Kind).All), maps.Collect(b.rows.InMemory(tb.Kind).All))
 	}
 	if a.acks.retry == 0 && b.deadline != 0 && (a.deadline == 0 || a.deadline > b.deadline) {
 		diff("deadline", a.deadline, b.deadline)
@@ -468,9 +472,9 @@ func difference(a, b *State) string {
 	diff("devices", describeDevices(a), describeDevices(b))
 	diff("index", describeIndex(a), describeIndex(b))
 	diff("parked", a.polls.parked, b.polls.parked)
-	for peer, c := range a.convs.byPeer {
-		diff("conversation with "+peer, describeConv(c), describeConv(b.convs.byPeer[peer]))
-		if c.sender.Behind(&b.convs.byPeer[peer].sender) {
+	for peer, c := range a.convs.byPeer.All {
+		diff("conversation with "+peer, describeConv(c), describeConv(b.convs.byPeer.Get(peer)))
+		if c.sender.Behind(&b.convs.byPeer.Get(peer).sender) {
 			d = append(d, "a sender is behind its row")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/small"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
@@ -18,11 +19,46 @@ type Cache struct {
 	Store  actor.Rows // nil between calls from the host
 	Err    error      // of the first read that failed
 
-	values  map[mailbox.Kind]map[string][]byte // nil for a user without such rows
-	partial kindSet                            // the tables that are not wholly in memory
-	// known has the keys of partial tables that have been read or written. The store may lag
+	tables  *held   // a list of those that have been used
+	partial kindSet // the tables that are not wholly in memory
+}
+
+// Values are the encoded rows of one table, by key.
+type Values = small.Map[string, []byte]
+
+// held is what memory has of one table.
+type held struct {
+	next   *held
+	kind   mailbox.Kind
+	values Values
+	// known has the keys of a partial table that have been read or written. The store may lag
 	// behind them, so none is read again.
-	known map[Key]bool
+	known small.Map[string, bool]
+
+	suffix [32]byte // space for the key of a read
+}
+
+// unused stands for a table of which memory has nothing. It is never changed.
+var unused held
+
+// find returns a table for reading.
+func (r *Cache) find(kind mailbox.Kind) *held {
+	for t := r.tables; t != nil; t = t.next {
+		if t.kind == kind {
+			return t
+		}
+	}
+	return &unused
+}
+
+// use returns a table for changing.
+func (r *Cache) use(kind mailbox.Kind) *held {
+	t := r.find(kind)
+	if t == &unused {
+		t = &held{next: r.tables, kind: kind}
+		r.tables = t
+	}
+	return t
 }
 
 // Writer adds the change of a row to the step in progress.
@@ -64,32 +100,23 @@ func (r *Cache) SetPartial(kind mailbox.Kind) { r.partial.add(kind) }
 func (r *Cache) IsPartial(kind mailbox.Kind) bool { return r.partial.has(kind) }
 
 // InMemory returns the rows of a kind that memory has. It reads nothing.
-func (r *Cache) InMemory(kind mailbox.Kind) map[string][]byte { return r.values[kind] }
+func (r *Cache) InMemory(kind mailbox.Kind) *Values { return &r.use(kind).values }
 
 // Knows reports whether memory has the row, or knows that there is none.
 func (r *Cache) Knows(kind mailbox.Kind, key string) bool {
-	return !r.partial.has(kind) || r.known[Key{kind, key}]
+	return !r.partial.has(kind) || r.find(kind).known.Get(key)
 }
 
 // markKnown keeps a key from being read.
 func (r *Cache) markKnown(kind mailbox.Kind, key string) {
 	if r.partial.has(kind) {
-		if r.known == nil {
-			r.known = map[Key]bool{}
-		}
-		r.known[Key{kind, key}] = true
+		r.use(kind).known.Set(key, true)
 	}
 }
 
 // Keep puts an encoded row into memory only.
 func (r *Cache) Keep(kind mailbox.Kind, key string, value []byte) {
-	if r.values == nil {
-		r.values = map[mailbox.Kind]map[string][]byte{}
-	}
-	if r.values[kind] == nil {
-		r.values[kind] = map[string][]byte{}
-	}
-	r.values[kind][key] = value
+	r.use(kind).values.Set(key, value)
 }
 
 // Get returns the encoded value of a row.
@@ -97,12 +124,12 @@ func (r *Cache) Get(kind mailbox.Kind, key string) (value []byte, ok bool) {
 	if !r.Knows(kind, key) && r.Readable() {
 		r.read(kind, strings.Clone(key)) // the copy lets callers build keys on the stack
 	}
-	value, ok = r.values[kind][key]
-	return value, ok
+	return r.find(kind).values.Lookup(key)
 }
 
 func (r *Cache) read(kind mailbox.Kind, key string) {
-	value, ok, err := r.Store.Get(byte(kind), []byte(key))
+	t := r.use(kind)
+	value, ok, err := r.Store.Get(byte(kind), append(t.suffix[:0], key...))
 	if err != nil {
 		r.Err = fmt.Errorf("user: read a row of kind %q: %w", rune(kind), err)
 	} else if r.markKnown(kind, key); ok {
@@ -110,8 +137,8 @@ func (r *Cache) read(kind mailbox.Kind, key string) {
 	}
 }
 
-// All returns a whole table.
-func (r *Cache) All(kind mailbox.Kind) map[string][]byte {
+// All returns a whole table, which the caller must not change.
+func (r *Cache) All(kind mailbox.Kind) *Values {
 	if r.partial.has(kind) && r.Readable() {
 		err := r.Store.Scan(byte(kind), nil, nil, func(key, value []byte) error {
 			if !r.Knows(kind, string(key)) {
@@ -121,17 +148,15 @@ func (r *Cache) All(kind mailbox.Kind) map[string][]byte {
 		})
 		if err != nil {
 			r.Err = fmt.Errorf("user: read the rows of kind %q: %w", rune(kind), err)
-			return nil
+			return &unused.values
 		}
 		r.partial.remove(kind)
 	}
-	return r.values[kind]
+	return &r.find(kind).values
 }
 
 // remove notes that a row was deleted.
 func (r *Cache) remove(kind mailbox.Kind, key string) {
 	r.markKnown(kind, key)
-	if delete(r.values[kind], key); len(r.values[kind]) == 0 {
-		delete(r.values, kind)
-	}
+	r.use(kind).values.Delete(key)
 }

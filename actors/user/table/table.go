@@ -9,7 +9,6 @@
 package table
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -60,21 +59,26 @@ func (t Of[T]) Get(key string) *T {
 
 // GetOrEmpty returns a copy of a row, or an empty value.
 func (t Of[T]) GetOrEmpty(key string) *T {
-	data, _ := t.cache.Get(t.kind, key)
 	value := new(T)
-	err := any(value).(interface{ UnmarshalVT(data []byte) error }).UnmarshalVT(data)
-	invariant.Check(err == nil, "user: row of kind %q: %v", rune(t.kind), err)
+	t.Decode(key, any(value).(interface{ UnmarshalVT(data []byte) error }).UnmarshalVT)
 	return value
+}
+
+// Decode is GetOrEmpty into a value of the caller, which can then stay on the stack.
+func (t Of[T]) Decode(key string, unmarshal func(data []byte) error) {
+	data, _ := t.cache.Get(t.kind, key)
+	err := unmarshal(data)
+	invariant.Check(err == nil, "user: row of kind %q: %v", rune(t.kind), err)
 }
 
 // Load reads the whole table in one scan, which is cheaper than a read for each of many keys.
 func (t Of[T]) Load() { t.cache.All(t.kind) }
 
 // Count reads the whole table.
-func (t Of[T]) Count() int { return len(t.cache.All(t.kind)) }
+func (t Of[T]) Count() int { return t.cache.All(t.kind).Len() }
 
 // Keys reads the whole table, and returns its keys in order.
-func (t Of[T]) Keys() []string { return slices.Sorted(maps.Keys(t.cache.All(t.kind))) }
+func (t Of[T]) Keys() []string { return slices.Sorted(t.cache.All(t.kind).Keys) }
 
 // Set writes a row.
 func (t Of[T]) Set(key string, value *T) {
