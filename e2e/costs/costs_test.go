@@ -16,12 +16,12 @@ type cost struct {
 
 // recorded are the costs as they were last counted. Lower a figure when a change has lowered it.
 var recorded = map[string]cost{
-	"resident/direct":   {43.6, 6770, 6.50, 5.94, 734},
-	"resident/groups8":  {97.5, 8964, 6.68, 5.89, 752},
-	"resident/groups40": {66.1, 6228, 4.39, 3.81, 506},
-	"waking/direct":     {133.8, 15876, 6.50, 9.73, 734},
-	"waking/groups8":    {236.6, 21365, 9.14, 9.17, 848},
-	"waking/groups40":   {170.2, 15983, 5.94, 5.57, 569},
+	"resident/direct":   {27.8, 5180, 6.50, 5.94, 734},
+	"resident/groups8":  {43.5, 5670, 6.68, 5.89, 752},
+	"resident/groups40": {30.2, 3851, 4.39, 3.81, 506},
+	"waking/direct":     {83.4, 13164, 6.50, 9.73, 734},
+	"waking/groups8":    {117.5, 14411, 9.14, 9.17, 848},
+	"waking/groups40":   {85.0, 10668, 5.94, 5.57, 569},
 }
 
 // population has the node's timers. Each user gets a message every five seconds.
