@@ -61,7 +61,7 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 		}
 	}
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
-		a.batch = b.token
+		a.batch, a.lateReceipt = b.token, out.Receipt
 		b.requests = appendRequest(b.requests, a.id, traits)
 		p.schedule(b.effects[effects:], wrote, &out, traits.LowPriority)
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 const (
@@ -96,6 +97,9 @@ func (a *activation) idleTime() uint64 {
 	idle := a.shard.cfg.Idle
 	if a.brief() {
 		idle = min(idle, briefIdle)
+	}
+	if a.lateReceipt {
+		idle += limits.ReceiptDelay // or a short idle time would end just before the device acks it
 	}
 	return uint64(idle.Milliseconds())
 }

@@ -152,6 +152,11 @@ func (n *node) settle() {
 		for _, g := range n.groups {
 			committed = n.commit(g) || committed
 		}
+		for _, g := range n.groups {
+			if committed {
+				g.Join(uint64(n.now.UnixMilli())) // the next pass commits it
+			}
+		}
 		n.sessions.Flush()
 		busy = committed || n.table.Relay().Pending() || n.readers.Backlog().Items > 0
 	}
