@@ -35,13 +35,11 @@ func (g *RaftGroup) sendBrief(kind raftpb.MessageType, to uint64) {
 // stepBrief completes a brief message and handles it. One that is refused makes the leader miss
 // responses, which ends its quiescence.
 func (g *RaftGroup) stepBrief(node string, m *raftpb.Message) error {
-	voters := g.conf.GetVoters()
-	i := slices.IndexFunc(voters, func(id uint64) bool { return g.replicas[id] == node })
-	if i < 0 || m.GetTerm() != g.term {
-		return fmt.Errorf("%w: group %d has no voter of term %d on %s", ErrNoReplica, g.id, m.GetTerm(), node)
+	from, known := g.replicaOn(node)
+	if !known || m.GetTerm() != g.term {
+		return fmt.Errorf("%w: group %d has none of term %d on %s", ErrNoReplica, g.id, m.GetTerm(), node)
 	}
 
-	from := voters[i]
 	err := g.Step(&raftpb.Message{Type: m.GetType().Enum(), From: &from, To: new(g.Replica()), Term: new(g.term)})
 	if g.quiescent && g.role == Leading {
 		g.quiescentFollowers = append(g.quiescentFollowers, from) // handleHeartbeat has removed it

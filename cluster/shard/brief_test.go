@@ -51,3 +51,17 @@ func TestRestartedFollowerGetsAFullHeartbeat(t *testing.T) {
 	n.tick(2 * DefaultHeartbeatTicks)
 	n.want(2, n.trace.take(), "apply a=1")
 }
+
+// A learner becomes quiescent too. It could never be promoted if its brief responses did not count.
+func TestQuiescentLearnerStaysActive(t *testing.T) {
+	n := newConfiguredCluster(t, func(_ *testNode, c *Config) { c.Level = func() feature.Level { return feature.Newest } }, "a")
+	n.write("k=1")
+	n.join("b")
+	learner, err := n.leader().AddLearner("b")
+	must(err)
+	n.until("the learner is quiescent", func() bool { return n.at("b") != nil && n.at("b").quiescent })
+	n.tick(2 * DefaultElectionTicks)
+	if err := n.leader().Promote(learner); err != nil {
+		t.Error(err)
+	}
+}

@@ -31,10 +31,8 @@ func (g *RaftGroup) AddLearner(node string) (uint64, error) {
 	if err := g.changeable(); err != nil {
 		return 0, err
 	}
-	for id, at := range g.replicas {
-		if at == node {
-			return 0, fmt.Errorf("%w: group %d already has replica %x on %s", ErrInvalidChange, g.id, id, node)
-		}
+	if id, ok := g.replicaOn(node); ok {
+		return 0, fmt.Errorf("%w: group %d already has replica %x on %s", ErrInvalidChange, g.id, id, node)
 	}
 	id, err := NewReplica()
 	if err != nil {

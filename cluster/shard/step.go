@@ -106,3 +106,13 @@ func (g *RaftGroup) nodeOf(replica uint64) (string, bool) {
 	node, ok := g.unlisted[replica]
 	return node, ok
 }
+
+// replicaOn returns the voter or learner that a node holds.
+func (g *RaftGroup) replicaOn(node string) (uint64, bool) {
+	for id, at := range g.replicas {
+		if at == node {
+			return id, true
+		}
+	}
+	return raft.None, false
+}
