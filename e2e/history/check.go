@@ -102,7 +102,7 @@ type Checker struct {
 	drops    bool                     // see AllowDrops
 	repeats  bool                     // see AllowRepeats
 	misdated func(millis uint64) bool // see AllowMisdated
-	latest   func() uint64            // see AllowMisdatedSessions
+	latest   func() uint64            // see AllowClocksApart
 	at       int
 	faults   []error
 	messages map[string]*message
@@ -275,7 +275,7 @@ func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 			j.fault("order %d from %s to %s given to %s and to %s", order, dir.from, dir.to, other.id, m.id)
 		}
 		j.byOrder[dir][order] = m
-		if !j.followsDelivery(time, m.after) {
+		if !j.follows(time, m.after) {
 			j.fault("%s has time %d, not later than %d, which its sender had been delivered before", m.id, time, m.after)
 		}
 		if m.change == "" {

@@ -48,7 +48,7 @@ func (w *world) populate() bool {
 	}
 	w.judge = history.NewChecker(all)
 	w.judge.AllowMisdated(w.misdated)
-	w.judge.AllowMisdatedSessions(func() uint64 { return uint64(epoch + w.now/millisecond + w.fastest) })
+	w.judge.AllowClocksApart(func() uint64 { return uint64(epoch + w.now/millisecond + w.fastest) })
 	w.judge.AllowRepeats()
 	if w.shape.mailbox < limits.MailboxEntries {
 		w.judge.AllowDrops()
