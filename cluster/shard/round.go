@@ -200,6 +200,11 @@ func (s *Set) afterSync(r syncResult) {
 	if s.err != nil {
 		return // the log may have been repaired meanwhile, without this batch
 	}
+	if s.ticks-s.syncBegan >= stallTicks {
+		for i := range s.next.readies {
+			s.next.readies[i].group.keepAlive()
+		}
+	}
 	s.finish(&s.current)
 }
 

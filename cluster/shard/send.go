@@ -32,6 +32,23 @@ func (g *RaftGroup) withoutCommitNotices(messages []*raftpb.Message) []*raftpb.M
 	})
 }
 
+// keepAlive speaks for a replica that has waited for a slow sync, and now waits for its own. Raft is
+// silent during both. These messages only reset timers: they have no commit index, and confirm no read.
+func (g *RaftGroup) keepAlive() {
+	say := func(kind raftpb.MessageType, to uint64) {
+		g.set.send(g, []*raftpb.Message{{Type: &kind, From: new(g.Replica()), To: &to, Term: new(g.term)}})
+	}
+	for _, id := range g.conf.GetVoters() {
+		switch {
+		case id == g.Replica():
+		case g.role != Follower:
+			say(raftpb.MsgHeartbeat, id)
+		case id == g.leader:
+			say(raftpb.MsgHeartbeatResp, id)
+		}
+	}
+}
+
 // send passes each node its messages, in Raft's order.
 func (s *Set) send(g *RaftGroup, messages []*raftpb.Message) {
 	if len(messages) == 0 {

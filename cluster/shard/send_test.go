@@ -78,3 +78,33 @@ func TestCommitIsAnnouncedByTheNextHeartbeat(t *testing.T) {
 	n.want(2, trace, "apply a=1")
 	n.want(3, trace, "apply a=1")
 }
+
+// A group can wait for another group's sync and then for its own. Together they may outlast an
+// election timeout, although the disks still work.
+func TestTwoSlowSyncsCauseNoElection(t *testing.T) {
+	for _, slow := range [][]int{{1}, {2, 3}} {
+		for phase := range DefaultElectionTicks {
+			n := newTrio(t)
+			one := n.elect(1)
+			n.tick(phase)
+			for _, id := range slow {
+				s := n.nodes[id].set
+				s.syncing, s.syncBegan = true, s.ticks // for another group
+			}
+			n.propose(one, 7, "a=1")
+			n.tick(DefaultElectionTicks - 2)
+
+			var held []func()
+			for _, id := range slow {
+				held = append(held, n.nodes[id].holdSyncs())
+				n.nodes[id].set.synced <- syncResult{}
+			}
+			n.tick(DefaultElectionTicks - 2)
+			for _, release := range held {
+				release()
+			}
+			n.settle()
+			n.want(1, n.trace.take(), "apply a=1", "committed 7")
+		}
+	}
+}
