@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -137,6 +138,7 @@ func (f frames) torn(seg []byte, off int, seq uint32) bool {
 // claims returns the furthest synced position that any frame head in b records, even if its
 // body is corrupt. b must be aligned like a frame.
 func (f frames) claims(b []byte, at position) position {
+	b = b[:min(len(b), lengthWithoutZeros(b)+sector)] // a head may end in zeros
 	var furthest position
 	for len(b) >= headBytes {
 		if binary.LittleEndian.Uint64(b) != 0 {
@@ -151,13 +153,14 @@ func (f frames) claims(b []byte, at position) position {
 	return furthest
 }
 
-func isZero(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
+func isZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
+
+// lengthWithoutZeros returns where the zeros at the end of b begin. They can be most of a segment.
+func lengthWithoutZeros(b []byte) int {
+	for len(b) >= page && isZero(b[len(b)-page:]) {
+		b = b[:len(b)-page]
 	}
-	return true
+	return len(bytes.TrimRight(b, "\x00"))
 }
 
 const (

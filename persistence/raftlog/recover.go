@@ -179,11 +179,7 @@ func (r *recovery) truncate(later []uint32) error {
 	l := r.log
 	last := l.segments[len(l.segments)-1]
 	from := int(last.end)
-	to := len(r.buf)
-	for to > from && r.buf[to-1] == 0 {
-		to--
-	}
-	r.torn = to - from
+	r.torn = lengthWithoutZeros(r.buf[from:])
 	for _, seq := range later {
 		if err := r.examine(last, seq); err != nil {
 			return err
