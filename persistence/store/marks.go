@@ -56,9 +56,9 @@ func (m marks) check() uint32 {
 // written returns the length of b without trailing zeros. It compares whole pages, because a
 // new log is mostly zeros.
 func written(b []byte) int {
-	var zeros [4 << 10]byte
-	for len(b) >= len(zeros) && bytes.Equal(b[len(b)-len(zeros):], zeros[:]) {
-		b = b[:len(b)-len(zeros)]
+	const page = 4 << 10
+	for len(b) >= page && bytes.Count(b[len(b)-page:], []byte{0}) == page { // bytes.Equal is slow under the race detector
+		b = b[:len(b)-page]
 	}
 	return len(bytes.TrimRight(b, "\x00"))
 }
