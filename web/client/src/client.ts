@@ -17,6 +17,7 @@ import { proxyFor } from "./network.js";
 import { newRecord, outgoingOf, type OutboxRecord } from "./outbox-record.js";
 import type { PlaintextCheck, Result } from "./outbox.js";
 import { History } from "./pages.js";
+import { claimEvents } from "./receivers.js";
 import { Recovery } from "./recovery.js";
 import { CipherCaller } from "./remote.js";
 import type { BotMessage } from "./reply.js";
@@ -178,7 +179,7 @@ export class Client {
   /**
    * Sets the handler of stored events, which gets each once and in order. The client acks an
    * event after the handler has resolved, and repeats it with backoff while the handler throws.
-   * Without a handler, messages wait on the server.
+   * Without a handler, messages wait on the server. With `openChats` it throws; use `onEvents` there.
    *
    * Set it in every tab; it runs in the one that is connected. If the program ends during a
    * call, that call is repeated after the next `open`.
@@ -409,6 +410,7 @@ export class Client {
 
   #setHandler(handler: Handler): void {
     if (this.#handler?.offer && this.#handler !== handler) throw invalid("handler: run has been called, and takes all messages");
+    claimEvents(this, "program");
     this.#handler = handler;
     this.#engine?.setHandler(handler);
   }

@@ -212,8 +212,12 @@ test("tabs share their chats, which open and take messages while the node is dow
   const context = await browser.newContext();
   t.after(() => context.close());
   const open = async () => {
-    const page = await openTab(context, "127.0.0.1", "tabs");
-    await page.evaluate(async () => void Object.assign(window, { chats: await openChats(client) }));
+    const page = await context.newPage();
+    await page.goto(`http://127.0.0.1:${port}/`);
+    await page.evaluate(async (options) => {
+      const client = await sdk.Client.open({ ...options, store: sdk.indexedDBStore("test") });
+      Object.assign(window, { client, chats: await openChats(client) });
+    }, { url: node.url, user: "tabs", password });
     return page;
   };
   const shows = (tab: Page, want: string) => tab.waitForFunction((want) => {

@@ -98,3 +98,37 @@ test("a refused message says why, and can be sent again", async (t) => {
   await until("the delivery", () => last(timeline)?.tick === "delivered");
   assert.equal(timeline.getSnapshot().messages.length, 1);
 });
+
+test("the model and a handler cannot take the events from each other", async (t) => {
+  const refusal = { code: "invalid_argument", message: /onEvents/ };
+  const ignore = () => undefined;
+  const { client } = await signUp(t, plain, "gus");
+  assert.throws(() => client.receive(ignore), refusal);
+  assert.throws(() => client.receiveBatch(ignore), refusal);
+  await assert.rejects(client.run(ignore), refusal);
+
+  const open = () => Client.open({ url: plain.url, user: "gus", password });
+  const [handled, opening] = [await open(), await open()];
+  t.after(() => Promise.all([handled.close(), opening.close()]));
+  handled.receive(ignore);
+  await assert.rejects(openChats(handled), refusal);
+  handled.receive(ignore);
+
+  const chats = openChats(opening);
+  assert.throws(() => opening.receive(ignore), refusal);
+  await chats;
+});
+
+test("onError gets an edit that is too large", async (t) => {
+  await register({ url: plain.url, user: "hal", password });
+  const client = await Client.open({ url: plain.url, user: "hal", password });
+  t.after(() => client.close());
+  const errors: unknown[] = [];
+  const timeline = (await openChats(client, { onError: (error) => errors.push(error) })).timeline("hal");
+  const id = await timeline.send("hello");
+  await until("the server's answer", () => last(timeline)?.canEdit);
+
+  await timeline.edit(id, "x".repeat(200_000));
+  await until("the old text", () => last(timeline)?.text === "hello");
+  assert.match(String(errors), /the edit for the message .* was not sent/);
+});

@@ -6,7 +6,7 @@ export interface ChatsOptions {
   database?: string | false;
   /** Takes the place of `client.receiveBatch`. It runs after the events are saved, and before they are acked. */
   onEvents?: (events: StoredEvent[]) => unknown;
-  /** Gets the failures of work in the background. The default is `console.error`. */
+  /** Gets the failures of work in the background, also of an edit, deletion or reaction. The default is `console.error`. */
   onError?: (error: unknown) => void;
 }
 
@@ -32,6 +32,7 @@ export interface ChatSummary {
   readonly id: Conversation;
   readonly time: number;
   readonly last?: ChatMessage;
+  /** `markRead` clears it; replying does not. */
   readonly unread: number;
   /** A stranger has begun this chat. Nothing is marked as read until the user accepts it or writes in it. */
   readonly request: boolean;
@@ -87,11 +88,13 @@ export interface ChatMessage {
   /** The most used first. On a poll they are the votes, which `poll` counts. */
   readonly reactions: readonly { readonly emoji: string; readonly users: readonly string[] }[];
   readonly poll?: ChatPoll;
-  /** Only on what the user has sent. */
+  /** Only on what the user has sent. It is `waiting` again while an edit waits. */
   readonly tick?: Tick;
   /** Why the tick is `failed`, as in a `RookeryError`. */
   readonly error?: { readonly code: string; readonly reason: string; readonly message: string };
+  /** The user's own text or file, once the server has it, in a chat with `canSend`. No poll, forwarded or custom message. */
   readonly canEdit: boolean;
+  /** The user's own message, unless it is deleted. Once the server has it, the chat needs `canSend`. */
   readonly canDelete: boolean;
 }
 

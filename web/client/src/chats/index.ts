@@ -7,12 +7,15 @@
 //
 // Only this file and api.ts are public. The web app is built with the source, and also uses the parts.
 import type { Client } from "../client.js";
+import { invalid } from "../errors.js";
 import { checkName } from "../ids.js";
 import { indexedDBStore } from "../indexeddb.js";
+import { claimEvents, receivers } from "../receivers.js";
 import { clear, get, memoryStore, type Store } from "../store.js";
 import type { Chats, ChatsOptions, ChatSummary, Timeline } from "./api.js";
 import { Model } from "./model.js";
 import { isOnList } from "./rules/kinds.js";
+import { reportFailedChanges } from "./sending/failures.js";
 import { keepUnchanged, live, summaryOf } from "./snapshots.js";
 import { start } from "./start.js";
 import { IndexedDBStorage } from "./storage/indexeddb.js";
@@ -31,13 +34,22 @@ const opened = new WeakMap<Client, Promise<Chats>>();
  * Another call for the same client returns the same chats, and ignores the options.
  */
 export function openChats(client: Client, options: ChatsOptions = {}): Promise<Chats> {
+  if (!isClient(client)) return Promise.reject(invalid("client: must be the result of await Client.open"));
   const chats = opened.get(client) ?? open(client, options);
   opened.set(client, chats);
-  chats.catch(() => opened.delete(client));
+  chats.catch(() => {
+    opened.delete(client);
+    if (receivers.get(client) === "chats") receivers.delete(client);
+  });
   return chats;
 }
 
+function isClient(value: Partial<Client> | undefined): boolean {
+  return typeof value?.receiveBatch === "function";
+}
+
 async function open(client: Client, options: ChatsOptions): Promise<Chats> {
+  claimEvents(client, "chats");
   const { database = "rookery-chats", onEvents, onError = console.error } = options;
   // The user is part of the name, so that the next one in this browser sees nothing of the last.
   const name = database !== false && typeof indexedDB !== "undefined" && `${database} ${client.user}`;
@@ -47,6 +59,7 @@ async function open(client: Client, options: ChatsOptions): Promise<Chats> {
   const model = new Model(client, storage, await openNotes(noteStore, client.device, onError), onError);
   client.on("state", ({ state }) => state.status === "closed" && model.close());
   const list = followList(model);
+  reportFailedChanges(model);
   const { sender } = await start(model, (events) => onEvents?.(events));
   if (client.state.status === "closed") model.close();
 

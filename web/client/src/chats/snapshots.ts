@@ -1,4 +1,5 @@
 // The public form of the rows.
+import { invalid } from "../errors.js";
 import type { ChatMessage, ChatSummary, Live } from "./api.js";
 import { countReactions } from "./rules/amend.js";
 import { isContent, isStranger, textOf } from "./rules/kinds.js";
@@ -72,14 +73,16 @@ function isObject(value: unknown): value is Record<string, unknown> {
 /** Returns a live value, and the function that sets it. A listener that throws keeps no other from being called. */
 export function live<T>(value: T, onError: (error: unknown) => void): [Live<T>, (next: T) => void] {
   const listeners = new Listeners<undefined>();
-  const subscribe = (listener: () => void) =>
-    listeners.add(() => {
+  const subscribe = (listener: () => void) => {
+    if (typeof listener !== "function") throw invalid("listener: must be a function");
+    return listeners.add(() => {
       try {
         listener();
       } catch (error) {
         onError(error);
       }
     });
+  };
   const set = (next: T) => {
     if (isEqual(value, next)) return;
     value = Object.freeze(next);

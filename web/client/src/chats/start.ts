@@ -1,4 +1,5 @@
 // Starts the model's work, and stores what arrives before the client acks it.
+import { receivers } from "../receivers.js";
 import type { StoredEvent } from "../types.js";
 import { noteRemovals, startExpiry } from "./deleting.js";
 import type { Model } from "./model.js";
@@ -25,11 +26,13 @@ export async function start(model: Model, onStored: OnStored): Promise<Started> 
 
   const sender = new Sender(model);
   const sync = new Sync(model, (group) => sender.queue.offerTimer(group));
+  receivers.delete(model.client); // the claim of openChats would refuse this handler too
   model.client.receiveBatch(async (events) => {
     const unread = await inTurn(model, () => storeEvents(model, events));
     sync.follow(events);
     await onStored(events, unread);
   });
+  receivers.set(model.client, "chats");
   startDismissing(model);
   return { sender, sync };
 }

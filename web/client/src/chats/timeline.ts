@@ -1,6 +1,7 @@
 // One chat behind the public API.
 import { invalid, RookeryError } from "../errors.js";
 import { isGroup, newId } from "../ids.js";
+import type { Content } from "../types.js";
 import type { Timeline, TimelineSnapshot } from "./api.js";
 import type { Model } from "./model.js";
 import { markRead } from "./reading.js";
@@ -27,10 +28,15 @@ export function openTimeline(model: Model, sender: Sender, shareMarks: () => voi
 
   /** Other devices would ignore a change that is not allowed, so it is refused here. */
   async function target(id: string, verb: string, allowed: (row: Message, chat: Chat) => boolean): Promise<Message> {
+    checkString("id", id);
     const message = await model.message(conversation, id);
     if (!message) throw new RookeryError("not_found", `the chat has no message ${id}`);
     if (allowed(message, await model.storedChat(conversation))) return message;
-    throw new RookeryError("failed_precondition", `the user cannot ${verb} the message ${id}`);
+    const why = message.state === "failed" ? ": it was not sent" : ": it is still waiting to be sent";
+    throw new RookeryError(
+      "failed_precondition",
+      `the user cannot ${verb} the message ${id}${message.state ? why : ""}`,
+    );
   }
 
   return {
@@ -38,12 +44,13 @@ export function openTimeline(model: Model, sender: Sender, shareMarks: () => voi
     loadOlder,
     async send(given, { replyTo } = {}) {
       const content = typeof given === "string" ? ({ type: "text", text: given } as const) : given;
-      if (isAmendment(content)) throw invalid("content: call edit, delete or react to change a message");
+      checkContent(content);
       const id = newId();
       await shown(sender.send({ conversation, id, content, replyTo }));
       return id;
     },
     async edit(id, text) {
+      checkString("text", text);
       const message = await target(id, "edit", (row, chat) => mayEdit(row, me) && maySend(chat));
       await shown(sender.amend(message, { type: "edit", text }));
     },
@@ -52,6 +59,7 @@ export function openTimeline(model: Model, sender: Sender, shareMarks: () => voi
       await shown(isOnlyHere(message) ? sender.remove(message) : sender.amend(message, { type: "delete" }));
     },
     async react(id, emoji) {
+      checkString("emoji", emoji);
       const message = await target(id, "react to", mayReact);
       await shown(sender.amend(message, { type: "reaction", emoji }));
     },
@@ -69,6 +77,16 @@ export function openTimeline(model: Model, sender: Sender, shareMarks: () => voi
       if (isGroup(conversation)) shareMarks();
     },
   };
+}
+
+function checkString(name: string, value: unknown): void {
+  if (typeof value !== "string") throw invalid(`${name}: must be a string, not ${typeof value}`);
+}
+
+function checkContent(content: Content | undefined): void {
+  if (!content?.type) throw invalid("content: must be a string, or an object with a type");
+  if (isAmendment(content)) throw invalid("content: call edit, delete or react to change a message");
+  if (content.type === "text") checkString("text", content.text);
 }
 
 /** Keeps a snapshot of a chat's end current. It only grows, so that no message leaves the screen. */

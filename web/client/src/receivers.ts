@@ -1,0 +1,13 @@
+// Who takes a client's stored events. A client has one handler, and a second would ack what the first never sees.
+import { invalid } from "./errors.js";
+
+/** By client. It stands outside the class, so that it is no part of the public API. */
+export const receivers = new WeakMap<object, "program" | "chats">();
+
+/** A program may replace its own handler, but neither it nor `openChats` may replace the other's. */
+export function claimEvents(client: object, receiver: "program" | "chats"): void {
+  if ((receivers.get(client) ?? receiver) !== receiver) {
+    throw invalid("openChats takes all events: use its option onEvents in place of receive, receiveBatch or run");
+  }
+  receivers.set(client, receiver);
+}

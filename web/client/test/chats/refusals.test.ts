@@ -1,0 +1,69 @@
+// What the model cannot do, it says: by a rejection, or to onError.
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { openChats } from "../../src/chats/index.js";
+import { problem } from "../../src/errors.js";
+import type { RookeryError } from "../../src/index.js";
+import { FakeClient } from "./fake-client.js";
+
+const edit = {
+  conversation: "bob",
+  id: "e1",
+  replyTo: "m1",
+  content: { type: "edit", text: "new" },
+  queuedAt: 1,
+} as const;
+
+async function open(t: TestContext) {
+  const bob = { number: "1", back: false };
+  const encryption = { safety: async () => bob, hasReader: async () => bob.back };
+  const client = Object.assign(new FakeClient(), { encryption });
+  t.after(() => client.close());
+  const errors: RookeryError[] = [];
+  const chats = await openChats(client as never, { onError: (error) => errors.push(error as RookeryError) });
+  return { client, bob, errors, timeline: chats.timeline("bob") };
+}
+
+test("onError gets a change that the server refuses", async (t) => {
+  const { client, errors } = await open(t);
+  await client.deliver({ type: "failed", message: edit, error: problem("permission_denied", "no") });
+  assert.deepEqual(
+    errors.map(({ code, cause }) => [code, cause]),
+    [["permission_denied", edit]],
+  );
+});
+
+test("onError gets a change that has waited through a reset, once", async (t) => {
+  const { client, bob, errors, timeline } = await open(t);
+  const error = problem("failed_precondition", "logged out", { reason: "no_readable_device" });
+  await client.deliver({ type: "failed", message: edit, error });
+  assert.equal(errors.length, 0);
+
+  Object.assign(bob, { number: "2", back: true });
+  await client.setState({});
+  await timeline.send("hello");
+  assert.deepEqual(
+    errors.map(({ reason }) => reason),
+    ["reset_while_waiting"],
+  );
+});
+
+test("a wrong argument is named", async (t) => {
+  const { client, timeline } = await open(t);
+  const id = await timeline.send("hello");
+  const missing = undefined as never;
+  const refusal = (message: RegExp) => ({ code: "invalid_argument", message });
+  await assert.rejects(timeline.edit(id, missing), refusal(/^text:/));
+  await assert.rejects(timeline.react(id, missing), refusal(/^emoji:/));
+  await assert.rejects(timeline.delete(missing), refusal(/^id:/));
+  await assert.rejects(timeline.send(missing), refusal(/^content:/));
+  await assert.rejects(timeline.send({ type: "text", text: missing }), refusal(/^text:/));
+  assert.throws(() => timeline.subscribe(missing), refusal(/^listener:/));
+  await assert.rejects(openChats(missing), refusal(/^client:/));
+  await assert.rejects(openChats(Promise.resolve(client) as never), refusal(/await/));
+});
+
+test("the refusal to edit a waiting message says why", async (t) => {
+  const { timeline } = await open(t);
+  await assert.rejects(timeline.edit(await timeline.send("hello"), "hi"), /still waiting/);
+});
