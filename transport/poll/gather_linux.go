@@ -3,7 +3,6 @@ package poll
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -67,11 +66,9 @@ func (l *Loop) gather(timeout time.Duration) (due bool, err error) {
 
 // sleep waits for a Wake, and ignores the sockets.
 func (l *Loop) sleep(d time.Duration) (woken bool, err error) {
-	defer l.waitedSince(time.Now())
-
-	// The runtime's monitor takes a goroutine that never yields for one that is stuck. It then polls
-	// every 20 µs, which was 5% of a node's CPU.
-	runtime.Gosched()
+	began := time.Now()
+	defer l.waitedSince(began)
+	l.epoll.yield(began)
 
 	fds, timeout := [1]unix.PollFd{{Fd: int32(l.waker.fd), Events: unix.POLLIN}}, unix.NsecToTimespec(int64(d))
 	n, err := unix.Ppoll(fds[:], &timeout, nil)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -17,9 +18,9 @@ import (
 // A busy loop must not do that. The runtime wakes a thread for every event on a descriptor
 // that it watches, which was a tenth of a busy node's CPU.
 const (
-	longWait    = 4 * time.Millisecond // the average wait from which the runtime watches
-	shortWait   = longWait / 4         // the average below which it stops
-	longestWait = 16 * longWait        // caps a sample, so that the average falls quickly when traffic starts
+	longWait    = 16 * time.Millisecond // the average wait from which the runtime watches
+	shortWait   = longWait / 2          // the average below which it stops
+	longestWait = 4 * longWait          // caps a sample, so that the average falls quickly when traffic starts
 )
 
 // epoll is an epoll descriptor on which either a thread or the runtime waits.
@@ -28,6 +29,7 @@ type epoll struct {
 	watched *os.File // a duplicate of fd that is registered with the runtime, or nil
 	raw     syscall.RawConn
 	usual   time.Duration // average of recent waits, weighted to the last
+	yielded time.Time
 }
 
 func newEpoll() (*epoll, error) {
@@ -112,10 +114,20 @@ func (e *epoll) wait(events []unix.EpollEvent, ms int) (n int, err error) {
 	if e.watched != nil {
 		n, err = e.park(events, ms)
 	} else {
+		e.yield(began)
 		n, err = unix.EpollWait(e.fd, events, ms)
 	}
 	e.record(time.Since(began))
 	return n, err
+}
+
+// yield passes through the scheduler, at most once in a millisecond. The monitor takes a goroutine that has
+// not done so for 10 ms for one that is stuck, and polls again. That was a tenth of a quiet cluster's CPU.
+func (e *epoll) yield(now time.Time) {
+	if now.Sub(e.yielded) >= time.Millisecond {
+		e.yielded = now
+		runtime.Gosched()
+	}
 }
 
 // record notes how long a wait took, and switches the method if necessary.
