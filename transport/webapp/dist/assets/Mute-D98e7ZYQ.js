@@ -1,0 +1,1 @@
+export{t as MuteDialog}from"./Mute-hqD-nuCE.js";

@@ -1,1 +1,0 @@
-export{t as ChatSearch,n as SearchResults}from"./Search-Cc96FOt5.js";

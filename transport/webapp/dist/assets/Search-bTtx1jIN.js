@@ -1,0 +1,1 @@
+export{t as ChatSearch,n as SearchResults}from"./Search-BO60SQWJ.js";

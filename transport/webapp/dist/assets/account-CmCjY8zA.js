@@ -1,0 +1,1 @@
+export{n as Devices}from"./account-DSY_AhgZ.js";

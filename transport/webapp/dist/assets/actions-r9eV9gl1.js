@@ -1,1 +1,0 @@
-export{t as EmojiPicker,n as chatMenu,r as deletions,i as leaveChat,a as leaveEdit,o as mayEdit,s as mayForward,c as react,l as showDetails,u as showMessageMenu,d as startEdit,f as startForward,p as startReply}from"./actions-CeR1qqXA.js";

@@ -1,0 +1,1 @@
+export{n as JoinDialog}from"./invitations-DUnUOHZ1.js";

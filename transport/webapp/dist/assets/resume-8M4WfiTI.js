@@ -1,1 +1,0 @@
-import{t}from"./account-CEzDveUW.js";import{Tn as e,mr as r}from"./app-DsFteFSU.js";import{n,t as i}from"./provider-sQUAKO4b.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

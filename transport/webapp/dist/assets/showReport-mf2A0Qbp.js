@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-CwriHoXr.js","./app-DsFteFSU.js","./rolldown-runtime-Dl_DZoUm.js","./app-uFxCXqjD.css","./parts-C2ulZNJg.js","./parts-BcjeL2JL.css"])))=>i.map(i=>d[i]);
-import{Qi as e,Sn as t,Tn as n,mr as r,st as i}from"./app-DsFteFSU.js";var a=i(()=>e(()=>import(`./Report-CwriHoXr.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5]),import.meta.url),t);function o(e,t,i){n(r(a,{user:e,chat:t,message:i}))}export{o as t};

@@ -1,1 +1,0 @@
-export{t as importHistory}from"./transfer-BQzBBTzI.js";

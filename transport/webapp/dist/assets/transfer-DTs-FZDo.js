@@ -1,0 +1,1 @@
+export{t as importHistory}from"./transfer-C98n2HSn.js";

@@ -1,0 +1,1 @@
+export{n as UserLink}from"./userLinks-D7cZf9da.js";

@@ -1,1 +1,0 @@
-export{n as UserLink}from"./userLinks-6CFh2pLh.js";
