@@ -62,3 +62,13 @@ func decodeReplicas(all []*shardpb.ReplicaLocation) map[uint64]string {
 	}
 	return replicas
 }
+
+// replicaOn returns the voter or learner that a node holds.
+func (h descriptor) replicaOn(node string) (uint64, bool) {
+	for id, at := range h.replicas {
+		if at == node {
+			return id, true
+		}
+	}
+	return 0, false
+}

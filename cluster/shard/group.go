@@ -100,9 +100,7 @@ type RaftGroup struct {
 	dirty      bool   // in set.dirty
 	queuedWork bool   // in set.intake
 	awaitsSync bool   // its Ready is in set.current or set.next
-
-	lastProposed uint64 // index of the machine's last proposal
-	mayProbe     bool   // a heartbeat was answered since the last Ready, so an empty append may look for lost entries
+	notices    commitNotices
 
 	campaignDue bool // the only voter campaigns once it has replayed its log
 	catchUps    []*catchUp
@@ -336,7 +334,7 @@ func (g *RaftGroup) observe(rd *raft.Ready) {
 	}
 	for _, e := range rd.Entries {
 		if e.GetTerm() == g.leadTerm && e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 {
-			g.proposal.index, g.lastProposed = e.GetIndex(), e.GetIndex()
+			g.proposal.index, g.notices.lastProposed = e.GetIndex(), e.GetIndex()
 		}
 	}
 }

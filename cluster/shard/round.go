@@ -60,15 +60,6 @@ func (s *Set) collectResults() {
 	}
 }
 
-// stallTicks is after how many ticks a running sync counts as stalled.
-const stallTicks = 2
-
-// stalled reports whether the disk hangs. The node then stops responding, so that others take over.
-func (s *Set) stalled() bool { return s.syncing && s.ticks-s.syncBegan >= stallTicks }
-
-// writing reports whether any group waits for a sync.
-func (s *Set) writing() bool { return s.syncing || len(s.next.readies) > 0 }
-
 // collecting reports whether groups may go on. A change of replicas needs a moment in which none of
 // them waits for a sync.
 func (s *Set) collecting() bool {
@@ -115,7 +106,9 @@ func (s *Set) collect() (found bool) {
 // take adds a Ready to its batch.
 func (s *Set) take(g *RaftGroup, rd raft.Ready) {
 	g.observe(&rd)
-	rd.Messages = g.withoutCommitNotices(rd.Messages)
+	if s.config.FollowersMayLag(g.id) {
+		rd.Messages = g.notices.omit(rd.Messages)
+	}
 
 	// A commit index is normally only written with the next entry. That of a configuration
 	// change is written before the change is applied. Otherwise a restart would need a majority
@@ -151,7 +144,7 @@ func (s *Set) commit() {
 		return
 	}
 	s.syncs++
-	s.syncing, s.syncBegan = true, s.ticks
+	s.syncing, s.syncTicks = true, 0
 	if s.config.Offload != nil {
 		here := true
 		s.config.Offload(WorkSync, func() {
@@ -200,7 +193,7 @@ func (s *Set) afterSync(r syncResult) {
 	if s.err != nil {
 		return // the log may have been repaired meanwhile, without this batch
 	}
-	if s.ticks-s.syncBegan >= stallTicks {
+	if s.syncTicks >= stallTicks {
 		for i := range s.next.readies {
 			s.next.readies[i].group.keepAlive()
 		}

@@ -17,18 +17,23 @@ func needsSync(m *raftpb.Message) bool {
 	return m.GetType() != raftpb.MsgApp && m.GetType() != raftpb.MsgHeartbeat
 }
 
-// withoutCommitNotices removes the appends that only say that the machine's last proposal is
+// commitNotices recognizes the appends that only say that the machine's last proposal is
 // committed. With their responses they would double the messages of an entry. The next append or
 // heartbeat has the commit index too.
-func (g *RaftGroup) withoutCommitNotices(messages []*raftpb.Message) []*raftpb.Message {
-	mayProbe := g.mayProbe
-	g.mayProbe = false
-	if mayProbe || !g.set.config.FollowersMayLag(g.id) {
+type commitNotices struct {
+	lastProposed uint64 // its index
+	mayProbe     bool   // a heartbeat was answered since the last Ready, so an empty append may look for lost entries
+}
+
+// omit removes the notices from a Ready's messages.
+func (c *commitNotices) omit(messages []*raftpb.Message) []*raftpb.Message {
+	if c.mayProbe {
+		c.mayProbe = false
 		return messages
 	}
 	return slices.DeleteFunc(messages, func(m *raftpb.Message) bool {
 		emptyAppend := m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0
-		return emptyAppend && m.GetIndex() == g.lastProposed && m.GetCommit() == g.lastProposed
+		return emptyAppend && m.GetIndex() == c.lastProposed && m.GetCommit() == c.lastProposed
 	})
 }
 

@@ -89,7 +89,7 @@ func TestTwoSlowSyncsCauseNoElection(t *testing.T) {
 			n.tick(phase)
 			for _, id := range slow {
 				s := n.nodes[id].set
-				s.syncing, s.syncBegan = true, s.ticks // for another group
+				s.syncing, s.syncTicks = true, 0 // for another group
 			}
 			n.propose(one, 7, "a=1")
 			n.tick(DefaultElectionTicks - 2)

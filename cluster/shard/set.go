@@ -9,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"go.etcd.io/raft/v3"
 )
 
 // Set is all Raft groups of a node. Its methods belong to the loop.
@@ -31,15 +29,11 @@ type Set struct {
 	dirty  []*RaftGroup // may have a Ready
 	intake []*RaftGroup // have proposals or reads for the next round
 
-	syncless batch // has nothing to write
-	current  batch // is being synced
-	next     batch // waits for that sync to end
+	pipeline
 
-	average   time.Duration // of recent syncs
-	syncing   bool          // the current batch's sync is running
-	syncBegan uint64        // the tick in which it began
-	syncs     uint64        // number of the last one
-	handoff   *handoff      // watches the loop's inline syncs
+	average time.Duration // of recent syncs
+	syncs   uint64        // number of the last one
+	handoff *handoff      // watches the loop's inline syncs
 
 	spare, spareIntake []*RaftGroup // buffers swapped with dirty and intake
 
@@ -69,24 +63,6 @@ type Set struct {
 
 	mu       sync.Mutex
 	finished []func() // guarded by mu: job results to run on the loop
-}
-
-// ready is a Ready and its group.
-type ready struct {
-	group *RaftGroup
-	raft.Ready
-}
-
-// batch is the Readies that are finished together, and what they write.
-type batch struct {
-	readies []ready
-	updates []Update
-}
-
-func (b *batch) reset() {
-	clear(b.readies)
-	clear(b.updates)
-	b.readies, b.updates = b.readies[:0], b.updates[:0]
 }
 
 type syncResult struct {
@@ -223,6 +199,7 @@ func (s *Set) Proposing() bool { return len(s.intake) > 0 }
 // Tick is Raft's clock.
 func (s *Set) Tick() {
 	s.ticks++
+	s.syncTicks++
 	if s.err != nil {
 		return
 	}

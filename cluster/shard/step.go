@@ -58,7 +58,9 @@ func (g *RaftGroup) Step(m *raftpb.Message) error {
 		return nil
 	}
 	g.unquiesce()
-	g.mayProbe = g.mayProbe || m.GetType() == raftpb.MsgHeartbeatResp
+	if m.GetType() == raftpb.MsgHeartbeatResp {
+		g.notices.mayProbe = true
+	}
 	err := g.node.Step(m)
 	g.markDirty()
 	if kind := m.GetType(); (kind == raftpb.MsgApp || kind == raftpb.MsgHeartbeat) && m.GetFrom() == g.leader && m.GetTerm() >= g.term {
@@ -105,14 +107,4 @@ func (g *RaftGroup) nodeOf(replica uint64) (string, bool) {
 	}
 	node, ok := g.unlisted[replica]
 	return node, ok
-}
-
-// replicaOn returns the voter or learner that a node holds.
-func (g *RaftGroup) replicaOn(node string) (uint64, bool) {
-	for id, at := range g.replicas {
-		if at == node {
-			return id, true
-		}
-	}
-	return raft.None, false
 }
