@@ -16,6 +16,22 @@ func (s *server) logIn(more string) (int, map[string]any) {
 	return s.rest("POST /v1/devices", "", `{"user":"bob","password":"correct horse"`+more+`}`)
 }
 
+// addDevice logs in, and retries as a client would if a busy machine has no time for the password.
+func (s *server) addDevice() (device map[string]any) {
+	s.t.Helper()
+	var status int
+	eventually(s.t, "the password is checked", func() error {
+		if status, device = s.logIn(""); status == http.StatusServiceUnavailable {
+			return fmt.Errorf("%v", device)
+		}
+		return nil
+	})
+	if status != http.StatusCreated {
+		s.t.Fatalf("a login: %d %v", status, device)
+	}
+	return device
+}
+
 func (s *server) bulkUsers(users ...string) (made []struct {
 	Devices []struct{ Token, RefreshToken string }
 	Error   any
@@ -84,10 +100,10 @@ func TestDevicesComeAndGo(t *testing.T) {
 	_, renewed := refresh(made[1].Devices[0].RefreshToken)
 	s.client(fmt.Sprint(renewed["token"])).send(t, "bob", "waiting")
 
-	_, removed := s.logIn("")
+	removed := s.addDevice()
 	var lost map[string]any
 	for range 9 {
-		_, lost = s.logIn("")
+		lost = s.addDevice()
 	}
 	if status, p := s.logIn(""); status != http.StatusConflict || len(p["devices"].([]any)) != 10 {
 		t.Fatalf("the eleventh login: %d %v", status, p)
