@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/rookery-im/rookery/client"
 )
 
@@ -45,6 +47,9 @@ type simDevice struct {
 	delivered   map[client.Conversation]uint64
 	undelivered map[client.Conversation][]client.OrderRange
 	unreadable  map[readerOf]moment // when it was told so
+	reports     map[readerOf]moment // when it last stored such a report
+
+	showsNothing bool // it takes events, as if they still waited in its store
 }
 
 type span struct{ from, to moment }
@@ -80,7 +85,7 @@ func (d *simDevice) String() string { return fmt.Sprintf("%s/%d", d.user.name, d
 func (s *simulation) newDevice(u *simUser) *simDevice {
 	d := &simDevice{
 		s: s, user: u, store: client.NewMemoryStore(), holds: map[string]moment{}, pins: map[pinOf]moment{}, unreadable: map[readerOf]moment{},
-		delivered: map[client.Conversation]uint64{}, undelivered: map[client.Conversation][]client.OrderRange{},
+		delivered: map[client.Conversation]uint64{}, undelivered: map[client.Conversation][]client.OrderRange{}, reports: map[readerOf]moment{},
 	}
 	d.tap = &tap{d: d, transport: &http.Transport{}}
 	s.locked(func() { s.devices = append(s.devices, d) })
@@ -193,6 +198,9 @@ func (d *simDevice) forget(after uint64) {
 
 // show records an event. It needs mu.
 func (d *simDevice) show(event client.Event) {
+	if d.showsNothing {
+		return
+	}
 	switch e := event.(type) {
 	case *client.Message:
 		d.s.trace("%s shows %s %s", d, d.s.name(e.ID), e.Protection)
@@ -258,7 +266,7 @@ func (d *simDevice) forgot(from, to moment) bool {
 	return slices.ContainsFunc(d.undone, func(lost span) bool { return lost.from < to && from < lost.to })
 }
 
-// watchedStore notes the sender keys and account keys that a device stores, which the wire does not show.
+// watchedStore notes the sender keys, account keys and reports that a device stores, which the wire does not show.
 type watchedStore struct {
 	*client.MemoryStore
 	d *simDevice
@@ -276,6 +284,10 @@ func (w watchedStore) Apply(ctx context.Context, records []client.Record) error 
 			if user, ok := strings.CutPrefix(r.Key, "e2ee/peer/"); ok && json.Unmarshal(r.Value, &peer) == nil {
 				pin := pinOf{user, string(peer.Key)}
 				d.pins[pin] = cmp.Or(d.pins[pin], d.s.now())
+			}
+			if name, ok := strings.CutPrefix(r.Key, "e2ee/report/"); ok {
+				id, user, _ := strings.Cut(name, "/")
+				d.reports[readerOf{uuid.MustParse(id).String(), user}] = d.s.now()
 			}
 			var sent struct {
 				Queued  bool

@@ -92,7 +92,9 @@ func (s *simulation) judgeSender(m *simMessage, u *simUser) (faults []string) {
 		// other members, so the sending device must hear of a placeholder without one.
 		passedOver := s.leftAfter(m, u) || m.group != nil && u.loggedOutUntil > m.queued
 		due := d.delivered[m.conversation()] >= m.order && !passedOver || placeholder && d == m.from
-		if !read && !excused && due && !d.warned(m, u) {
+		reported := d.reports[readerOf{m.id, u.name}]
+		reportUndone := d.forgot(reported, reported) // docs/limits.md
+		if !read && !excused && due && !reportUndone && !d.warned(m, u) {
 			faults = append(faults, fmt.Sprintf("%s cannot read it, and %s was not told", u.name, d))
 		}
 		told := d.unreadable[readerOf{m.id, u.name}]
@@ -128,7 +130,7 @@ func (s *simulation) judgeReader(m *simMessage, d *simDevice) []string {
 	switch c := m.copies[d]; {
 	case d == m.from || c != nil && c.read != 0:
 		return nil
-	case m.toAll:
+	case m.toAll && !m.missedReset(d.user):
 		return unless(false, "%s has not read it, though nothing is in the way", d)
 	case c == nil || c.forgotten || !d.answers(m):
 		return nil
@@ -145,9 +147,20 @@ func (s *simulation) judgeReader(m *simMessage, d *simDevice) []string {
 // sameKey reports whether a user has the account key that a message was meant for. If the user had no
 // approved device then, that takes a sender who remembered the key.
 func (s *simulation) sameKey(m *simMessage, u *simUser) bool {
+	if m.missedReset(u) {
+		return false
+	}
 	pinned := m.from.pins[pinOf{u.name, u.key}]
 	return u.keySince < m.queued && (pinned != 0 && pinned < m.queued && !m.from.forgot(pinned, pinned) ||
 		slices.ContainsFunc(s.devices, func(d *simDevice) bool { return d.user == u && d.approvedDuring(m) }))
+}
+
+// missedReset reports whether a direct message was written for its recipient's earlier account key. A reset
+// that changes no list of devices causes no devices_mismatch, so the sender learns of it later (docs/limits.md).
+func (m *simMessage) missedReset(u *simUser) bool {
+	pinned := m.from.pins[pinOf{u.name, u.key}]
+	knewKey := pinned != 0 && pinned < m.written && !m.from.forgot(pinned, pinned)
+	return m.user == u && u.resetInPlace && !knewKey
 }
 
 // approvedDuring reports whether the directory listed the device as approved all the while that a message was being sent.

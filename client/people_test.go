@@ -61,101 +61,6 @@ func TestPeople(t *testing.T) {
 	runs.Wait()
 }
 
-// A fixed story goes straight to three situations in which keys or plaintext once leaked, so that the
-// judge is known to notice them (.ci/mutants.txt).
-func TestPeopleInAFixedStory(t *testing.T) {
-	t.Parallel()
-	s := newSimulation(t, 0)
-	anna, ben, cleo, dan := s.devices[0], s.devices[1], s.devices[2], s.devices[3]
-	club, shop := s.groups[0], s.groups[1]
-
-	// A newcomer cannot tell from the members' keys that the shop is encrypted, because the bot has none.
-	// Any encrypted message would tell her, so the other members are away.
-	for _, member := range []*simDevice{ben, dan} {
-		member.rest()
-		member.close()
-	}
-	s.join(cleo, shop)
-	s.say(cleo, nil, shop)
-	ben.connect()
-	dan.connect()
-
-	// Ben's message waits in his outbox while Cleo is removed. He reads his mailbox only after it has left.
-	s.say(ben, nil, club)
-	ben.rest()
-	ben.disconnect()
-	ben.stop()
-	m := s.queue(ben, nil, club)
-	s.remove(anna, club, cleo.user)
-	ben.connect()
-	s.await(func() []string { return unless(m.key.chain != "", "%s has not been delivered", m) })
-	ben.close()
-
-	// Anna's store goes back to before a message.
-	s.say(anna, cleo.user, nil)
-	s.copyStore(anna)
-	s.say(anna, cleo.user, nil)
-	s.restoreStore(anna)
-	s.say(anna, cleo.user, nil)
-	s.judge()
-}
-
-// Anna edits a message while Ben is logged out, and logs out too. Both return with their recovery keys.
-func TestPeopleHearOfAnEditThatOutlivedBothDevices(t *testing.T) {
-	t.Parallel()
-	s := newSimulation(t, 0)
-	anna, ben, club := s.devices[0], s.devices[1], s.groups[0]
-	noon := s.say(anna, nil, club)
-	logOut := func(d *simDevice) {
-		s.makeKey(d)
-		d.rest()
-		s.unlink(d, d)
-	}
-	logOut(ben)
-	edit, draft := s.writeChange(anna, nil, club, "edit", noon)
-	s.send(edit, draft)
-	logOut(anna)
-
-	for _, u := range []*simUser{ben.user, anna.user} {
-		d := s.link(u, true)
-		s.recover(d)
-		d.rest()
-	}
-	anna = s.devicesOf(anna.user)[0]
-	s.await(func() []string { return unless(anna.warned(edit, ben.user), "%s was not told of %s", anna, edit) })
-}
-
-// A device's read replaces the receipt about the read of another own device, and the reader does not get
-// the new one. So that is the one kind of entry which a device can see, and never have to ack.
-func TestPeopleNeverAckAReceiptThatTheirReadReplaced(t *testing.T) {
-	t.Parallel()
-	s := newSimulation(t, 0)
-	anna, phone, laptop := s.devices[0], s.devicesOf(s.bot)[0], s.link(s.bot, false)
-	for _, d := range []*simDevice{phone, laptop} {
-		d.rest()
-		d.stop()
-	}
-	read := func(d *simDevice, m *simMessage, other *simDevice) {
-		chat := client.Conversation{User: anna.user.name}
-		s.must("read", func(ctx context.Context) error { return d.Read(ctx, chat, m.order) })
-		s.await(func() []string { return unless(other.ownReceipt > 0, "%s has not heard that %s has read", other, d) })
-	}
-
-	first, second := s.say(anna, s.bot, nil), s.say(anna, s.bot, nil)
-	read(laptop, first, phone)
-	read(phone, second, laptop)
-	var replaced uint64
-	s.locked(func() { replaced = phone.ownReceipt })
-
-	phone.close()
-	phone.rest()
-	s.locked(func() {
-		if phone.acked >= replaced {
-			t.Errorf("%s has acked %d, so entry %d was not replaced", phone, phone.acked, replaced)
-		}
-	})
-}
-
 func numberFrom(t *testing.T, variable string, fallback uint64) uint64 {
 	t.Helper()
 	n, err := strconv.ParseUint(cmp.Or(os.Getenv(variable), fmt.Sprint(fallback)), 10, 64)
@@ -213,8 +118,9 @@ type simUser struct {
 	recoveryMade   moment
 	recoveryKey    string
 
-	key      string // the account key that the server was given last
-	keySince moment
+	key          string // the account key that the server was given last
+	keySince     moment
+	resetInPlace bool // a device that had an earlier key has made that one
 }
 
 func (u *simUser) blocks(other *simUser) bool { return u.blockedUntil[other] == math.MaxInt64 }
@@ -242,6 +148,7 @@ type simMessage struct {
 	group    *simGroup // the group
 	queued   moment
 
+	written  moment // when its last attempt left the device
 	order    uint64 // 0 until the server has accepted it
 	accepted moment
 	key      messageKey        // of the group message that was delivered

@@ -169,7 +169,7 @@ func (d *simDevice) requested(r *http.Request, body []byte, resp *http.Response)
 		return
 	}
 	if key := string(keys.Certificate[:32]); key != d.user.key {
-		d.user.key, d.user.keySince = key, s.now()
+		d.user.key, d.user.keySince, d.user.resetInPlace = key, s.now(), d.certified != 0
 		s.note("(%s publishes the account key %x)", d, key[:3])
 	}
 	if d.certified < d.user.keySince {
@@ -179,8 +179,9 @@ func (d *simDevice) requested(r *http.Request, body []byte, resp *http.Response)
 
 func (d *simDevice) wrote(f *clientpb.ClientFrame, plaintext bool) {
 	s, send := d.s, f.GetSend()
-	if m := s.byID[send.GetId()]; m != nil && string(send.GetPayload()) == m.payload {
-		plaintext = true // most changes have no text for the secret
+	if m := s.byID[send.GetId()]; m != nil {
+		m.written = s.now()
+		plaintext = plaintext || string(send.GetPayload()) == m.payload // most changes have no text for the secret
 	}
 	switch {
 	case !plaintext:

@@ -1,0 +1,162 @@
+package client_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/rookery-im/rookery/client"
+)
+
+// These tests use the simulation of TestPeople for situations that few seeds reach.
+
+// A fixed story goes straight to three situations in which keys or plaintext once leaked, so that the
+// judge is known to notice them (.ci/mutants.txt).
+func TestPeopleInAFixedStory(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, ben, cleo, dan := s.devices[0], s.devices[1], s.devices[2], s.devices[3]
+	club, shop := s.groups[0], s.groups[1]
+
+	// A newcomer cannot tell from the members' keys that the shop is encrypted, because the bot has none.
+	// Any encrypted message would tell her, so the other members are away.
+	for _, member := range []*simDevice{ben, dan} {
+		member.rest()
+		member.close()
+	}
+	s.join(cleo, shop)
+	s.say(cleo, nil, shop)
+	ben.connect()
+	dan.connect()
+
+	// Ben's message waits in his outbox while Cleo is removed. He reads his mailbox only after it has left.
+	s.say(ben, nil, club)
+	ben.rest()
+	ben.disconnect()
+	ben.stop()
+	m := s.queue(ben, nil, club)
+	s.remove(anna, club, cleo.user)
+	ben.connect()
+	s.await(func() []string { return unless(m.key.chain != "", "%s has not been delivered", m) })
+	ben.close()
+
+	// Anna's store goes back to before a message.
+	s.say(anna, cleo.user, nil)
+	s.copyStore(anna)
+	s.say(anna, cleo.user, nil)
+	s.restoreStore(anna)
+	s.say(anna, cleo.user, nil)
+	s.judge()
+}
+
+// Anna edits a message while Ben is logged out, and logs out too. Both return with their recovery keys.
+func TestPeopleHearOfAnEditThatOutlivedBothDevices(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, ben, club := s.devices[0], s.devices[1], s.groups[0]
+	noon := s.say(anna, nil, club)
+	logOut := func(d *simDevice) {
+		s.makeKey(d)
+		d.rest()
+		s.unlink(d, d)
+	}
+	logOut(ben)
+	edit, draft := s.writeChange(anna, nil, club, "edit", noon)
+	s.send(edit, draft)
+	logOut(anna)
+
+	for _, u := range []*simUser{ben.user, anna.user} {
+		d := s.link(u, true)
+		s.recover(d)
+		d.rest()
+	}
+	anna = s.devicesOf(anna.user)[0]
+	s.await(func() []string { return unless(anna.warned(edit, ben.user), "%s was not told of %s", anna, edit) })
+}
+
+// A device's read replaces the receipt about the read of another own device, and the reader does not get
+// the new one. So that is the one kind of entry which a device can see, and never have to ack.
+func TestPeopleNeverAckAReceiptThatTheirReadReplaced(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, phone, laptop := s.devices[0], s.devicesOf(s.bot)[0], s.link(s.bot, false)
+	for _, d := range []*simDevice{phone, laptop} {
+		d.rest()
+		d.stop()
+	}
+	read := func(d *simDevice, m *simMessage, other *simDevice) {
+		chat := client.Conversation{User: anna.user.name}
+		s.must("read", func(ctx context.Context) error { return d.Read(ctx, chat, m.order) })
+		s.await(func() []string { return unless(other.ownReceipt > 0, "%s has not heard that %s has read", other, d) })
+	}
+
+	first, second := s.say(anna, s.bot, nil), s.say(anna, s.bot, nil)
+	read(laptop, first, phone)
+	read(phone, second, laptop)
+	var replaced uint64
+	s.locked(func() { replaced = phone.ownReceipt })
+
+	phone.close()
+	phone.rest()
+	s.locked(func() {
+		if phone.acked >= replaced {
+			t.Errorf("%s has acked %d, so entry %d was not replaced", phone, phone.acked, replaced)
+		}
+	})
+}
+
+// Dan resets the key on his only device. His list of devices stays the same, and he shares no group with
+// Anna, so she still writes for the old key. His next device gets that message only by SendAgain.
+func TestPeopleSendAgainAfterAResetThatTheyMissed(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, phone := s.devices[0], s.devices[3]
+	dan := phone.user
+	s.say(anna, dan, nil)
+	s.judge()
+
+	s.reset(phone)
+	s.makeKey(phone)
+	phone.rest()
+	phone.discard()
+	m := s.say(anna, dan, nil)
+	laptop := s.link(dan, true)
+	s.recover(laptop)
+	s.judge()
+	s.locked(func() {
+		if !anna.warned(m, dan) || m.copyOn(laptop).read != 0 {
+			t.Errorf("%s must stay unreadable, with a warning, until it is sent again: %s", m, s.fate(m))
+		}
+	})
+
+	s.sendAgain()
+	s.await(func() []string { return unless(m.copyOn(laptop).read != 0, "%s has not read %s", laptop, m) })
+}
+
+// Anna's device stores and acks a report, and is restored before it has shown the warning.
+// The approval of Dan's device repairs the message all the same.
+func TestPeopleRepairAMessageWhoseReportARestoreTook(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, phone := s.devices[0], s.devices[3]
+	dan := phone.user
+	s.makeKey(phone)
+	s.judge()
+	phone.discard()
+	m := s.say(anna, dan, nil)
+	anna.rest()
+	s.copyStore(anna)
+
+	s.locked(func() { anna.showsNothing = true })
+	laptop := s.link(dan, true)
+	s.await(func() []string {
+		return unless(anna.reports[readerOf{m.id, dan.name}] != 0, "%s has stored no report on %s", anna, m)
+	})
+	anna.rest()
+	anna.close()
+	s.locked(func() { anna.showsNothing = false })
+	s.restoreStore(anna)
+	s.judge()
+
+	s.recover(laptop)
+	s.await(func() []string { return unless(m.copyOn(laptop).read != 0, "%s has not read %s", laptop, m) })
+}
