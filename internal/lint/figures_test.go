@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,13 +13,16 @@ import (
 	"testing/fstest"
 )
 
-const resultsFolder = "bench/results"
+// publishedIn maps a pattern of result files in bench/results to the page that must cite each of them.
+var publishedIn = map[string]string{"*.json": "docs/performance.md", "peers/*.json": "bench/peers/README.md"}
 
 var (
 	// A figure is a link to a field of a result: [31,500](bench/results/pairs.json#/rate).
-	figure = regexp.MustCompile(`\[([^\]]*)\]\([./\w]*results/([\w-]+\.json)#/([\w/]+)\)`)
+	figure = regexp.MustCompile(`\[([^\]]*)\]\([./\w]*results/([\w/-]+\.json)#/([\w/]+)\)`)
 	// resultCells are those of a table's row but the first, which describes the load.
 	resultCells = regexp.MustCompile(`(?m)^\|[^|\n]*\|(.*)`)
+	// A number begins a word, which the digits of p99 do not.
+	number = regexp.MustCompile(`\b\d`)
 )
 
 // field returns the value at a path such as window1/rate, or nil.
@@ -46,6 +48,17 @@ func readText(t *testing.T, root fs.FS, name string) string {
 	return string(text)
 }
 
+// readSection returns the text under a heading of the second level.
+func readSection(t *testing.T, root fs.FS, page, heading string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(readText(t, root, page), "## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no section %s", page, heading)
+	}
+	section, _, _ := strings.Cut(rest, "\n## ")
+	return section
+}
+
 // checkFigures returns the faults of the result files and of the figures that cite them, sorted.
 func checkFigures(t *testing.T, root fs.FS) (faults []string) {
 	t.Helper()
@@ -53,19 +66,23 @@ func checkFigures(t *testing.T, root fs.FS) (faults []string) {
 	performance := readText(t, root, "docs/performance.md")
 
 	results := map[string]any{}
-	files, _ := fs.Glob(root, resultsFolder+"/*.json")
-	for _, file := range files {
-		var result any
-		if err := json.Unmarshal([]byte(readText(t, root, file)), &result); err != nil || field(result, "valid") != true {
-			fault("%s is not a valid result", file)
+	for pattern, page := range publishedIn {
+		files, _ := fs.Glob(root, "bench/results/"+pattern)
+		for _, file := range files {
+			var result any
+			if err := json.Unmarshal([]byte(readText(t, root, file)), &result); err != nil || field(result, "valid") != true {
+				fault("%s is not a valid result", file)
+			}
+			if cpu := fmt.Sprint(field(result, "machine/cpu")); !strings.Contains(performance, cpu) {
+				fault("%s is from the processor %q, which docs/performance.md does not name", file, cpu)
+			}
+
+			name := strings.TrimPrefix(file, "bench/results/")
+			if !strings.Contains(readText(t, root, page), "results/"+name) {
+				fault("%s does not cite %s", page, file)
+			}
+			results[name] = result
 		}
-		if cpu := fmt.Sprint(field(result, "machine/cpu")); !strings.Contains(performance, cpu) {
-			fault("%s is from the processor %q, which docs/performance.md does not name", file, cpu)
-		}
-		if !strings.Contains(performance, file) {
-			fault("docs/performance.md does not cite %s", file)
-		}
-		results[path.Base(file)] = result
 	}
 
 	for page := range readPages(t, root) {
@@ -79,12 +96,9 @@ func checkFigures(t *testing.T, root fs.FS) (faults []string) {
 		}
 	}
 
-	_, headlines, found := strings.Cut(readText(t, root, "README.md"), "## Performance\n")
-	if !found {
-		fault("README.md has no section Performance")
-	}
-	for _, row := range resultCells.FindAllStringSubmatch(headlines+"\n"+performance, -1) {
-		if strings.ContainsAny(figure.ReplaceAllString(row[1], ""), "0123456789") {
+	tables := performance + "\n" + readSection(t, root, "README.md", "Performance") + "\n" + readSection(t, root, "bench/peers/README.md", "Results")
+	for _, row := range resultCells.FindAllStringSubmatch(tables, -1) {
+		if number.MatchString(figure.ReplaceAllString(row[1], "")) {
 			fault("a figure does not link to its result: %s", row[0])
 		}
 	}
@@ -104,9 +118,14 @@ func TestUntracedFiguresAreFound(t *testing.T) {
 		"docs/performance.md":  {Data: []byte("Xeon: [1,240](../bench/results/a.json#/rate), [1](../bench/results/a.json#/gone/p50)")},
 		"bench/results/a.json": {Data: []byte(`{"valid": true, "rate": 1234.5, "machine": {"cpu": "Xeon"}}`)},
 		"bench/results/b.json": {Data: []byte(`{"valid": false, "machine": {"cpu": "EPYC"}}`)},
+
+		"bench/peers/README.md":      {Data: []byte("## Results\n| NATS | [1,230](../results/peers/a.json#/rate) |\n| peer | 8 s |\n## Settings\n| users | 9 |")},
+		"bench/results/peers/a.json": {Data: []byte(`{"valid": true, "rate": 50, "machine": {"cpu": "Xeon"}}`)},
 	}
 	want := []string{
 		"a figure does not link to its result: | bare | 7 s |",
+		"a figure does not link to its result: | peer | 8 s |",
+		"bench/peers/README.md says 1,230, but rate in peers/a.json is 50",
 		`bench/results/b.json is from the processor "EPYC", which docs/performance.md does not name`,
 		"bench/results/b.json is not a valid result",
 		"docs/performance.md cites gone/p50, which a.json does not have",
