@@ -39,6 +39,7 @@ type simDevice struct {
 	// Guarded by simulation.mu.
 	number      uint32
 	certified   moment            // when the server got its certificate
+	key         string            // the account key that signed its last certificate
 	drained     bool              // on its current connection
 	seq, acked  uint64            // the highest on the wire; seq leaves out ownReceipt
 	ownReceipt  uint64            // the seq of the last read of another own device, on its current connection

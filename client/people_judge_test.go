@@ -98,7 +98,7 @@ func (s *simulation) judgeSender(m *simMessage, u *simUser) (faults []string) {
 			faults = append(faults, fmt.Sprintf("%s cannot read it, and %s was not told", u.name, d))
 		}
 		told := d.unreadable[readerOf{m.id, u.name}]
-		if replaced && told != 0 && !d.forgot(told, told) && !m.confirmationUndone(u, told) {
+		if replaced && told != 0 && !d.forgot(told, told) && !m.confirmationUndone(u, told) && !m.confirmationUntrusted(u, d) {
 			faults = append(faults, fmt.Sprintf("%s has read it, and %s still shows it as unreadable", u.name, d))
 		}
 	}
@@ -123,6 +123,18 @@ func (m *simMessage) confirmationUndone(u *simUser, warned moment) bool {
 		}
 	}
 	return false
+}
+
+// confirmationUntrusted reports whether every device of a user that has read the message was unlinked, with an
+// account key that the sender's device never saw listed. That device keeps its warning (docs/limits.md).
+func (m *simMessage) confirmationUntrusted(u *simUser, sender *simDevice) bool {
+	for d, c := range m.copies {
+		verifiable := d.unlinked == 0 || sender.pins[pinOf{u.name, d.key}] != 0
+		if d.user == u && c.read != 0 && verifiable {
+			return false
+		}
+	}
+	return true
 }
 
 // judgeReader says whether a surviving device lacks a message that it should show by now.

@@ -173,7 +173,7 @@ func (d *simDevice) requested(r *http.Request, body []byte, resp *http.Response)
 		s.note("(%s publishes the account key %x)", d, key[:3])
 	}
 	if d.certified < d.user.keySince {
-		d.certified = s.now()
+		d.certified, d.key = s.now(), d.user.key
 	}
 }
 
