@@ -33,7 +33,8 @@ const (
 	Level7
 	Level8  // release 0.3
 	Level9  // release 0.4
-	Level10 // open for new features until a release has it; see .ci/releases.txt
+	Level10 // release 0.5
+	Level11 // open for new features until a release has it; see .ci/releases.txt
 
 	end // new levels go above this line
 )
