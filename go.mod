@@ -1,6 +1,6 @@
 module github.com/rookery-im/rookery
 
-go 1.26.0
+go 1.26.6
 
 // Some npm packages contain Go files.
 ignore node_modules

@@ -1,6 +1,6 @@
 module github.com/rookery-im/rookery/ci/api
 
-go 1.26.0
+go 1.26.6
 
 require (
 	golang.org/x/exp v0.0.0-20261121134650-e1094eeca1b5

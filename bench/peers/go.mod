@@ -1,6 +1,6 @@
 module github.com/rookery-im/rookery/bench/peers
 
-go 1.26.0
+go 1.26.6
 
 require github.com/rookery-im/rookery v0.0.0
 
