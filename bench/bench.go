@@ -315,7 +315,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	}
 	m := machine.Describe()
 	r, err := s.Run(ctx, &scenario.Env{
-		Node: n, Out: p.Err, Descriptors: int(p.Descriptors), Workers: o.workers, //nolint:gosec // a limit of descriptors
+		Node: n, Out: p.Err, Descriptors: int(p.Descriptors), Workers: o.workers,
 		Spawn: p.worker(ctx), Payload: o.payload, AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.atOnce, Seed: o.seed, Machine: m,
 		StartRelay: func(ctx context.Context) (*target.Node, error) { return target.Relay(ctx, p.Binary, o.dir) },
 	})
@@ -396,7 +396,7 @@ func (o *options) fileSystem(n *target.Node) (*machine.FileSystem, string, error
 		return nil, "", nil
 	}
 	if _, err := os.Stat(dir); err != nil {
-		return nil, "", nil //nolint:nilerr // not for us to see
+		return nil, "", nil // not for us to see
 	}
 	if err := o.allowed(dir); err != nil {
 		return nil, "", err

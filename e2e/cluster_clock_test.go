@@ -117,7 +117,7 @@ func (a *absentUsers) send(through *server) {
 		}
 		body := compact(map[string]any{"id": id, "to": map[string]string{"user": user}, "payload": []byte("hello")})
 		eventually(a.t, "the message is sent", func() error { return alice.try("POST /v1/messages", body, &sent) })
-		if dated := time.UnixMilli(int64(sent.Time >> 16)); time.Since(dated).Abs() > 2*time.Minute { //nolint:gosec // 48 bits
+		if dated := time.UnixMilli(int64(sent.Time >> 16)); time.Since(dated).Abs() > 2*time.Minute {
 			a.t.Errorf("the message to %s is dated %v", user, dated)
 		}
 		a.sent[user] = append(a.sent[user], id)

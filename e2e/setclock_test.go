@@ -91,8 +91,8 @@ func (w *wallClock) patch(pid int) error {
 	}
 	for _, s := range symbols {
 		if s.Name == "__vdso_clock_gettime" && s.Size >= uint64(len(gettime)+8) {
-			w.at = from + int64(s.Value) + int64(len(gettime))                                          //nolint:gosec // an address of user space
-			_, err := memory.WriteAt(append(bytes.Clone(gettime), w.seconds()...), from+int64(s.Value)) //nolint:gosec // the same
+			w.at = from + int64(s.Value) + int64(len(gettime))
+			_, err := memory.WriteAt(append(bytes.Clone(gettime), w.seconds()...), from+int64(s.Value))
 			return err
 		}
 	}
@@ -100,7 +100,7 @@ func (w *wallClock) patch(pid int) error {
 }
 
 func (w *wallClock) seconds() []byte {
-	return endian.LittleEndian.AppendUint64(nil, uint64(w.offset/time.Second)) //nolint:gosec // negative is meant
+	return endian.LittleEndian.AppendUint64(nil, uint64(w.offset/time.Second))
 }
 
 // set moves the clock to an offset from the machine's. The offset survives restarts.

@@ -54,7 +54,7 @@ func TestClusterOperator(t *testing.T) {
 	two.ctl("key", "rotate")
 	expectStatus(old, http.StatusOK)
 
-	socket, _, err := websocket.Dial(t.Context(), three.url("/v1/ws"), &websocket.DialOptions{Subprotocols: []string{"rookery.v1.json"}}) //nolint:bodyclose // the library closes it
+	socket, _, err := websocket.Dial(t.Context(), three.url("/v1/ws"), &websocket.DialOptions{Subprotocols: []string{"rookery.v1.json"}}) // the library closes it
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func (n *Node) load() route.Load {
 	draining, health := n.drain.reason() != nil, n.loops.health()
 	// A node whose checkpoints fail will soon refuse writes.
 	degraded := draining || wrongClock || health.checkpointErr != nil || n.live.Load().holdsUpJobs()
-	load := route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
+	load := route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining}
 	load.Standby = n.cfg.Place.Standby
 	if n.agent.Level() >= feature.OverloadSignals {
 		load.Overload = n.loops.overload()

@@ -49,4 +49,4 @@ func (m misledClients) NoteMisled(ctx context.Context) error {
 
 var errNothingNew = errors.New("the cluster has this already")
 
-func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) } //nolint:gosec // not negative
+func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) }

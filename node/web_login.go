@@ -57,7 +57,7 @@ func (c Config) codeExchange() (*exchange.Client, error) {
 		Issuer: c.Issuer.Name, ClientID: c.webClientID(), Secret: secret, Resource: parameters.Get("resource"),
 	})
 	if err != nil {
-		return nil, nil //nolint:nilerr // an issuer need not be a URL, unless checkAccounts finds a login configured
+		return nil, nil // an issuer need not be a URL, unless checkAccounts finds a login configured
 	}
 	return client, nil
 }

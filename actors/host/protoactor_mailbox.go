@@ -110,7 +110,7 @@ func appendInline[T any](queue, inline []T, v T) []T {
 	if len(queue) == 0 {
 		return append(inline[:0], v)
 	}
-	longer := append(queue, v) //nolint:gocritic // the capacities are compared
+	longer := append(queue, v) // the capacities are compared
 	if cap(longer) != cap(queue) {
 		clear(inline) // the queue has moved
 	}

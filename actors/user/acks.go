@@ -45,7 +45,7 @@ func (ak *acks) applyHeld() {
 // retryLater schedules a tick for when the outbox may have space.
 func (ak *acks) retryLater() {
 	if ak.retry == 0 {
-		ak.retry = ak.u.ctx.Now + uint64(limits.OutboxRetry.Milliseconds()) //nolint:gosec // positive
+		ak.retry = ak.u.ctx.Now + uint64(limits.OutboxRetry.Milliseconds())
 		ak.u.schedule()
 	}
 }

@@ -75,7 +75,7 @@ func (k itemKind) String() string {
 }
 
 func itemOf(user string, e *storepb.Entry) item {
-	it := item{seq: e.GetSeq(), expires: e.GetExpires(), disappears: e.GetDisappears(), skip: e.GetSkip(), size: uint32(e.SizeVT())} //nolint:gosec // bounded by limits.Message
+	it := item{seq: e.GetSeq(), expires: e.GetExpires(), disappears: e.GetDisappears(), skip: e.GetSkip(), size: uint32(e.SizeVT())}
 	it.ownTTL = e.GetOwnTtl()
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:

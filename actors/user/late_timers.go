@@ -108,7 +108,7 @@ func (f lateTimers) rewrite(it *item, e *storepb.Entry, target uint64) {
 	}
 	f.u.convs.get(it.peer).bytes += e.SizeVT() - int(it.size)
 	f.u.index.count(*it, -1)
-	it.disappears, it.size = e.GetDisappears(), uint32(e.SizeVT()) //nolint:gosec // bounded by limits.Message
+	it.disappears, it.size = e.GetDisappears(), uint32(e.SizeVT())
 	f.u.index.count(*it, 1)
 	f.u.put(mailbox.Entry, mailbox.U64(it.seq), e)
 }

@@ -59,7 +59,7 @@ func (f operator) manage(ask *nodepb.Ask) {
 func (f operator) inspect(ask *nodepb.Ask) {
 	out := &nodepb.UserDetails{
 		Summary: directory.SummaryOf(f.u.id, f.u.account), HasPassword: f.u.account.GetPassword() != "",
-		Entries: uint32(f.u.index.entries), Bytes: uint64(f.u.index.bytes), Blocks: uint32(blocksOf(f.u).rows.Count()), //nolint:gosec // bounded by quotas
+		Entries: uint32(f.u.index.entries), Bytes: uint64(f.u.index.bytes), Blocks: uint32(blocksOf(f.u).rows.Count()),
 	}
 	if f.u.ctx.Level >= feature.AppData {
 		out.Profile = profile.PublicPart(f.u.account.GetProfile())

@@ -44,14 +44,14 @@ func (set Settings) Validate() error {
 }
 
 // ttl in milliseconds.
-func (set Settings) ttl() uint64 { return uint64(set.TimeToLive.Milliseconds()) } //nolint:gosec // positive
+func (set Settings) ttl() uint64 { return uint64(set.TimeToLive.Milliseconds()) }
 
 // pushDelay in milliseconds.
 func (set Settings) pushDelay() uint64 { return millis(cmp.Or(set.PushDelay, limits.PushDelay)) }
 
 // refresh is how stale a device's stored last-seen time may be, in milliseconds.
 func (set Settings) refresh() uint64 {
-	return min(uint64(limits.SeenWithin.Milliseconds()), set.ttl()/4) //nolint:gosec // positive
+	return min(uint64(limits.SeenWithin.Milliseconds()), set.ttl()/4)
 }
 
 func (u *State) refreshSettings() {

@@ -22,7 +22,7 @@ type console struct {
 
 func newConsole(in io.Reader, out, stderr io.Writer) *console {
 	c := &console{in: bufio.NewReader(in), out: out, stderr: stderr}
-	if f, ok := in.(*os.File); ok && term.IsTerminal(int(f.Fd())) { //nolint:gosec // a descriptor
+	if f, ok := in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		c.file = f
 	}
 	return c
@@ -34,7 +34,7 @@ func (c *console) interactive() bool { return c.file != nil }
 // screen reports whether both input and output are terminals.
 func (c *console) screen() bool {
 	f, ok := c.out.(*os.File)
-	return c.file != nil && ok && term.IsTerminal(int(f.Fd())) //nolint:gosec // a descriptor
+	return c.file != nil && ok && term.IsTerminal(int(f.Fd()))
 }
 
 // line reads a line, or returns when ctx ends. The read cannot be cancelled, but the
@@ -77,7 +77,7 @@ func (c *console) yes(ctx context.Context, question string, offered bool) (bool,
 
 // secret asks without an echo.
 func (c *console) secret(ctx context.Context, question string) (string, error) {
-	fd := int(c.file.Fd()) //nolint:gosec // a descriptor
+	fd := int(c.file.Fd())
 	before, err := term.GetState(fd)
 	if err != nil {
 		return "", fmt.Errorf("ask for a password: %w", err)

@@ -78,7 +78,7 @@ func shouldOfferTimer(ctx context.Context, sdk *client.Client, id string) bool {
 		return false
 	}
 	select {
-	case <-time.After(rand.N(1 + min(time.Duration(g.MemberCount)*perMember, longest))): //nolint:gosec // no secret
+	case <-time.After(rand.N(1 + min(time.Duration(g.MemberCount)*perMember, longest))):
 	case <-ctx.Done():
 	}
 	timers, err := sdk.Timers(ctx, client.InGroup(id))

@@ -146,7 +146,7 @@ type call struct {
 // Run executes the command in args.
 func Run(ctx context.Context, args []string, out io.Writer) error {
 	c := &call{out: out, pause: time.Second, lookup: net.DefaultResolver.LookupHost, prompt: os.Stderr}
-	if term.IsTerminal(int(os.Stdin.Fd())) { //nolint:gosec // a descriptor
+	if term.IsTerminal(int(os.Stdin.Fd())) {
 		c.terminal = os.Stdin
 	}
 	return run(ctx, c, args)

@@ -27,7 +27,7 @@ func (c *call) newPassword(ctx context.Context, user string) (string, error) {
 		defer in.Close()
 	}
 	read := func() (string, error) { return readPassword(in) }
-	fd := int(in.Fd()) //nolint:gosec // a descriptor
+	fd := int(in.Fd())
 	if before, err := term.GetState(fd); err == nil {
 		defer term.Restore(fd, before) //nolint:errcheck // turns the echo back on after an interrupt
 		read = func() (string, error) { return promptPassword(fd, user) }

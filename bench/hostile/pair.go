@@ -84,7 +84,7 @@ func (p *Pair) failed(what string, err error) {
 }
 
 func (p *Pair) send(ctx context.Context) error {
-	next := time.Now().Add(time.Duration(rand.Int64N(int64(p.every)))) //nolint:gosec // no secret
+	next := time.Now().Add(time.Duration(rand.Int64N(int64(p.every))))
 	for {
 		sleep(ctx, time.Until(next))
 		if ctx.Err() != nil {

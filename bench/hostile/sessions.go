@@ -48,7 +48,7 @@ func lines(n int, frame func(i int) string) string {
 	return b.String()
 }
 
-func unknownUser() string { return "nobody-" + number(rand.IntN(1<<30)) } //nolint:gosec // no secret
+func unknownUser() string { return "nobody-" + number(rand.IntN(1<<30)) }
 
 // neverReads connects devices that never read their sockets, while the attackers' other devices
 // send them messages, typing events and signals.

@@ -38,7 +38,7 @@ func (e *Engine) deferAck(i int, now int64) {
 	if c.ackAt == 0 || at < c.ackAt {
 		c.ackAt = at
 		k := at % int64(len(o.steps))
-		o.steps[k] = append(o.steps[k], int32(i)) //nolint:gosec // an index
+		o.steps[k] = append(o.steps[k], int32(i))
 		o.count++
 	}
 }

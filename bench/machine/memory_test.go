@@ -60,7 +60,7 @@ func newRing(seed uint64) *ring {
 	order := rand.New(rand.NewPCG(seed, 0)).Perm(words)
 	r := &ring{next: make([]uint32, words)}
 	for i, n := range order {
-		r.next[n] = uint32(order[(i+1)%words]) //nolint:gosec // below 1<<20
+		r.next[n] = uint32(order[(i+1)%words])
 	}
 	return r
 }

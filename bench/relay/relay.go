@@ -161,7 +161,7 @@ func (r *relay) round() error {
 // Data is the loop's callback for bytes read.
 func (r *relay) Data(id poll.ID, b []byte) {
 	c := &r.conns[id.Index()]
-	r.mail.now = uint64(time.Now().UnixMilli()) //nolint:gosec // after 1970
+	r.mail.now = uint64(time.Now().UnixMilli())
 	for r.failed == nil {
 		event, n := c.parser.Next(b, &c.assembly, limits.Message)
 		b = b[n:]

@@ -158,7 +158,7 @@ func render(p *plot.Plot, lines []line) (template.HTML, error) {
 	if at := bytes.Index(svg, []byte("<svg")); at >= 0 {
 		svg = svg[at:]
 	}
-	return template.HTML(svg), nil //nolint:gosec // drawn here; names in it are escaped by the canvas
+	return template.HTML(svg), nil // drawn here; names in it are escaped by the canvas
 }
 
 // quantilesOf a phase, for the page's table.

@@ -216,7 +216,7 @@ func (n *Node) useTLS() error {
 func (n *Node) newClient() *Admin {
 	access := adminkey.Access{Address: n.Address}
 	if n.TLS {
-		access.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the bench's own node, with a self-signed certificate
+		access.TLS = &tls.Config{InsecureSkipVerify: true} // the bench's own node, with a self-signed certificate
 	}
 	return openAdmin(access)
 }

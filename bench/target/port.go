@@ -26,7 +26,7 @@ func (p *Ports) Release() {
 
 // Reserve returns a loopback address whose port is free, and that no other bench will get.
 func (p *Ports) Reserve() (string, error) {
-	offset := rand.IntN(ports) //nolint:gosec // only keeps two benches apart
+	offset := rand.IntN(ports)
 	for i := range ports / 2 {
 		port := firstPort + 2*(offset+i)%ports
 		reservation, err := net.Listen("tcp4", fmt.Sprintf("127.0.0.1:%d", port+1))

@@ -103,7 +103,7 @@ func (k *APIKeys) List(ctx context.Context) (APIKeyList, error) {
 	list, err := k.read(ctx)
 	out := APIKeyList{Keys: []APIKeyInfo{}}
 	for _, key := range list.keys {
-		out.Keys = append(out.Keys, APIKeyInfo{key.GetId(), key.GetName(), time.UnixMilli(int64(key.GetCreated())).UTC()}) //nolint:gosec // a timestamp
+		out.Keys = append(out.Keys, APIKeyInfo{key.GetId(), key.GetName(), time.UnixMilli(int64(key.GetCreated())).UTC()})
 	}
 	return out, err
 }

@@ -113,12 +113,12 @@ type Invite struct {
 
 // CreateInvite creates an invitation that is valid for ttl.
 func (c *Client) CreateInvite(ctx context.Context, ttl time.Duration) (Invite, error) {
-	invite := &controlpb.NewInvite{Life: uint64(ttl.Milliseconds())} //nolint:gosec // positive
+	invite := &controlpb.NewInvite{Life: uint64(ttl.Milliseconds())}
 	resp, err := c.Call(ctx, &controlpb.Request{Body: &controlpb.Request_Invite{Invite: invite}})
 	if err != nil {
 		return Invite{}, err
 	}
-	return Invite{resp.GetInvite(), time.UnixMilli(int64(resp.GetExpires()))}, nil //nolint:gosec // a timestamp
+	return Invite{resp.GetInvite(), time.UnixMilli(int64(resp.GetExpires()))}, nil
 }
 
 // CheckInvite returns the error that RedeemInvite would, and changes nothing.
@@ -212,7 +212,7 @@ func (c *Client) removeAbsent(ctx context.Context, name string) (Removal, error)
 		return Removal{}, unknown
 	}
 	m := resp.GetRemoved()
-	removal := Removal{Node: m.GetNode(), Number: uint16(m.GetNumber())} //nolint:gosec // a member's
+	removal := Removal{Node: m.GetNode(), Number: uint16(m.GetNumber())}
 	removal.Next = stepsAfterRemoval(c.network.tls, c.Level(), false)
 	if m.GetPeer() == "" {
 		removal.Warning = "the cluster has no record of this id, and takes it for that of a gateway which left long ago; check it for typing errors"

@@ -72,7 +72,7 @@ func (m Member) Validate() error {
 func (m Member) Proto() *controlpb.Member {
 	return &controlpb.Member{
 		Node: m.Node, Number: uint32(m.Number), Incarnation: m.Incarnation, Peer: m.Peer, Gossip: m.Gossip, Clients: m.Clients,
-		Roles: m.Roles, Zone: m.Zone, Version: m.Version, State: controlpb.MemberState(m.State), Since: uint64(m.Since.UnixMilli()), //nolint:gosec // after 1970
+		Roles: m.Roles, Zone: m.Zone, Version: m.Version, State: controlpb.MemberState(m.State), Since: uint64(m.Since.UnixMilli()),
 		SupportedLevel: uint32(m.Supports), Name: m.Name, Expired: m.expired, Base: m.Base, Limits: m.Limits.proto(),
 		PublicKey: m.PublicKey, Stated: statedProto(m.Stated), Withdrawn: m.withdrawn,
 	}
@@ -82,7 +82,7 @@ func (m Member) Proto() *controlpb.Member {
 func MemberOf(p *controlpb.Member) (Member, error) {
 	m := Member{
 		Node: p.GetNode(), Number: uint16(p.GetNumber()), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
-		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())), //nolint:gosec // checked below
+		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())),
 		Name: p.GetName(), expired: p.GetExpired(), Base: p.GetBase(), Limits: limitsOf(p.GetLimits()),
 		PublicKey: p.GetPublicKey(), Stated: StatedOf(p.GetStated()), withdrawn: p.GetWithdrawn(),
 	}
@@ -160,7 +160,7 @@ func (d *draft) putMember(m Member) {
 
 // become changes a member's state and replans the placement.
 func (d *draft) become(m Member, s MemberState) {
-	m.State, m.Since = s, time.UnixMilli(int64(d.now)) //nolint:gosec // a Unix time
+	m.State, m.Since = s, time.UnixMilli(int64(d.now))
 	d.putMember(m)
 	d.replan()
 }
@@ -191,7 +191,7 @@ func (d *draft) admit(m Member) (Member, error) {
 			return Member{}, err
 		}
 		d.holdDefaults(m)
-		m.State, m.Since = Joining, time.UnixMilli(int64(d.now)) //nolint:gosec // a Unix time
+		m.State, m.Since = Joining, time.UnixMilli(int64(d.now))
 		d.putMember(m)
 		d.endEnrollment(m.Node)
 		return m, nil
@@ -336,7 +336,7 @@ func (d *draft) fitPlacement() {
 	}
 	for g, replicas := range next {
 		if !slices.Equal(replicas, d.placed[g]) {
-			d.place(uint32(g), replicas) //nolint:gosec // a group
+			d.place(uint32(g), replicas)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func bySince(a, b Member) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Comp
 
 // longestGone returns the gateway that is least likely to need its number again.
 func (d *draft) longestGone() (oldest Member, ok bool) {
-	now := time.UnixMilli(int64(d.now)) //nolint:gosec // a Unix time
+	now := time.UnixMilli(int64(d.now))
 	for _, m := range d.members {
 		free := m.State == Removed && m.Number != 0 && !m.Has(RoleData) && (m.expired || now.Sub(m.Since) >= numberRest)
 		if free && (!ok || bySince(m, oldest) < 0) {

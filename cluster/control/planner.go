@@ -44,7 +44,7 @@ func plan(shards uint32, members []Member, now [][]uint16) ([][]uint16, error) {
 	out := make([][]uint16, len(next))
 	for g, all := range next {
 		for _, id := range all {
-			out[g] = append(out[g], uint16(id)) //nolint:gosec // a node number
+			out[g] = append(out[g], uint16(id))
 		}
 	}
 	return out, nil
@@ -76,7 +76,7 @@ func candidates(members []Member, now [][]uint16) []placement.Node {
 // holders returns the nodes that hold a replica, or all of them if none does.
 func holders(nodes []placement.Node, now [][]uint16) []placement.Node {
 	some := slices.DeleteFunc(slices.Clone(nodes), func(n placement.Node) bool {
-		return !holds(now, uint16(n.ID)) //nolint:gosec // a number
+		return !holds(now, uint16(n.ID))
 	})
 	if len(some) == 0 {
 		return nodes

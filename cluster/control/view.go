@@ -195,7 +195,7 @@ func (v *View) Proto() *controlpb.View {
 func (v *View) header() *controlpb.View {
 	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes(), VapidPublicKey: v.vapidPublic, Settings: v.settings}
 	for _, k := range v.keys {
-		key := &controlpb.SigningKey{Id: k.ID, PublicKey: k.Public, Number: k.number, Created: uint64(k.CreatedAt.UnixMilli())} //nolint:gosec // after 1970
+		key := &controlpb.SigningKey{Id: k.ID, PublicKey: k.Public, Number: k.number, Created: uint64(k.CreatedAt.UnixMilli())}
 		if k.Private != nil {
 			key.Seed, key.PublicKey = k.Private.Seed(), nil
 		}
@@ -298,7 +298,7 @@ func (v *View) addKey(k *controlpb.SigningKey) error {
 	}
 	v.keys[k.GetId()] = Key{
 		ID: k.GetId(), Private: private, Public: public,
-		CreatedAt: time.UnixMilli(int64(k.GetCreated())), number: k.GetNumber(), //nolint:gosec // any value is a valid time
+		CreatedAt: time.UnixMilli(int64(k.GetCreated())), number: k.GetNumber(),
 	}
 	if private != nil && k.GetNumber() > v.keys[v.signing].number {
 		v.signing = k.GetId()

@@ -3,7 +3,7 @@ package media
 import (
 	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // S3 demands it
+	"crypto/md5"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -157,7 +157,7 @@ func (b *Bucket) folder(cluster string) string {
 func (b *Bucket) put(ctx context.Context, cluster string, file *storepb.MediaFile, content *io.SectionReader) error {
 	// Each attempt has its own reader, because the transport may still be reading the last one's.
 	whole := func() io.Reader { return io.NewSectionReader(content, 0, content.Size()) }
-	sum := md5.New() //nolint:gosec // S3 demands it
+	sum := md5.New()
 	if _, err := io.Copy(sum, whole()); err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (b *Bucket) retry(ctx context.Context, request func() error) error {
 		select {
 		case <-ctx.Done():
 			return explain(err)
-		case <-time.After(pause/2 + rand.N(pause/2)): //nolint:gosec // jitter
+		case <-time.After(pause/2 + rand.N(pause/2)):
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (m Member) encode() ([]byte, error) {
 	b, err := proto.Marshal(&gossippb.Meta{
 		Cluster: m.Cluster, Node: m.Node, Incarnation: m.Incarnation, Protocol: Protocol,
 		Version: m.Version, Zone: m.Zone, Roles: m.Roles, Peer: m.Peer, Leaving: m.Leaving,
-		Name: m.Name, Expect: uint32(m.Expect), Ballot: m.Ballot, Light: m.Light, //nolint:gosec // a small setting
+		Name: m.Name, Expect: uint32(m.Expect), Ballot: m.Ballot, Light: m.Light,
 		Signature: m.Signature,
 	})
 	if err == nil && len(b) > metaLimit {

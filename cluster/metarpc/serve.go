@@ -59,9 +59,9 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 			done(a)
 		})
 	case *controlpb.Request_Invite:
-		m.CreateInvite(time.Duration(b.Invite.GetLife())*time.Millisecond, func(code string, expires time.Time, err error) { //nolint:gosec // bounded there
+		m.CreateInvite(time.Duration(b.Invite.GetLife())*time.Millisecond, func(code string, expires time.Time, err error) {
 			a := Response(err)
-			a.Invite, a.Expires = code, uint64(expires.UnixMilli()) //nolint:gosec // after 1970
+			a.Invite, a.Expires = code, uint64(expires.UnixMilli())
 			done(a)
 		})
 	case *controlpb.Request_Redeem:
@@ -115,7 +115,7 @@ func number(n uint32) uint16 {
 	if n > 1<<16-1 {
 		return 0
 	}
-	return uint16(n) //nolint:gosec // checked above
+	return uint16(n)
 }
 
 func remove(m *control.Control, ask *controlpb.Request, done func(error)) {

@@ -119,7 +119,7 @@ func Text(d time.Duration) string {
 	return d.String()
 }
 
-func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) } //nolint:gosec // not negative
+func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
 
 // decode reads a value as the cluster stores it.
 func decode(value string, into any) error {

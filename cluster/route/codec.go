@@ -36,7 +36,7 @@ var errEncode = errors.New("route: this input cannot be sent to another node")
 func appendMessage(b []byte, field protowire.Number, m encoder) ([]byte, error) {
 	before, size := len(b), m.SizeVT()
 	b = protowire.AppendTag(b, field, protowire.BytesType)
-	b = protowire.AppendVarint(b, uint64(size)) //nolint:gosec // a length
+	b = protowire.AppendVarint(b, uint64(size))
 	at := len(b)
 	b = slices.Grow(b, size)[:at+size]
 	if _, err := m.MarshalToSizedBufferVTStrict(b[at:]); err != nil {

@@ -46,10 +46,10 @@ func NewIDPrefix(node uint16, incarnation uint64) IDPrefix {
 
 // OfLoop returns the prefix of one of the node's loops. NewIDPrefix gives the first's.
 func (s IDPrefix) OfLoop(loop int) IDPrefix {
-	return IDPrefix{s.bits&^loopMask | uint64(loop)<<localBits} //nolint:gosec // below limits.Loops
+	return IDPrefix{s.bits&^loopMask | uint64(loop)<<localBits}
 }
 
-func loopOf(c Conn) int { return int(c & loopMask >> localBits) } //nolint:gosec // four bits
+func loopOf(c Conn) int { return int(c & loopMask >> localBits) }
 
 // Node returns the node's number.
 func (s IDPrefix) Node() uint16 { return Node(s.bits) }
@@ -69,7 +69,7 @@ func (s IDPrefix) Ours(c Conn) bool {
 }
 
 // Node returns the number of the node that an id belongs to.
-func Node(c Conn) uint16 { return uint16(c >> nodeAt) } //nolint:gosec // the conversion drops the two flag bits
+func Node(c Conn) uint16 { return uint16(c >> nodeAt) } // the conversion drops the two flag bits
 
 // LocalID returns the id within its loop.
 func LocalID(c Conn) uint64 { return c & localMask }

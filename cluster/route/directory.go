@@ -180,7 +180,7 @@ func (d *Directory) Heartbeat(s Heartbeat, now time.Time) Freshness {
 		leads[l.Shard] = true
 	}
 	for i := range d.shards {
-		if d.shards[i].node == s.Node && !leads[uint32(i)] { //nolint:gosec // a shard
+		if d.shards[i].node == s.Node && !leads[uint32(i)] {
 			d.shards[i].node = 0
 		}
 	}
@@ -235,7 +235,7 @@ func (d *Directory) forgetLeader(number uint16) (led []uint32) {
 	for i := range d.shards {
 		if d.shards[i].node == number && number != 0 {
 			d.shards[i].node = 0
-			led = append(led, uint32(i)) //nolint:gosec // a shard
+			led = append(led, uint32(i))
 		}
 	}
 	return led
@@ -303,7 +303,7 @@ func (d *Directory) Moves() (moved []uint32) {
 	d.dirty = false
 	for i := range d.shards {
 		if l := &d.shards[i]; l.moved {
-			moved = append(moved, uint32(i)) //nolint:gosec // a shard
+			moved = append(moved, uint32(i))
 			l.moved = false
 		}
 	}
@@ -315,7 +315,7 @@ func (d *Directory) Moves() (moved []uint32) {
 func (d *Directory) Unreachable(now time.Time) (shards []uint32) {
 	for i := range d.shards {
 		if l := &d.shards[i]; i > 0 && !l.unreachable && now.Sub(l.confirmed) >= UnreachableAfter {
-			shards = append(shards, uint32(i)) //nolint:gosec // a shard
+			shards = append(shards, uint32(i))
 			l.unreachable = true
 		}
 	}

@@ -231,7 +231,7 @@ func (x *Router) sendHeartbeat(as Kind) {
 		x.directory.SetLoad(x.self, l, x.cfg.Now())
 		x.directory.nodes[x.self].links = links
 		b.Connections, b.Degraded, b.Draining, b.Standby = l.Connections, l.Degraded, l.Draining, l.Standby
-		b.Lag = uint32(min(l.Lag, time.Minute).Microseconds()) //nolint:gosec // bounded
+		b.Lag = uint32(min(l.Lag, time.Minute).Microseconds())
 		b.QueueDelay, b.Limit = uint32(min(l.Overload.Delay, time.Minute).Milliseconds()), uint32(l.Overload.Limit)
 	}
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {

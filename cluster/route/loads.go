@@ -20,7 +20,7 @@ func (x *Router) relayLoads(b *wirepb.Heartbeat) {
 	for _, number := range x.LiveNodes() {
 		if len(b.GetGateways()) < maxRelayed && x.cfg.Relayed(number) {
 			l := x.directory.nodes[number].load
-			b.Gateways = append(b.Gateways, &wirepb.GatewayLoad{Number: uint32(number), Connections: l.Connections, Lag: uint32(l.Lag.Microseconds())}) //nolint:gosec // it came as one
+			b.Gateways = append(b.Gateways, &wirepb.GatewayLoad{Number: uint32(number), Connections: l.Connections, Lag: uint32(l.Lag.Microseconds())})
 		}
 	}
 }
@@ -28,7 +28,7 @@ func (x *Router) relayLoads(b *wirepb.Heartbeat) {
 // learnLoads records the relayed loads of the members that send this node no heartbeats.
 func (x *Router) learnLoads(gateways []*wirepb.GatewayLoad) {
 	for _, g := range gateways {
-		number := uint16(g.GetNumber()) //nolint:gosec // a node number
+		number := uint16(g.GetNumber())
 		if id, ok := x.cfg.Members.Node(number); ok && number != x.self && !slices.Contains(x.cfg.Members.Others(), id) {
 			x.directory.SetLoad(number, Load{Connections: g.GetConnections(), Lag: time.Duration(g.GetLag()) * time.Microsecond}, x.cfg.Now())
 			x.directory.nodes[number].lastMessage = x.cfg.Now() // or the end of its own heartbeats would be logged as a failure

@@ -8,7 +8,7 @@ var muxKinds = [...]mux.Kind{KindRequests: mux.Requests, KindDeliveries: mux.Del
 func (h *Hub) UseMux(m *mux.Mux) {
 	h.router.cfg.Transport = muxTransport{m}
 	for i, muxKind := range muxKinds {
-		k := Kind(i) //nolint:gosec // a small index
+		k := Kind(i)
 		m.Handle(muxKind, func(from string, payload []byte) error {
 			h.Receive(k, from, payload) // counts and logs its own errors
 			return nil

@@ -97,7 +97,7 @@ func (x *Router) Flush() {
 		}
 		for k := range o.batches {
 			if o.batches[k] != nil {
-				x.send(o, Kind(k)) //nolint:gosec // one of three
+				x.send(o, Kind(k))
 			}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-func protoField(n int) protowire.Number { return protowire.Number(n) } //nolint:gosec // a constant
+func protoField(n int) protowire.Number { return protowire.Number(n) }
 
 // Receive handles a batch from another node.
 func (x *Router) Receive(k Kind, from string, batch []byte) {
@@ -173,7 +173,7 @@ func (x *Router) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wi
 		x.directory.Resign(d.GetShard(), from, d.GetTerm())
 	}
 	if rejection.GetLeader() != 0 && rejection.GetLeader() <= limits.NodeNumber {
-		x.directory.Hint(d.GetShard(), uint16(rejection.GetLeader()), rejection.GetTerm(), now) //nolint:gosec // checked
+		x.directory.Hint(d.GetShard(), uint16(rejection.GetLeader()), rejection.GetTerm(), now)
 	}
 	x.reportMoves() // before the session retries
 	if x.cfg.Prefix.Ours(d.GetConn()) {

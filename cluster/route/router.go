@@ -371,9 +371,9 @@ func (x *Router) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user s
 	x.cfg.Metrics.Refused.Inc()
 	switch kind {
 	case wirepb.Rejected_SEND:
-		x.cfg.Receiver.Deliver(conn, &nodepb.Refused{Tag: uint32(tag), Fault: f}) //nolint:gosec // a send's
+		x.cfg.Receiver.Deliver(conn, &nodepb.Refused{Tag: uint32(tag), Fault: f})
 	case wirepb.Rejected_ATTACH:
-		x.cfg.Receiver.Deliver(conn, &nodepb.Attached{Tag: uint32(tag), Error: f}) //nolint:gosec // an attachment's
+		x.cfg.Receiver.Deliver(conn, &nodepb.Attached{Tag: uint32(tag), Error: f})
 	case wirepb.Rejected_ASK:
 		x.cfg.Receiver.Deliver(conn, &nodepb.Answer{Request: tag, Body: &nodepb.Answer_Fault{Fault: f}})
 	case wirepb.Rejected_OTHER:

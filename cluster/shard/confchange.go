@@ -116,7 +116,7 @@ func (g *RaftGroup) startCooldown(replica uint64) {
 	if g.cooldowns == nil {
 		g.cooldowns = map[uint64]cooldown{}
 	}
-	timeout := uint64(g.set.config.ElectionTicks) //nolint:gosec // positive
+	timeout := uint64(g.set.config.ElectionTicks)
 	ticks := min(max(cooldownFirst*timeout, 2*g.cooldowns[replica].ticks), cooldownMax*timeout)
 	g.cooldowns[replica] = cooldown{until: g.set.ticks + ticks, ticks: ticks}
 }

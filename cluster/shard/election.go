@@ -145,7 +145,7 @@ func (g *RaftGroup) rank() (rank int) {
 func (g *RaftGroup) jitter(n int) int {
 	const odd = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
 	h := (g.Replica() ^ g.term*odd) * odd
-	return int(h >> 33 % uint64(n)) //nolint:gosec // below n
+	return int(h >> 33 % uint64(n))
 }
 
 func (g *RaftGroup) votes(id uint64) bool {

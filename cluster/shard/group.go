@@ -248,7 +248,7 @@ func (g *RaftGroup) maybeResign() {
 // that they share one batch, as do the responses. A leader that is out of phase skips ticks.
 // If an idle leader has a Ready after a tick, it holds heartbeats.
 func (g *RaftGroup) alignHeartbeats() {
-	every := uint64(g.set.config.HeartbeatTicks) //nolint:gosec // positive
+	every := uint64(g.set.config.HeartbeatTicks)
 	if off := g.set.ticks % every; off != 0 && g.role == Leading {
 		g.skipTicks = every - off
 	}

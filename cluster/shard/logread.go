@@ -122,7 +122,7 @@ func (q *logReads) finish(r *logRead, entries []*raftpb.Entry, err error) {
 		}
 		return
 	}
-	r.entries, r.expires = entries, g.set.ticks+uint64(g.set.config.ElectionTicks) //nolint:gosec // positive
+	r.entries, r.expires = entries, g.set.ticks+uint64(g.set.config.ElectionTicks)
 	g.unquiesce()
 	g.markDirty()
 	for _, f := range r.followers(g) {

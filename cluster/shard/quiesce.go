@@ -23,7 +23,7 @@ func (c *Config) maxSilence() int { return 2 * c.HeartbeatTicks }
 func (g *RaftGroup) maybeQuiesce() {
 	c := &g.set.config
 	hasWork := g.queuedWork || g.skipTicks > 0 || !g.idle()
-	still := g.set.ticks-g.lastActivity >= uint64(c.ElectionTicks) && !hasWork && !g.set.stalled() //nolint:gosec // positive
+	still := g.set.ticks-g.lastActivity >= uint64(c.ElectionTicks) && !hasWork && !g.set.stalled()
 	switch {
 	case !still || g.election.tries > 0:
 	case g.state == raft.StateFollower:
@@ -49,7 +49,7 @@ func (g *RaftGroup) followersCaughtUp() bool {
 // followerSilent reports whether any follower has not responded for too long.
 func (g *RaftGroup) followerSilent() bool {
 	for _, id := range g.conf.GetVoters() {
-		if id != g.Replica() && g.set.ticks-g.lastResponse[id] > uint64(g.set.config.maxSilence()) { //nolint:gosec // positive
+		if id != g.Replica() && g.set.ticks-g.lastResponse[id] > uint64(g.set.config.maxSilence()) {
 			return true
 		}
 	}

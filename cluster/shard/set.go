@@ -222,7 +222,7 @@ func (s *Set) Quiescent() bool {
 
 // HeartbeatTick reports whether idle leaders sent heartbeats on the last tick.
 func (s *Set) HeartbeatTick() bool {
-	return s.ticks%uint64(s.config.HeartbeatTicks) == 0 //nolint:gosec // positive
+	return s.ticks%uint64(s.config.HeartbeatTicks) == 0
 }
 
 // Close stops the Set's goroutines and waits for them, including a running sync. Call it on

@@ -74,7 +74,7 @@ func (s *Set) offer(g *RaftGroup, replica, first uint64) {
 		s.Checkpoint()
 		return
 	}
-	o := &outgoing{group: g, term: g.term, replica: replica, node: node, number: rand.Uint64(), snapshot: snapshot, at: *g.snapshotAt} //nolint:gosec // not a secret
+	o := &outgoing{group: g, term: g.term, replica: replica, node: node, number: rand.Uint64(), snapshot: snapshot, at: *g.snapshotAt}
 	desc, err := decodeDescriptor(o.at.Data, s.config.Node)
 	conf, confErr := proto.Marshal(o.at.ConfState)
 	before, termErr := s.config.Log.Storage(g.id).Term(first - 1)
@@ -147,7 +147,7 @@ func (s *Set) handleChunkAck(node string, p *shardpb.SnapshotMessage, t *shardpb
 		s.config.Metrics.Snapshots.WithLabelValues("sent").Inc()
 		s.reportProgress(o, t.GetIndex())
 	case t.GetNumber() > o.acked:
-		o.unacked = slices.Delete(o.unacked, 0, int(t.GetNumber()-o.acked)) //nolint:gosec // within the window
+		o.unacked = slices.Delete(o.unacked, 0, int(t.GetNumber()-o.acked))
 		o.acked, o.idleTicks, o.probed = t.GetNumber(), 0, false
 		s.read(o)
 	case o.probed: // the probe has arrived, and the chunks before it have not

@@ -32,7 +32,7 @@ func SnapshotGroup(body []byte) uint32 {
 		}
 		if number == groupField && kind == protowire.VarintType {
 			group, _ := protowire.ConsumeVarint(body[protowire.SizeTag(groupField):])
-			return uint32(group) //nolint:gosec // as the decoder does
+			return uint32(group)
 		}
 		body = body[size:]
 	}

@@ -77,7 +77,7 @@ func (g *RaftGroup) Step(m *raftpb.Message) error {
 func (g *RaftGroup) active(id uint64) bool {
 	at, ok := g.lastResponse[id]
 	node, _ := g.nodeOf(id)
-	return id == g.Replica() || ok && g.set.ticks-at <= uint64(g.set.config.ElectionTicks) && !g.set.gone[node] //nolint:gosec // positive
+	return id == g.Replica() || ok && g.set.ticks-at <= uint64(g.set.config.ElectionTicks) && !g.set.gone[node]
 }
 
 // maxUnlisted limits the senders that are remembered without being in the configuration.

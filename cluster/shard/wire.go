@@ -25,7 +25,7 @@ func appendMessage(batch []byte, group uint32, m *raftpb.Message) []byte {
 		return binary.AppendUvarint(append(batch, 0), brief)
 	}
 
-	batch = binary.AppendUvarint(batch, uint64(proto.Size(m))) //nolint:gosec // not negative
+	batch = binary.AppendUvarint(batch, uint64(proto.Size(m)))
 	batch, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(batch, m)
 	invariant.Check(err == nil, "shard: encode a message of group %d: %v", group, err)
 	return batch
@@ -46,7 +46,7 @@ func nextMessage(batch []byte) (group uint32, m encoded, rest []byte, err error)
 	batch = batch[n:]
 
 	size, n := binary.Uvarint(batch)
-	if n <= 0 || size > uint64(len(batch)-n) { //nolint:gosec // not negative
+	if n <= 0 || size > uint64(len(batch)-n) {
 		return 0, m, nil, fmt.Errorf("%w: invalid length", ErrBadBatch)
 	}
 	batch = batch[n:]

@@ -28,5 +28,5 @@ func (rs Reports) backup() *Backup {
 	case newest.GetLocation() == "":
 		return &Backup{}
 	}
-	return &Backup{uint16(newest.GetHolder()), newest.GetLocation(), time.Unix(newest.GetStarted(), 0).UTC()} //nolint:gosec // a member's number
+	return &Backup{uint16(newest.GetHolder()), newest.GetLocation(), time.Unix(newest.GetStarted(), 0).UTC()}
 }

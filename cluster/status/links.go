@@ -18,7 +18,7 @@ type Link struct {
 
 func linksOf(reported []*controlpb.Link) (all []Link) {
 	for _, l := range reported {
-		all = append(all, Link{uint16(l.GetTo()), time.Duration(l.GetRoundTrip()).Seconds(), l.GetBroken()}) //nolint:gosec // a node number
+		all = append(all, Link{uint16(l.GetTo()), time.Duration(l.GetRoundTrip()).Seconds(), l.GetBroken()})
 	}
 	return all
 }

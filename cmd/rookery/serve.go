@@ -141,7 +141,7 @@ func connections(descriptors uint64, wanted int) int {
 	if descriptors == 0 || descriptors > math.MaxInt32 {
 		return wanted
 	}
-	allowed := int(max(descriptors/2, descriptors-min(descriptors, reserve))) //nolint:gosec // bounded above
+	allowed := int(max(descriptors/2, descriptors-min(descriptors, reserve)))
 	if wanted == 0 {
 		return allowed
 	}

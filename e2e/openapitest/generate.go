@@ -208,7 +208,7 @@ func (s *Spec) str(t *rapid.T, name string, schema *openapi3.Schema) string {
 	fits := func(text string) bool { return s.Fits(schema, text) == nil }
 	switch {
 	case schema.ContentEncoding == "base64":
-		least := int(min(schema.MinLength, 1)) //nolint:gosec // 0 or 1
+		least := int(min(schema.MinLength, 1))
 		return base64.StdEncoding.EncodeToString([]byte(rapid.StringN(least, 40, 200).Draw(t, name)))
 	case schema.Pattern != "":
 		return rapid.StringMatching(schema.Pattern).Filter(fits).Draw(t, name)
@@ -217,7 +217,7 @@ func (s *Spec) str(t *rapid.T, name string, schema *openapi3.Schema) string {
 	if !scan(schema.Format, "%d-to-%d-bytes", &low, &high) {
 		scan(schema.Format, "max-%d-bytes", &high)
 	}
-	low = max(low, int(schema.MinLength)) //nolint:gosec // a length in a document of ours
+	low = max(low, int(schema.MinLength))
 	return rapid.OneOf(
 		rapid.StringN(-1, -1, high),
 		rapid.Map(rapid.SampledFrom([]int{low, high}), func(n int) string { return strings.Repeat("x", n) }),

@@ -48,7 +48,7 @@ func newAgent(n *node) *agent {
 // member is the node as it describes itself.
 func (n *node) member() control.Member {
 	return control.Member{
-		Node: n.name, Incarnation: uint64(max(n.incarnation, 1)), Peer: fmt.Sprintf("n%d:1", n.number), Roles: n.roles(), //nolint:gosec // small
+		Node: n.name, Incarnation: uint64(max(n.incarnation, 1)), Peer: fmt.Sprintf("n%d:1", n.number), Roles: n.roles(),
 		Supports: newestLevel(), Limits: n.limits(), Stated: n.stated(),
 	}
 }
@@ -136,8 +136,8 @@ func (s *agent) answer(from string, ask *controlpb.Request, done func(*controlpb
 func (s *agent) open(r *replica, g *shard.RaftGroup, version uint32) (err error) {
 	n := s.node
 	if r.control, err = control.New(control.Config{
-		Store: n.rows, Space: version, Shards: uint32(n.world.shape.shards), Cluster: clusterID, Self: n.member(), Level: newestLevel(), Changed: s.committed, //nolint:gosec // small
-		Now: func() time.Time { return time.UnixMilli(int64(n.latest())) }, //nolint:gosec // after 1970
+		Store: n.rows, Space: version, Shards: uint32(n.world.shape.shards), Cluster: clusterID, Self: n.member(), Level: newestLevel(), Changed: s.committed,
+		Now: func() time.Time { return time.UnixMilli(int64(n.latest())) },
 	}); err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (s *solo) run() {
 func establish(w *world, nodes []*node) (*rows, *control.View, error) {
 	r := newRows()
 	m, err := control.New(control.Config{
-		Store: r, Shards: uint32(w.shape.shards), Cluster: clusterID, Self: nodes[0].member(), Level: newestLevel(), //nolint:gosec // small
+		Store: r, Shards: uint32(w.shape.shards), Cluster: clusterID, Self: nodes[0].member(), Level: newestLevel(),
 		Now: func() time.Time { return time.UnixMilli(epoch) },
 	})
 	if err != nil {
@@ -156,7 +156,7 @@ func (c *charter) look(v *control.View) {
 			w.fault("view %d has n%d, which was removed, as was answered", v.Version, w.named[name].number)
 		}
 	}
-	for group := range uint32(w.shape.shards + 1) { //nolint:gosec // small
+	for group := range uint32(w.shape.shards + 1) {
 		replicas := v.Of(group)
 		for i, number := range replicas {
 			if _, ok := v.Member(number); !ok || slices.Contains(replicas[:i], number) {

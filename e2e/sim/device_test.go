@@ -188,11 +188,11 @@ func (d *device) read(c *socket, data []byte) {
 	for len(data) > 0 && d.socket == c {
 		size, n := binary.Uvarint(data)
 		f := &clientpb.ServerFrame{}
-		if err := proto.Unmarshal(data[n:n+int(size)], f); err != nil { //nolint:gosec // small
+		if err := proto.Unmarshal(data[n:n+int(size)], f); err != nil {
 			d.world.fault("%s: unmarshal: %w", d.me, err)
 			return
 		}
-		data = data[n+int(size):] //nolint:gosec // small
+		data = data[n+int(size):]
 		d.hear(f)
 	}
 	d.act()

@@ -101,7 +101,7 @@ func (w *world) failovers() (list []micros) {
 	}
 	for range 4 {
 		w.until(3*second+w.between(0, second), nil)
-		n := w.leads(uint32(1 + w.random.IntN(w.shape.shards))) //nolint:gosec // small
+		n := w.leads(uint32(1 + w.random.IntN(w.shape.shards)))
 		if n == nil {
 			w.fault("a shard has no leader, though nothing has happened")
 			return nil

@@ -120,7 +120,7 @@ func (w *world) planTransfer(from, to micros) {
 		if !on {
 			return
 		}
-		id := uint32(w.random.IntN(w.shape.shards + 1)) //nolint:gosec // small
+		id := uint32(w.random.IntN(w.shape.shards + 1))
 		pick := w.random.Uint64()
 		if n := w.leads(id); n != nil {
 			n.post(func() {

@@ -51,7 +51,7 @@ func newFence(w *world) *fence {
 	f.metrics.raftlog, f.metrics.shard = raftlog.NewMetrics(nil), shard.NewMetrics(nil)
 	f.metrics.host, f.metrics.session = host.NewMetrics(nil), session.NewMetrics(nil)
 	for i := range w.shape.shards + 1 {
-		f.groups[uint32(i)] = &agreed{leaders: map[uint64]int{}, entries: map[uint64]entry{}, rows: map[uint64]uint64{}, ever: map[uint64]bool{}} //nolint:gosec // small
+		f.groups[uint32(i)] = &agreed{leaders: map[uint64]int{}, entries: map[uint64]entry{}, rows: map[uint64]uint64{}, ever: map[uint64]bool{}}
 	}
 	return f
 }

@@ -255,7 +255,7 @@ func (w *world) planMove(from, to micros) {
 	back := w.chance(2)
 	w.during(from, to+2*second, func() {
 		for _, i := range groups {
-			id := uint32(i) //nolint:gosec // small
+			id := uint32(i)
 			d := detour{turn: w.random.IntN(3)}
 			if spare, nodes := w.spare(id), wanted(w.fence.charter.newest, id); len(spare) > 0 {
 				d.out, d.in = nodes[w.random.IntN(len(nodes))], spare[w.random.IntN(len(spare))]
@@ -266,7 +266,7 @@ func (w *world) planMove(from, to micros) {
 	}, func() {
 		for _, i := range groups {
 			if back {
-				delete(w.moved, uint32(i)) //nolint:gosec // small
+				delete(w.moved, uint32(i))
 			}
 		}
 	}, "groups %v move, and back %v", groups, back)
@@ -373,7 +373,7 @@ func (d departure) String() string { return [...]string{"it leaves", "it is dead
 // planRetire takes a node out of the cluster, for good.
 func (w *world) planRetire(from, to micros) {
 	slot := w.random.IntN(len(w.machines))
-	how := departure(w.random.IntN(3)) //nolint:gosec // small
+	how := departure(w.random.IntN(3))
 	can := func() bool {
 		rest := 0
 		for _, n := range w.machines {

@@ -46,7 +46,7 @@ func (w *world) planWrongClock(from, to micros) {
 
 // checkDate checks the time of a message that was accepted.
 func (w *world) checkDate(hybrid uint64) {
-	dated := time.UnixMilli(int64(hybrid >> 16)) //nolint:gosec // 48 bits
+	dated := time.UnixMilli(int64(hybrid >> 16))
 	if off := dated.Sub(w.mono()); w.theme == oneMistake && (off > clock.Tolerance || off < -time.Hour) {
 		w.fault("a message is dated %v off", off)
 	}
@@ -66,7 +66,7 @@ func (n *node) newClock() *clock.Clock {
 		return nil
 	}
 	c := clock.Simulated(func() (time.Time, time.Duration) {
-		return time.UnixMilli(int64(n.wall())), time.Duration(n.world.now) * time.Microsecond //nolint:gosec // after 1970
+		return time.UnixMilli(int64(n.wall())), time.Duration(n.world.now) * time.Microsecond
 	}, time.Time{}, slog.New(slog.DiscardHandler))
 	c.SetStored(epoch)
 	return c

@@ -76,7 +76,7 @@ type node struct {
 }
 
 func newNode(w *world, number int) *node {
-	n := &node{world: w, number: number, name: fmt.Sprintf("00000000-0000-4000-8000-%012d", number), disk: faultdisk.New(w.seed<<8 + uint64(number)), rows: newRows(), ahead: map[uint32]uint64{}} //nolint:gosec // small
+	n := &node{world: w, number: number, name: fmt.Sprintf("00000000-0000-4000-8000-%012d", number), disk: faultdisk.New(w.seed<<8 + uint64(number)), rows: newRows(), ahead: map[uint32]uint64{}}
 	return n
 }
 
@@ -124,8 +124,8 @@ func (n *node) open() (err error) {
 	n.raftOut = shard.NewBatcher(0, 0, n.sendBatch)
 	var found []uint32
 	for group, members := range w.places {
-		if n.founder && slices.Contains(members, uint64(n.number)) { //nolint:gosec // small
-			found = append(found, uint32(group)) //nolint:gosec // small
+		if n.founder && slices.Contains(members, uint64(n.number)) {
+			found = append(found, uint32(group))
 		}
 	}
 	if n.set, err = shard.New(shard.Config{
@@ -153,12 +153,12 @@ func (n *node) open() (err error) {
 }
 
 // replicaID names a node's replica of a group. It is as long as a random one.
-func replicaID(node int, group uint32) uint64 { return 1<<62 | uint64(node)<<16 | uint64(group) } //nolint:gosec // small
+func replicaID(node int, group uint32) uint64 { return 1<<62 | uint64(node)<<16 | uint64(group) }
 
 func (n *node) bootstrap(group uint32) (shard.InitialConfig, error) {
 	first := shard.InitialConfig{Replica: replicaID(n.number, group), Replicas: map[uint64]string{}}
 	for _, m := range n.world.places[group] {
-		first.Replicas[replicaID(int(m), group)] = n.world.nodes[m].name //nolint:gosec // small
+		first.Replicas[replicaID(int(m), group)] = n.world.nodes[m].name
 	}
 	return first, nil
 }
@@ -513,7 +513,7 @@ func (r *replica) leads() (term uint64, leads bool) {
 	return r.host.Term(), r.host.Leading()
 }
 
-func (w *world) shardOf(id string) uint32 { return placement.ShardOf(id, uint32(w.shape.shards)) } //nolint:gosec // small
+func (w *world) shardOf(id string) uint32 { return placement.ShardOf(id, uint32(w.shape.shards)) }
 
 // each replica of a group that lives.
 func (w *world) each(shard uint32) (list []*replica) {

@@ -77,7 +77,7 @@ func (o *order) answered(try int, err error) {
 // remove a node for good.
 func (w *world) remove(n *node, then func()) {
 	w.order("remove "+n.String(), func() *controlpb.Request {
-		return &controlpb.Request{Body: &controlpb.Request_Remove{Remove: uint32(n.number)}} //nolint:gosec // small
+		return &controlpb.Request{Body: &controlpb.Request_Remove{Remove: uint32(n.number)}}
 	}, func() {
 		w.fence.charter.hasGone(n)
 		then()
@@ -87,7 +87,7 @@ func (w *world) remove(n *node, then func()) {
 // letLeave has a node leave.
 func (w *world) letLeave(n *node, then func()) {
 	w.order(n.String()+" leaves", func() *controlpb.Request {
-		return &controlpb.Request{Body: &controlpb.Request_Leave{Leave: uint32(n.number)}} //nolint:gosec // small
+		return &controlpb.Request{Body: &controlpb.Request_Leave{Leave: uint32(n.number)}}
 	}, func() {
 		w.fence.charter.hasLeft(n)
 		then()
@@ -110,7 +110,7 @@ func (w *world) takeForLost(n *node, end micros) {
 	if leader := w.leads(0); leader != nil {
 		leader.post(func() {
 			if m := leader.agent.machine; m != nil {
-				m.MarkLost(uint16(n.number), func(err error) { //nolint:gosec // small
+				m.MarkLost(uint16(n.number), func(err error) {
 					if err == nil {
 						w.stats.lost++
 					}

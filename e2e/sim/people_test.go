@@ -32,7 +32,7 @@ func (w *world) populate() bool {
 			if !w.ask(&nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "d", Password: "p"}}}) {
 				return false
 			}
-			me := history.Device{User: user, N: uint32(n)} //nolint:gosec // small
+			me := history.Device{User: user, N: uint32(n)}
 			all = append(all, me)
 			var peers []string
 			for j, peer := range users {

@@ -29,7 +29,7 @@ func newRouting(n *node) *routing {
 	o := &routing{node: n}
 	loop := route.Loop{Local: owners{o}, Follows: n.follows, Wake: func() { n.post(func() {}) }}
 	o.hub = route.NewHub(route.Config{
-		Incarnation: uint64(n.incarnation), ShardOf: n.world.shardOf, //nolint:gosec // small
+		Incarnation: uint64(n.incarnation), ShardOf: n.world.shardOf,
 		Now: n.world.mono, Transport: peerTransport{n}, Members: memberList{n}, Clocks: n.clocks(), Level: n.level,
 		Load:    func() route.Load { return route.Load{Standby: n.isStandby()} },
 		Relayed: func(number uint16) bool { return number != 0 && int(number) == n.world.shape.gateway },
@@ -47,8 +47,8 @@ func newRouting(n *node) *routing {
 // open starts routing, once the cluster has admitted the node.
 func (o *routing) open() {
 	n := o.node
-	o.stamp = route.NewIDPrefix(uint16(n.number), uint64(n.incarnation)) //nolint:gosec // small
-	o.exchange.Open(o.stamp, uint32(n.world.shape.shards))               //nolint:gosec // small
+	o.stamp = route.NewIDPrefix(uint16(n.number), uint64(n.incarnation))
+	o.exchange.Open(o.stamp, uint32(n.world.shape.shards))
 }
 
 // peerTransport implements route.Transport.

@@ -154,7 +154,7 @@ func (w *world) found() {
 	w.fence.charter.begin(view)
 	w.places = mapOf(view)
 	for group, nodes := range w.places {
-		id := uint32(group) //nolint:gosec // small
+		id := uint32(group)
 		a := w.fence.groups[id]
 		c := configuration{1, map[uint64]member{}}
 		for _, number := range nodes {
@@ -342,7 +342,7 @@ func (w *world) restless() (list string) {
 
 // wall is the time of a node's clock, Unix milliseconds.
 func (n *node) wall() uint64 {
-	return uint64(epoch + n.world.now/millisecond + n.skew) //nolint:gosec // after 1970
+	return uint64(epoch + n.world.now/millisecond + n.skew)
 }
 
 // mono is a clock that nobody sets.

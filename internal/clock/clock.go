@@ -165,7 +165,7 @@ func (c *Clock) Latest() time.Time {
 // LatestMillis returns Latest in Unix milliseconds.
 func (c *Clock) LatestMillis() uint64 { return millis(c.Latest()) }
 
-func millis(t time.Time) uint64 { return uint64(t.UnixMilli()) } //nolint:gosec // after 1970
+func millis(t time.Time) uint64 { return uint64(t.UnixMilli()) }
 
 // Earliest returns the earlier candidate time, by which tokens and invites expire.
 func (c *Clock) Earliest() time.Time {
@@ -204,7 +204,7 @@ func (c *Clock) ExpiryMillis() uint64 {
 // Lag returns the second result of Expiry.
 func (c *Clock) Lag() time.Duration {
 	_, lag := c.Expiry()
-	return time.Duration(lag) * time.Millisecond //nolint:gosec // a difference of Unix times
+	return time.Duration(lag) * time.Millisecond
 }
 
 // Advance moves the node's own paced time on, and returns the time to save for the next start.

@@ -87,7 +87,7 @@ func (c *Clock) Heard(node uint16, vote uint64) {
 		b.abstains[node] = true
 		delete(b.votes, node)
 	} else {
-		b.votes[node] = time.UnixMilli(int64(vote)).Add(-c.read().monotonic) //nolint:gosec // a Unix time
+		b.votes[node] = time.UnixMilli(int64(vote)).Add(-c.read().monotonic)
 		delete(b.abstains, node)
 	}
 	c.count()

@@ -26,7 +26,7 @@ type Paced struct {
 }
 
 func (p Paced) reached() uint64 {
-	return p.Stored + pace*uint64(min(p.Known, longestKnown).Milliseconds()) //nolint:gosec // not negative
+	return p.Stored + pace*uint64(min(p.Known, longestKnown).Milliseconds())
 }
 
 // towards returns the time to store next.

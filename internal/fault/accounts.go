@@ -15,7 +15,7 @@ func Banned(until uint64) *nodepb.Fault {
 	if until == 0 {
 		return New(Unauthenticated, ReasonBanned, BannedPrefix+"; ask the operator of this server")
 	}
-	end := time.UnixMilli(int64(until)).UTC() //nolint:gosec // a time
+	end := time.UnixMilli(int64(until)).UTC()
 	return New(Unauthenticated, ReasonBanned, BannedPrefix+" until %s", end.Format(time.RFC3339))
 }
 

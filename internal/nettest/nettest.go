@@ -13,7 +13,7 @@ import (
 // connection can be assigned the port.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
-	own := fmt.Sprintf("127.%d.%d.%d:0", 2+rand.IntN(250), rand.IntN(256), 1+rand.IntN(250)) //nolint:gosec // only keeps tests apart
+	own := fmt.Sprintf("127.%d.%d.%d:0", 2+rand.IntN(250), rand.IntN(256), 1+rand.IntN(250))
 	l, err := net.Listen("tcp", own)
 	if err != nil {
 		l, err = net.Listen("tcp", "127.0.0.1:0")

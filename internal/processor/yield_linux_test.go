@@ -15,7 +15,7 @@ import (
 func TestYieldCoversAllThreads(t *testing.T) {
 	const inChild = "TEST_YIELD_CHILD"
 	if os.Getenv(inChild) == "" {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$") //nolint:gosec // this program
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), inChild+"=1")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%v\n%s", err, out)

@@ -112,7 +112,7 @@ func (x *Index) split(hash uint32) {
 	span := 1 << (x.depth - was.depth)
 	first := int(uint64(hash)<<was.depth>>32) * span
 	for i := span / 2; i < span; i++ {
-		x.dir[first+i] = uint32(len(x.parts)) //nolint:gosec // no more than entries in the directory
+		x.dir[first+i] = uint32(len(x.parts))
 	}
 	x.parts = append(x.parts, halves[1])
 }

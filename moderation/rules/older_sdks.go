@@ -165,7 +165,7 @@ func (g olderGuard) refusal(device uint32, encrypted bool) *nodepb.Fault {
 // misledWithin reports whether a user was hidden from the device that recently.
 func misledWithin(list []*nodepb.MisledDevice, device uint32, age time.Duration) bool {
 	return slices.ContainsFunc(list, func(d *nodepb.MisledDevice) bool {
-		return d.GetDevice() == device && d.GetAge() < uint64(age.Milliseconds()) //nolint:gosec // positive
+		return d.GetDevice() == device && d.GetAge() < uint64(age.Milliseconds())
 	})
 }
 

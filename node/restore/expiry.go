@@ -18,7 +18,7 @@ func reached(source backup.Header, stored uint64, now time.Time) time.Time {
 			now = ended
 		}
 	}
-	if at := time.UnixMilli(int64(stored)); lag(at, now) > 0 { //nolint:gosec // a Unix time
+	if at := time.UnixMilli(int64(stored)); lag(at, now) > 0 {
 		return at
 	}
 	return now
@@ -26,7 +26,7 @@ func reached(source backup.Header, stored uint64, now time.Time) time.Time {
 
 // lag returns how many milliseconds of a gap do not count at once.
 func lag(from, to time.Time) uint64 {
-	return clock.Paced{Stored: uint64(from.UnixMilli())}.Lag(uint64(to.UnixMilli())) //nolint:gosec // after 1970
+	return clock.Paced{Stored: uint64(from.UnixMilli())}.Lag(uint64(to.UnixMilli()))
 }
 
 // reportExpiry tells the operator of a long gap, of a clock that is behind, and of an unknown time-to-live.

@@ -302,10 +302,10 @@ func size[T int | int64]() form[T] {
 				continue
 			}
 			n, err := strconv.ParseUint(strings.TrimSpace(digits), 10, 63)
-			if err != nil || n > uint64(math.MaxInt64/u.bytes) { //nolint:gosec // positive
+			if err != nil || n > uint64(math.MaxInt64/u.bytes) {
 				break
 			}
-			total := int64(n) * u.bytes //nolint:gosec // 63 bits
+			total := int64(n) * u.bytes
 			if int64(T(total)) != total {
 				break
 			}

@@ -132,7 +132,7 @@ func browserOrigin(s string) (string, error) {
 func publicURL(s string) (string, error) {
 	u, err := url.Parse(s)
 	if err != nil || u.Host == "" {
-		return s, nil //nolint:nilerr // the caller reports it
+		return s, nil // the caller reports it
 	}
 	if u.Fragment != "" {
 		return "", errors.New("a WebSocket URL must not contain #")

@@ -30,7 +30,7 @@ func (d *Dir) Partials() (map[string][]byte, error) {
 	for _, entry := range entries {
 		path := filepath.Join(d.uploads(), entry.Name())
 		if name, ok := strings.CutSuffix(entry.Name(), recordSuffix); ok {
-			records[name], err = os.ReadFile(path) //nolint:gosec // a file of our own folder
+			records[name], err = os.ReadFile(path)
 		} else if _, err = os.Stat(path + recordSuffix); errors.Is(err, os.ErrNotExist) {
 			err = os.Remove(path)
 		}

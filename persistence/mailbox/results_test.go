@@ -17,7 +17,7 @@ func TestResultRows(t *testing.T) {
 	for accepted := range uint64(1000) {
 		if accepted > 0 { // each send writes its row whole
 			first := (accepted-1)/ResultsInRow*ResultsInRow + 1
-			stored[ResultRow(accepted)] = row{first, int(accepted - first + 1)} //nolint:gosec // few
+			stored[ResultRow(accepted)] = row{first, int(accepted - first + 1)}
 		}
 		known := map[uint64]bool{}
 		for at := range 256 {
@@ -25,7 +25,7 @@ func TestResultRows(t *testing.T) {
 			if stored[byte(at)] != (row{first, count}) {
 				t.Fatalf("row %d after %d sends is said to have %d results from %d on, not %+v", at, accepted, count, first, stored[byte(at)])
 			}
-			for i := range uint64(count) { //nolint:gosec // few
+			for i := range uint64(count) {
 				known[first+i] = true
 			}
 		}

@@ -212,7 +212,7 @@ func NewUserPage(after string, users []*nodepb.UserSummary, end bool) UserPage {
 	return page
 }
 
-func fromMillis(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() } //nolint:gosec // a clock
+func fromMillis(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() }
 
 func userOf(u *nodepb.UserSummary) User {
 	out := User{User: u.GetUser(), Name: u.GetName(), CreatedAt: fromMillis(u.GetCreated()), Banned: u.GetBanned()}

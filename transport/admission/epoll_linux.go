@@ -44,7 +44,7 @@ func (w *epoll) add(fd int) error    { return w.control(unix.EPOLL_CTL_ADD, fd) 
 func (w *epoll) remove(fd int) error { return w.control(unix.EPOLL_CTL_DEL, fd) }
 
 func (w *epoll) control(op, fd int) (err error) {
-	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET, Fd: int32(fd)} //nolint:gosec // a descriptor
+	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET, Fd: int32(fd)}
 	if w.raw.Control(func(epoll uintptr) { err = unix.EpollCtl(int(epoll), op, fd, &event) }) != nil {
 		return net.ErrClosed
 	}

@@ -123,7 +123,7 @@ func (w *retryWriter) Write(b []byte) (int, error) {
 		p.Detail = string(bytes.TrimSpace(b))
 	}
 	// A client keeps this delay for later reconnects and adds no jitter of its own.
-	wait := max(p.RetryAfterMs, rest.RetryMs) + rand.Uint32N(rest.RetryMs) //nolint:gosec // jitter
+	wait := max(p.RetryAfterMs, rest.RetryMs) + rand.Uint32N(rest.RetryMs)
 	event, err := frames.AppendClose([]byte("retry: "+strconv.Itoa(int(wait))+"\n"), closeTryLater, p.Detail)
 	if err != nil {
 		return 0, err

@@ -2,7 +2,7 @@ package api
 
 import (
 	"crypto/hmac"
-	"crypto/sha1" //nolint:gosec // TURN's credential scheme prescribes it
+	"crypto/sha1" // TURN's credential scheme prescribes it
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"

@@ -75,14 +75,14 @@ func packTime(t time.Time) packedTime {
 	if t.Unix() < 0 {
 		return 0
 	}
-	return packedTime(min(t.Unix(), maxPackedSeconds))<<nanoBits | packedTime(t.Nanosecond()) //nolint:gosec // not below 0
+	return packedTime(min(t.Unix(), maxPackedSeconds))<<nanoBits | packedTime(t.Nanosecond())
 }
 
 func (m packedTime) time() time.Time {
 	if m == 0 {
 		return time.Time{}
 	}
-	return time.Unix(int64(m>>nanoBits), int64(m&(1<<nanoBits-1))) //nolint:gosec // 34 and 30 bits
+	return time.Unix(int64(m>>nanoBits), int64(m&(1<<nanoBits-1)))
 }
 
 type generation struct {
@@ -137,7 +137,7 @@ func (c *cache) put(sum digest, v verified) {
 		c.old, c.young = c.young, newGeneration()
 	}
 	c.young.add(cacheRecord{
-		sum: sum, device: v.claims.Device, signer: uint16(by), //nolint:gosec // below signersMax
+		sum: sum, device: v.claims.Device, signer: uint16(by),
 		expires: packTime(v.claims.Expires), begins: packTime(v.begins),
 	}, v.claims.User)
 }
@@ -161,7 +161,7 @@ func (g *generation) find(sum digest) uint32 {
 
 // add stores a record. user must be at most limits.UserID bytes long.
 func (g *generation) add(r cacheRecord, user string) {
-	r.size = uint8(len(user)) //nolint:gosec // checked with the token
+	r.size = uint8(len(user))
 	if len(user) > inlineUser {
 		at, id := g.long.Take()
 		copy(id[:], user)

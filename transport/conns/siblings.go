@@ -27,7 +27,7 @@ func NewSiblings(cfg Config, handlers []Handler) ([]*Conns, error) {
 			return nil, err
 		}
 		all[i] = c
-		c.Gate, c.siblings, c.index = all[0].Gate, all, uint64(i) //nolint:gosec // not negative
+		c.Gate, c.siblings, c.index = all[0].Gate, all, uint64(i)
 	}
 	return all, nil
 }

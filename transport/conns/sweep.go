@@ -35,7 +35,7 @@ func (c *Conns) untilSweep() (time.Duration, bool) {
 
 func (c *Conns) sweep(now time.Time) {
 	if !now.Before(c.nextSweep) {
-		slices := uint32(min(max(c.table.slots()/sliceMin, 1), slicesMax)) //nolint:gosec // at most slicesMax
+		slices := uint32(min(max(c.table.slots()/sliceMin, 1), slicesMax))
 		c.nextSweep = now.Add(c.cfg.Sweep / time.Duration(slices))
 		if !now.Before(c.nextTrim) {
 			c.nextTrim = now.Add(trimEvery)
@@ -67,7 +67,7 @@ func (c *Conns) sweepSide(s int) {
 				continue
 			}
 			run[k] = never
-			i := from + uint32(k) //nolint:gosec // below used
+			i := from + uint32(k)
 			r := side.records.At(i)
 			c.checkTimers(sideID(s, i, r), r)
 			if checks--; checks == 0 {
@@ -75,8 +75,8 @@ func (c *Conns) sweepSide(s int) {
 				break
 			}
 		}
-		side.cursor += uint32(done) //nolint:gosec // at most used
-		side.ahead -= uint32(done)  //nolint:gosec // likewise
+		side.cursor += uint32(done)
+		side.ahead -= uint32(done)
 	}
 }
 

@@ -79,7 +79,7 @@ func TestExchangeOverTLS(t *testing.T) {
 	go func() { defer close(ended); _ = srv.ServeTLS(n.conns.Gate.Listen(tcp), "", "") }()
 	t.Cleanup(func() { _ = srv.Close(); <-ended })
 
-	conn, err := tls.Dial("tcp", tcp.Addr().String(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}) //nolint:gosec // the test's own
+	conn, err := tls.Dial("tcp", tcp.Addr().String(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}})
 	if err != nil {
 		t.Fatal(err)
 	}

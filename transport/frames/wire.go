@@ -168,7 +168,7 @@ func wireStub(b []byte) *clientpb.ClientFrame {
 	for in, n := (fields{rest: b}), 0; n < limits.FrameTokens && !in.atGroup() && in.next(); n++ {
 		switch {
 		case in.number == frameRef && in.wire == protowire.VarintType:
-			stub.Ref = uint32(in.varint) //nolint:gosec // protobuf truncates too
+			stub.Ref = uint32(in.varint)
 		case in.number == frameSend && in.wire == protowire.BytesType:
 			send = in.value
 		}

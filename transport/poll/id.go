@@ -25,7 +25,7 @@ func MakeID(index, generation uint32) ID { return ID(generation)<<indexBits | ID
 func (id ID) Index() uint32 { return uint32(id & (1<<indexBits - 1)) }
 
 // Generation tells apart the connections that had the same index.
-func (id ID) Generation() uint32 { return uint32(id >> indexBits) } //nolint:gosec // of IDBits
+func (id ID) Generation() uint32 { return uint32(id >> indexBits) }
 
 // String is index.generation.
 func (id ID) String() string { return fmt.Sprintf("%d.%d", id.Index(), id.Generation()) }

@@ -110,7 +110,7 @@ func (l *Loop) serveQueue(t *readQueue, leave int, until time.Time) {
 		}
 		read := l.stats.Read
 		more := l.receive(id, s)
-		bytes := int(l.stats.Read - read) //nolint:gosec // a share
+		bytes := int(l.stats.Read - read)
 		if s = l.conns.get(id); s != nil {
 			s.pace(tickAt(l.start, now), bytes)
 		}
@@ -141,7 +141,7 @@ func (l *Loop) Backlog() overload.Backlog {
 	return overload.Backlog{Items: q.len(), Wait: time.Duration(tickAt(l.start, l.clock())-q.turns[q.head].since) * paceTick}
 }
 
-func tickAt(start, now time.Time) uint16 { return uint16(now.Sub(start) / paceTick) } //nolint:gosec // it wraps around
+func tickAt(start, now time.Time) uint16 { return uint16(now.Sub(start) / paceTick) }
 
 // receive reads up to a share, and reports whether there may be more. A short read
 // has taken all the data, but not the end of the stream.

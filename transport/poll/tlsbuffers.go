@@ -36,7 +36,7 @@ func releaser[T any, P buffer[T]](name string) func(*tls.Conn) {
 		return func(*tls.Conn) {}
 	}
 	return func(c *tls.Conn) {
-		if b := P(unsafe.Add(unsafe.Pointer(c), field.Offset)); b.Len() == 0 { //nolint:gosec // the field has this type
+		if b := P(unsafe.Add(unsafe.Pointer(c), field.Offset)); b.Len() == 0 {
 			var empty T
 			*b = empty
 		}

@@ -21,7 +21,7 @@ func TestTLSBuffersAreReleased(t *testing.T) {
 	const text = "hello"
 	go func() {
 		defer far.Close()
-		_, _ = tls.Client(far, &tls.Config{InsecureSkipVerify: true}).Write([]byte(text)) //nolint:gosec // a test
+		_, _ = tls.Client(far, &tls.Config{InsecureSkipVerify: true}).Write([]byte(text))
 	}()
 	c := tls.Server(near, &tls.Config{Certificates: []tls.Certificate{cert}, SessionTicketsDisabled: true})
 	got := make([]byte, len(text))

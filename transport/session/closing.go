@@ -124,7 +124,7 @@ func (g *Gateway) finishKickIfSettled(s *session) {
 func (g *Gateway) finishKick(s *session) {
 	m := s.active.kick
 	s.active.kick = nil
-	g.conns.Close(s.conn, uint16(m.GetCode()), m.GetReason()) //nolint:gosec // a close code
+	g.conns.Close(s.conn, uint16(m.GetCode()), m.GetReason())
 	g.tell(s.user, &nodepb.Detach{Origin: s.origin()})
 }
 
@@ -150,7 +150,7 @@ func (g *Gateway) GoAway(conn uint64, reconnectAfter time.Duration, alternates [
 		return
 	}
 	g.output.write(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_GoAway{GoAway: &clientpb.GoAway{
-		Reason: "the node is restarting", ReconnectAfterMs: uint32(reconnectAfter.Milliseconds()), //nolint:gosec // seconds
+		Reason: "the node is restarting", ReconnectAfterMs: uint32(reconnectAfter.Milliseconds()),
 		Alternates: alternates,
 	}}})
 	if !s.leaving {

@@ -18,7 +18,7 @@ type Rate struct {
 }
 
 func (r Rate) proto() *clientpb.Rate {
-	return &clientpb.Rate{PerSecond: r.PerSecond, Burst: uint32(r.Burst)} //nolint:gosec // validated
+	return &clientpb.Rate{PerSecond: r.PerSecond, Burst: uint32(r.Burst)}
 }
 
 // Limits are the limits that a session enforces on its device.
@@ -107,7 +107,7 @@ func (c Config) heartbeat(wish *durationpb.Duration) time.Duration {
 func (l Limits) proto() *clientpb.Limits {
 	return &clientpb.Limits{
 		Payload: limits.Payload, DevicePayloads: limits.DevicePayloads, Message: limits.Message,
-		InFlightPerConversation: uint32(l.InFlightPerConversation), InFlight: uint32(l.InFlight), //nolint:gosec // validated
+		InFlightPerConversation: uint32(l.InFlightPerConversation), InFlight: uint32(l.InFlight),
 		Watched: limits.Watched, Signal: limits.Signal,
 		Sends: l.Sends.proto(), Typing: l.Typing.proto(), Watch: l.Watch.proto(), Signals: l.Signals.proto(), Frames: l.Frames.proto(),
 	}

@@ -121,7 +121,7 @@ func (d *delivery) push(s *session, m *nodepb.Push) {
 	default:
 		d.entry(s, e)
 		if t := e.GetMessage().GetTime(); t != 0 {
-			d.metrics.DeliverSeconds.Observe(max(0, d.at.Sub(time.UnixMilli(int64(t>>16))).Seconds())) //nolint:gosec // 48 bits
+			d.metrics.DeliverSeconds.Observe(max(0, d.at.Sub(time.UnixMilli(int64(t>>16))).Seconds()))
 		}
 	}
 }

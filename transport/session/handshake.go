@@ -256,7 +256,7 @@ type rejection struct {
 func (h *handshake) reject(s *session, wait time.Duration) {
 	h.metrics.RejectedHellos.Inc()
 	f := fault.New(fault.RateLimited, "", "hello: this device connected too often, more than %g times a second", h.cfg.Limits.Hellos.PerSecond)
-	f.RetryAfterMs = uint32(min(wait.Milliseconds()+1, math.MaxUint32)) //nolint:gosec // bounded
+	f.RetryAfterMs = uint32(min(wait.Milliseconds()+1, math.MaxUint32))
 	h.g.fault(s, s.ref, "", f)
 	s.state = rejected
 	h.conns.Read(s.conn, Pause)

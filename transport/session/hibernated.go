@@ -59,7 +59,7 @@ func (p *hibernatedSet) add(s *session) {
 	n, r := p.records.Take()
 	*r = hibernated{
 		conn: s.conn, number: s.number, account: s.account, written: s.written, cursor: s.cursor, after: s.after, sends: s.sends,
-		device: s.device, size: uint8(len(s.user)), enc: s.enc, //nolint:gosec // the length of an id
+		device: s.device, size: uint8(len(s.user)), enc: s.enc,
 	}
 	if len(s.user) > inlineUser {
 		at, id := p.long.Take()

@@ -165,7 +165,7 @@ func (pr *presence) update(s *session, m *nodepb.Presence) {
 	}
 	p := &clientpb.Presence{User: m.GetUser(), Online: m.GetOnline()}
 	if t := m.GetLastSeen(); t != 0 && !m.GetOnline() {
-		p.LastSeen = timestamppb.New(time.UnixMilli(int64(t))) //nolint:gosec // a clock
+		p.LastSeen = timestamppb.New(time.UnixMilli(int64(t)))
 	}
 	pr.g.output.write(s, &clientpb.ServerFrame{Ref: m.GetRef(), Body: &clientpb.ServerFrame_Presence{Presence: p}})
 }

@@ -87,7 +87,7 @@ func (sn *sender) takeRate(a *activity) *nodepb.Fault {
 		return nil
 	}
 	f := fault.New(fault.RateLimited, "", "sends: more than %g a second", sn.cfg.Limits.Sends.PerSecond)
-	f.RetryAfterMs = uint32(wait.Milliseconds()) + 1 //nolint:gosec // at most the burst's time
+	f.RetryAfterMs = uint32(wait.Milliseconds()) + 1
 	return f
 }
 

@@ -102,7 +102,7 @@ func (c *subscriptions) admit(a *activity, group string) *nodepb.Fault {
 	}
 	if wait := a.subscribes.take(c.clock(), 1, subscribeRate); wait > 0 {
 		f := fault.New(fault.RateLimited, "", "subscribe: more than %g a second", subscribeRate.PerSecond)
-		f.RetryAfterMs = uint32(wait.Milliseconds()) + 1 //nolint:gosec // at most the burst's time
+		f.RetryAfterMs = uint32(wait.Milliseconds()) + 1
 		return f
 	}
 	return nil

@@ -69,7 +69,7 @@ func (l *Line) Wall() time.Time {
 	if l.Time == 0 {
 		return l.At
 	}
-	return time.UnixMilli(int64(l.Time >> 16)) //nolint:gosec // 48 bits
+	return time.UnixMilli(int64(l.Time >> 16))
 }
 
 // before is the order of lines that every device agrees on.

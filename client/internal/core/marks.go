@@ -97,7 +97,7 @@ func (ms marks) change(en *env, name string, seq uint64, change func(*mark)) []R
 	}
 	ms[name].Seq = seq
 	change(ms[name])
-	value, _ := json.Marshal(ms[name]) //nolint:errchkjson // it holds only numbers
+	value, _ := json.Marshal(ms[name]) // it holds only numbers
 	return []Record{{Key: keyMark + name, Value: value}}
 }
 

@@ -91,7 +91,7 @@ func (p *Pool) ask(c *child, j Job) (r Result, err error) {
 		}
 		*c = child{pipes, json.NewDecoder(pipes)}
 	}
-	if err := json.NewEncoder(c.pipes).Encode(j); err != nil { //nolint:gosec // the password is what it is for
+	if err := json.NewEncoder(c.pipes).Encode(j); err != nil {
 		return r, err
 	}
 	if err := c.results.Decode(&r); err != nil {

@@ -82,12 +82,12 @@ func freshness(h http.Header) time.Duration {
 		case "max-age":
 			seconds, err := strconv.ParseUint(strings.Trim(value, `"`), 10, 31)
 			if err == nil {
-				fresh = time.Duration(seconds) * time.Second //nolint:gosec // 31 bits
+				fresh = time.Duration(seconds) * time.Second
 			}
 		}
 	}
 	if age, err := strconv.ParseUint(h.Get("Age"), 10, 31); err == nil && fresh > 0 {
-		fresh = max(0, fresh-time.Duration(age)*time.Second) //nolint:gosec // 31 bits
+		fresh = max(0, fresh-time.Duration(age)*time.Second)
 	}
 	return fresh
 }

@@ -201,7 +201,7 @@ func id(key []byte, r Registration) string {
 	h := hmac.New(sha256.New, key)
 	io.WriteString(h, "registration") //nolint:errcheck // a hash never fails
 	for _, part := range []string{r.User, r.Name, r.Proof} {
-		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(part)))) //nolint:gosec // a body is bounded
+		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(part))))
 		h.Write([]byte(part))
 	}
 	return "msg_" + base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
