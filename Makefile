@@ -184,8 +184,8 @@ simulate: ## a simulated cluster, faults and all, with SEEDS=120 seeds from FIRS
 	.ci/simulate $(SEEDS) $(FIRST_SEED)
 
 .PHONY: mutants
-mutants: ## prove that the bugs put in on purpose are caught
-	.ci/mutants
+mutants: ## prove that tests catch the bugs in e2e/mutants (MUTANTS="NAME..." for some)
+	.ci/mutants $(MUTANTS)
 
 .PHONY: bench-compare
 bench-compare: $(BENCHSTAT) ## Go benchmarks of this tree against BASE=rev (BENCH=regexp PACKAGES="./a ./b")

@@ -10,7 +10,7 @@ import (
 // These tests use the simulation of TestPeople for situations that few seeds reach.
 
 // A fixed story goes straight to three situations in which keys or plaintext once leaked, so that the
-// judge is known to notice them (.ci/mutants.txt).
+// judge is known to notice them (e2e/mutants).
 func TestPeopleInAFixedStory(t *testing.T) {
 	t.Parallel()
 	s := newSimulation(t, 0)

@@ -47,9 +47,6 @@ func (f *fanout) load(rows actor.Rows) error {
 // resume schedules the transfers that were unfinished when the cursors were stored.
 func (f *fanout) resume(last uint64) {
 	for _, c := range f.cursors {
-		if mutantLostFanout {
-			c.acked = last
-		}
 		if c.acked < c.target(last) {
 			c.retryAt = core.AtOnce
 		}

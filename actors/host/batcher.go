@@ -15,7 +15,6 @@ type batcher struct {
 	settled uint64 // every batch up to this token is applied or lost; tokens never repeat
 	held    held
 	commits commitTimes
-	pushes  uint64 // for mutant_lostdeliver
 }
 
 // held describes a run of proposals that Raft refused.
@@ -78,9 +77,7 @@ func (s *Shard) Dropped(token uint64) {
 	var out notices
 	out.refuse(flight.requests, moved())
 	out.refuse(open.requests, moved())
-	if !mutantKeepState {
-		s.actors.discardAfter(before, &out)
-	}
+	s.actors.discardAfter(before, &out)
 	s.broadcasts.dropTentative()
 	p.lose(flight.effects, &out)
 	p.lose(open.effects, &out)

@@ -135,9 +135,7 @@ func (p *batcher) perform(x *pending) {
 	s := p.shard
 	switch e := x.effect.(type) {
 	case actor.ToConn:
-		if !mutantLostDeliver || !p.losePush(e.Msg) {
-			s.queries.send(connActor{e.Conn, x.actor}, e.Msg)
-		}
+		s.queries.send(connActor{e.Conn, x.actor}, e.Msg)
 	case actor.ReadRows:
 		s.queries.answer(*x, e)
 	case actor.Post:

@@ -139,15 +139,12 @@ func (s *Shard) Apply(index, term uint64, data []byte) error {
 	if err != nil {
 		return fmt.Errorf("host: shard %d: read entry %d: %w", s.cfg.Shard, index, err)
 	}
-	if b.Term != term && !mutantAnyTerm {
+	if b.Term != term {
 		s.cfg.Metrics.dropTerm.Inc()
 		s.log.Warn("skipped a batch that was built in another term", "index", index, "term", term, "batch", b.Term)
 		return nil
 	}
 	for m := range b.Mutations() {
-		if mutantApplyReads && s.alreadyStored(m) {
-			continue
-		}
 		s.expander.Expand(m, s.cfg.Store)
 	}
 	return nil

@@ -155,10 +155,6 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 			g, err = nil, fmt.Errorf("shard: group %d: open: %v", id, r)
 		}
 	}()
-	reads := raft.ReadOnlySafe
-	if mutantLeaseRead {
-		reads = raft.ReadOnlyLeaseBased
-	}
 	node, err := raft.NewRawNode(&raft.Config{
 		ID:                        desc.id,
 		ElectionTick:              c.ElectionTicks,
@@ -171,7 +167,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 		MaxInflightBytes:          maxInflightBytes,
 		CheckQuorum:               true,
 		PreVote:                   true,
-		ReadOnlyOption:            reads,
+		ReadOnlyOption:            raft.ReadOnlySafe,
 		DisableProposalForwarding: true,
 		StepDownOnRemoval:         true,
 		Logger:                    raftLogger{c.Logger.With("group", id), c.OnLostEntries},

@@ -141,7 +141,7 @@ func writeCheckpoint(ctx context.Context, f Frozen, log Log, node string, marks 
 // applied or replaced. If its peers need that snapshot to form a quorum, it would wait
 // forever.
 func announce(log Log, node string, marks []Checkpoint) error {
-	if len(marks) == 0 || mutantSilentWrite {
+	if len(marks) == 0 {
 		return nil
 	}
 	last := make([]Checkpoint, len(marks))

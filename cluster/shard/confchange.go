@@ -3,7 +3,6 @@ package shard
 import (
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"maps"
 	"slices"
 
@@ -37,11 +36,6 @@ func (g *RaftGroup) AddLearner(node string) (uint64, error) {
 	id, err := NewReplica()
 	if err != nil {
 		return 0, err
-	}
-	if mutantSameID {
-		h := fnv.New64a()
-		_, _ = fmt.Fprint(h, g.id, node)
-		id = h.Sum64()
 	}
 	context, err := proto.Marshal(&shardpb.ReplicaLocation{Id: id, Node: node})
 	if err != nil {

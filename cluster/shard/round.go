@@ -210,9 +210,6 @@ func (s *Set) finish(b *batch) {
 	}
 	for i := range b.readies {
 		rd := &b.readies[i]
-		if g := rd.group; mutantEarlyCommit && g.proposal.stage == proposed && g.proposal.index != 0 {
-			g.machine.Committed(g.endProposal())
-		}
 		if len(rd.CommittedEntries) > 0 {
 			s.changeCount.Add(1)
 		}

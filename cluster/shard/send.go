@@ -11,9 +11,6 @@ import (
 // heartbeats claim nothing about its disk: its term was synced before it asked for votes, and Raft
 // counts its own copy of an entry only from Advance on (Ongaro's thesis, section 10.2.1).
 func needsSync(m *raftpb.Message) bool {
-	if mutantEarlyResponse && m.GetType() == raftpb.MsgAppResp {
-		return false
-	}
 	return m.GetType() != raftpb.MsgApp && m.GetType() != raftpb.MsgHeartbeat
 }
 

@@ -277,10 +277,7 @@ func (s *Set) commitLoop() {
 
 func (s *Set) sync() syncResult {
 	start := s.config.Now()
-	var err error
-	if !mutantSkipSync {
-		err = s.config.Log.Sync()
-	}
+	err := s.config.Log.Sync()
 	return syncResult{s.config.Now().Sub(start), err}
 }
 

@@ -193,19 +193,14 @@ func (s *Set) read(o *outgoing) {
 // readChunk encodes rows starting at the key from. next is the first key of the next chunk, or
 // nil after the last.
 func readChunk(snapshot Snapshot, from []byte) (rows, next []byte, err error) {
-	last := 0 // where the last row begins
 	err = snapshot.Scan(from, func(key, value []byte) bool {
 		if len(rows) >= chunkBytes {
 			next = bytes.Clone(key)
 			return false
 		}
-		last = len(rows)
 		rows = appendRow(rows, key, value)
 		return true
 	})
-	if mutantLostRow {
-		rows = rows[:last]
-	}
 	return rows, next, err
 }
 

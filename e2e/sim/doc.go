@@ -108,7 +108,7 @@
 //   - where a process ends and its machine goes on, others lead within 600 ms
 //     (TestEvidenceSpeedsFailover, without other faults)
 //
-// The mutants of .ci/mutants.txt that this package is to catch fail within the first few seeds.
+// The mutants in e2e/mutants that this package is to catch fail within the first few seeds.
 //
 // # What is not covered
 //

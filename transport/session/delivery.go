@@ -111,7 +111,7 @@ func (d *delivery) push(s *session, m *nodepb.Push) {
 	case m.GetSession() != s.number || s.stream != live || e.GetSeq() <= s.written:
 		// If the session is not live, this page or the next one holds the entry.
 		return
-	case m.GetPrevious() != s.written && !mutantIgnoreGap:
+	case m.GetPrevious() != s.written:
 		d.metrics.Gaps.Inc()
 		d.pull(s)
 	case d.conns.Pending(s.conn)+len(s.out) > d.cfg.HighWater || d.g.pacer.room(s) <= 0:

@@ -315,9 +315,6 @@ func (in *inbox) ack() {
 
 // ackable is the highest seq that was both taken and delivered by this connection.
 func (in *inbox) ackable() uint64 {
-	if mutantEarlyAck {
-		return in.conn.session.delivered
-	}
 	return min(in.cursor, in.conn.session.delivered)
 }
 

@@ -429,7 +429,7 @@ func (o *outbox) settle(e *entry, result *clientpb.ServerFrame) {
 // taken.
 func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	o.env.unsynced++
-	sync := o.env.unsynced >= window && !mutantNoWindow
+	sync := o.env.unsynced >= window
 	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError(), Encrypted: e.encrypted, Kept: o.conn.history}
 	result.noteRewrite(e.send)
 	if o.env.cfg.Cipher != nil {

@@ -366,7 +366,7 @@ func (gs *groups) update(id string, group listedGroup, listed []listedMember) {
 		state.flagFailure = nil
 	}
 	state.epoch, state.checked = group.Epoch, 0
-	if group.Encrypted && !mutantPlainNewcomer {
+	if group.Encrypted {
 		gs.markFlagged(id)
 	}
 }

@@ -126,9 +126,6 @@ func (gs *groups) encrypt(id string, r *sentRecord) Sealed {
 	if err != nil {
 		return refused(ReasonFailed, "encrypt for the group: "+err.Error())
 	}
-	if mutantNoEpoch {
-		state.epoch = 0
-	}
 	return Sealed{
 		Encrypted: true, Epoch: state.epoch, Kind: outerKind(r.Kind), Silent: r.Internal,
 		Payload: envelope(typeMegolm|r.flags(), s.SigningKey.PublicKey, encoded),

@@ -119,7 +119,7 @@ func (dr *directory) keyChangedInOutbox(r sentRecord) bool {
 
 // maySend reports whether a run may send a message, or a signal, to an identity in this session.
 func (s sessionRecord) maySend(identity []byte, run uint64, signal bool) bool {
-	if s.Run != run && !mutantOldSession {
+	if s.Run != run {
 		return false // the store may be an old copy, whose next message keys have been used since
 	}
 	return s.Signal == signal && bytes.Equal(s.Identity, identity)

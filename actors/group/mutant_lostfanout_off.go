@@ -1,5 +1,0 @@
-//go:build !mutant_lostfanout
-
-package group
-
-const mutantLostFanout = false

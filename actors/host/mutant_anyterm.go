@@ -1,5 +1,0 @@
-//go:build mutant_anyterm
-
-package host
-
-const mutantAnyTerm = true

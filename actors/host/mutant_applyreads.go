@@ -1,5 +1,0 @@
-//go:build mutant_applyreads
-
-package host
-
-const mutantApplyReads = true

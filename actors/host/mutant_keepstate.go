@@ -1,5 +1,0 @@
-//go:build mutant_keepstate
-
-package host
-
-const mutantKeepState = true

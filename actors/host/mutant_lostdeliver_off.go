@@ -1,5 +1,0 @@
-//go:build !mutant_lostdeliver
-
-package host
-
-const mutantLostDeliver = false

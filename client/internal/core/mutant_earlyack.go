@@ -1,5 +1,0 @@
-//go:build mutant_earlyack
-
-package core
-
-const mutantEarlyAck = true

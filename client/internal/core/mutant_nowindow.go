@@ -1,5 +1,0 @@
-//go:build mutant_nowindow
-
-package core
-
-const mutantNoWindow = true

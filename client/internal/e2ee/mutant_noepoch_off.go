@@ -1,5 +1,0 @@
-//go:build !mutant_noepoch
-
-package e2ee
-
-const mutantNoEpoch = false

@@ -1,5 +1,0 @@
-//go:build !mutant_oldsession
-
-package e2ee
-
-const mutantOldSession = false

@@ -1,5 +1,0 @@
-//go:build !mutant_plainnewcomer
-
-package e2ee
-
-const mutantPlainNewcomer = false

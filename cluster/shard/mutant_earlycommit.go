@@ -1,5 +1,0 @@
-//go:build mutant_earlycommit
-
-package shard
-
-const mutantEarlyCommit = true

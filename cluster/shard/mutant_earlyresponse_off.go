@@ -1,5 +1,0 @@
-//go:build !mutant_earlyresponse
-
-package shard
-
-const mutantEarlyResponse = false

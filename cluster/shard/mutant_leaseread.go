@@ -1,5 +1,0 @@
-//go:build mutant_leaseread
-
-package shard
-
-const mutantLeaseRead = true

@@ -1,5 +1,0 @@
-//go:build mutant_lostrow
-
-package shard
-
-const mutantLostRow = true

@@ -1,5 +1,0 @@
-//go:build !mutant_sameid
-
-package shard
-
-const mutantSameID = false

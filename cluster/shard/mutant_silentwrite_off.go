@@ -1,5 +1,0 @@
-//go:build !mutant_silentwrite
-
-package shard
-
-const mutantSilentWrite = false

@@ -1,5 +1,0 @@
-//go:build !mutant_ignoregap
-
-package session
-
-const mutantIgnoreGap = false
