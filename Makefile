@@ -51,6 +51,7 @@ BASE     ?= HEAD
 COUNT    ?= 6
 BENCH    ?= .
 PACKAGES ?=
+TESTS    ?=
 E2E_FLAGS ?=
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
@@ -59,37 +60,28 @@ NO_RACE := actors/user|actors/group|actors/group/channel|actors/group/grouplog|a
 # Many tests wait for timers or the disk, so more of them run at once than there are cores.
 AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
-# Without paths in them, compiled packages are shared by every checkout.
+# Go compiles a package again for each combination of these settings, so every target has the same.
+# Without paths in them, compiled packages are also shared by every checkout.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+export CGO_ENABLED := 0
+
+# make lint runs go vet, so the tests need not.
+GO_TEST = go test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) $(if $(TESTS),-run '$(value TESTS)')
 
 .DEFAULT_GOAL := help
 
+##@ Every day
+
+# A line "##@ NAME" puts the targets that follow it under that heading, also in an included file.
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ / {group = substr($$0, 5); if (!(group in targets)) order[++groups] = group} \
+		/^[a-z0-9-]+:.*## / {targets[group] = targets[group] sprintf("  make %-17s %s\n", $$1, $$2)} \
+		END {for (i = 1; i <= groups; i++) printf "%s%s\n%s", (i > 1 ? "\n" : ""), order[i], targets[order[i]]}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## one static binary at bin/rookery
-	CGO_ENABLED=0 go build -trimpath -ldflags '-X github.com/rookery-im/rookery/internal/version.commit=$(COMMIT)' -o bin/rookery ./cmd/rookery
-
-.PHONY: cross
-cross: ## compile the binary and the SDK for the other supported systems
-	@set -e; for target in $(CROSS); do \
-		echo "compile for $$target"; \
-		CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build ./cmd/rookery ./client/...; \
-	done
-
-.PHONY: dist
-dist: ## archives and Debian packages in dist/, for PLATFORMS (needs GNU tools, dpkg-deb and zip)
-	deploy/dist dist '$(VERSION)' $(PLATFORMS)
-
-.PHONY: deploy-check
-deploy-check: deploy-tools ## check and run the files in deploy/ (needs Debian 12, root and micromamba)
-	PATH="$(DEPLOY_CONDA)/bin:$(DEPLOY_DEBIAN)/usr/bin:$(DEPLOY_DEBIAN)/usr/sbin:$$PATH" .ci/deploy $(E2E_FLAGS)
-
-.PHONY: install-check
-install-check: ## install this tree with go install, then run the binary and the README's example
-	.ci/install
+	go build -ldflags '-X github.com/rookery-im/rookery/internal/version.commit=$(COMMIT)' -o bin/rookery ./cmd/rookery
 
 .PHONY: run
 run: build ## start a node with its data in ./data
@@ -100,41 +92,20 @@ cluster: build ## start three nodes on this machine, with their data in ./data/1
 	@scripts/cluster bin/rookery $(DATA)
 
 .PHONY: test
-test: ## what to run to trust a change (Go alone)
-	go test -p $(AT_ONCE) -parallel $(AT_ONCE) ./...
+test: ## all tests that need only Go; PACKAGES=./actors/user TESTS=TestName chooses some
+	$(GO_TEST) $(or $(PACKAGES),./...)
 
-# grep's arguments that choose the packages.
-RACE_FILTER ?= .
-
-.PHONY: race
-race: ## the same under the race detector (needs a C compiler)
-	go test -race -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$' | grep -E $(RACE_FILTER))
-
-.PHONY: race-cluster
-race-cluster: ## crashes and cluster faults with 1 and 4 loops under the race detector (root, /dev/fuse, iproute2, a C compiler)
-	go build -race -o bin/rookery-race ./cmd/rookery
-	rm -rf bin/races && mkdir bin/races
-	for loops in 1 4; do \
-		ROOKERY_BIN="$(CURDIR)/bin/rookery-race" ROOKERY_LOOPS=$$loops ROOKERY_SHARDS=8 GORACE='log_path="$(CURDIR)/bin/races/node"' \
-		go test -tags e2e -count=1 -timeout 1h -v -run "^Test(Crashes|ClusterCampaign)$$/^loops=$$loops$$" $(E2E_FLAGS) ./e2e || exit 1; \
-	done
-	! grep -rh '' bin/races
+.PHONY: cover
+cover: ## the same with coverage, as a page in bin/cover.html
+	@mkdir -p bin
+	$(GO_TEST) -coverprofile bin/cover.out $(or $(PACKAGES),./...)
+	@sed '/\.pb\.go:/d' bin/cover.out >bin/cover-written.out
+	go tool cover -html bin/cover-written.out -o bin/cover.html
+	@go tool cover -func bin/cover-written.out | awk 'END {print "bin/cover.html: the tests run", $$NF, "of the statements, generated code aside"}'
 
 .PHONY: fmt
 fmt: ## format every Go file
 	@gofmt -w $$(git ls-files --cached --others --exclude-standard '*.go')
-
-.PHONY: vet
-vet: ## go vet, with the end-to-end tests
-	go vet ./...
-	go vet -tags e2e,deploy ./e2e/... ./bench/hostile
-	go vet -C bench/peers ./...
-
-.PHONY: format-check
-format-check: ## fail if a Go file is not formatted
-	@files=$$(git ls-files --cached --others --exclude-standard '*.go') || exit 1; \
-	unformatted=$$(gofmt -l $$files); \
-	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 
 # cgo writes the checkout's path into the files that the linter reads, and with -trimpath all
 # checkouts share them in Go's cache. A harmless flag that depends on the path keeps them apart.
@@ -142,42 +113,29 @@ OWN_CGO_FILES = -gcflags=./cmd/librookery=-D=$(firstword $(shell pwd | cksum))
 
 .PHONY: lint
 lint: format-check vet $(GOLANGCI) ## gofmt, go vet, golangci-lint
-	GOFLAGS="$(GOFLAGS) $(OWN_CGO_FILES)" $(GOLANGCI) run ./...
+	$(GOLANGCI) run ./...
+	CGO_ENABLED=1 GOFLAGS="$(GOFLAGS) $(OWN_CGO_FILES)" $(GOLANGCI) run ./cmd/librookery
 	$(GOLANGCI) run --build-tags e2e,deploy ./e2e/... ./bench/hostile
 	cd bench/peers && $(GOLANGCI) run ./...
 
-.PHONY: script-lint
-script-lint: $(SCRIPT_LINTERS) ## ShellCheck on the shell scripts, and actionlint on GitHub's workflows (needs micromamba)
-	git grep -lIE --untracked '^#!(/bin/sh|/usr/bin/env bash)$$' -- ':!*.md' ':!*.go' | xargs $(SCRIPT_LINTERS)/bin/shellcheck
-	PATH="$(SCRIPT_LINTERS)/bin:$$PATH" actionlint
+##@ More tests
 
-.PHONY: govulncheck
-govulncheck: $(GOVULNCHECK) ## look up known vulnerabilities in the Go code that we call (needs the internet)
-	$(GOVULNCHECK) ./...
+# grep's arguments that choose the packages.
+RACE_FILTER ?= .
 
-.PHONY: npm-audit
-npm-audit: ## the same for the npm packages (needs the internet)
-	cd web && npm audit
-	cd e2e/agents && npm audit
+.PHONY: race
+race: ## make test under the race detector (needs a C compiler)
+	CGO_ENABLED=1 go test -race -vet=off -p $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$' | grep -E $(RACE_FILTER))
 
-.PHONY: proto
-proto: $(GENERATORS) ## lint the schemas and generate their Go code
-	PATH="$(GENERATORS):$$PATH" buf lint
-	PATH="$(GENERATORS):$$PATH" buf generate
-	PATH="$(GENERATORS):$$PATH" buf generate --template buf.gen.store.yaml
-
-.PHONY: docs
-docs: ## write the generated pages of docs/reference: settings, commands, metrics, errors and REST
-	go test ./node/settings ./cmd/rookery ./internal/fault ./sdk/generate/openapi -count=1 -run '^TestDocsAreCurrent$$' -update
-
-.PHONY: site
-site: ## build the manual as a web site in bin/site (needs Debian's mkdocs and mkdocs-material)
-	@.ci/packages mkdocs mkdocs-material
-	$(DEBIAN_PYTHON) -B -m mkdocs build --strict
-
-.PHONY: fuzz-short
-fuzz-short: ## every fuzzer for a moment (FUZZTIME=2000x)
-	.ci/fuzz $(FUZZTIME)
+.PHONY: race-cluster
+race-cluster: ## crashes and cluster faults with 1 and 4 loops under the race detector (root, /dev/fuse, iproute2, a C compiler)
+	CGO_ENABLED=1 go build -race -o bin/rookery-race ./cmd/rookery
+	rm -rf bin/races && mkdir bin/races
+	for loops in 1 4; do \
+		ROOKERY_BIN="$(CURDIR)/bin/rookery-race" ROOKERY_LOOPS=$$loops ROOKERY_SHARDS=8 GORACE='log_path="$(CURDIR)/bin/races/node"' \
+		go test -tags e2e -count=1 -timeout 1h -v -run "^Test(Crashes|ClusterCampaign)$$/^loops=$$loops$$" $(E2E_FLAGS) ./e2e || exit 1; \
+	done
+	! grep -rh '' bin/races
 
 .PHONY: simulate
 simulate: ## a simulated cluster, faults and all, with SEEDS=120 seeds from FIRST_SEED=1 on
@@ -187,36 +145,26 @@ simulate: ## a simulated cluster, faults and all, with SEEDS=120 seeds from FIRS
 mutants: ## prove that tests catch the bugs in e2e/mutants (MUTANTS="NAME..." for some)
 	.ci/mutants $(MUTANTS)
 
-.PHONY: bench-compare
-bench-compare: $(BENCHSTAT) ## Go benchmarks of this tree against BASE=rev (BENCH=regexp PACKAGES="./a ./b")
-	.ci/bench-compare $(BENCHSTAT) $(BASE) $(COUNT) '$(BENCH)' $(PACKAGES)
+.PHONY: fuzz-short
+fuzz-short: ## every fuzzer for a moment (FUZZTIME=2000x)
+	.ci/fuzz $(FUZZTIME)
 
 .PHONY: e2e-setup
 e2e-setup: build e2e/agents/node_modules web/node_modules
-
-.PHONY: releases
-releases: ## build each release in .ci/releases.txt from the git history, and print its folder
-	@awk '/^[^#]/ {print $$1}' .ci/releases.txt | tr -d '\r' | xargs -n 1 .ci/released
 
 .PHONY: e2e
 e2e: e2e-setup ## the real binary, other people's clients, and kill -9
 	go test -tags e2e -count=1 -timeout 1h -parallel 4 $(E2E_FLAGS) ./e2e ./e2e/faultfs
 
-.PHONY: s3-server
-s3-server: $(MINIO) ## install the S3 server of the end-to-end tests, and print its path (needs micromamba)
-	@echo $(MINIO)
-
-.PHONY: push-server
-push-server: $(NTFY) web/node_modules ## install the UnifiedPush server of the end-to-end tests, and print its path (needs micromamba)
-	@echo $(NTFY)
-
-.PHONY: acme-server
-acme-server: $(PEBBLE) ## install the ACME and DNS servers of the end-to-end tests, and print their folder
-	@echo $(PEBBLE)
-
 .PHONY: hostile
 hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
+
+.PHONY: bench-compare
+bench-compare: $(BENCHSTAT) ## Go benchmarks of this tree against BASE=rev (BENCH=regexp PACKAGES="./a ./b")
+	.ci/bench-compare $(BENCHSTAT) $(BASE) $(COUNT) '$(BENCH)' $(PACKAGES)
+
+##@ Long runs
 
 # TORTURE_PERCENT shortens the long runs: each count becomes this percentage of itself, rounded up.
 TORTURE_PERCENT ?= 100
@@ -234,7 +182,7 @@ torture-test: build ## unit tests, simulation, fuzzers and hostile clients with 
 	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -timeout 1h ./bench/hostile
 
 .PHONY: torture-node
-torture-node: build e2e-setup ## faults injected into one real node, for an hour or two (root, /dev/fuse, Node 20)
+torture-node: build e2e-setup ## faults injected into one real node, for an hour or two (root, /dev/fuse, Node.js)
 	E2E_ROUNDS=$(call scaled,1000) E2E_CUTS=$(call scaled,3000) E2E_FLIPS=$(call scaled,3000) E2E_RESTORES=$(call scaled,100) \
 	E2E_DISK_ROUNDS=$(call scaled,25) E2E_CLOCK_ROUNDS=$(call scaled,25) E2E_PAUSE=30 \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'RestoreCampaign|Crashes|PowerCuts|Disk|Paused|Clock|Flips' $(E2E_FLAGS) ./e2e
@@ -244,8 +192,61 @@ torture-cluster: build ## mixed faults injected into a real cluster, for an hour
 	ROOKERY_TORTURE=1 E2E_FAULTS=$(call scaled,500) E2E_CLUSTER_ROUNDS=$(call scaled,100) E2E_CUT_ROUNDS=$(call scaled,100) \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
 
+##@ Static checks
+
+.PHONY: vet
+vet: ## go vet, with the end-to-end tests
+	go vet ./...
+	CGO_ENABLED=1 go vet ./cmd/librookery
+	go vet -tags e2e,deploy ./e2e/... ./bench/hostile
+	go vet -C bench/peers ./...
+
+.PHONY: format-check
+format-check: ## fail if a Go file is not formatted
+	@files=$$(git ls-files --cached --others --exclude-standard '*.go') || exit 1; \
+	unformatted=$$(gofmt -l $$files); \
+	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
+
+.PHONY: script-lint
+script-lint: $(SCRIPT_LINTERS) ## ShellCheck on the shell scripts, and actionlint on GitHub's workflows (needs micromamba)
+	git grep -lIE --untracked '^#!(/bin/sh|/usr/bin/env bash)$$' -- ':!*.md' ':!*.go' | xargs $(SCRIPT_LINTERS)/bin/shellcheck
+	PATH="$(SCRIPT_LINTERS)/bin:$$PATH" actionlint
+
+.PHONY: govulncheck
+govulncheck: $(GOVULNCHECK) ## look up known vulnerabilities in the Go code that we call (needs the internet)
+	$(GOVULNCHECK) ./...
+
+.PHONY: npm-audit
+npm-audit: ## the same for the npm packages (needs the internet)
+	cd web && npm audit
+	cd e2e/agents && npm audit
+
+##@ Generated code and the manual
+
+.PHONY: proto
+proto: $(GENERATORS) ## lint the schemas and generate their Go code
+	PATH="$(GENERATORS):$$PATH" buf lint
+	PATH="$(GENERATORS):$$PATH" buf generate
+	PATH="$(GENERATORS):$$PATH" buf generate --template buf.gen.store.yaml
+
+.PHONY: docs
+docs: ## write the generated pages of docs/reference: settings, commands, metrics, errors and REST
+	go test ./node/settings ./cmd/rookery ./internal/fault ./sdk/generate/openapi -count=1 -run '^TestDocsAreCurrent$$' -update
+
+.PHONY: site
+site: ## build the manual as a web site in bin/site (needs Debian's mkdocs and mkdocs-material)
+	@.ci/packages mkdocs mkdocs-material
+	$(DEBIAN_PYTHON) -B -m mkdocs build --strict
+
+##@ The web app and the TypeScript SDK
+
+.PHONY: web-build
+web-build: web-wasm web/node_modules ## build the web app and the operator's page into transport/*/dist, which are committed (needs Node.js)
+	cd web/app && npx vite build
+	cd web/operator && npx vite build
+
 .PHONY: web-lint
-web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, tsc on its source, and Prettier on the model of a chat (needs Node 20)
+web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, tsc on its source, and Prettier on the model of a chat (needs Node.js)
 	cd web && npx prettier --check "client/{src,test}/chats/**/*.ts" client/test/chats.test.ts
 	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
@@ -253,8 +254,12 @@ web-lint: web/node_modules ## ESLint and a check for import cycles on all of web
 	web/node_modules/.bin/eslint --max-warnings 0 --config web/eslint.config.js --rule 'no-undef: off' examples/marketplace examples/react
 	web/node_modules/.bin/tsc -p examples/marketplace
 
+.PHONY: web-app-test
+web-app-test: web/node_modules ## the unit tests of the web app and of the model of a chat (needs Node.js)
+	cd web && node --import tsx --test $$(find app/src worker/test client/test/chats operator/src -name '*.test.ts')
+
 .PHONY: web-test
-web-test: web-sdk-test web-browser-test ## the next two (needs Node 20 and Chromium)
+web-test: web-sdk-test web-browser-test ## the next two (needs Node.js and Chromium)
 
 .PHONY: web-sdk-test
 web-sdk-test: build web-wasm web/node_modules ## the TypeScript SDK, alone and against real nodes
@@ -265,7 +270,7 @@ ONLY_LOOPBACK = $(if $(filter Linux,$(shell uname -s)),unshare --map-root-user -
 
 .PHONY: marketplace
 marketplace:
-	CGO_ENABLED=0 go build -o bin/marketplace ./examples/marketplace
+	go build -o bin/marketplace ./examples/marketplace
 
 .PHONY: web-browser-test
 web-browser-test: build marketplace web/node_modules ## the web app in Chromium, as the binary serves it (on Linux, needs iproute2 and user namespaces)
@@ -274,10 +279,6 @@ web-browser-test: build marketplace web/node_modules ## the web app in Chromium,
 .PHONY: other-browsers
 other-browsers: build web/node_modules ## one journey through the web app in WebKit and in Firefox (needs the Debian packages in .ci/step)
 	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-reporter=spec $(WEB_TEST_FLAGS) test/other-browsers/*.test.ts
-
-.PHONY: web-app-test
-web-app-test: web/node_modules ## the unit tests of the web app and of the model of a chat (needs Node 20)
-	cd web && node --import tsx --test $$(find app/src worker/test client/test/chats operator/src -name '*.test.ts')
 
 # The module is committed only as part of the app's build. These settings make its bytes the same everywhere.
 WASM    := web/client/wasm
@@ -300,11 +301,6 @@ web-client-build: web-wasm web/node_modules
 	cp transport/webapp/dist/rookery-chat.js web/client/dist
 	GOOS=js GOARCH=wasm deploy/licences $(WASM) ./client/internal/e2ee/wasm
 
-.PHONY: web-build
-web-build: web-wasm web/node_modules ## build the web app and the operator's page into transport/*/dist, which are committed (needs Node 20)
-	cd web/app && npx vite build
-	cd web/operator && npx vite build
-
 .PHONY: web-build-check
 web-build-check: web-wasm web/node_modules ## fail if those folders are out of date
 	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && \
@@ -322,6 +318,45 @@ web-proto-check: $(GENERATORS) web/node_modules ## fail if that code is out of d
 	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && \
 	"$(GENERATORS)/buf" generate --template web/buf.gen.yaml --output "$$fresh" && \
 	diff -r "$$fresh/web/client/src/gen" web/client/src/gen || { echo "run make web-proto"; exit 1; }
+
+##@ Servers for the end-to-end tests
+
+.PHONY: releases
+releases: ## build each release in .ci/releases.txt from the git history, and print its folder
+	@awk '/^[^#]/ {print $$1}' .ci/releases.txt | tr -d '\r' | xargs -n 1 .ci/released
+
+.PHONY: s3-server
+s3-server: $(MINIO) ## install the S3 server of the end-to-end tests, and print its path (needs micromamba)
+	@echo $(MINIO)
+
+.PHONY: push-server
+push-server: $(NTFY) web/node_modules ## install the UnifiedPush server of the end-to-end tests, and print its path (needs micromamba)
+	@echo $(NTFY)
+
+.PHONY: acme-server
+acme-server: $(PEBBLE) ## install the ACME and DNS servers of the end-to-end tests, and print their folder
+	@echo $(PEBBLE)
+
+##@ Packages
+
+.PHONY: cross
+cross: ## compile the binary and the SDK for the other supported systems
+	@set -e; for target in $(CROSS); do \
+		echo "compile for $$target"; \
+		GOOS=$${target%/*} GOARCH=$${target#*/} go build ./cmd/rookery ./client/...; \
+	done
+
+.PHONY: dist
+dist: ## archives and Debian packages in dist/, for PLATFORMS (needs GNU tools, dpkg-deb and zip)
+	deploy/dist dist '$(VERSION)' $(PLATFORMS)
+
+.PHONY: deploy-check
+deploy-check: deploy-tools ## check and run the files in deploy/ (needs Debian 12, root and micromamba)
+	PATH="$(DEPLOY_CONDA)/bin:$(DEPLOY_DEBIAN)/usr/bin:$(DEPLOY_DEBIAN)/usr/sbin:$$PATH" .ci/deploy $(E2E_FLAGS)
+
+.PHONY: install-check
+install-check: ## install this tree with go install, then run the binary and the README's example
+	.ci/install
 
 web/node_modules: web/package-lock.json
 	cd web && npm ci --no-audit --no-fund
@@ -355,7 +390,7 @@ $(SCRIPT_LINTERS):
 	mv $@.part $@
 
 $(PEBBLE):
-	CGO_ENABLED=0 GOBIN=$@.part go install github.com/letsencrypt/pebble/v2/cmd/...@$(PEBBLE_VERSION)
+	GOBIN=$@.part go install github.com/letsencrypt/pebble/v2/cmd/...@$(PEBBLE_VERSION)
 	mv $@.part $@
 
 # conda-forge's build takes seconds to install. Compiling an S3 server takes minutes.
@@ -394,6 +429,8 @@ $(DEPLOY_DEBIAN):
 	mv $@.part $@
 
 include sdk/sdk.mk .ci/api.mk deploy/release/release.mk
+
+##@ Static checks
 
 # This rule follows the includes, which define PYTHON_TOOLS.
 .PHONY: site-lint

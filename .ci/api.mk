@@ -8,8 +8,10 @@ JQ_VERSION      := 1.8.1
 OASDIFF   := $(TOOLS)/oasdiff-$(OASDIFF_VERSION)
 API_CONDA := $(TOOLS)/api-$(PYTHON_VERSION)-$(GRIFFE_VERSION)-$(PYYAML_VERSION)-$(JQ_VERSION)
 
+##@ Static checks
+
 .PHONY: api-check
-api-check: build $(GENERATORS) $(OASDIFF) $(API_CONDA)/installed web/node_modules ## fail if the last release's API is broken (needs Node 20, micromamba and the git history)
+api-check: build $(GENERATORS) $(OASDIFF) $(API_CONDA)/installed web/node_modules ## fail if the last release's API is broken (needs Node.js, micromamba and the git history)
 	PATH="$(GENERATORS):$(OASDIFF):$(API_CONDA)/bin:$$PATH" .ci/api/check
 
 .PHONY: api-lint

@@ -7,6 +7,8 @@ LIBRARY := $(LIBRARY_DIR)/librookery.$(if $(filter Darwin,$(shell uname -s)),dyl
 # A package that holds the library must hold the licences of its modules.
 library-licences = CGO_ENABLED=1 deploy/licences $(1) ./cmd/librookery
 
+##@ The C library, and the SDKs for Python, Kotlin and Dart
+
 .PHONY: lib
 lib: ## the C library and its header in bin/ (needs a C compiler)
 	CGO_ENABLED=1 go build -buildmode=c-shared -buildvcs=false -ldflags '-s -w' -o $(LIBRARY) ./cmd/librookery

@@ -68,7 +68,7 @@ if has mosquitto; then installed mosquitto; fi
 if has ejabberd; then installed ejabberd; fi
 
 make -s -C "$root" build
-(cd "$here" && go build -trimpath -o "$root/bin/peers-bench" .)
+(cd "$here" && CGO_ENABLED=0 go build -trimpath -o "$root/bin/peers-bench" .)
 rookery="$root/bin/rookery" bench="$root/bin/peers-bench"
 
 mkdir -p "$OUT"

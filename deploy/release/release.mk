@@ -8,14 +8,16 @@ AUDITWHEEL := $(TOOLS)/auditwheel-$(AUDITWHEEL_VERSION)
 
 RELEASE_ENV = ZIG="$(ZIG)" PYTHON="$(PYTHON)" KOTLIN_TOOLS="$(KOTLIN_TOOLS)" KOTLIN_VERSION=$(KOTLIN_VERSION) DART_SDK="$(DART_SDK)"
 
+##@ Packages
+
 .PHONY: release
-release: $(ZIG)/installed $(PYTHON_TOOLS)/installed $(KOTLIN_OUT)/classes.jar web/node_modules ## replace dist/ with all packages, for PLATFORMS (needs Linux x86-64, Node 20, micromamba, dpkg-deb, zip and unzip)
+release: $(ZIG)/installed $(PYTHON_TOOLS)/installed $(KOTLIN_OUT)/classes.jar web/node_modules ## replace dist/ with all packages, for PLATFORMS (needs Linux x86-64, Node.js, micromamba, dpkg-deb, zip and unzip)
 	rm -rf dist dist.part
 	$(RELEASE_ENV) deploy/release/build dist.part '$(VERSION)' $(PLATFORMS)
 	mv dist.part dist
 
 .PHONY: npm-package
-npm-package: web/node_modules ## only the npm package, in dist/ (needs Node 20)
+npm-package: web/node_modules ## only the npm package, in dist/ (needs Node.js)
 	deploy/release/npm dist '$(VERSION)'
 
 .PHONY: release-check

@@ -3,12 +3,12 @@
 SDKS ?= go typescript $(LANGUAGES)
 
 .PHONY: sdk-conformance
-sdk-conformance: build web/node_modules $(SDKS:%=sdk-%-build) ## one scenario against each of SDKS="go typescript python kotlin dart" (needs Node 20 and Chromium)
+sdk-conformance: build web/node_modules $(SDKS:%=sdk-%-build) ## one scenario against each of SDKS="go typescript python kotlin dart" (needs Node.js and Chromium)
 	cd web && SDKS='$(SDKS)' $(ONLY_LOOPBACK) node --import tsx --test --test-reporter=spec test/conformance/scenario.ts test/conformance/bots.ts
 
 .PHONY: sdk-go-build
 sdk-go-build:
-	CGO_ENABLED=0 go build -o bin/conformance-go ./sdk/go/conformance
+	go build -o bin/conformance-go ./sdk/go/conformance
 
 .PHONY: sdk-typescript-build
 sdk-typescript-build: web-wasm web/node_modules

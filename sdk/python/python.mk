@@ -38,5 +38,5 @@ sdk-python-test: build sdk-python-build
 
 .PHONY: sdk-python-bench
 sdk-python-bench: build lib $(PYTHON_TOOLS)/installed ## CPU per message of the Go SDK and both Python clients (PYTHON_BENCH_FLAGS=--help)
-	CGO_ENABLED=0 go build -o bin/python-baseline ./sdk/python/bench
+	go build -o bin/python-baseline ./sdk/python/bench
 	$(PYTHON_ENV) $(PYTHON) sdk/python/bench/compare.py bin/python-baseline $(PYTHON_BENCH_FLAGS)
