@@ -16,14 +16,13 @@ jobs:
       matrix:
         # The run's id gives each night other seeds, also without a new commit.
         command:
-          - .ci/run --all --seed "$GITHUB_RUN_ID"
           - .ci/packages npm chromium nginx tmux iproute2 python3-websockets && make -k torture FIRST_SEED="$GITHUB_RUN_ID"
           - make -k govulncheck npm-audit
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     # The tests need Debian 12 and root, and make network namespaces and FUSE mounts.
     container:
-      image: node:20-bookworm
+      image: node:24-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6

@@ -13,7 +13,7 @@ jobs:
     timeout-minutes: 60
     # The check installs the Debian package and builds the image, in namespaces of its own.
     container:
-      image: node:20-bookworm
+      image: node:24-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6
