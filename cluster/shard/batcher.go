@@ -98,7 +98,7 @@ func ReadBatch(batch []byte, take func(group uint32, m *raftpb.Message)) error {
 func (s *Set) ReceiveRaft(node string, batch []byte) error {
 	return ReadBatch(batch, func(group uint32, m *raftpb.Message) {
 		if s.Step(node, group, m) != nil {
-			s.drop(dropMessage, 1)
+			s.config.Metrics.drop(dropMessage, 1)
 		}
 	})
 }

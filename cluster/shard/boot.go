@@ -175,10 +175,12 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("shard: group %d: open: %w", id, err)
 	}
+	peers := &peers{config: c, group: id, self: desc.id, listed: desc.replicas}
 	return &RaftGroup{
 		id: id, set: s, node: node, log: log, descriptor: desc, data: cp.Data,
 		term: hs.GetTerm(), applied: cp.Index, appliedTerm: cp.Term, checkpointed: cp.Index,
 		conf: cp.ConfState, reads: map[uint64][]uint64{},
+		peers: peers, heartbeats: heartbeats{peers: peers, level: c.Level}, clock: raftClock{node: node, config: c},
 	}, nil
 }
 

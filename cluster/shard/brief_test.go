@@ -59,7 +59,7 @@ func TestQuiescentLearnerStaysActive(t *testing.T) {
 	n.join("b")
 	learner, err := n.leader().AddLearner("b")
 	must(err)
-	n.until("the learner is quiescent", func() bool { return n.at("b") != nil && n.at("b").quiescent })
+	n.until("the learner is quiescent", func() bool { return n.at("b") != nil && n.at("b").clock.quiescent })
 	n.tick(2 * DefaultElectionTicks)
 	if err := n.leader().Promote(learner); err != nil {
 		t.Error(err)

@@ -126,7 +126,7 @@ func (g *RaftGroup) advanceTransfer() {
 		}
 	case g.proposal.stage == nothing:
 		g.node.TransferLeader(g.transferee)
-		g.lastTransferee, g.transferee, g.quorumTicks = g.transferee, raft.None, 0
+		g.lastTransferee, g.transferee, g.clock.quorumTicks = g.transferee, raft.None, 0
 		g.markDirty()
 	}
 }
@@ -225,12 +225,12 @@ func (g *RaftGroup) applyReplicas(change *raftpb.ConfChangeV2) error {
 			if added.GetId() == id {
 				replicas[id] = added.GetNode()
 				if g.role != Follower {
-					g.lastResponse[id] = g.set.ticks // it counts as active until it has had time to respond
+					g.peers.lastResponse[id] = g.set.ticks // it counts as active until it has had time to respond
 				}
 			}
 		}
 	}
-	g.replicas, g.unlisted = replicas, nil
+	g.replicas, g.peers.listed, g.peers.unlisted = replicas, replicas, nil
 	var err error
 	g.data, err = g.encode()
 	return err

@@ -171,7 +171,7 @@ func TestStepIsForTheReplica(t *testing.T) {
 	other.From, other.Term = new(uint64(9)), new(two.g.Term()+1)
 	must(two.set.Step("node-9", 1, other))
 	n.refused(two.set.Step("node-9", 1, beat), ErrNoReplica)
-	if at, ok := two.g.nodeOf(9); !ok || at != "node-9" {
+	if at, ok := two.g.peers.nodeOf(9); !ok || at != "node-9" {
 		t.Errorf("9 is on %q", at)
 	}
 }

@@ -32,7 +32,7 @@
 //	Elected  -> Follower  another term or leader
 //	Leading  -> Follower  the same, or the log broke: Machine.Follow
 //
-// An idle follower or leader becomes quiescent and costs almost nothing (quiesce.go).
+// An idle follower or leader becomes quiescent and costs almost nothing (quiesce.go, heartbeat.go).
 //
 // # Elections
 //

@@ -45,7 +45,7 @@ func (g *RaftGroup) LiveLeader() (node string, term uint64, ok bool) {
 	if g.leader == raft.None || g.leader == g.Replica() || g.election.tries > 0 || g.election.silent > c.HeartbeatTicks+1 || g.appliedTerm != g.term {
 		return "", 0, false
 	}
-	node, ok = g.nodeOf(g.leader)
+	node, ok = g.peers.nodeOf(g.leader)
 	return node, g.term, ok
 }
 
@@ -83,10 +83,10 @@ func (g *RaftGroup) cancelTransferTo(node string) {
 	if g.role != Leading || !g.transferring {
 		return
 	}
-	if at, _ := g.nodeOf(g.transferee); at == node {
+	if at, _ := g.peers.nodeOf(g.transferee); at == node {
 		g.transferring, g.transferee = false, raft.None
 	}
-	if at, _ := g.nodeOf(g.node.BasicStatus().LeadTransferee); at == node {
+	if at, _ := g.peers.nodeOf(g.node.BasicStatus().LeadTransferee); at == node {
 		g.node.TransferLeader(g.Replica()) // a transfer to itself cancels the pending one
 		g.transferring = false
 		g.markDirty()

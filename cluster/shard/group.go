@@ -85,32 +85,29 @@ type RaftGroup struct {
 	// owned by the loop
 	descriptor
 	election   electionTimer
-	data       []byte            // the encoded descriptor, for the next checkpoint
-	unlisted   map[uint64]string // nodes of senders that are not in the configuration yet
-	snapshotAt *Checkpoint       // position of the last completed checkpoint, or nil
-	leaving    bool              // the group has removed this replica
-	leaderless int               // ticks without a leader
+	data       []byte      // the encoded descriptor, for the next checkpoint
+	snapshotAt *Checkpoint // position of the last completed checkpoint, or nil
+	leaving    bool        // the group has removed this replica
+	leaderless int         // ticks without a leader
 	role       Role
 	state      raft.StateType // as of the last Ready
 	term       uint64         // as of the last Ready
 	leader     uint64         // replica id, as of the last Ready
 	leadTerm   uint64         // of Elected and Leading
 	hardState  *raftpb.HardState
-	skipTicks  uint64 // see alignHeartbeats
-	dirty      bool   // in set.dirty
-	queuedWork bool   // in set.intake
-	awaitsSync bool   // its Ready is in set.current or set.next
+	dirty      bool // in set.dirty
+	queuedWork bool // in set.intake
+	awaitsSync bool // its Ready is in set.current or set.next
 	notices    commitNotices
 
 	campaignDue bool // the only voter campaigns once it has replayed its log
 	catchUps    []*catchUp
 	lateOffers  int // offers that were answered after their timeout, since the last that succeeded
 
-	quiescent          bool     // see quiesce.go
-	idleTicks          int      // leader: ticks while quiescent; follower: minus the silent ticks that Raft had counted
-	lastActivity       uint64   // Set.ticks at the last event other than a heartbeat
-	quiescentFollowers []uint64 // quiescent leader: those whose last response was brief
-	quorumTicks        int      // leader: ticks since Raft last checked its quorum
+	peers        *peers
+	heartbeats   heartbeats
+	clock        raftClock
+	lastActivity uint64 // Set.ticks at the last event other than a heartbeat
 
 	applied, appliedTerm, checkpointed uint64
 	conf                               *raftpb.ConfState
@@ -119,7 +116,6 @@ type RaftGroup struct {
 	changeIndex                        uint64              // index of the pending change, once it was in a Ready
 	barrier                            uint64              // see removal.go
 	removed                            map[uint64]string   // removed replicas to notify, and their nodes
-	lastResponse                       map[uint64]uint64   // Set.ticks at each replica's last response
 	transferring                       bool                // a leadership transfer is in progress
 	transferee                         uint64              // its target, until it is passed to Raft
 	lastTransferee                     uint64              // the target last passed to Raft
@@ -169,7 +165,7 @@ func (g *RaftGroup) Propose(token uint64, data []byte) error {
 	case len(data) == 0:
 		return errors.New("shard: empty proposal")
 	case g.set.config.Store.Bytes() >= g.set.config.OverlayBound:
-		g.set.drop(dropOverloaded, 1)
+		g.set.config.Metrics.drop(dropOverloaded, 1)
 		return ErrOverloaded
 	}
 	g.proposal = proposal{stage: queued, token: token, data: data}
@@ -187,7 +183,7 @@ func (g *RaftGroup) Read(token uint64) error {
 	case g.role != Leading:
 		return ErrNotLeading
 	case g.pendingReads() >= g.set.config.Reads:
-		g.set.drop(dropRead, 1)
+		g.set.config.Metrics.drop(dropRead, 1)
 		return ErrOverloaded
 	}
 	g.queued = append(g.queued, token)
@@ -206,16 +202,11 @@ func (g *RaftGroup) Campaign() error {
 	return nil
 }
 
-func (g *RaftGroup) tickRaft() {
-	g.node.Tick()
-	g.quorumTicks = (g.quorumTicks + 1) % g.set.config.ElectionTicks
-}
-
 func (g *RaftGroup) tick() {
-	if g.skipTicks > 0 && g.role == Leading {
-		g.skipTicks--
+	if g.clock.skipTicks > 0 && g.role == Leading {
+		g.clock.skipTicks--
 	} else {
-		g.tickRaft()
+		g.clock.tick()
 	}
 	g.maybeResign()
 	g.maybeCampaign()
@@ -230,9 +221,11 @@ func (g *RaftGroup) tick() {
 	case g.dirty, g.awaitsSync:
 	case g.node.HasReady():
 		g.markDirty()
-		g.alignHeartbeats()
-	default:
-		g.maybeQuiesce()
+		if g.role == Leading { // after a tick, an idle leader's Ready holds heartbeats
+			g.clock.alignHeartbeats(g.set.ticks)
+		}
+	case g.mayQuiesce():
+		g.clock.pause(g.election.silent)
 	}
 }
 
@@ -241,16 +234,6 @@ func (g *RaftGroup) tick() {
 func (g *RaftGroup) maybeResign() {
 	if g.set.syncing && g.role != Follower && g.node.BasicStatus().RaftState != raft.StateLeader {
 		g.becomeFollower(dropNotLeading)
-	}
-}
-
-// alignHeartbeats makes all idle leaders on this node send heartbeats on the same tick, so
-// that they share one batch, as do the responses. A leader that is out of phase skips ticks.
-// If an idle leader has a Ready after a tick, it holds heartbeats.
-func (g *RaftGroup) alignHeartbeats() {
-	every := uint64(g.set.config.HeartbeatTicks)
-	if off := g.set.ticks % every; off != 0 && g.role == Leading {
-		g.skipTicks = every - off
 	}
 }
 
@@ -340,8 +323,8 @@ func (g *RaftGroup) observe(rd *raft.Ready) {
 }
 
 func (g *RaftGroup) becomeElected() {
-	g.role, g.leadTerm, g.lastResponse = Elected, g.term, map[uint64]uint64{}
-	g.barrier, g.removed, g.quorumTicks = 0, nil, 0
+	g.role, g.leadTerm, g.peers.lastResponse = Elected, g.term, map[uint64]uint64{}
+	g.barrier, g.removed, g.clock.quorumTicks = 0, nil, 0
 }
 
 func (g *RaftGroup) becomeLeading() {
@@ -355,7 +338,7 @@ func (g *RaftGroup) becomeLeading() {
 
 func (g *RaftGroup) becomeFollower(reason string) {
 	was := g.role
-	g.role, g.changing, g.transferring, g.transferee, g.skipTicks, g.cooldowns = Follower, false, false, raft.None, 0, nil
+	g.role, g.changing, g.transferring, g.transferee, g.clock.skipTicks, g.cooldowns = Follower, false, false, raft.None, 0, nil
 	switch g.proposal.stage {
 	case queued:
 		g.dropProposal(reason)
@@ -379,7 +362,7 @@ func (g *RaftGroup) endProposal() uint64 {
 }
 
 func (g *RaftGroup) dropProposal(reason string) {
-	g.set.drop(reason, 1)
+	g.set.config.Metrics.drop(reason, 1)
 	g.machine.Dropped(g.endProposal())
 }
 

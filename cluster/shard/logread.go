@@ -11,9 +11,9 @@ import (
 
 // Limits of the reads of the log. Each returns up to maxMessageBytes, or one larger entry.
 const (
-	// maxLogReads limits those of a Set that are running or whose entries wait for Raft.
+	// maxLogReads limits the reads of a Set that are running or whose entries wait for Raft.
 	maxLogReads = 16
-	// maxGroupLogReads limits those of a group, including queued ones. Further ones are
+	// maxGroupLogReads limits the reads of a group, including queued ones. Further reads are
 	// dropped, and Raft asks again.
 	maxGroupLogReads = 8
 )
@@ -39,7 +39,7 @@ type loopStorage struct {
 type logRead struct {
 	storage *loopStorage
 	lo, hi  uint64
-	entries []*raftpb.Entry // once it has finished
+	entries []*raftpb.Entry // nil until the read has finished
 	expires uint64          // the tick at which unused entries are dropped
 }
 
@@ -51,11 +51,11 @@ func (l *loopStorage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	}
 	if !l.inReady && maxSize != maxMessageBytes {
 		// Raft searches the unapplied entries before it campaigns, and does not campaign if
-		// one is a configuration change. An unread one may be.
+		// one is a configuration change. An unread entry may be such a change.
 		return []*raftpb.Entry{{Type: raftpb.EntryConfChange.Enum()}}, nil
 	}
 	if entries := l.take(lo, hi); len(entries) > 0 || l.inReady {
-		return entries, nil // without any, the Ready applies nothing
+		return entries, nil // without entries, the Ready applies nothing
 	}
 	return nil, raft.ErrCompacted // Raft sends nothing, because bootStorage has no snapshot
 }
@@ -68,7 +68,7 @@ func (l *loopStorage) take(lo, hi uint64) []*raftpb.Entry {
 			return nil
 		}
 		l.set.logReads.end(r)
-		// A new leader may have replaced them. If the last has the same term, all are the same.
+		// A new leader may have replaced the entries. If the last one still has its term, all are unchanged.
 		n := min(uint64(len(r.entries)), hi-lo)
 		if term, err := l.Term(lo + n - 1); err == nil && term == r.entries[n-1].GetTerm() {
 			return r.entries[:n:n]
@@ -126,12 +126,12 @@ func (q *logReads) finish(r *logRead, entries []*raftpb.Entry, err error) {
 	g.unquiesce()
 	g.markDirty()
 	for _, f := range r.followers(g) {
-		// Raft sends entries upon a heartbeat's response. It also counts that for its quorum,
-		// so only a follower that it has counted already may be spoken for.
+		// A made-up heartbeat response makes Raft send the entries. Raft also counts a response for
+		// its quorum, so it only gets one from a follower that it has counted already.
 		if !f.RecentActive {
 			continue
 		}
-		m := &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: &f.id, To: new(g.Replica()), Term: new(g.leadTerm)}
+		m := newHeartbeat(raftpb.MsgHeartbeatResp, f.id, g.Replica(), g.leadTerm)
 		_ = g.node.Step(m) // it fails only for an unknown replica
 		if f.State == tracker.StateReplicate {
 			_ = g.node.Step(m) // the next entries are read while these travel

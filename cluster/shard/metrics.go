@@ -35,7 +35,9 @@ const (
 	dropRead        = "read_bound"   // reads refused
 )
 
-// NewMetrics registers with r, unless r is nil.
+func (m *Metrics) drop(reason string, n int) { m.Dropped.WithLabelValues(reason).Add(float64(n)) }
+
+// NewMetrics registers the metrics with r, unless r is nil.
 func NewMetrics(r prometheus.Registerer) *Metrics {
 	f := promauto.With(r)
 	counter := func(name, help string) prometheus.Counter {

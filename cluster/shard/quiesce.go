@@ -1,39 +1,82 @@
 package shard
 
 import (
-	"slices"
-
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// An idle group becomes quiescent: its RawNode is neither ticked nor polled, which saves most
-// of the cost of hundreds of idle groups. This file then sends and receives the heartbeats,
-// when Raft would. So each replica decides alone. Between two quiescent ones they are brief (brief.go).
+// An idle replica becomes quiescent: its RawNode is neither ticked nor polled, which saves most of
+// the cost of hundreds of idle groups. The replica still sends and answers heartbeats when Raft
+// would (heartbeat.go). So it need not agree with the other replicas on being quiescent.
 //
 // Any other message, or two missed heartbeats, ends quiescence. Raft is then given the ticks
 // that it missed, so its timeouts expire as they would have. A heartbeat that arrives during a
-// stalled sync also ends it, so that a node whose disk hangs stops responding.
+// stalled sync also ends quiescence, so that a node whose disk hangs stops responding.
 
 // maxSilence is how many ticks a quiescent replica waits for its leader or for any follower.
 func (c *Config) maxSilence() int { return 2 * c.HeartbeatTicks }
 
-// maybeQuiesce makes the group quiescent after an election timeout of nothing but heartbeats.
-func (g *RaftGroup) maybeQuiesce() {
-	c := &g.set.config
-	hasWork := g.queuedWork || g.skipTicks > 0 || !g.idle()
-	still := g.set.ticks-g.lastActivity >= uint64(c.ElectionTicks) && !hasWork && !g.set.stalled()
-	switch {
-	case !still || g.election.tries > 0:
-	case g.state == raft.StateFollower:
-		g.quiescent, g.idleTicks = g.leader != raft.None && g.election.silent <= c.maxSilence(), -g.election.silent
-	case g.role == Leading:
-		// Raft checks its quorum once per election timeout. Quiescing just before that check
-		// means that a leader which loses its followers steps down no later than it would
-		// have.
-		g.quiescent, g.idleTicks = g.quorumTicks >= c.ElectionTicks-c.HeartbeatTicks && !g.Changing() && g.followersCaughtUp(), 0
+// raftClock gives a RawNode its ticks, and counts those that it misses while it is quiescent.
+type raftClock struct {
+	node   *raft.RawNode
+	config *Config
+
+	quorumTicks int    // leader: ticks since Raft last checked its quorum
+	skipTicks   uint64 // leader: see alignHeartbeats
+
+	quiescent   bool
+	missedTicks int // quiescent leader: ticks since it became quiescent
+	seenSilence int // quiescent follower: the part of its leader's silence that Raft has counted
+}
+
+func (c *raftClock) tick() {
+	c.node.Tick()
+	c.quorumTicks = (c.quorumTicks + 1) % c.config.ElectionTicks
+}
+
+// alignHeartbeats makes a leader that has just sent heartbeats skip ticks, until it is in phase with
+// the other idle leaders on this node. Their heartbeats then share one batch, as do the responses.
+func (c *raftClock) alignHeartbeats(now uint64) {
+	every := uint64(c.config.HeartbeatTicks)
+	if off := now % every; off != 0 {
+		c.skipTicks = every - off
 	}
+}
+
+// quorumCheckIsNear reports whether Raft is about to check its quorum, as it does once per election
+// timeout. A leader that quiesces now and then loses its followers steps down no later than usual.
+func (c *raftClock) quorumCheckIsNear() bool {
+	return c.quorumTicks >= c.config.ElectionTicks-c.config.HeartbeatTicks
+}
+
+// pause begins quiescence. For a follower, silence is the ticks since its leader's last message.
+func (c *raftClock) pause(silence int) { c.quiescent, c.missedTicks, c.seenSilence = true, 0, silence }
+
+// resume ends quiescence, and brings Raft's timers up to date.
+func (c *raftClock) resume(role Role, silence int) {
+	missed := c.missedTicks % c.config.HeartbeatTicks // a leader's heartbeats stay aligned
+	if role == Follower {
+		missed = max(0, silence-c.seenSilence) // Raft's election timer then matches electionTimer
+	}
+	c.quiescent = false
+	for range missed {
+		c.tick()
+	}
+}
+
+// mayQuiesce reports whether the replica has seen only heartbeats for an election timeout, and has no work.
+func (g *RaftGroup) mayQuiesce() bool {
+	c := &g.set.config
+	recentlyActive := g.set.ticks-g.lastActivity < uint64(c.ElectionTicks)
+	hasWork := g.queuedWork || g.clock.skipTicks > 0 || !g.idle()
+	switch {
+	case recentlyActive, hasWork, g.set.stalled(), g.election.tries > 0:
+		return false
+	case g.state == raft.StateFollower:
+		return g.leader != raft.None && g.election.silent <= c.maxSilence()
+	}
+	return g.role == Leading && g.clock.quorumCheckIsNear() && !g.Changing() && g.followersCaughtUp()
 }
 
 // followersCaughtUp reports whether every other replica is an active voter with the full log.
@@ -43,82 +86,49 @@ func (g *RaftGroup) followersCaughtUp() bool {
 		last = max(last, pr.Match)
 		all = all && (id == g.Replica() || pr.State == tracker.StateReplicate && pr.Match == g.applied)
 	})
-	return all && last == g.applied && g.Learners() == 0 && !g.followerSilent()
+	return all && last == g.applied && g.Learners() == 0 && !g.peers.anySilent(g.conf.GetVoters(), g.set.ticks)
 }
 
-// followerSilent reports whether any follower has not responded for too long.
-func (g *RaftGroup) followerSilent() bool {
-	for _, id := range g.conf.GetVoters() {
-		if id != g.Replica() && g.set.ticks-g.lastResponse[id] > uint64(g.set.config.maxSilence()) {
-			return true
-		}
-	}
-	return false
-}
-
-// tickQuiescent is the tick of a quiescent group.
+// tickQuiescent is the tick of a quiescent replica.
 func (g *RaftGroup) tickQuiescent() {
 	if g.role == Follower {
-		g.election.silent++
-	} else {
-		g.idleTicks++
-	}
-	switch {
-	case g.role == Follower && g.election.silent <= g.set.config.maxSilence():
-	case g.role == Follower, g.followerSilent():
-		g.unquiesce()
-	case g.set.HeartbeatTick():
-		for _, id := range g.conf.GetVoters() {
-			if id != g.Replica() {
-				g.sendHeartbeat(raftpb.MsgHeartbeat, id)
-			}
+		if g.election.silent++; g.election.silent > g.set.config.maxSilence() {
+			g.unquiesce()
 		}
-	}
-}
-
-// sendHeartbeat sends a heartbeat or a heartbeat response, bypassing Raft.
-func (g *RaftGroup) sendHeartbeat(kind raftpb.MessageType, to uint64) {
-	if g.mayBeBrief(to) {
-		g.sendBrief(kind, to)
 		return
 	}
-	m := &raftpb.Message{Type: kind.Enum(), From: new(g.Replica()), To: &to, Term: new(g.term)}
-	if kind == raftpb.MsgHeartbeat {
-		m.Commit = new(g.applied)
+
+	g.clock.missedTicks++
+	if g.peers.anySilent(g.conf.GetVoters(), g.set.ticks) {
+		g.unquiesce()
+	} else if g.set.HeartbeatTick() {
+		g.heartbeats.beat(g.conf.GetVoters(), g.term, g.applied)
 	}
-	g.set.send(g, []*raftpb.Message{m})
 }
 
-// handleHeartbeat handles an idle heartbeat without Raft. It returns false if Raft must see
-// the message.
-func (g *RaftGroup) handleHeartbeat(m *raftpb.Message) bool {
+// stepQuiescent handles an idle heartbeat or response without Raft. It returns false if Raft must
+// see the message.
+func (g *RaftGroup) stepQuiescent(m *raftpb.Message, brief bool) bool {
 	if !isIdleHeartbeat(m) || m.GetTerm() != g.term || g.set.stalled() {
 		return false
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp {
-		g.quiescentFollowers = slices.DeleteFunc(g.quiescentFollowers, func(id uint64) bool { return id == m.GetFrom() })
+		g.heartbeats.noteResponse(m.GetFrom(), brief)
 		return g.role == Leading
 	}
 	if g.role != Follower || m.GetFrom() != g.leader || m.GetCommit() > g.applied {
 		return false
 	}
 	g.election.reset()
-	g.sendHeartbeat(raftpb.MsgHeartbeatResp, g.leader)
+	g.heartbeats.respond(g.leader, g.term)
 	return true
 }
 
-// unquiesce gives Raft the ticks that it missed. Call it before any other use of the RawNode.
+// unquiesce ends quiescence. Call it before any other use of the RawNode.
 func (g *RaftGroup) unquiesce() {
-	if !g.quiescent {
-		return
+	if g.clock.quiescent {
+		g.clock.resume(g.role, g.election.silent)
+		g.heartbeats.brief, g.lastActivity = nil, g.set.ticks
+		g.markDirty()
 	}
-	missed := g.idleTicks % g.set.config.HeartbeatTicks // keeps its heartbeats aligned
-	if g.role == Follower {
-		missed = max(0, g.election.silent+g.idleTicks) // Raft's election timer matches ours
-	}
-	g.quiescent, g.quiescentFollowers, g.lastActivity = false, nil, g.set.ticks
-	for range missed {
-		g.tickRaft()
-	}
-	g.markDirty()
 }

@@ -84,7 +84,7 @@ func TestQuiescentLeaderIsCutOff(t *testing.T) {
 		n.quiet(0)
 		n.same()
 		for _, id := range []uint64{1, 2, 3} {
-			if !n.nodes[id].g.quiescent {
+			if !n.nodes[id].g.clock.quiescent {
 				t.Errorf("phase %d: %d is not quiescent", phase, id)
 			}
 		}

@@ -20,7 +20,7 @@ import (
 // remove records a replica's removal. A follower needs no barrier: if it becomes leader, the
 // first entry of its term serves as one.
 func (g *RaftGroup) remove(id uint64, node string) {
-	delete(g.lastResponse, id)
+	delete(g.peers.lastResponse, id)
 	if g.role == Follower {
 		return
 	}

@@ -120,7 +120,7 @@ func (s *Set) take(g *RaftGroup, rd raft.Ready) {
 	}
 
 	if !slices.ContainsFunc(rd.Messages, needsSync) {
-		s.send(g, rd.Messages)
+		g.peers.send(rd.Messages)
 		rd.Messages = nil
 	}
 	s.next.readies = append(s.next.readies, ready{g, rd})
@@ -195,7 +195,8 @@ func (s *Set) afterSync(r syncResult) {
 	}
 	if s.syncTicks >= stallTicks {
 		for i := range s.next.readies {
-			s.next.readies[i].group.keepAlive()
+			g := s.next.readies[i].group
+			g.heartbeats.keepAlive(g.role, g.conf.GetVoters(), g.leader, g.term)
 		}
 	}
 	s.finish(&s.current)
@@ -206,7 +207,7 @@ func (s *Set) finish(b *batch) {
 	defer b.reset()
 	for i := range b.readies {
 		rd := &b.readies[i]
-		s.send(rd.group, rd.Messages)
+		rd.group.peers.send(rd.Messages)
 	}
 	for i := range b.readies {
 		rd := &b.readies[i]

@@ -15,10 +15,10 @@ func needsSync(m *raftpb.Message) bool {
 }
 
 // commitNotices recognizes the appends that only say that the machine's last proposal is
-// committed. With their responses they would double the messages of an entry. The next append or
-// heartbeat has the commit index too.
+// committed. Those appends and their responses would double the messages of an entry, and the next
+// append or heartbeat has the commit index too.
 type commitNotices struct {
-	lastProposed uint64 // its index
+	lastProposed uint64 // the index of that proposal
 	mayProbe     bool   // a heartbeat was answered since the last Ready, so an empty append may look for lost entries
 }
 
@@ -34,45 +34,73 @@ func (c *commitNotices) omit(messages []*raftpb.Message) []*raftpb.Message {
 	})
 }
 
-// keepAlive speaks for a replica that has waited for a slow sync, and now waits for its own. Raft is
-// silent during both. These messages only reset timers: they have no commit index, and confirm no read.
-func (g *RaftGroup) keepAlive() {
-	say := func(kind raftpb.MessageType, to uint64) {
-		g.set.send(g, []*raftpb.Message{{Type: &kind, From: new(g.Replica()), To: &to, Term: new(g.term)}})
-	}
-	for _, id := range g.conf.GetVoters() {
-		switch {
-		case id == g.Replica():
-		case g.role != Follower:
-			say(raftpb.MsgHeartbeat, id)
-		case id == g.leader:
-			say(raftpb.MsgHeartbeatResp, id)
-		}
-	}
+// peers knows on which nodes the other replicas of a group are, and sends them its messages.
+type peers struct {
+	config *Config
+	group  uint32
+	self   uint64
+
+	listed       map[uint64]string // the nodes of the configuration: descriptor.replicas
+	unlisted     map[uint64]string // the nodes of senders that are not in the configuration yet
+	lastResponse map[uint64]uint64 // leader: Set.ticks at each replica's last response
 }
 
-// send passes each node its messages, in Raft's order.
-func (s *Set) send(g *RaftGroup, messages []*raftpb.Message) {
-	if len(messages) == 0 {
-		return
+// maxUnlisted limits the senders that are remembered without being in the configuration.
+const maxUnlisted = 16
+
+// acceptSender reports whether the replica can be on that node, and remembers where to send
+// responses. A replica that is behind gets messages from replicas whose addition it has not
+// applied yet.
+func (p *peers) acceptSender(node string, replica uint64) bool {
+	if known, ok := p.listed[replica]; ok {
+		return known == node
 	}
-	if s.config.Send == nil {
-		s.drop(dropNoTransport, len(messages))
-		return
+	if p.unlisted[replica] == node {
+		return true
 	}
-	if len(messages) > 1 {
-		slices.SortStableFunc(messages, func(a, b *raftpb.Message) int { return cmp.Compare(a.GetTo(), b.GetTo()) })
+	if p.unlisted == nil || len(p.unlisted) >= maxUnlisted {
+		p.unlisted = make(map[uint64]string)
 	}
+	p.unlisted[replica] = node
+	return true
+}
+
+// nodeOf returns the node that holds a replica.
+func (p *peers) nodeOf(replica uint64) (string, bool) {
+	if node, ok := p.listed[replica]; ok {
+		return node, true
+	}
+	node, ok := p.unlisted[replica]
+	return node, ok
+}
+
+// anySilent reports whether any other voter has not responded for longer than maxSilence.
+func (p *peers) anySilent(voters []uint64, now uint64) bool {
+	return slices.ContainsFunc(voters, func(id uint64) bool {
+		return id != p.self && now-p.lastResponse[id] > uint64(p.config.maxSilence())
+	})
+}
+
+// send passes each replica its messages, in Raft's order.
+func (p *peers) send(messages []*raftpb.Message) {
+	slices.SortStableFunc(messages, func(a, b *raftpb.Message) int { return cmp.Compare(a.GetTo(), b.GetTo()) })
 	for len(messages) > 0 {
 		to, n := messages[0].GetTo(), 1
 		for n < len(messages) && messages[n].GetTo() == to {
 			n++
 		}
-		if node, ok := g.nodeOf(to); ok {
-			s.config.Send(node, g.id, messages[:n:n])
-		} else {
-			s.drop(dropUnknown, n)
-		}
+		p.sendTo(to, messages[:n:n]...)
 		messages = messages[n:]
+	}
+}
+
+func (p *peers) sendTo(replica uint64, messages ...*raftpb.Message) {
+	switch node, known := p.nodeOf(replica); {
+	case p.config.Send == nil:
+		p.config.Metrics.drop(dropNoTransport, len(messages))
+	case !known:
+		p.config.Metrics.drop(dropUnknown, len(messages))
+	default:
+		p.config.Send(node, p.group, messages)
 	}
 }

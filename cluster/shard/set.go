@@ -204,7 +204,7 @@ func (s *Set) Tick() {
 		return
 	}
 	for _, g := range s.order {
-		if g.quiescent {
+		if g.clock.quiescent {
 			g.tickQuiescent()
 		} else {
 			g.tick()
@@ -217,7 +217,7 @@ func (s *Set) Tick() {
 
 // Quiescent reports whether all groups are quiescent.
 func (s *Set) Quiescent() bool {
-	return !slices.ContainsFunc(s.order, func(g *RaftGroup) bool { return !g.quiescent })
+	return !slices.ContainsFunc(s.order, func(g *RaftGroup) bool { return !g.clock.quiescent })
 }
 
 // HeartbeatTick reports whether idle leaders sent heartbeats on the last tick.
@@ -255,10 +255,6 @@ func (s *Set) fail(err error) {
 	for len(s.outgoing) > 0 {
 		s.endTransfer(s.outgoing[0])
 	}
-}
-
-func (s *Set) drop(reason string, n int) {
-	s.config.Metrics.Dropped.WithLabelValues(reason).Add(float64(n))
 }
 
 // wake asks the loop to collect background results.

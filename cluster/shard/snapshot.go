@@ -32,7 +32,7 @@ func (s *Set) sendSnapshot(node string, p *shardpb.SnapshotMessage) {
 		err = s.config.SendSnapshot(node, body)
 	}
 	if err != nil {
-		s.drop(dropSnapshot, 1)
+		s.config.Metrics.drop(dropSnapshot, 1)
 	}
 }
 

@@ -75,6 +75,6 @@ func (g *RaftGroup) LeaderNode() string {
 	if g.leader == raft.None {
 		return ""
 	}
-	node, _ := g.nodeOf(g.leader)
+	node, _ := g.peers.nodeOf(g.leader)
 	return node
 }

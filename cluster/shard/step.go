@@ -22,7 +22,7 @@ func (s *Set) Step(node string, group uint32, m *raftpb.Message) error {
 		return g.stepBrief(node, m)
 	case g == nil || m.GetTo() != g.Replica():
 		return fmt.Errorf("%w: %x of group %d", ErrNoReplica, m.GetTo(), group)
-	case !g.acceptSender(node, m.GetFrom()):
+	case !g.peers.acceptSender(node, m.GetFrom()):
 		return fmt.Errorf("%w: %x of group %d is not on %s", ErrNoReplica, m.GetFrom(), group, node)
 	}
 	if kind := m.GetType(); kind == raftpb.MsgPreVote || kind == raftpb.MsgVote {
@@ -31,12 +31,24 @@ func (s *Set) Step(node string, group uint32, m *raftpb.Message) error {
 	return g.Step(m)
 }
 
+// stepBrief adds the replicas to a brief message, and handles it. If it refuses the message, the
+// leader misses a response, which soon ends its quiescence.
+func (g *RaftGroup) stepBrief(node string, m *raftpb.Message) error {
+	from, known := g.replicaOn(node)
+	if !known || m.GetTerm() != g.term {
+		return fmt.Errorf("%w: group %d has none of term %d on %s", ErrNoReplica, g.id, m.GetTerm(), node)
+	}
+	return g.step(newHeartbeat(m.GetType(), from, g.Replica(), g.term), true)
+}
+
 // followerOverlayFactor times Config.OverlayBound is the overlay size at which a follower
 // drops entries. The other replicas continue without it until its disk catches up.
 const followerOverlayFactor = 2
 
 // Step handles a message from another replica.
-func (g *RaftGroup) Step(m *raftpb.Message) error {
+func (g *RaftGroup) Step(m *raftpb.Message) error { return g.step(m, false) }
+
+func (g *RaftGroup) step(m *raftpb.Message, wasBrief bool) error {
 	if g.set.err != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, g.set.err)
 	}
@@ -48,13 +60,13 @@ func (g *RaftGroup) Step(m *raftpb.Message) error {
 		return fmt.Errorf("%w: %v", ErrMessage, m.GetType())
 	}
 	if len(m.GetEntries()) > 0 && g.set.config.Store.Bytes() >= followerOverlayFactor*g.set.config.OverlayBound {
-		g.set.drop(dropOverloaded, 1)
+		g.set.config.Metrics.drop(dropOverloaded, 1)
 		return nil // the leader retransmits it
 	}
 	if g.role != Follower && raft.IsResponseMsg(m.GetType()) { // only a response proves that the link works both ways
-		g.lastResponse[m.GetFrom()] = g.set.ticks
+		g.peers.lastResponse[m.GetFrom()] = g.set.ticks
 	}
-	if g.quiescent && g.handleHeartbeat(m) {
+	if g.clock.quiescent && g.stepQuiescent(m, wasBrief) {
 		return nil
 	}
 	g.unquiesce()
@@ -75,36 +87,7 @@ func (g *RaftGroup) Step(m *raftpb.Message) error {
 // active reports whether a replica responded within an election timeout. Raft's RecentActive
 // cannot be used, because every quorum check resets it.
 func (g *RaftGroup) active(id uint64) bool {
-	at, ok := g.lastResponse[id]
-	node, _ := g.nodeOf(id)
+	at, ok := g.peers.lastResponse[id]
+	node, _ := g.peers.nodeOf(id)
 	return id == g.Replica() || ok && g.set.ticks-at <= uint64(g.set.config.ElectionTicks) && !g.set.gone[node]
-}
-
-// maxUnlisted limits the senders that are remembered without being in the configuration.
-const maxUnlisted = 16
-
-// acceptSender reports whether the replica can be on that node, and remembers where to send
-// responses. A replica that is behind gets messages from replicas whose addition it has not
-// applied yet.
-func (g *RaftGroup) acceptSender(node string, replica uint64) bool {
-	if known, ok := g.replicas[replica]; ok {
-		return known == node
-	}
-	if g.unlisted[replica] == node {
-		return true
-	}
-	if g.unlisted == nil || len(g.unlisted) >= maxUnlisted {
-		g.unlisted = make(map[uint64]string)
-	}
-	g.unlisted[replica] = node
-	return true
-}
-
-// nodeOf returns the node that holds a replica.
-func (g *RaftGroup) nodeOf(replica uint64) (string, bool) {
-	if node, ok := g.replicas[replica]; ok {
-		return node, true
-	}
-	node, ok := g.unlisted[replica]
-	return node, ok
 }
