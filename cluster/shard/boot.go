@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,6 +28,36 @@ func Shards(logOf func(group uint32) Log) uint32 {
 			return n
 		}
 	}
+}
+
+// Create does for a running Set without groups what Config.InitialGroups does for a
+// new one. It waits for the disk.
+func (s *Set) Create(groups []uint32) error {
+	if len(s.config.Log.Groups()) > 0 {
+		return errors.New("shard: cannot create groups in a log that has some")
+	}
+	s.config.InitialGroups = groups
+	if err := s.openGroups(); err != nil {
+		return err
+	}
+	return s.campaignSingletons()
+}
+
+// openGroups creates the initial groups, and opens all that the log has.
+func (s *Set) openGroups() error {
+	if err := bootstrap(&s.config); err != nil {
+		return err
+	}
+	for _, id := range s.config.Log.Groups() {
+		g, err := open(s, id)
+		if err != nil {
+			return err
+		}
+		if g != nil {
+			s.add(g)
+		}
+	}
+	return nil
 }
 
 // bootstrap saves a first checkpoint for each of Config.InitialGroups that has none. It runs
@@ -181,6 +212,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 		term: hs.GetTerm(), applied: cp.Index, appliedTerm: cp.Term, checkpointed: cp.Index,
 		conf: cp.ConfState, reads: map[uint64][]uint64{},
 		peers: peers, heartbeats: heartbeats{peers: peers, level: c.Level}, clock: raftClock{node: node, config: c},
+		catchUps: catchUps{group: id, log: log, sender: &s.sender, config: c},
 	}, nil
 }
 

@@ -110,7 +110,7 @@ func (n *diskCluster) stepUntil(what string, carries int, ok func() bool) {
 }
 
 func (n *diskCluster) loadingBegun() bool {
-	in := n.nodes["c"].set.loading(1)
+	in := n.nodes["c"].set.receiver.loading(1)
 	return in != nil && in.written > 0
 }
 
@@ -156,7 +156,7 @@ func TestLargeShardCatchesUp(t *testing.T) {
 			onDisks(t, func(t *testing.T, n *diskCluster) {
 				n.fallBehind()
 				n.stepUntil("the snapshot begins", throttled, n.loadingBegun)
-				version := n.nodes["c"].set.loading(1).space.Version
+				version := n.nodes["c"].set.receiver.loading(1).space.Version
 				trouble(n)
 				n.stepUntil("c catches up", throttled, n.inStep)
 				if more := n.at("c").version - version; more != 0 {
@@ -165,7 +165,7 @@ func TestLargeShardCatchesUp(t *testing.T) {
 				n.divert = nil
 				n.tick(DefaultElectionTicks)
 				n.want("a", "b", "c")
-				if err := n.erase(); err != nil || len(n.at("a").catchUps) > 0 {
+				if err := n.erase(); err != nil || len(n.at("a").catchUps.followers) > 0 {
 					t.Errorf("the log is still held: %v", err)
 				}
 			})
@@ -206,7 +206,7 @@ func TestStalledFollowerReleasesTheLog(t *testing.T) {
 					t.Errorf("%s has the deleted row", name)
 				}
 			}
-			if slices.ContainsFunc(n.nodes["a"].set.outgoing, func(o *outgoing) bool { return o.wanted }) {
+			if slices.ContainsFunc(n.nodes["a"].set.sender.transfers, func(o *outgoing) bool { return o.wanted }) {
 				t.Error("the snapshot is still open")
 			}
 		})

@@ -20,16 +20,16 @@ const spreadDivisor = 2
 
 // checkpointer is the loop's side of checkpoints.
 type checkpointer struct {
-	last     time.Time // when the last one started
-	notUntil time.Time // after a failure
+	last     time.Time // when the last checkpoint started
+	notUntil time.Time // when a failed checkpoint may be retried
 	retry    time.Duration
-	failed   error // why the last one failed
+	failed   error // why the last checkpoint failed
 	forced   bool
 	wanted   bool   // like forced, but at the usual pace
-	begun    uint64 // number of the last one started
-	done     uint64 // number of the last one that completed
+	begun    uint64 // number of the last checkpoint that started
+	done     uint64 // number of the last checkpoint that completed
 
-	// while one is under way
+	// while a checkpoint is running
 	frozen   Frozen
 	marks    []Checkpoint
 	points   []snapshotPoint
@@ -76,7 +76,7 @@ func (s *Set) checkpointDue(now time.Time) bool {
 // checkpointUrgent reports whether work waits for the running checkpoint: a large part of the
 // next one, or an incoming snapshot, which the store only writes between checkpoints.
 func (s *Set) checkpointUrgent(c *checkpointer) bool {
-	return len(s.incoming) > 0 || s.config.Store.Bytes() >= s.config.CheckpointBytes/spreadDivisor || s.logBytes-c.logBytes >= s.config.CheckpointLog/spreadDivisor
+	return len(s.receiver.transfers) > 0 || s.config.Store.Bytes() >= s.config.CheckpointBytes/spreadDivisor || s.logBytes-c.logBytes >= s.config.CheckpointLog/spreadDivisor
 }
 
 // maybeCheckpoint starts a checkpoint if one is due. Between rounds, the overlay holds exactly
@@ -110,11 +110,11 @@ func (s *Set) maybeCheckpoint() {
 	}
 	c.logBytes, s.appliedSince = s.logBytes, false
 	marks := c.marks
-	s.offload(WorkCheckpoint, func() {
+	s.background.offload(WorkCheckpoint, func() {
 		start := s.config.Now()
-		err := writeCheckpoint(s.ctx, frozen, s.config.Log, s.config.Node, marks)
+		err := writeCheckpoint(s.background.ctx, frozen, s.config.Log, s.config.Node, marks)
 		s.written <- writeOutcome{s.config.Now().Sub(start), err}
-		s.wake()
+		s.background.wake()
 	})
 }
 

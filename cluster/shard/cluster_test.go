@@ -308,7 +308,7 @@ func (n *testCluster) clean(name string) {
 			n.t.Errorf("node %s still has rows of %v", name, space)
 		}
 	}
-	if len(p.set.outgoing) == 0 && p.rows.open != 0 {
+	if len(p.set.sender.transfers) == 0 && p.rows.open != 0 {
 		n.t.Errorf("node %s has %d snapshots open", name, p.rows.open)
 	}
 }

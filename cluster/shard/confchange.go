@@ -86,13 +86,21 @@ func (g *RaftGroup) Transfer(replica uint64) error {
 	if !slices.Contains(g.conf.GetVoters(), replica) || replica == g.Replica() {
 		return fmt.Errorf("%w: replica %x of group %d is not a voter or already leads", ErrInvalidChange, replica, g.id)
 	}
-	if g.inCooldown(replica) {
+	if g.transfer.inCooldown(replica, g.set.ticks) {
 		return fmt.Errorf("%w: a recent transfer to replica %x failed", ErrChanging, replica)
 	}
 	g.unquiesce()
-	g.transferring, g.transferee = true, replica
+	g.transfer.running, g.transfer.waiting = true, replica
 	g.advanceTransfer()
 	return nil
+}
+
+// leaderTransfer is a leader's attempt to hand over its role, and the failed attempts of its term.
+type leaderTransfer struct {
+	running   bool
+	waiting   uint64 // the transferee, until Raft is told
+	started   uint64 // the transferee that Raft was last told
+	cooldowns map[uint64]cooldown
 }
 
 // cooldown is the period in which a transferee that failed to take over is not asked again.
@@ -103,36 +111,36 @@ type cooldown struct{ until, ticks uint64 }
 // short because some nodes may be unable to reach this leader and be waiting for the next.
 const cooldownFirst, cooldownMax = 4, 16
 
-func (g *RaftGroup) inCooldown(replica uint64) bool { return g.set.ticks < g.cooldowns[replica].until }
+func (t *leaderTransfer) inCooldown(replica, now uint64) bool {
+	return now < t.cooldowns[replica].until
+}
 
-// startCooldown starts the cooldown of a transferee that failed to take over.
-func (g *RaftGroup) startCooldown(replica uint64) {
-	if g.cooldowns == nil {
-		g.cooldowns = map[uint64]cooldown{}
-	}
-	timeout := uint64(g.set.config.ElectionTicks)
-	ticks := min(max(cooldownFirst*timeout, 2*g.cooldowns[replica].ticks), cooldownMax*timeout)
-	g.cooldowns[replica] = cooldown{until: g.set.ticks + ticks, ticks: ticks}
+// fail ends a transfer on which Raft has given up, and starts the transferee's cooldown.
+func (t *leaderTransfer) fail(now, electionTimeout uint64) {
+	ticks := min(max(cooldownFirst*electionTimeout, 2*t.cooldowns[t.started].ticks), cooldownMax*electionTimeout)
+	t.running, t.cooldowns[t.started] = false, cooldown{until: now + ticks, ticks: ticks}
 }
 
 // advanceTransfer passes a pending transfer to Raft once no proposal is in flight, and ends it
 // when Raft has given up.
 func (g *RaftGroup) advanceTransfer() {
 	switch {
-	case !g.transferring:
-	case g.transferee == raft.None:
-		if g.transferring = g.node.BasicStatus().LeadTransferee != raft.None; !g.transferring {
-			g.startCooldown(g.lastTransferee)
+	case !g.transfer.running:
+	case g.transfer.waiting == raft.None:
+		if g.node.BasicStatus().LeadTransferee == raft.None {
+			g.transfer.fail(g.set.ticks, uint64(g.set.config.ElectionTicks))
 		}
 	case g.proposal.stage == nothing:
-		g.node.TransferLeader(g.transferee)
-		g.lastTransferee, g.transferee, g.clock.quorumTicks = g.transferee, raft.None, 0
+		g.node.TransferLeader(g.transfer.waiting)
+		g.transfer.started, g.transfer.waiting, g.clock.quorumTicks = g.transfer.waiting, raft.None, 0
 		g.markDirty()
 	}
 }
 
 // Changing reports whether a configuration change or a leadership transfer is in progress.
-func (g *RaftGroup) Changing() bool { return g.changing || g.transferring || !g.barrierApplied() }
+func (g *RaftGroup) Changing() bool {
+	return g.changing || g.transfer.running || !g.barrier.passed(g.applied)
+}
 
 func (g *RaftGroup) changeable() error {
 	switch {
@@ -187,22 +195,20 @@ func (g *RaftGroup) observeChange(entries []*raftpb.Entry) {
 // applyConf applies a committed configuration change. The entry's context names the node of an
 // added replica.
 func (g *RaftGroup) applyConf(e *raftpb.Entry) error {
-	var change raftpb.ConfChangeI
+	var change interface {
+		raftpb.ConfChangeI
+		proto.Message
+	}
 	switch e.GetType() {
 	case raftpb.EntryConfChange:
-		cc := &raftpb.ConfChange{}
-		if err := proto.Unmarshal(e.GetData(), cc); err != nil {
-			return fmt.Errorf("configuration change: %w", err)
-		}
-		change = cc
+		change = &raftpb.ConfChange{}
 	case raftpb.EntryConfChangeV2:
-		cc := &raftpb.ConfChangeV2{}
-		if err := proto.Unmarshal(e.GetData(), cc); err != nil {
-			return fmt.Errorf("configuration change: %w", err)
-		}
-		change = cc
+		change = &raftpb.ConfChangeV2{}
 	default:
 		return fmt.Errorf("entry of unknown type %v", e.GetType())
+	}
+	if err := proto.Unmarshal(e.GetData(), change); err != nil {
+		return fmt.Errorf("configuration change: %w", err)
 	}
 	g.changes++
 	g.conf = g.node.ApplyConfChange(change)
@@ -219,7 +225,10 @@ func (g *RaftGroup) applyReplicas(change *raftpb.ConfChangeV2) error {
 	for _, c := range change.GetChanges() {
 		switch id := c.GetNodeId(); c.GetType() {
 		case raftpb.ConfChangeRemoveNode:
-			g.remove(id, replicas[id])
+			if g.role != Follower {
+				g.barrier.place(id, replicas[id])
+			}
+			delete(g.peers.lastResponse, id)
 			delete(replicas, id)
 		case raftpb.ConfChangeAddNode, raftpb.ConfChangeAddLearnerNode:
 			if added.GetId() == id {

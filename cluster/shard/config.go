@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -54,7 +55,7 @@ type Log interface {
 	Groups() []uint32
 	// Checkpoint returns a group's last saved checkpoint.
 	Checkpoint(group uint32) (Checkpoint, bool)
-	// SaveCheckpoints makes them durable, in this order. It is called on another
+	// SaveCheckpoints makes the checkpoints durable, in order. It is called on another
 	// goroutine while Append and Sync go on.
 	SaveCheckpoints([]Checkpoint) error
 	// Storage is Raft's view of a group that has a checkpoint. One that reads a disk also
@@ -153,7 +154,7 @@ type Config struct {
 	// them. It may keep the messages but not the slice. Within a round it is called group by
 	// group. It is nil if there are no other replicas.
 	Send func(node string, group uint32, messages []*raftpb.Message)
-	// Flush, if set, is called before the log is written. It puts on their way the messages that Send has queued.
+	// Flush, if set, is called before the log is written. It sends the messages that Send has queued.
 	Flush func()
 	// FollowersMayLag selects the groups whose rows are read only on their leader. Their followers may
 	// apply an entry up to a heartbeat interval late. The default is none.
@@ -217,27 +218,16 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	def := func(n *int, d int) {
-		if *n == 0 {
-			*n = d
-		}
-	}
-	def(&c.ElectionTicks, DefaultElectionTicks)
-	def(&c.HeartbeatTicks, DefaultHeartbeatTicks)
-	def(&c.CheckpointBytes, DefaultCheckpointBytes)
-	def(&c.CheckpointLog, DefaultCheckpointLog)
-	def(&c.OverlayBound, DefaultOverlayBound)
-	def(&c.Reads, DefaultReads)
-	def(&c.Transfers, DefaultTransfers)
-	if c.SlowSync == 0 {
-		c.SlowSync = DefaultSlowSync
-	}
-	if c.SyncWait == 0 {
-		c.SyncWait = DefaultSyncWait
-	}
-	if c.CheckpointEvery == 0 {
-		c.CheckpointEvery = DefaultCheckpointEvery
-	}
+	c.ElectionTicks = cmp.Or(c.ElectionTicks, DefaultElectionTicks)
+	c.HeartbeatTicks = cmp.Or(c.HeartbeatTicks, DefaultHeartbeatTicks)
+	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, DefaultCheckpointBytes)
+	c.CheckpointLog = cmp.Or(c.CheckpointLog, DefaultCheckpointLog)
+	c.CheckpointEvery = cmp.Or(c.CheckpointEvery, DefaultCheckpointEvery)
+	c.OverlayBound = cmp.Or(c.OverlayBound, DefaultOverlayBound)
+	c.Reads = cmp.Or(c.Reads, DefaultReads)
+	c.Transfers = cmp.Or(c.Transfers, DefaultTransfers)
+	c.SlowSync = cmp.Or(c.SlowSync, DefaultSlowSync)
+	c.SyncWait = cmp.Or(c.SyncWait, DefaultSyncWait)
 	if c.Bootstrap == nil {
 		c.Bootstrap = c.singleVoter
 	}

@@ -11,8 +11,8 @@ const (
 	// election, with its two syncs, on a slow disk.
 	staggerTicks = 3
 	// retryTicks is the delay after the first failed campaign. It doubles up to an election
-	// timeout.
-	retryTicks = 3
+	// timeout. maxDoublings only prevents an overflow.
+	retryTicks, maxDoublings = 3, 24
 	// triesWithoutJitter is how many campaigns start before jitter is added to the delay.
 	triesWithoutJitter = 2
 )
@@ -58,10 +58,8 @@ func (s *Set) ForgetLeader(node string) {
 		return
 	}
 	for _, g := range s.order {
-		for _, holder := range g.replicas {
-			if holder == node { // gateways come and go without limit
-				s.gone[node] = true
-			}
+		if _, holds := g.replicaOn(node); holds { // other nodes, such as gateways, come and go without limit
+			s.gone[node] = true
 		}
 		g.cancelTransferTo(node)
 		if g.leader == raft.None || g.leader == g.Replica() || g.LeaderNode() != node {
@@ -80,15 +78,15 @@ func (s *Set) ForgetLeader(node string) {
 // cancelTransferTo cancels a leadership transfer to that node, because the group accepts no
 // proposals during a transfer.
 func (g *RaftGroup) cancelTransferTo(node string) {
-	if g.role != Leading || !g.transferring {
+	if g.role != Leading || !g.transfer.running {
 		return
 	}
-	if at, _ := g.peers.nodeOf(g.transferee); at == node {
-		g.transferring, g.transferee = false, raft.None
+	if at, _ := g.peers.nodeOf(g.transfer.waiting); at == node {
+		g.transfer.running, g.transfer.waiting = false, raft.None
 	}
 	if at, _ := g.peers.nodeOf(g.node.BasicStatus().LeadTransferee); at == node {
 		g.node.TransferLeader(g.Replica()) // a transfer to itself cancels the pending one
-		g.transferring = false
+		g.transfer.running = false
 		g.markDirty()
 	}
 }
@@ -96,7 +94,7 @@ func (g *RaftGroup) cancelTransferTo(node string) {
 // maybeCampaign starts an election if this replica's delay has passed.
 func (g *RaftGroup) maybeCampaign() {
 	g.election.silent++
-	if g.state == raft.StateLeader || !g.votes(g.Replica()) || g.election.silent < g.campaignDelay() {
+	if g.state == raft.StateLeader || !g.votes(g.Replica()) || g.election.silent < g.election.delay(&g.set.config, g.conf.GetVoters(), g.Replica(), g.term) {
 		return
 	}
 	g.election.silent = 0
@@ -106,45 +104,41 @@ func (g *RaftGroup) maybeCampaign() {
 	}
 }
 
-// campaignDelay returns the ticks to wait before the next campaign.
-func (g *RaftGroup) campaignDelay() int {
-	election := g.set.config.ElectionTicks
-	if g.election.tries == 0 {
-		return election + 1 + staggerTicks*g.rank()
+// delay returns the ticks that the replica self waits before its next campaign.
+func (c *electionTimer) delay(config *Config, voters []uint64, self, term uint64) int {
+	rank := c.rank(voters, self)
+	if config.Standby { // a standby lets all other voters go first
+		rank += len(voters)
 	}
+
 	wait := retryTicks
-	for range g.election.tries - 1 {
-		if wait *= 2; wait >= election {
-			wait = election
-			break
-		}
+	switch {
+	case c.tries == 0:
+		wait = config.ElectionTicks + 1
+	case c.tries > 1:
+		wait = min(retryTicks<<min(c.tries-1, maxDoublings), config.ElectionTicks)
 	}
-	wait += staggerTicks * g.rank()
-	if g.election.tries > triesWithoutJitter {
-		wait += g.jitter(election)
+	if c.tries > triesWithoutJitter {
+		wait += jitter(self, term, config.ElectionTicks)
 	}
-	return wait
+	return wait + staggerTicks*rank
 }
 
-// rank orders the voters by id, with the lost leader last. A standby lets all of them go first.
-func (g *RaftGroup) rank() (rank int) {
-	self := g.Replica()
-	for _, id := range g.conf.GetVoters() {
-		if id != g.election.last && (id < self || self == g.election.last) && id != self {
+// rank orders the voters by id, with the lost leader last.
+func (c *electionTimer) rank(voters []uint64, self uint64) (rank int) {
+	for _, id := range voters {
+		if id != c.last && (id < self || self == c.last) && id != self {
 			rank++
 		}
-	}
-	if g.set.config.Standby {
-		rank += len(g.conf.GetVoters())
 	}
 	return rank
 }
 
 // jitter returns a number below n that differs by term and replica, so that two replicas which
 // compute the same rank do not collide forever.
-func (g *RaftGroup) jitter(n int) int {
+func jitter(replica, term uint64, n int) int {
 	const odd = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
-	h := (g.Replica() ^ g.term*odd) * odd
+	h := (replica ^ term*odd) * odd
 	return int(h >> 33 % uint64(n))
 }
 

@@ -127,7 +127,7 @@ func TestJitterDiffers(t *testing.T) {
 	same := 0
 	for term := range uint64(1000) {
 		a.term, b.term = term, term
-		if a.jitter(DefaultElectionTicks) == b.jitter(DefaultElectionTicks) {
+		if jitter(a.Replica(), a.term, DefaultElectionTicks) == jitter(b.Replica(), b.term, DefaultElectionTicks) {
 			same++
 		}
 	}

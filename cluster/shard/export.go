@@ -3,15 +3,11 @@ package shard
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 )
 
-const (
-	// exportRead marks the token of a read that Export has asked for. Machines count theirs from 1.
-	exportRead = 1 << 63
-	exportPoll = 10 * time.Millisecond
-)
+// exportRead marks the token of a read that Export has asked for. Machines count their tokens from 1.
+const exportRead = 1 << 63
 
 // Export opens the rows of the groups that this node leads, all as of one checkpoint. They hold
 // every entry that was committed before the call. Call it off the loop, and close the snapshots.
@@ -38,7 +34,7 @@ func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {
 			}
 		}
 		checkpoint = s.checkpoint.begun + 1
-		s.checkpoint.notUntil = time.Time{} // the fault of the last one may be gone
+		s.checkpoint.notUntil = time.Time{} // the cause of the last checkpoint's failure may be gone
 		s.Checkpoint()
 		return true
 	}
@@ -60,7 +56,7 @@ func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {
 		return true
 	}
 	for _, step := range []func() bool{read, confirm, open} {
-		if err := s.await(ctx, func() bool { failed = s.err; return failed != nil || step() }); err != nil {
+		if err := s.background.await(ctx, func() bool { failed = s.err; return failed != nil || step() }); err != nil {
 			return nil, fmt.Errorf("shard: wait for a checkpoint: %w", err)
 		}
 		if failed != nil {
@@ -68,29 +64,4 @@ func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {
 		}
 	}
 	return snapshots, nil
-}
-
-// await calls try on the loop until it returns true. After an error it has not, and never will.
-func (s *Set) await(ctx context.Context, try func() bool) error {
-	for {
-		var once sync.Once
-		done, tried := false, make(chan struct{})
-		s.onLoop(func() {
-			once.Do(func() { done = try() })
-			close(tried)
-		})
-		select {
-		case <-tried:
-		case <-ctx.Done():
-			once.Do(func() {})
-		}
-		if done {
-			return nil
-		}
-		select {
-		case <-time.After(exportPoll):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
 }

@@ -22,7 +22,7 @@ func (s *Set) Changes() uint64 { return s.changeCount.Load() }
 // passed. Call it off the loop, one call at a time.
 func (s *Set) Flush(ctx context.Context, hurryAfter time.Duration) error {
 	done := make(chan struct{})
-	s.onLoop(func() {
+	s.background.onLoop(func() {
 		s.flush = &flush{after: s.checkpoint.begun + 1, urgent: s.config.Now().Add(hurryAfter), done: done}
 	})
 	select {
@@ -39,7 +39,7 @@ func (s *Set) advanceFlush() {
 	if f == nil {
 		return
 	}
-	for _, w := range s.garbage {
+	for _, w := range s.spaces.garbage {
 		f.after = max(f.after, w.after)
 	}
 	switch {
@@ -48,7 +48,7 @@ func (s *Set) advanceFlush() {
 		if c.frozen != nil && !s.config.Now().Before(f.urgent) {
 			c.frozen.Expedite()
 		}
-	case len(s.garbage) == 0 && !s.erasing:
+	case len(s.spaces.garbage) == 0 && !s.spaces.erasing:
 		close(f.done)
 		s.flush = nil
 	}

@@ -38,18 +38,7 @@ const (
 	Leading
 )
 
-func (r Role) String() string {
-	switch r {
-	case Follower:
-		return "follower"
-	case Elected:
-		return "elected"
-	case Leading:
-		return "leading"
-	default:
-		return fmt.Sprintf("role %d", uint8(r))
-	}
-}
+func (r Role) String() string { return [...]string{"follower", "elected", "leading"}[r] }
 
 type stage uint8
 
@@ -64,7 +53,7 @@ type proposal struct {
 	stage stage
 	token uint64
 	data  []byte
-	index uint64 // once it was in a Ready
+	index uint64 // its index, once it was in a Ready
 }
 
 // confirmedReads were confirmed by a quorum and wait for index to be applied.
@@ -93,7 +82,7 @@ type RaftGroup struct {
 	state      raft.StateType // as of the last Ready
 	term       uint64         // as of the last Ready
 	leader     uint64         // replica id, as of the last Ready
-	leadTerm   uint64         // of Elected and Leading
+	leadTerm   uint64         // the term in which this replica is Elected or Leading
 	hardState  *raftpb.HardState
 	dirty      bool // in set.dirty
 	queuedWork bool // in set.intake
@@ -101,8 +90,8 @@ type RaftGroup struct {
 	notices    commitNotices
 
 	campaignDue bool // the only voter campaigns once it has replayed its log
-	catchUps    []*catchUp
-	lateOffers  int // offers that were answered after their timeout, since the last that succeeded
+	catchUps    catchUps
+	lateOffers  int // offers that were answered after their timeout, since the last transfer that succeeded
 
 	peers        *peers
 	heartbeats   heartbeats
@@ -111,15 +100,11 @@ type RaftGroup struct {
 
 	applied, appliedTerm, checkpointed uint64
 	conf                               *raftpb.ConfState
-	changing                           bool                // a configuration change is pending
-	changes                            uint64              // configuration changes applied
-	changeIndex                        uint64              // index of the pending change, once it was in a Ready
-	barrier                            uint64              // see removal.go
-	removed                            map[uint64]string   // removed replicas to notify, and their nodes
-	transferring                       bool                // a leadership transfer is in progress
-	transferee                         uint64              // its target, until it is passed to Raft
-	lastTransferee                     uint64              // the target last passed to Raft
-	cooldowns                          map[uint64]cooldown // transferees that failed to take over
+	changing                           bool    // a configuration change is pending
+	changes                            uint64  // configuration changes applied
+	changeIndex                        uint64  // index of the pending change, once it was in a Ready
+	barrier                            barrier // leader: see removal.go
+	transfer                           leaderTransfer
 
 	proposal  proposal
 	queued    []uint64            // reads that wait for the next round
@@ -160,7 +145,7 @@ func (g *RaftGroup) Propose(token uint64, data []byte) error {
 		return ErrNotLeading
 	case g.proposal.stage != nothing:
 		return ErrInFlight
-	case g.transferring:
+	case g.transfer.running:
 		return ErrHandover
 	case len(data) == 0:
 		return errors.New("shard: empty proposal")
@@ -212,10 +197,12 @@ func (g *RaftGroup) tick() {
 	g.maybeCampaign()
 	g.advanceTransfer()
 	g.checkRemoved()
-	g.proposeBarrier()
-	g.tickCatchUps()
+	if g.role == Leading && g.barrier.propose(g.applied) { // after a refusal, the next tick tries again
+		g.markDirty()
+	}
+	g.catchUps.tick(g.node, g.applied)
 	if (g.set.ticks+uint64(g.id))%uint64(g.set.config.ElectionTicks) == 0 {
-		g.offerSnapshots()
+		g.set.sender.offerSnapshots(g)
 	}
 	switch {
 	case g.dirty, g.awaitsSync:
@@ -324,7 +311,8 @@ func (g *RaftGroup) observe(rd *raft.Ready) {
 
 func (g *RaftGroup) becomeElected() {
 	g.role, g.leadTerm, g.peers.lastResponse = Elected, g.term, map[uint64]uint64{}
-	g.barrier, g.removed, g.clock.quorumTicks = 0, nil, 0
+	g.barrier, g.clock.quorumTicks = barrier{node: g.node, removed: map[uint64]string{}}, 0
+	g.transfer.cooldowns = map[uint64]cooldown{}
 }
 
 func (g *RaftGroup) becomeLeading() {
@@ -338,7 +326,7 @@ func (g *RaftGroup) becomeLeading() {
 
 func (g *RaftGroup) becomeFollower(reason string) {
 	was := g.role
-	g.role, g.changing, g.transferring, g.transferee, g.clock.skipTicks, g.cooldowns = Follower, false, false, raft.None, 0, nil
+	g.role, g.changing, g.transfer, g.clock.skipTicks = Follower, false, leaderTransfer{}, 0
 	switch g.proposal.stage {
 	case queued:
 		g.dropProposal(reason)
@@ -347,7 +335,7 @@ func (g *RaftGroup) becomeFollower(reason string) {
 	}
 	g.queued, g.confirmed = nil, nil
 	clear(g.reads)
-	g.endCatchUps()
+	g.catchUps.end()
 	if was == Leading {
 		g.set.config.Metrics.Leading.Dec()
 		g.machine.Follow()

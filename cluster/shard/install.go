@@ -3,7 +3,6 @@ package shard
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -17,7 +16,7 @@ type change struct {
 	install *incoming
 	retire  *RaftGroup
 
-	was *RaftGroup // the replica that the snapshot replaces, if any; out of the Set meanwhile
+	was *RaftGroup // the replica that the snapshot replaces, if any; it is out of the Set during the change
 	cp  Checkpoint
 }
 
@@ -32,6 +31,9 @@ func (c change) group() uint32 {
 func (s *Set) changePending(group uint32) bool {
 	return slices.ContainsFunc(s.changes, func(c change) bool { return c.group() == group })
 }
+
+// install queues the switch to a snapshot that is fully loaded.
+func (s *Set) install(in *incoming) { s.changes = append(s.changes, change{install: in}) }
 
 // retire queues the deletion of a replica that its group has removed.
 func (s *Set) retire(g *RaftGroup) {
@@ -67,7 +69,7 @@ func (s *Set) maybeChange() {
 		return
 	}
 	s.saving = true
-	s.job(WorkChange, func() func() {
+	s.background.job(WorkChange, func() func() {
 		err := s.config.Log.SaveCheckpoints(cps)
 		return func() { s.changesSaved(len(cps), err) }
 	})
@@ -88,8 +90,8 @@ func (s *Set) prepare(c *change) bool {
 		g := s.groups[in.space.Group]
 		outdated := g != nil && (g.applied >= in.offer.GetIndex() || g.Replica() != in.message.GetReplica())
 		if outdated || s.isRetired(in.space.Group, in.message.GetReplica()) {
-			s.discard(in.space, atOnce)
-			s.acknowledge(in, &shardpb.ChunkAck{Aborted: true})
+			s.spaces.discard(in.space, atOnce)
+			s.receiver.acknowledge(in, &shardpb.ChunkAck{Aborted: true})
 			return false
 		}
 		desc := descriptor{id: in.message.GetReplica(), replicas: decodeReplicas(in.offer.GetReplicas()), version: in.space.Version,
@@ -117,11 +119,7 @@ func (s *Set) remove(g *RaftGroup) {
 	s.dirty = slices.DeleteFunc(s.dirty, is)
 	s.intake = slices.DeleteFunc(s.intake, is)
 	g.dirty, g.queuedWork = false, false
-	for _, o := range slices.Clone(s.outgoing) {
-		if o.group == g {
-			s.endTransfer(o)
-		}
-	}
+	s.sender.endWhere(func(o *outgoing) bool { return o.group == g })
 	if s.config.Retire != nil {
 		s.config.Retire(g.id, g.machine)
 	}
@@ -140,7 +138,7 @@ func (s *Set) changesSaved(n int, err error) {
 	for _, c := range done {
 		if c.retire != nil {
 			s.config.Logger.Info("replica removed from this node", "group", c.retire.id, "replica", c.retire.Replica())
-			s.discard(KeySpace{c.retire.id, c.retire.version}, afterCheckpoint)
+			s.spaces.discard(KeySpace{c.retire.id, c.retire.version}, afterCheckpoint)
 			continue
 		}
 		if err := s.openInstalled(c); err != nil {
@@ -158,7 +156,7 @@ func (s *Set) openInstalled(c change) error {
 		return err
 	}
 	if c.was != nil {
-		s.discard(KeySpace{id, c.was.version}, afterCheckpoint)
+		s.spaces.discard(KeySpace{id, c.was.version}, afterCheckpoint)
 		*c.was = *g // machines keep pointers to their groups
 		g = c.was
 	}
@@ -169,7 +167,7 @@ func (s *Set) openInstalled(c change) error {
 	s.add(g)
 	s.config.Metrics.Snapshots.WithLabelValues("taken").Inc()
 	s.config.Logger.Info("snapshot installed", "group", id, "index", g.applied)
-	s.acknowledge(c.install, &shardpb.ChunkAck{Number: c.install.written, Index: g.applied})
+	s.receiver.acknowledge(c.install, &shardpb.ChunkAck{Number: c.install.written, Index: g.applied})
 	g.markDirty()
 	return nil
 }
@@ -179,72 +177,4 @@ func (s *Set) isRetired(group uint32, replica uint64) bool {
 		return slices.Contains(g.retired, replica)
 	}
 	return replica == raft.None || slices.Contains(s.retired[group].retired, replica)
-}
-
-// eraseTime says when a key space's rows can be erased.
-type eraseTime uint8
-
-const (
-	atOnce          eraseTime = iota // the overlay holds none of its rows
-	afterCheckpoint                  // the overlay may hold some
-)
-
-// garbage is a key space that is no longer used.
-type garbage struct {
-	KeySpace
-	after   uint64    // number of the checkpoint that must complete first
-	retryAt time.Time // set after a failed attempt
-}
-
-// discard queues a key space for erasing in the background. Its version is never used again,
-// or the erasure would delete the new rows.
-func (s *Set) discard(space KeySpace, at eraseTime) {
-	s.versions[space.Group] = max(s.versions[space.Group], space.Version)
-	s.changeCount.Add(1)
-	w := garbage{KeySpace: space}
-	if at == afterCheckpoint {
-		// Both a running checkpoint and the next one may write rows of this space.
-		w.after = s.checkpoint.begun + 1
-	}
-	s.garbage = append(s.garbage, w)
-}
-
-// maybeErase erases one key space at a time.
-func (s *Set) maybeErase() {
-	if s.erasing || s.config.Rows == nil {
-		return
-	}
-	i := slices.IndexFunc(s.garbage, func(w garbage) bool {
-		return w.after <= s.checkpoint.done && !s.config.Now().Before(w.retryAt)
-	})
-	if i < 0 {
-		return
-	}
-	w := s.garbage[i]
-	s.garbage = slices.Delete(s.garbage, i, i+1)
-	s.erasing = true
-	s.job(WorkErase, func() func() {
-		err := s.config.Rows.Erase(s.ctx, w.KeySpace)
-		return func() {
-			s.erasing = false
-			s.keySpaceErased()
-			if err != nil && s.ctx.Err() == nil {
-				s.config.Logger.Error("cannot erase unused rows; will retry", "group", w.Group, "version", w.Version, "error", err)
-				w.retryAt = s.config.Now().Add(retryMax)
-				s.garbage = append(s.garbage, w)
-			}
-		}
-	})
-}
-
-// discardOrphans queues the key spaces that belong to no replica here. A crash leaves them.
-func (s *Set) discardOrphans() {
-	if s.config.Rows == nil {
-		return
-	}
-	for _, space := range s.config.Rows.Spaces() {
-		if g := s.groups[space.Group]; g == nil || g.version != space.Version {
-			s.discard(space, atOnce)
-		}
-	}
 }

@@ -105,7 +105,7 @@ func (q *logReads) start() {
 			continue
 		}
 		q.started = append(q.started, r)
-		g.set.job(WorkRead, func() func() {
+		g.set.background.job(WorkRead, func() func() {
 			entries, err := r.storage.diskStorage.Entries(r.lo, r.hi, maxMessageBytes)
 			return func() { q.finish(r, entries, err) }
 		})

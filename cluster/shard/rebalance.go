@@ -28,7 +28,7 @@ func (g *RaftGroup) balanceState() balance.RaftGroup {
 	now := balance.RaftGroup{ID: g.id, Self: st.Replica, Last: st.Applied, Changing: st.Changing}
 	for _, p := range st.Replicas {
 		now.Replicas = append(now.Replicas, balance.Replica{
-			ID: p.Replica, Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Snapshotting, Match: p.Match, InCooldown: g.inCooldown(p.Replica),
+			ID: p.Replica, Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Snapshotting, Match: p.Match, InCooldown: g.transfer.inCooldown(p.Replica, g.set.ticks),
 		})
 	}
 	return now

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"go.etcd.io/raft/v3"
+
 	shardpb "github.com/rookery-im/rookery/proto/rookery/shard/v1"
 )
 
@@ -15,49 +17,46 @@ import (
 //
 // So after applying a removal, the leader appends an empty entry, the barrier. Each follower
 // writes the barrier and the commit index together. Once the barrier is committed, a majority
-// has the removal's commit on disk.
+// has the removal's commit on disk. A follower needs no barrier: if it becomes leader, the first
+// entry of its term serves as one.
 
-// remove records a replica's removal. A follower needs no barrier: if it becomes leader, the
-// first entry of its term serves as one.
-func (g *RaftGroup) remove(id uint64, node string) {
-	delete(g.peers.lastResponse, id)
-	if g.role == Follower {
-		return
-	}
-	g.barrier = g.lastAppended() + 1
+// barrier is that entry, for the removals that a leader has applied in its term.
+type barrier struct {
+	node    *raft.RawNode
+	index   uint64            // 0 before the first removal
+	removed map[uint64]string // the replicas that wait to be notified, and their nodes
+}
+
+// place puts the barrier after the log's last entry, because the removal of a replica was applied.
+func (b *barrier) place(replica uint64, node string) {
+	b.index = b.lastAppended() + 1
 	if node != "" {
-		if g.removed == nil {
-			g.removed = map[uint64]string{}
-		}
-		g.removed[id] = node
+		b.removed[replica] = node
 	}
 }
 
 // lastAppended returns the leader's last log index.
-func (g *RaftGroup) lastAppended() uint64 { return g.node.Status().Progress[g.Replica()].Next - 1 }
+func (b *barrier) lastAppended() uint64 {
+	status := b.node.Status()
+	return status.Progress[status.ID].Next - 1
+}
 
-// barrierApplied reports whether an entry appended after the last removal is applied.
-func (g *RaftGroup) barrierApplied() bool { return g.applied >= g.barrier }
+// passed reports whether an entry appended after the last removal is applied.
+func (b *barrier) passed(applied uint64) bool { return applied >= b.index }
 
-// proposeBarrier proposes the barrier if a removal needs one.
-func (g *RaftGroup) proposeBarrier() {
-	if g.role != Leading || g.barrierApplied() || g.lastAppended() >= g.barrier {
-		return
-	}
-	if g.node.Propose(nil) == nil { // else the next tick tries again
-		g.markDirty()
-	}
+// propose appends the barrier if no other entry has taken its place, and reports whether it did so.
+func (b *barrier) propose(applied uint64) bool {
+	return !b.passed(applied) && b.lastAppended() < b.index && b.node.Propose(nil) == nil
 }
 
 // notifyAllRemoved notifies the removed replicas once the barrier is applied.
 func (g *RaftGroup) notifyAllRemoved() {
-	if len(g.removed) == 0 || !g.barrierApplied() {
-		return
+	if g.barrier.passed(g.applied) {
+		for id, node := range g.barrier.removed {
+			g.notifyRemoved(node, id)
+		}
+		clear(g.barrier.removed)
 	}
-	for id, node := range g.removed {
-		g.notifyRemoved(node, id)
-	}
-	g.removed = nil
 }
 
 // notifyRemoved tells a replica that it was removed, if it was and its vote is no longer
@@ -65,10 +64,10 @@ func (g *RaftGroup) notifyAllRemoved() {
 // applied an entry of its own term knows every replica ever added, because a replica only
 // starts after its addition was applied.
 func (g *RaftGroup) notifyRemoved(node string, replica uint64) {
-	if _, ok := g.replicas[replica]; ok || g.role != Leading || !g.barrierApplied() {
+	if _, ok := g.replicas[replica]; ok || g.role != Leading || !g.barrier.passed(g.applied) {
 		return
 	}
-	g.set.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: replica, Body: &shardpb.SnapshotMessage_Removed{
+	g.set.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: replica, Body: &shardpb.SnapshotMessage_Removed{
 		Removed: &shardpb.Removed{Term: g.leadTerm},
 	}})
 }
@@ -85,7 +84,7 @@ func (s *Set) handleQuery(node string, p *shardpb.SnapshotMessage, q *shardpb.Qu
 	default:
 		if leader := g.LeaderNode(); leader != "" && leader != s.config.Node {
 			q.Node = node
-			s.sendSnapshot(leader, p)
+			s.config.sendSnapshot(leader, p)
 		}
 	}
 }
@@ -129,7 +128,7 @@ func (g *RaftGroup) checkRemoved() {
 	slices.Sort(nodes)
 	for _, node := range slices.Compact(nodes) {
 		if node != g.set.config.Node {
-			g.set.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: g.Replica(), Body: &shardpb.SnapshotMessage_Query{Query: &shardpb.Query{}}})
+			g.set.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: g.Replica(), Body: &shardpb.SnapshotMessage_Query{Query: &shardpb.Query{}}})
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (s *Set) Round() error {
 
 	s.maybeChange()
 	if s.err == nil {
-		s.maybeErase()
+		s.spaces.maybeErase()
 	}
 	if s.err == nil {
 		s.advanceFlush()
@@ -51,13 +51,7 @@ func (s *Set) collectResults() {
 		s.finishCheckpoint(o)
 	default:
 	}
-	s.mu.Lock()
-	finished := s.finished
-	s.finished = nil
-	s.mu.Unlock()
-	for _, done := range finished {
-		done()
-	}
+	s.background.runFinished()
 }
 
 // collecting reports whether groups may go on. A change of replicas needs a moment in which none of
@@ -150,7 +144,7 @@ func (s *Set) commit() {
 		s.config.Offload(WorkSync, func() {
 			s.synced <- s.sync()
 			if !here { // an inline run needs no wake-up
-				s.wake()
+				s.background.wake()
 			}
 		})
 		here = false
@@ -162,7 +156,7 @@ func (s *Set) commit() {
 		return
 	}
 	var r syncResult
-	if s.handoff.sync(s.syncs, func() { r = s.sync() }, s.wake) {
+	if s.handoff.sync(s.syncs, func() { r = s.sync() }, s.background.wake) {
 		s.config.Metrics.CommitterSyncs.Inc()
 	}
 	s.syncing = false
@@ -182,8 +176,7 @@ func (s *Set) pollSync() {
 
 func (s *Set) afterSync(r syncResult) {
 	s.config.Metrics.SyncSeconds.Observe(r.took.Seconds())
-	// One sync of an eighth of a second keeps a 2 ms limit exceeded for the next
-	// fifteen.
+	// One sync of 125 ms keeps the average above 2 ms for the next fifteen syncs.
 	const weight = 8
 	s.average += (r.took - s.average) / weight
 	if r.err != nil {
@@ -224,12 +217,13 @@ func (s *Set) finish(b *batch) {
 		if g := rd.group; g.campaignDue && !g.replaying() {
 			g.campaignDue = false
 			if g.singleton() {
-				_ = g.Campaign() // or else the election timeout starts one
+				_ = g.Campaign() // if it fails, the election timeout starts an election
 			}
 		}
 	}
 }
 
+// count adds the current batch to the metrics and counters, and returns its size.
 func (s *Set) count() (bytes int) {
 	entries := 0
 	for _, u := range s.current.updates {

@@ -55,10 +55,7 @@ func (p *peers) acceptSender(node string, replica uint64) bool {
 	if known, ok := p.listed[replica]; ok {
 		return known == node
 	}
-	if p.unlisted[replica] == node {
-		return true
-	}
-	if p.unlisted == nil || len(p.unlisted) >= maxUnlisted {
+	if p.unlisted == nil || len(p.unlisted) >= maxUnlisted && p.unlisted[replica] != node {
 		p.unlisted = make(map[uint64]string)
 	}
 	p.unlisted[replica] = node

@@ -6,24 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 )
 
 // Set is all Raft groups of a node. Its methods belong to the loop.
 type Set struct {
-	// immutable
-	config Config
-	cancel context.CancelFunc // stops background work
-	ctx    context.Context
+	config Config // immutable
 
 	// owned by the loop
 	order   []*RaftGroup // by id
 	groups  map[uint32]*RaftGroup
 	retired map[uint32]descriptor // groups whose replica here was removed
 
-	gone   map[string]bool // holders of replicas, passed to ForgetLeader, that have sent nothing since
+	gone   map[string]bool // nodes with replicas that were passed to ForgetLeader, and have sent nothing since
 	err    error
 	closed bool
 	dirty  []*RaftGroup // may have a Ready
@@ -32,37 +28,32 @@ type Set struct {
 	pipeline
 
 	average time.Duration // of recent syncs
-	syncs   uint64        // number of the last one
+	syncs   uint64        // number of the last sync
 	handoff *handoff      // watches the loop's inline syncs
 
 	spare, spareIntake []*RaftGroup // buffers swapped with dirty and intake
 
 	ticks    uint64
-	outgoing []*outgoing // snapshots
-	incoming []*incoming
-	versions map[uint32]uint32 // each group's highest key space version in use
 	changes  []change
-	saving   bool // changes are being saved to the log
-	garbage  []garbage
-	erasing  bool
+	saving   bool // the first of changes are being saved to the log
+	sender   snapshotSender
+	receiver snapshotReceiver
+	spaces   keySpaces
 	logReads logReads
 
-	appliedSince bool // since the last checkpoint was begun
+	appliedSince bool // an entry was applied since the last checkpoint began
 	logBytes     int  // appended since the last checkpoint
 	checkpoint   checkpointer
 	flush        *flush // nil unless Flush waits
 	exports      uint64 // calls of Export
 
 	// between goroutines
-	requests chan struct{}     // to the committer: a sync; at most one
-	synced   chan syncResult   // from the committer; at most one
-	written  chan writeOutcome // from the checkpoint's writer; at most one
-	running  sync.WaitGroup
+	requests   chan struct{}     // to the committer: a sync; at most one
+	synced     chan syncResult   // from the committer; at most one
+	written    chan writeOutcome // from the checkpoint's writer; at most one
+	background background
 
 	changeCount atomic.Uint64 // see Changes
-
-	mu       sync.Mutex
-	finished []func() // guarded by mu: job results to run on the loop
 }
 
 type syncResult struct {
@@ -80,23 +71,28 @@ func New(config Config) (*Set, error) {
 		groups:   map[uint32]*RaftGroup{},
 		retired:  map[uint32]descriptor{},
 		gone:     map[string]bool{},
-		versions: map[uint32]uint32{},
 		requests: make(chan struct{}, 1),
 		synced:   make(chan syncResult, 1),
 		written:  make(chan writeOutcome, 1),
 	}
+	s.background = background{config: &s.config, collect: s.collectResults}
+	s.spaces = keySpaces{config: &s.config, background: &s.background, checkpoint: &s.checkpoint,
+		changeCount: &s.changeCount, erased: s.keySpaceErased, versions: map[uint32]uint32{}}
+	s.sender = snapshotSender{config: &s.config, background: &s.background, requestCheckpoint: s.Checkpoint}
+	s.receiver = snapshotReceiver{config: &s.config, background: &s.background, checkpoint: &s.checkpoint, spaces: &s.spaces, loaded: s.install}
+
 	if err := s.openGroups(); err != nil {
 		return nil, err
 	}
-	s.discardOrphans()
+	s.spaces.discardOrphans(s.groups)
 	if err := s.campaignSingletons(); err != nil {
 		return nil, err
 	}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.background.ctx, s.background.cancel = context.WithCancel(context.Background())
 	s.checkpoint.last = s.config.Now()
 	s.handoff = newHandoff(s.config.SyncWait, s.config.RunLoop)
 	if s.config.Offload == nil {
-		s.running.Go(s.commitLoop)
+		s.background.running.Go(s.commitLoop)
 	}
 	return s, nil
 }
@@ -163,12 +159,7 @@ func (s *Set) RaftGroups() []*RaftGroup { return s.order }
 // Replayed reports whether every group has replayed as far as the store may have been ahead at
 // startup.
 func (s *Set) Replayed() bool {
-	for _, g := range s.order {
-		if !g.exact() {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(s.order, func(g *RaftGroup) bool { return !g.exact() })
 }
 
 // Err returns the error that stopped the Set, or nil.
@@ -176,15 +167,7 @@ func (s *Set) Err() error { return s.err }
 
 // Idle reports whether no proposal, read or sync is in flight.
 func (s *Set) Idle() bool {
-	if s.syncing || s.Pending() {
-		return false
-	}
-	for _, g := range s.order {
-		if !g.idle() {
-			return false
-		}
-	}
-	return true
+	return !s.syncing && !s.Pending() && !slices.ContainsFunc(s.order, func(g *RaftGroup) bool { return !g.idle() })
 }
 
 // Pending reports whether Round has work now, so that the loop should not block.
@@ -210,8 +193,8 @@ func (s *Set) Tick() {
 			g.tick()
 		}
 	}
-	s.tickOutgoing()
-	s.tickIncoming()
+	s.sender.tick()
+	s.receiver.tick()
 	s.logReads.expire(s.ticks)
 }
 
@@ -232,11 +215,11 @@ func (s *Set) Close() {
 		return
 	}
 	s.closed = true
-	s.cancel()
+	s.background.cancel()
 	s.handoff.stop()
 	close(s.requests)
-	s.running.Wait()
-	for _, o := range s.outgoing {
+	s.background.running.Wait()
+	for _, o := range s.sender.transfers {
 		o.snapshot.Close()
 	}
 }
@@ -252,22 +235,14 @@ func (s *Set) fail(err error) {
 	for _, g := range s.order {
 		g.becomeFollower(dropBroken)
 	}
-	for len(s.outgoing) > 0 {
-		s.endTransfer(s.outgoing[0])
-	}
-}
-
-// wake asks the loop to collect background results.
-func (s *Set) wake() {
-	// If Post fails, the next round collects them.
-	s.config.Post(s.collectResults)
+	s.sender.endWhere(func(*outgoing) bool { return true })
 }
 
 // commitLoop is the committer goroutine. It makes the syncs that are too slow for the loop.
 func (s *Set) commitLoop() {
 	for range s.requests {
 		s.synced <- s.sync()
-		s.wake()
+		s.background.wake()
 	}
 }
 
@@ -275,28 +250,6 @@ func (s *Set) sync() syncResult {
 	start := s.config.Now()
 	err := s.config.Log.Sync()
 	return syncResult{s.config.Now().Sub(start), err}
-}
-
-// offload runs disk work off the loop.
-func (s *Set) offload(work Work, run func()) {
-	if s.config.Offload != nil {
-		s.config.Offload(work, run)
-		return
-	}
-	s.running.Go(run)
-}
-
-// job calls run off the loop, and then the function that it returns on the loop.
-func (s *Set) job(work Work, run func() func()) {
-	s.offload(work, func() { s.onLoop(run()) })
-}
-
-// onLoop has the loop call f. Any goroutine may call it.
-func (s *Set) onLoop(f func()) {
-	s.mu.Lock()
-	s.finished = append(s.finished, f)
-	s.mu.Unlock()
-	s.wake()
 }
 
 func wrapLog(op string, err error) error { return fmt.Errorf("%w: %s: %w", ErrLog, op, err) }

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -23,16 +24,16 @@ const (
 
 // sendSnapshot sends a snapshot or removal message. Loss is tolerated: offers and chunks are
 // repeated.
-func (s *Set) sendSnapshot(node string, p *shardpb.SnapshotMessage) {
-	if s.config.SendSnapshot == nil {
+func (c *Config) sendSnapshot(node string, p *shardpb.SnapshotMessage) {
+	if c.SendSnapshot == nil {
 		return
 	}
 	body, err := proto.Marshal(p)
 	if err == nil {
-		err = s.config.SendSnapshot(node, body)
+		err = c.SendSnapshot(node, body)
 	}
 	if err != nil {
-		s.config.Metrics.drop(dropSnapshot, 1)
+		c.Metrics.drop(dropSnapshot, 1)
 	}
 }
 
@@ -49,15 +50,23 @@ func (s *Set) ReceiveSnapshot(node string, body []byte) error {
 	case *shardpb.SnapshotMessage_Offer:
 		s.handleOffer(node, p, b.Offer)
 	case *shardpb.SnapshotMessage_Response:
-		s.handleOfferResponse(node, p, b.Response)
+		s.sender.handleOfferResponse(s.groups[p.GetGroup()], node, p, b.Response)
 	case *shardpb.SnapshotMessage_Chunk:
-		s.handleChunk(node, p, b.Chunk)
+		s.receiver.handleChunk(node, p, b.Chunk, s.changePending(p.GetGroup()))
 	case *shardpb.SnapshotMessage_Ack:
-		s.handleChunkAck(node, p, b.Ack)
+		s.sender.handleChunkAck(node, p, b.Ack)
 	case *shardpb.SnapshotMessage_Removed:
 		s.handleRemoved(p, b.Removed)
 	case *shardpb.SnapshotMessage_Query:
 		s.handleQuery(node, p, b.Query)
+	}
+	return nil
+}
+
+// find returns the first transfer that matches, or nil.
+func find[T any](transfers []*T, match func(*T) bool) *T {
+	if i := slices.IndexFunc(transfers, match); i >= 0 {
+		return transfers[i]
 	}
 	return nil
 }

@@ -18,9 +18,9 @@ type incoming struct {
 	conf    *raftpb.ConfState
 	space   KeySpace
 	load    Load
-	writing bool // a job has the load
 
 	// owned by the loop
+	writing   bool // a job is using load
 	queue     []*shardpb.Chunk
 	received  uint64 // chunks received
 	written   uint64 // chunks written
@@ -31,10 +31,14 @@ type incoming struct {
 // handleOffer responds to a leader's snapshot offer.
 func (s *Set) handleOffer(node string, p *shardpb.SnapshotMessage, o *shardpb.Offer) {
 	verdict, index := s.evaluateOffer(node, p, o)
-	if verdict == shardpb.Verdict_VERDICT_WANTED && !s.accept(node, p, o) {
+	version := s.retired[p.GetGroup()].version
+	if g := s.groups[p.GetGroup()]; g != nil {
+		version = max(version, g.version)
+	}
+	if verdict == shardpb.Verdict_VERDICT_WANTED && !s.receiver.accept(node, p, o, version) {
 		verdict = shardpb.Verdict_VERDICT_BUSY
 	}
-	s.sendSnapshot(node, &shardpb.SnapshotMessage{Group: p.GetGroup(), Replica: p.GetReplica(), Transfer: p.GetTransfer(), Body: &shardpb.SnapshotMessage_Response{
+	s.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: p.GetGroup(), Replica: p.GetReplica(), Transfer: p.GetTransfer(), Body: &shardpb.SnapshotMessage_Response{
 		Response: &shardpb.OfferResponse{Verdict: verdict, Index: index},
 	}})
 }
@@ -52,7 +56,7 @@ func (s *Set) evaluateOffer(node string, p *shardpb.SnapshotMessage, o *shardpb.
 		if g.Replica() != p.GetReplica() {
 			// The leader expects a different replica on this node: ask whether ours was
 			// removed.
-			s.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: g.Replica(), Body: &shardpb.SnapshotMessage_Query{Query: &shardpb.Query{}}})
+			s.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: g.Replica(), Body: &shardpb.SnapshotMessage_Query{Query: &shardpb.Query{}}})
 			return busy, 0
 		}
 		switch {
@@ -67,7 +71,7 @@ func (s *Set) evaluateOffer(node string, p *shardpb.SnapshotMessage, o *shardpb.
 			return busy, 0
 		}
 	}
-	if in := s.loading(p.GetGroup()); in != nil && (in.offer.GetTerm() > o.GetTerm()) {
+	if in := s.receiver.loading(p.GetGroup()); in != nil && (in.offer.GetTerm() > o.GetTerm()) {
 		return busy, 0
 	}
 	return shardpb.Verdict_VERDICT_WANTED, 0
@@ -80,61 +84,55 @@ func (g *RaftGroup) hasEntry(index, term uint64) bool {
 	return err == nil && term != 0 && at == term
 }
 
-// accept starts loading a snapshot, or returns false if it cannot.
-func (s *Set) accept(node string, p *shardpb.SnapshotMessage, o *shardpb.Offer) bool {
-	if old := s.loading(p.GetGroup()); old != nil {
-		s.abort(old) // its sender has given up or been deposed
+// snapshotReceiver loads the snapshots that the Set has accepted, each into a new key space.
+type snapshotReceiver struct {
+	config     *Config
+	background *background
+	checkpoint *checkpointer
+	spaces     *keySpaces
+	loaded     func(*incoming) // takes a snapshot whose rows are all on disk
+	transfers  []*incoming
+}
+
+// accept starts loading a snapshot into a key space above that version, or returns false if it cannot.
+func (r *snapshotReceiver) accept(node string, p *shardpb.SnapshotMessage, o *shardpb.Offer, version uint32) bool {
+	if old := r.loading(p.GetGroup()); old != nil {
+		r.abort(old) // its sender has given up or been deposed
 	}
-	silent := slices.IndexFunc(s.incoming, func(in *incoming) bool { return in.idleTicks > slotElections*s.config.ElectionTicks && !in.writing })
-	if silent >= 0 && len(s.incoming) >= s.config.Transfers {
-		s.abort(s.incoming[silent])
+	silent := slices.IndexFunc(r.transfers, func(in *incoming) bool { return in.idleTicks > slotElections*r.config.ElectionTicks && !in.writing })
+	if silent >= 0 && len(r.transfers) >= r.config.Transfers {
+		r.abort(r.transfers[silent])
 	}
 	conf := &raftpb.ConfState{}
-	if len(s.incoming) >= s.config.Transfers || proto.Unmarshal(o.GetConfState(), conf) != nil || len(conf.GetVoters()) == 0 {
+	if len(r.transfers) >= r.config.Transfers || proto.Unmarshal(o.GetConfState(), conf) != nil || len(conf.GetVoters()) == 0 {
 		return false
 	}
-	space := KeySpace{p.GetGroup(), s.freshVersion(p.GetGroup())}
-	s.versions[space.Group] = space.Version
-	s.incoming = append(s.incoming, &incoming{node: node, message: p, offer: o, conf: conf, space: space, load: s.config.Rows.Load(space)})
+	space := r.spaces.fresh(p.GetGroup(), version)
+	r.transfers = append(r.transfers, &incoming{node: node, message: p, offer: o, conf: conf, space: space, load: r.config.Rows.Load(space)})
 	return true
 }
 
-// freshVersion returns an unused version of a group's key space. Set.versions covers what this
-// process has used and what it found on disk at startup.
-func (s *Set) freshVersion(group uint32) uint32 {
-	v := max(s.versions[group], s.retired[group].version)
-	if g := s.groups[group]; g != nil {
-		v = max(v, g.version)
-	}
-	return v + 1
-}
-
 // loading finds the snapshot that is being loaded for a group.
-func (s *Set) loading(group uint32) *incoming {
-	for _, in := range s.incoming {
-		if in.space.Group == group {
-			return in
-		}
-	}
-	return nil
+func (r *snapshotReceiver) loading(group uint32) *incoming {
+	return find(r.transfers, func(in *incoming) bool { return in.space.Group == group })
 }
 
 // abort cancels a load and discards its rows.
-func (s *Set) abort(in *incoming) {
-	s.incoming = slices.DeleteFunc(s.incoming, func(other *incoming) bool { return other == in })
+func (r *snapshotReceiver) abort(in *incoming) {
+	r.transfers = slices.DeleteFunc(r.transfers, func(other *incoming) bool { return other == in })
 	in.ended, in.queue = true, nil
 	if !in.writing {
-		s.discard(in.space, atOnce)
+		r.spaces.discard(in.space, atOnce)
 	}
 }
 
-func (s *Set) handleChunk(node string, p *shardpb.SnapshotMessage, c *shardpb.Chunk) {
-	in := s.loading(p.GetGroup())
-	if in == nil && s.changePending(p.GetGroup()) {
+func (r *snapshotReceiver) handleChunk(node string, p *shardpb.SnapshotMessage, c *shardpb.Chunk, changePending bool) {
+	in := r.loading(p.GetGroup())
+	if in == nil && changePending {
 		return // the installation will be acknowledged
 	}
 	if in == nil || in.node != node || in.message.GetTransfer() != p.GetTransfer() || len(in.queue) >= 2*chunkWindow {
-		s.sendSnapshot(node, &shardpb.SnapshotMessage{Group: p.GetGroup(), Replica: p.GetReplica(), Transfer: p.GetTransfer(), Body: &shardpb.SnapshotMessage_Ack{
+		r.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: p.GetGroup(), Replica: p.GetReplica(), Transfer: p.GetTransfer(), Body: &shardpb.SnapshotMessage_Ack{
 			Ack: &shardpb.ChunkAck{Aborted: true},
 		}})
 		return
@@ -143,69 +141,69 @@ func (s *Set) handleChunk(node string, p *shardpb.SnapshotMessage, c *shardpb.Ch
 	if c.GetNumber() != in.received+1 {
 		// It is a duplicate, or follows a lost chunk. A probe learns where to continue.
 		if c.GetNumber() == 0 && !in.writing {
-			s.acknowledge(in, &shardpb.ChunkAck{Number: in.written})
+			r.acknowledge(in, &shardpb.ChunkAck{Number: in.written})
 		}
 		return
 	}
 	in.received++
 	in.queue = append(in.queue, c)
-	s.write(in)
+	r.write(in)
 }
 
 // write starts writing the next chunk.
-func (s *Set) write(in *incoming) {
+func (r *snapshotReceiver) write(in *incoming) {
 	if in.writing || in.ended || len(in.queue) == 0 {
 		return
 	}
 	c := in.queue[0]
 	in.queue = in.queue[1:]
 	in.writing = true
-	if s.checkpoint.frozen != nil {
-		s.checkpoint.frozen.Expedite() // the write waits for this checkpoint
+	if r.checkpoint.frozen != nil {
+		r.checkpoint.frozen.Expedite() // the write waits for this checkpoint
 	}
-	s.job(WorkSnapshot, func() func() {
+	r.background.job(WorkSnapshot, func() func() {
 		rows, err := readRows(c.GetRows())
 		if err == nil {
-			err = in.load.Write(s.ctx, rows)
+			err = in.load.Write(r.background.ctx, rows)
 		}
 		if err == nil && c.GetLast() {
 			err = in.load.Sync()
 		}
-		return func() { s.chunkWritten(in, c, err) }
+		return func() { r.chunkWritten(in, c, err) }
 	})
 }
 
-func (s *Set) chunkWritten(in *incoming, c *shardpb.Chunk, err error) {
+func (r *snapshotReceiver) chunkWritten(in *incoming, c *shardpb.Chunk, err error) {
 	in.writing, in.idleTicks = false, 0
 	switch {
 	case in.ended:
-		s.discard(in.space, atOnce)
+		r.spaces.discard(in.space, atOnce)
 		return
 	case err != nil:
-		s.config.Logger.Error("cannot load a snapshot; the leader will retry", "group", in.space.Group, "error", err)
-		s.abort(in)
-		s.acknowledge(in, &shardpb.ChunkAck{Aborted: true})
+		r.config.Logger.Error("cannot load a snapshot; the leader will retry", "group", in.space.Group, "error", err)
+		r.abort(in)
+		r.acknowledge(in, &shardpb.ChunkAck{Aborted: true})
 		return
 	}
 	in.written = c.GetNumber()
-	s.acknowledge(in, &shardpb.ChunkAck{Number: in.written})
+	r.acknowledge(in, &shardpb.ChunkAck{Number: in.written})
 	if c.GetLast() {
-		s.incoming = slices.DeleteFunc(s.incoming, func(other *incoming) bool { return other == in })
+		r.transfers = slices.DeleteFunc(r.transfers, func(other *incoming) bool { return other == in })
 		in.ended = true
-		s.changes = append(s.changes, change{install: in})
+		r.loaded(in)
 		return
 	}
-	s.write(in)
+	r.write(in)
 }
 
-func (s *Set) acknowledge(in *incoming, t *shardpb.ChunkAck) {
-	s.sendSnapshot(in.node, &shardpb.SnapshotMessage{Group: in.space.Group, Replica: in.message.GetReplica(), Transfer: in.message.GetTransfer(), Body: &shardpb.SnapshotMessage_Ack{Ack: t}})
+func (r *snapshotReceiver) acknowledge(in *incoming, t *shardpb.ChunkAck) {
+	r.config.sendSnapshot(in.node, &shardpb.SnapshotMessage{Group: in.space.Group, Replica: in.message.GetReplica(), Transfer: in.message.GetTransfer(), Body: &shardpb.SnapshotMessage_Ack{Ack: t}})
 }
 
-func (s *Set) tickIncoming() {
-	for _, in := range slices.Clone(s.incoming) {
-		if in.idleTicks++; in.idleTicks > stallElections*s.config.ElectionTicks && !in.writing {
-			s.abort(in)
+func (r *snapshotReceiver) tick() {
+	for _, in := range slices.Clone(r.transfers) {
+		if in.idleTicks++; in.idleTicks > stallElections*r.config.ElectionTicks && !in.writing {
+			r.abort(in)
 		}
 	}
 }

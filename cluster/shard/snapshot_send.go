@@ -25,9 +25,9 @@ type outgoing struct {
 	at       Checkpoint
 
 	// owned by the loop
-	wanted      bool
+	wanted      bool             // the replica has accepted the offer
 	reading     bool             // a chunk is being read
-	ended       bool             // the last one was read, or the transfer ended meanwhile
+	ended       bool             // the last chunk was read, or the transfer has ended
 	from        []byte           // where the next chunk begins
 	sent, acked uint64           // chunks
 	idleTicks   int              // ticks since the last progress
@@ -35,43 +35,51 @@ type outgoing struct {
 	probed      bool             // a probe was sent, and no ack has come since
 }
 
+// snapshotSender sends snapshots for all groups that this node leads.
+type snapshotSender struct {
+	config            *Config
+	background        *background
+	requestCheckpoint func()
+	transfers         []*outgoing
+}
+
 // offerSnapshots offers a snapshot to each follower whose log is not known to reach the start
 // of this one. A leader that has committed nothing in its term does so too: it may need that
 // follower to commit its first entry.
-func (g *RaftGroup) offerSnapshots() {
-	if g.role == Follower || len(g.replicas) < 2 || g.set.config.Rows == nil {
+func (s *snapshotSender) offerSnapshots(g *RaftGroup) {
+	if g.role == Follower || len(g.replicas) < 2 || s.config.Rows == nil {
 		return
 	}
-	first, err := g.set.config.Log.Storage(g.id).FirstIndex()
+	first, err := s.config.Log.Storage(g.id).FirstIndex()
 	if err != nil {
 		return // Append and Sync report a broken log
 	}
 	g.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 		if id != g.Replica() && pr.Match+1 < first {
-			g.set.offer(g, id, first)
+			s.offer(g, id, first)
 		}
 	})
 }
 
 // offer offers a snapshot, unless the replica is receiving one or its node is at the limit.
-func (s *Set) offer(g *RaftGroup, replica, first uint64) {
+func (s *snapshotSender) offer(g *RaftGroup, replica, first uint64) {
 	node, ok := g.replicas[replica]
 	to := 0
-	for _, o := range s.outgoing {
+	for _, o := range s.transfers {
 		if o.node == node {
 			to++
 		}
 	}
-	if !ok || to >= s.config.Transfers || s.sending(g, replica) != nil {
+	if !ok || to >= s.config.Transfers || s.sending(g.id, replica) != nil {
 		return
 	}
 	if g.snapshotAt == nil || g.snapshotAt.Index+1 < first {
-		s.Checkpoint() // the next offer can use it
+		s.requestCheckpoint() // the next offer can use it
 		return
 	}
 	snapshot, ok := s.config.Rows.Snapshot(KeySpace{g.id, g.version})
 	if !ok {
-		s.Checkpoint()
+		s.requestCheckpoint()
 		return
 	}
 	o := &outgoing{group: g, term: g.term, replica: replica, node: node, number: rand.Uint64(), snapshot: snapshot, at: *g.snapshotAt}
@@ -82,45 +90,45 @@ func (s *Set) offer(g *RaftGroup, replica, first uint64) {
 		snapshot.Close()
 		return
 	}
-	s.outgoing = append(s.outgoing, o)
-	s.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Offer{Offer: &shardpb.Offer{
+	s.transfers = append(s.transfers, o)
+	s.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Offer{Offer: &shardpb.Offer{
 		Term: g.term, Index: o.at.Index, IndexTerm: o.at.Term, ConfState: conf, Replicas: encodeReplicas(desc.replicas), First: first, BeforeTerm: before,
 	}}})
 }
 
 // sending finds the snapshot that is on its way to a replica.
-func (s *Set) sending(g *RaftGroup, replica uint64) *outgoing {
-	for _, o := range s.outgoing {
-		if o.group == g && o.replica == replica {
-			return o
-		}
+func (s *snapshotSender) sending(group uint32, replica uint64) *outgoing {
+	return find(s.transfers, func(o *outgoing) bool { return o.group.id == group && o.replica == replica })
+}
+
+// referredTo finds the transfer that a message refers to.
+func (s *snapshotSender) referredTo(node string, p *shardpb.SnapshotMessage) *outgoing {
+	if o := s.sending(p.GetGroup(), p.GetReplica()); o != nil && o.number == p.GetTransfer() && o.node == node {
+		return o
 	}
 	return nil
 }
 
-// outgoingOf finds the transfer that a message refers to.
-func (s *Set) outgoingOf(node string, p *shardpb.SnapshotMessage) *outgoing {
-	for _, o := range s.outgoing {
-		if o.number == p.GetTransfer() && o.replica == p.GetReplica() && o.group.id == p.GetGroup() && o.node == node {
-			return o
-		}
-	}
-	return nil
-}
-
-// endTransfer ends a transfer. If a chunk is being read, chunkRead closes the snapshot.
-func (s *Set) endTransfer(o *outgoing) {
-	s.outgoing = slices.DeleteFunc(s.outgoing, func(other *outgoing) bool { return other == o })
+// end ends a transfer. If a chunk is being read, chunkRead closes the snapshot.
+func (s *snapshotSender) end(o *outgoing) {
+	s.transfers = slices.DeleteFunc(s.transfers, func(other *outgoing) bool { return other == o })
 	o.ended = true
 	if !o.reading {
 		o.snapshot.Close()
 	}
 }
 
-func (s *Set) handleOfferResponse(node string, p *shardpb.SnapshotMessage, a *shardpb.OfferResponse) {
-	o := s.outgoingOf(node, p)
+func (s *snapshotSender) endWhere(match func(*outgoing) bool) {
+	for o := find(s.transfers, match); o != nil; o = find(s.transfers, match) {
+		s.end(o)
+	}
+}
+
+// handleOfferResponse takes a replica's verdict. g is the group here, or nil.
+func (s *snapshotSender) handleOfferResponse(g *RaftGroup, node string, p *shardpb.SnapshotMessage, a *shardpb.OfferResponse) {
+	o := s.referredTo(node, p)
 	if o == nil {
-		if g := s.groups[p.GetGroup()]; g != nil {
+		if g != nil {
 			g.lateOffers++
 		}
 		return
@@ -128,21 +136,23 @@ func (s *Set) handleOfferResponse(node string, p *shardpb.SnapshotMessage, a *sh
 	switch a.GetVerdict() {
 	case shardpb.Verdict_VERDICT_WANTED:
 		o.wanted, o.idleTicks = true, 0
-		o.group.beginCatchUp(o)
+		if o.group.role != Follower {
+			o.group.catchUps.begin(o, o.group.applied)
+		}
 		s.read(o)
 	case shardpb.Verdict_VERDICT_NEEDS_NOTHING:
 		s.reportProgress(o, a.GetIndex())
 	default:
-		s.endTransfer(o)
+		s.end(o)
 	}
 }
 
-func (s *Set) handleChunkAck(node string, p *shardpb.SnapshotMessage, t *shardpb.ChunkAck) {
-	o := s.outgoingOf(node, p)
+func (s *snapshotSender) handleChunkAck(node string, p *shardpb.SnapshotMessage, t *shardpb.ChunkAck) {
+	o := s.referredTo(node, p)
 	switch {
 	case o == nil:
 	case t.GetAborted() || t.GetNumber() > o.sent:
-		s.endTransfer(o)
+		s.end(o)
 	case t.GetIndex() > 0:
 		s.config.Metrics.Snapshots.WithLabelValues("sent").Inc()
 		s.reportProgress(o, t.GetIndex())
@@ -162,9 +172,9 @@ func (s *Set) handleChunkAck(node string, p *shardpb.SnapshotMessage, t *shardpb
 // because it only probes entries that the log still has. The index is capped at what is
 // applied here: the replica may have applied entries of a later term, and a deposed leader
 // that counted them would commit entries that no other replica has.
-func (s *Set) reportProgress(o *outgoing, index uint64) {
+func (s *snapshotSender) reportProgress(o *outgoing, index uint64) {
 	g := o.group
-	s.endTransfer(o)
+	s.end(o)
 	g.lateOffers = 0
 	index = min(index, g.applied)
 	if g.role == Follower || g.term != o.term || index == 0 {
@@ -178,13 +188,13 @@ func (s *Set) reportProgress(o *outgoing, index uint64) {
 }
 
 // read starts reading the next chunk, if the window allows.
-func (s *Set) read(o *outgoing) {
+func (s *snapshotSender) read(o *outgoing) {
 	if !o.wanted || o.ended || o.reading || o.sent-o.acked >= chunkWindow {
 		return
 	}
 	o.reading = true
 	from := o.from
-	s.job(WorkSnapshot, func() func() {
+	s.background.job(WorkSnapshot, func() func() {
 		rows, next, err := readChunk(o.snapshot, from)
 		return func() { s.chunkRead(o, rows, next, err) }
 	})
@@ -204,15 +214,15 @@ func readChunk(snapshot Snapshot, from []byte) (rows, next []byte, err error) {
 	return rows, next, err
 }
 
-func (s *Set) chunkRead(o *outgoing, rows, next []byte, err error) {
+func (s *snapshotSender) chunkRead(o *outgoing, rows, next []byte, err error) {
 	o.reading = false
 	switch {
-	case o.ended: // ended meanwhile
+	case o.ended: // the transfer ended during the read
 		o.snapshot.Close()
 		return
 	case err != nil:
 		s.config.Logger.Error("cannot read a snapshot to send; will retry", "group", o.group.id, "error", err)
-		s.endTransfer(o)
+		s.end(o)
 		return
 	}
 	o.sent++
@@ -223,15 +233,15 @@ func (s *Set) chunkRead(o *outgoing, rows, next []byte, err error) {
 	s.read(o)
 }
 
-func (s *Set) sendChunk(o *outgoing, c *shardpb.Chunk) {
-	s.sendSnapshot(o.node, &shardpb.SnapshotMessage{Group: o.group.id, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Chunk{Chunk: c}})
+func (s *snapshotSender) sendChunk(o *outgoing, c *shardpb.Chunk) {
+	s.config.sendSnapshot(o.node, &shardpb.SnapshotMessage{Group: o.group.id, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Chunk{Chunk: c}})
 }
 
-// tickOutgoing ends transfers that have timed out or become obsolete, and probes idle ones. A
+// tick ends transfers that have timed out or become obsolete, and probes idle ones. A
 // probe is an empty chunk with the number 0, which the receiver takes for a duplicate. Repeating
 // the chunks themselves would swamp a link that is only slow.
-func (s *Set) tickOutgoing() {
-	for _, o := range slices.Clone(s.outgoing) {
+func (s *snapshotSender) tick() {
+	for _, o := range slices.Clone(s.transfers) {
 		g := o.group
 		// An unanswered offer is repeated soon, unless the link has proved to be slow.
 		timeout := min(1+g.lateOffers, slotElections) * s.config.ElectionTicks
@@ -239,7 +249,7 @@ func (s *Set) tickOutgoing() {
 			timeout = stallElections * s.config.ElectionTicks
 		}
 		if o.idleTicks++; o.idleTicks > timeout || g.role == Follower || g.term != o.term || g.replicas[o.replica] != o.node {
-			s.endTransfer(o)
+			s.end(o)
 		} else if o.wanted && o.idleTicks%s.config.ElectionTicks == 0 {
 			o.probed = true
 			s.sendChunk(o, &shardpb.Chunk{})

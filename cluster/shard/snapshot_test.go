@@ -119,12 +119,12 @@ func TestAnswerOfALaterTerm(t *testing.T) {
 	n.write("a=2")
 	n.checkpoint("a")
 	a := n.nodes["a"]
-	n.until("a snapshot is offered", func() bool { return len(a.set.outgoing) > 0 })
+	n.until("a snapshot is offered", func() bool { return len(a.set.sender.transfers) > 0 })
 	n.cut["b"] = true
 	g, told := n.at("a"), len(a.told)
 	must(g.Propose(9, []byte("lost=1")))
 	n.settle()
-	o := a.set.outgoing[0]
+	o := a.set.sender.transfers[0]
 	must(a.set.ReceiveSnapshot("c", mustMarshal(&shardpb.SnapshotMessage{Group: 1, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Response{
 		Response: &shardpb.OfferResponse{Verdict: shardpb.Verdict_VERDICT_NEEDS_NOTHING, Index: g.applied + 1},
 	}})))
@@ -231,7 +231,7 @@ func TestRemovedReplicaIsRetired(t *testing.T) {
 		}}})
 		must(err)
 		must(n.nodes["b"].set.ReceiveSnapshot("a", late))
-		if len(n.nodes["b"].set.incoming) != 0 {
+		if len(n.nodes["b"].set.receiver.transfers) != 0 {
 			t.Fatal("a late offer would resurrect the replica")
 		}
 		n.queue = nil

@@ -54,7 +54,7 @@ func (g *RaftGroup) Status() Status {
 			return
 		}
 		p := &st.Replicas[i]
-		p.Snapshotting = g.set.sending(g, id) != nil
+		p.Snapshotting = g.set.sender.sending(g.id, id) != nil
 		p.Match, p.Next, p.Active = pr.Match, pr.Next, g.active(id)
 	})
 	return st
