@@ -21,18 +21,14 @@ type background struct {
 // wake asks the loop to collect results. If Post fails, the next round collects them.
 func (b *background) wake() { b.config.Post(b.collect) }
 
-// offload calls run off the loop.
-func (b *background) offload(work Work, run func()) {
-	if b.config.Offload != nil {
-		b.config.Offload(work, run)
-		return
-	}
-	b.running.Go(run)
-}
-
 // job calls run off the loop, and then the function that it returns on the loop.
 func (b *background) job(work Work, run func() func()) {
-	b.offload(work, func() { b.onLoop(run()) })
+	whole := func() { b.onLoop(run()) }
+	if b.config.Offload != nil {
+		b.config.Offload(work, whole)
+	} else {
+		b.running.Go(whole)
+	}
 }
 
 // onLoop has the loop call f. Any goroutine may call it.

@@ -13,18 +13,17 @@ type Batcher struct {
 	prefix          byte
 	heartbeatPrefix byte
 	batches         map[string][]byte // this round's batch for each node
-	urgent          map[string]bool   // batches that hold more than idle heartbeats
 }
 
 // NewBatcher returns a Batcher that passes ownership of each batch to send. A batch starts
 // with the byte prefix, or with heartbeatPrefix if it holds only idle heartbeats, which the
 // receiver may leave until its next tick.
 func NewBatcher(prefix, heartbeatPrefix byte, send func(node string, batch []byte)) *Batcher {
-	return &Batcher{send: send, prefix: prefix, heartbeatPrefix: heartbeatPrefix, batches: map[string][]byte{}, urgent: map[string]bool{}}
+	return &Batcher{send: send, prefix: prefix, heartbeatPrefix: heartbeatPrefix, batches: map[string][]byte{}}
 }
 
 // isIdleHeartbeat reports whether m is a heartbeat, or a response to one, that can wait for a
-// tick. One that confirms a read cannot.
+// tick. A heartbeat that confirms a read cannot wait.
 func isIdleHeartbeat(m *raftpb.Message) bool {
 	t := m.GetType()
 	return (t == raftpb.MsgHeartbeat || t == raftpb.MsgHeartbeatResp) && len(m.GetContext()) == 0
@@ -44,8 +43,8 @@ func (c *Batcher) Add(node string, group uint32, messages []*raftpb.Message) {
 		if batch == nil {
 			batch = append(make([]byte, 0, firstBatchBytes), c.heartbeatPrefix)
 		}
-		if !c.urgent[node] && !isIdleHeartbeat(m) {
-			c.urgent[node] = true
+		if !isIdleHeartbeat(m) {
+			batch[0] = c.prefix
 		}
 		batch = appendMessage(batch, group, m)
 	}
@@ -56,10 +55,7 @@ func (c *Batcher) Add(node string, group uint32, messages []*raftpb.Message) {
 }
 
 func (c *Batcher) flushNode(node string, batch []byte) {
-	if c.urgent[node] {
-		batch[0] = c.prefix
-	}
-	c.batches[node], c.urgent[node] = nil, false
+	c.batches[node] = nil
 	c.send(node, batch)
 }
 

@@ -30,8 +30,8 @@ func Shards(logOf func(group uint32) Log) uint32 {
 	}
 }
 
-// Create does for a running Set without groups what Config.InitialGroups does for a
-// new one. It waits for the disk.
+// Create creates groups in a running Set that has none, as Config.InitialGroups does in a
+// new Set. It waits for the disk.
 func (s *Set) Create(groups []uint32) error {
 	if len(s.config.Log.Groups()) > 0 {
 		return errors.New("shard: cannot create groups in a log that has some")
@@ -49,12 +49,8 @@ func (s *Set) openGroups() error {
 		return err
 	}
 	for _, id := range s.config.Log.Groups() {
-		g, err := open(s, id)
-		if err != nil {
+		if err := open(s, id); err != nil {
 			return err
-		}
-		if g != nil {
-			s.add(g)
 		}
 	}
 	return nil
@@ -125,34 +121,35 @@ func (s bootStorage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error
 	return hs, s.checkpoint.ConfState, nil
 }
 
-// Snapshot never returns one: snapshots are streamed outside Raft's messages
+// Snapshot always fails, because snapshots are streamed outside Raft's messages
 // (snapshot_send.go).
 func (bootStorage) Snapshot() (*raftpb.Snapshot, error) {
 	return nil, raft.ErrSnapshotTemporarilyUnavailable
 }
 
-// open starts a group at its checkpoint. It returns nil if this node's replica was removed.
-func open(s *Set, id uint32) (*RaftGroup, error) {
+// open adds a group to the Set at its checkpoint, unless this node's replica was removed.
+func open(s *Set, id uint32) error {
 	cp, ok := s.config.Log.Checkpoint(id)
 	if !ok {
-		return nil, fmt.Errorf("shard: group %d has no checkpoint after bootstrap", id)
+		return fmt.Errorf("shard: group %d has no checkpoint after bootstrap", id)
 	}
 	desc, err := decodeDescriptor(cp.Data, s.config.Node)
 	if err != nil {
-		return nil, fmt.Errorf("shard: group %d: decode the checkpoint's replica descriptor: %w", id, err)
+		return fmt.Errorf("shard: group %d: decode the checkpoint's replica descriptor: %w", id, err)
 	}
 	if desc.id == raft.None {
 		s.retired[id] = desc
-		return nil, nil
+		return nil
 	}
 	g, err := openAt(s, id, cp)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if g.machine, err = s.config.Machine(g, desc.version); err != nil {
-		return nil, fmt.Errorf("shard: group %d: machine: %w", id, err)
+		return fmt.Errorf("shard: group %d: machine: %w", id, err)
 	}
-	return g, nil
+	s.add(g)
+	return nil
 }
 
 // openAt starts a group that has applied everything up to cp. The caller sets its machine.

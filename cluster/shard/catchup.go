@@ -16,7 +16,7 @@ type catchUp struct {
 	node      string
 	index     uint64 // it needs the entries after this one
 	target    uint64 // what the leader had applied at the previous tick
-	idleTicks int    // since its last progress
+	idleTicks int    // ticks since its last progress
 }
 
 // catchUps holds a leader's log for the followers that are catching up.
@@ -38,7 +38,7 @@ func (h *catchUps) begin(o *outgoing, applied uint64) {
 	h.holdLog()
 }
 
-// tick moves the hold along with the followers, and ends it for those that have caught
+// tick moves the hold along with the followers, and ends it for the followers that have caught
 // up or stalled. A hold keeps deleted data on the disk.
 func (h *catchUps) tick(node *raft.RawNode, applied uint64) {
 	if len(h.followers) == 0 {
@@ -62,8 +62,8 @@ func (h *catchUps) tick(node *raft.RawNode, applied uint64) {
 	h.holdLog()
 }
 
-// holdLog tells the log what the slowest follower needs, and gives up on those for which it is
-// too late.
+// holdLog tells the log what the slowest follower needs, and gives up on the followers whose
+// entries are already gone.
 func (h *catchUps) holdLog() {
 	slices.SortFunc(h.followers, func(a, b *catchUp) int { return cmp.Compare(a.index, b.index) })
 	for ; len(h.followers) > 0; h.followers = h.followers[1:] {

@@ -43,11 +43,6 @@ type snapshotPoint struct {
 	at      Checkpoint
 }
 
-type writeOutcome struct {
-	took time.Duration
-	err  error
-}
-
 // Checkpoint asks for a checkpoint at the end of the next round that can begin one.
 func (s *Set) Checkpoint() { s.checkpoint.forced = true }
 
@@ -110,11 +105,11 @@ func (s *Set) maybeCheckpoint() {
 	}
 	c.logBytes, s.appliedSince = s.logBytes, false
 	marks := c.marks
-	s.background.offload(WorkCheckpoint, func() {
+	s.background.job(WorkCheckpoint, func() func() {
 		start := s.config.Now()
 		err := writeCheckpoint(s.background.ctx, frozen, s.config.Log, s.config.Node, marks)
-		s.written <- writeOutcome{s.config.Now().Sub(start), err}
-		s.background.wake()
+		took := s.config.Now().Sub(start)
+		return func() { s.finishCheckpoint(took, err) }
 	})
 }
 
@@ -166,21 +161,21 @@ func announce(log Log, node string, marks []Checkpoint) error {
 	return nil
 }
 
-func (s *Set) finishCheckpoint(o writeOutcome) {
+func (s *Set) finishCheckpoint(took time.Duration, err error) {
 	c := &s.checkpoint
-	s.config.Store.Thaw(c.frozen, o.err)
+	s.config.Store.Thaw(c.frozen, err)
 	c.frozen = nil
-	s.config.Metrics.CheckpointSeconds.Observe(o.took.Seconds())
-	if o.err != nil {
-		c.failed = o.err
+	s.config.Metrics.CheckpointSeconds.Observe(took.Seconds())
+	if err != nil {
+		c.failed = err
 		c.retry = min(max(2*c.retry, retryFirst), retryMax)
 		c.notUntil = s.config.Now().Add(c.retry)
 		s.appliedSince, c.forced = true, true
 		s.config.Metrics.CheckpointErrors.Inc()
-		s.config.Logger.Error("checkpoint failed; memory use and the log grow until one succeeds", "error", o.err, "retry", c.retry)
-		if errors.Is(o.err, ErrStoreBroken) {
+		s.config.Logger.Error("checkpoint failed; memory use and the log grow until one succeeds", "error", err, "retry", c.retry)
+		if errors.Is(err, ErrStoreBroken) {
 			// Memory and log would only grow until they are full.
-			s.fail(o.err)
+			s.fail(err)
 		}
 		return
 	}

@@ -33,10 +33,7 @@ func (g *RaftGroup) AddLearner(node string) (uint64, error) {
 	if id, ok := g.replicaOn(node); ok {
 		return 0, fmt.Errorf("%w: group %d already has replica %x on %s", ErrInvalidChange, g.id, id, node)
 	}
-	id, err := NewReplica()
-	if err != nil {
-		return 0, err
-	}
+	id := newReplica()
 	context, err := proto.Marshal(&shardpb.ReplicaLocation{Id: id, Node: node})
 	if err != nil {
 		return 0, fmt.Errorf("shard: encode replica location: %w", err)

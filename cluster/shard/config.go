@@ -277,20 +277,18 @@ func (c Config) Validate() error {
 
 // singleVoter is the default Bootstrap.
 func (c Config) singleVoter(uint32) (InitialConfig, error) {
-	id, err := NewReplica()
-	return InitialConfig{id, map[uint64]string{id: c.Node}}, err
+	id := newReplica()
+	return InitialConfig{id, map[uint64]string{id: c.Node}}, nil
 }
 
-// NewReplica returns a random id for a new replica.
-func NewReplica() (uint64, error) {
+// newReplica returns a random id for a new replica.
+func newReplica() uint64 {
 	var b [8]byte
 	for {
-		if _, err := rand.Read(b[:]); err != nil {
-			return 0, fmt.Errorf("generate replica id: %w", err)
-		}
+		_, _ = rand.Read(b[:]) // it never fails
 		id := binary.BigEndian.Uint64(b[:])
 		if id != raft.None && id != raft.LocalAppendThread && id != raft.LocalApplyThread {
-			return id, nil
+			return id
 		}
 	}
 }

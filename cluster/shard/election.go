@@ -94,7 +94,8 @@ func (g *RaftGroup) cancelTransferTo(node string) {
 // maybeCampaign starts an election if this replica's delay has passed.
 func (g *RaftGroup) maybeCampaign() {
 	g.election.silent++
-	if g.state == raft.StateLeader || !g.votes(g.Replica()) || g.election.silent < g.election.delay(&g.set.config, g.conf.GetVoters(), g.Replica(), g.term) {
+	mayCampaign := g.state != raft.StateLeader && g.votes(g.Replica())
+	if !mayCampaign || g.election.silent < g.election.delay(&g.set.config, g.conf.GetVoters(), g.Replica(), g.term) {
 		return
 	}
 	g.election.silent = 0

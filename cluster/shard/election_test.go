@@ -123,11 +123,9 @@ func (n *trio) deliver() {
 
 // Two replicas that compute the same rank stop colliding, because their jitter differs.
 func TestJitterDiffers(t *testing.T) {
-	a, b := &RaftGroup{descriptor: descriptor{id: 1}}, &RaftGroup{descriptor: descriptor{id: 2}}
 	same := 0
 	for term := range uint64(1000) {
-		a.term, b.term = term, term
-		if jitter(a.Replica(), a.term, DefaultElectionTicks) == jitter(b.Replica(), b.term, DefaultElectionTicks) {
+		if jitter(1, term, DefaultElectionTicks) == jitter(2, term, DefaultElectionTicks) {
 			same++
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // exportRead marks the token of a read that Export has asked for. Machines count their tokens from 1.
 const exportRead = 1 << 63
 
-// Export opens the rows of the groups that this node leads, all as of one checkpoint. They hold
+// Export opens the rows of the groups that this node leads, all as of one checkpoint. The rows hold
 // every entry that was committed before the call. Call it off the loop, and close the snapshots.
 // It fails at once if the log or that checkpoint fails, as on a full disk.
 func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {

@@ -54,7 +54,7 @@ func (s *Set) advanceFlush() {
 	}
 }
 
-// keySpaceErased notes deletions that bypassed the overlay. The store keeps what they hide
+// keySpaceErased notes deletions that bypassed the overlay. The store keeps the deleted rows
 // until a later checkpoint has completed.
 func (s *Set) keySpaceErased() {
 	s.changeCount.Add(1)

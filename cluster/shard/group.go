@@ -79,14 +79,14 @@ type RaftGroup struct {
 	leaving    bool        // the group has removed this replica
 	leaderless int         // ticks without a leader
 	role       Role
-	state      raft.StateType // as of the last Ready
-	term       uint64         // as of the last Ready
-	leader     uint64         // replica id, as of the last Ready
-	leadTerm   uint64         // the term in which this replica is Elected or Leading
-	hardState  *raftpb.HardState
-	dirty      bool // in set.dirty
-	queuedWork bool // in set.intake
-	awaitsSync bool // its Ready is in set.current or set.next
+	state      raft.StateType    // as of the last Ready
+	term       uint64            // as of the last Ready
+	leader     uint64            // replica id, as of the last Ready
+	leadTerm   uint64            // the term in which this replica is Elected or Leading
+	hardState  *raftpb.HardState // not yet written, or nil
+	dirty      bool              // in set.dirty
+	queuedWork bool              // in set.intake
+	awaitsSync bool              // its Ready is in set.current or set.next
 	notices    commitNotices
 
 	campaignDue bool // the only voter campaigns once it has replayed its log

@@ -90,7 +90,7 @@ func (s *Set) prepare(c *change) bool {
 		g := s.groups[in.space.Group]
 		outdated := g != nil && (g.applied >= in.offer.GetIndex() || g.Replica() != in.message.GetReplica())
 		if outdated || s.isRetired(in.space.Group, in.message.GetReplica()) {
-			s.spaces.discard(in.space, atOnce)
+			s.spaces.discard(in.space)
 			s.receiver.acknowledge(in, &shardpb.ChunkAck{Aborted: true})
 			return false
 		}
@@ -138,7 +138,7 @@ func (s *Set) changesSaved(n int, err error) {
 	for _, c := range done {
 		if c.retire != nil {
 			s.config.Logger.Info("replica removed from this node", "group", c.retire.id, "replica", c.retire.Replica())
-			s.spaces.discard(KeySpace{c.retire.id, c.retire.version}, afterCheckpoint)
+			s.spaces.discardUsed(KeySpace{c.retire.id, c.retire.version})
 			continue
 		}
 		if err := s.openInstalled(c); err != nil {
@@ -156,7 +156,7 @@ func (s *Set) openInstalled(c change) error {
 		return err
 	}
 	if c.was != nil {
-		s.spaces.discard(KeySpace{id, c.was.version}, afterCheckpoint)
+		s.spaces.discardUsed(KeySpace{id, c.was.version})
 		*c.was = *g // machines keep pointers to their groups
 		g = c.was
 	}

@@ -6,14 +6,6 @@ import (
 	"time"
 )
 
-// eraseTime says when a key space's rows can be erased.
-type eraseTime uint8
-
-const (
-	atOnce          eraseTime = iota // the overlay holds none of its rows
-	afterCheckpoint                  // the overlay may hold some
-)
-
 // garbage is a key space that is no longer used.
 type garbage struct {
 	KeySpace
@@ -40,17 +32,18 @@ func (k *keySpaces) fresh(group, version uint32) KeySpace {
 	return KeySpace{group, k.versions[group]}
 }
 
-// discard queues a key space for erasing in the background. Its version is never used again,
-// or the erasure would delete the new rows.
-func (k *keySpaces) discard(space KeySpace, at eraseTime) {
+// discard queues a key space that has no rows in the overlay for erasing in the background. Its
+// version is never used again, or the erasure would delete the new rows.
+func (k *keySpaces) discard(space KeySpace) {
 	k.versions[space.Group] = max(k.versions[space.Group], space.Version)
 	k.changeCount.Add(1)
-	w := garbage{KeySpace: space}
-	if at == afterCheckpoint {
-		// Both a running checkpoint and the next one may write rows of this space.
-		w.after = k.checkpoint.begun + 1
-	}
-	k.garbage = append(k.garbage, w)
+	k.garbage = append(k.garbage, garbage{KeySpace: space})
+}
+
+// discardUsed is discard for the space of a replica. Both a running checkpoint and the next one may write its rows.
+func (k *keySpaces) discardUsed(space KeySpace) {
+	k.discard(space)
+	k.garbage[len(k.garbage)-1].after = k.checkpoint.begun + 1
 }
 
 // maybeErase erases one key space at a time.
@@ -88,7 +81,7 @@ func (k *keySpaces) discardOrphans(groups map[uint32]*RaftGroup) {
 	}
 	for _, space := range k.config.Rows.Spaces() {
 		if g := groups[space.Group]; g == nil || g.version != space.Version {
-			k.discard(space, atOnce)
+			k.discard(space)
 		}
 	}
 }

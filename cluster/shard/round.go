@@ -46,11 +46,6 @@ func (s *Set) collectResults() {
 		return
 	}
 	s.pollSync()
-	select {
-	case o := <-s.written:
-		s.finishCheckpoint(o)
-	default:
-	}
 	s.background.runFinished()
 }
 

@@ -27,7 +27,7 @@ type Set struct {
 
 	pipeline
 
-	average time.Duration // of recent syncs
+	average time.Duration // the time of recent syncs
 	syncs   uint64        // number of the last sync
 	handoff *handoff      // watches the loop's inline syncs
 
@@ -35,7 +35,7 @@ type Set struct {
 
 	ticks    uint64
 	changes  []change
-	saving   bool // the first of changes are being saved to the log
+	saving   bool // some of the changes are being saved to the log
 	sender   snapshotSender
 	receiver snapshotReceiver
 	spaces   keySpaces
@@ -48,9 +48,8 @@ type Set struct {
 	exports      uint64 // calls of Export
 
 	// between goroutines
-	requests   chan struct{}     // to the committer: a sync; at most one
-	synced     chan syncResult   // from the committer; at most one
-	written    chan writeOutcome // from the checkpoint's writer; at most one
+	requests   chan struct{}   // to the committer: a sync; at most one
+	synced     chan syncResult // from the committer; at most one
 	background background
 
 	changeCount atomic.Uint64 // see Changes
@@ -73,7 +72,6 @@ func New(config Config) (*Set, error) {
 		gone:     map[string]bool{},
 		requests: make(chan struct{}, 1),
 		synced:   make(chan syncResult, 1),
-		written:  make(chan writeOutcome, 1),
 	}
 	s.background = background{config: &s.config, collect: s.collectResults}
 	s.spaces = keySpaces{config: &s.config, background: &s.background, checkpoint: &s.checkpoint,

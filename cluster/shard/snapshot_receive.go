@@ -122,10 +122,11 @@ func (r *snapshotReceiver) abort(in *incoming) {
 	r.transfers = slices.DeleteFunc(r.transfers, func(other *incoming) bool { return other == in })
 	in.ended, in.queue = true, nil
 	if !in.writing {
-		r.spaces.discard(in.space, atOnce)
+		r.spaces.discard(in.space)
 	}
 }
 
+// handleChunk queues a chunk for writing. changePending says that the Set is installing or retiring the group.
 func (r *snapshotReceiver) handleChunk(node string, p *shardpb.SnapshotMessage, c *shardpb.Chunk, changePending bool) {
 	in := r.loading(p.GetGroup())
 	if in == nil && changePending {
@@ -177,7 +178,7 @@ func (r *snapshotReceiver) chunkWritten(in *incoming, c *shardpb.Chunk, err erro
 	in.writing, in.idleTicks = false, 0
 	switch {
 	case in.ended:
-		r.spaces.discard(in.space, atOnce)
+		r.spaces.discard(in.space)
 		return
 	case err != nil:
 		r.config.Logger.Error("cannot load a snapshot; the leader will retry", "group", in.space.Group, "error", err)

@@ -181,9 +181,8 @@ func (s *snapshotSender) reportProgress(o *outgoing, index uint64) {
 		return
 	}
 	g.unquiesce()
-	kind := raftpb.MsgAppResp
 	// An error means that the replica has been removed.
-	_ = g.node.Step(&raftpb.Message{Type: kind.Enum(), From: &o.replica, To: new(g.Replica()), Term: &o.term, Index: &index})
+	_ = g.node.Step(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &o.replica, To: new(g.Replica()), Term: &o.term, Index: &index})
 	g.markDirty()
 }
 

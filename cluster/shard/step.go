@@ -12,9 +12,7 @@ import (
 // removed replica's successor.
 func (s *Set) Step(node string, group uint32, m *raftpb.Message) error {
 	g := s.groups[group]
-	if len(s.gone) > 0 {
-		delete(s.gone, node)
-	}
+	delete(s.gone, node)
 	switch {
 	case s.err != nil:
 		return fmt.Errorf("%w: %w", ErrBroken, s.err)
