@@ -20,7 +20,7 @@ import (
 
 // removals removes a direct message for everyone. The recipient erases it and accepts the notice in
 // one batch. The notice's copy follows the copies of the message and its edits through the outbox,
-// so the author has them all when it erases them and answers the request.
+// so the author has all of those when it erases them and answers the request.
 type removals struct{ u *State }
 
 func removalsOf(u *State) removals { return removals{u} }
@@ -49,7 +49,7 @@ func entriesOf(peer, author string, id []byte) func(item) bool {
 	}
 }
 
-// record returns a message from the history, or nil. It prefers one that still has its content, in plaintext.
+// record returns a message from the history, or nil. If several have the id, it prefers an undeleted one in plaintext.
 func (f removals) record(peer, author string, id []byte) (found *history.Record) {
 	historyOf(f.u).change(func(w *history.Writer) {
 		for _, r := range w.Find(peer, id) {
@@ -61,7 +61,7 @@ func (f removals) record(peer, author string, id []byte) (found *history.Record)
 	return found
 }
 
-// find looks in the history, the idempotency windows and the mailbox. held says whether any content is stored.
+// find looks for a message in the history, the idempotency windows and the mailbox. held says whether its content is stored.
 func (f removals) find(peer, author string, id []byte) (found *nodepb.FoundMessage, held bool) {
 	found = &nodepb.FoundMessage{Author: author, Encrypted: f.u.account.GetHasKeys()}
 	if r := f.record(peer, author, id); r != nil {
@@ -117,6 +117,52 @@ func (f removals) noteFiles(found *nodepb.FoundMessage, m *nodepb.FindMessage) {
 	}
 }
 
+// removal is the recipient's work on one request to remove a message.
+type removal struct {
+	request *nodepb.RemoveMessage
+	conv    *conv                // the conversation with the author
+	found   *nodepb.FoundMessage // what the recipient and the author know of the message
+	notice  *storepb.Message     // the CONTROL message that tells devices; accept gives it an order
+	held    bool                 // the recipient is known to store the message
+	repeat  bool                 // an earlier request has removed the message
+	unseen  bool                 // the recipient's devices never got the message
+}
+
+// remove runs at the recipient, also after its account was deleted. A repeated request gets no
+// second notice, but it does go on to the author, who answers it.
+func (f removals) remove(ask *nodepb.Ask) {
+	u, m := f.u, ask.GetRemoveMessage()
+	c := u.convs.get(m.GetFound().GetAuthor())
+	found, held := f.target(c, m)
+	byFormerOwner := c.current(found.GetOrder()) == 0
+	if found.GetOrder() == 0 || byFormerOwner && !ask.GetServer() {
+		u.fail(ask, fault.NoSuchMessage())
+		return
+	}
+
+	r := &removal{request: m, conv: c, found: found, held: held, notice: dedup.Notice(m, c.peer, 0, 0)}
+	dedup.NameControl(r.notice, found)
+	removedBefore := f.inWindow(removalSend(c, m.GetId())) || found.GetRemoved()
+	r.repeat = removedBefore && !held && !found.IsControl()
+	r.unseen = !held && f.neverDelivered(c, found)
+	if refusal := f.admit(r); refusal != nil {
+		u.fail(ask, refusal)
+		return
+	}
+
+	if !r.repeat && !u.Empty() { // a restore may have lost the account
+		f.accept(r)
+		rewritesOf(u).remove(c.peer, m.GetId())
+	}
+	olderChanges{u}.remove(c.peer, m.GetOlder())
+
+	if c.peer == u.id || byFormerOwner { // no other actor has a copy
+		u.done(ask)
+		return
+	}
+	f.relayCopy(r, ask)
+}
+
 // target combines what this user and the author know of the message that a removal names. held says whether
 // this user is known to store it.
 func (f removals) target(c *conv, m *nodepb.RemoveMessage) (found *nodepb.FoundMessage, held bool) {
@@ -131,63 +177,51 @@ func (f removals) target(c *conv, m *nodepb.RemoveMessage) (found *nodepb.FoundM
 	if found.GetOrder() == 0 || authors.IsControl() {
 		return authors, held
 	}
-	if !held { // if neither has the message, it was encrypted if both have keys
+	if !held { // if neither user has the message, it counts as encrypted if both have keys
 		found.Encrypted = authors.GetEncrypted() && (authors.GetOrder() != 0 || found.GetEncrypted())
 	}
 	return found, held
 }
 
-// remove runs at the recipient, also after its account was deleted.
-func (f removals) remove(ask *nodepb.Ask) {
-	u, m := f.u, ask.GetRemoveMessage()
-	c := u.convs.get(m.GetFound().GetAuthor())
-	found, held := f.target(c, m)
-	formerAuthor := c.current(found.GetOrder()) == 0
-	if found.GetOrder() == 0 || formerAuthor && !ask.GetServer() {
-		u.fail(ask, fault.NoSuchMessage())
-		return
-	}
-	send := removalSend(c, m.GetId())
-	_, repeat := u.convs.ofSender(send).sender.Of(send).Find(send)
-	repeat = (repeat || found.GetRemoved()) && !held && !found.IsControl()
-	// A blocked user must not reach devices by removing what the block has discarded.
-	unseen := !held && (!u.exists() || found.GetTime() != 0 && found.GetTime() <= u.account.GetStartTime() ||
-		u.ignores(c.peer) && ranges.Contains(c.undelivered, found.GetOrder()))
-	notice := dedup.Notice(m, c.peer, 0, 0)
-	dedup.NameControl(notice, found)
-	switch {
-	case !repeat && !held && m.GetFound().GetOrder() == 0 && f.mayBeControl(c, m, found):
-		u.fail(ask, fault.NoSuchMessage())
-		return
-	case u.ctx.OutboxFull:
-		u.fail(ask, fault.OutboxFull())
-		return
-	case !repeat && m.GetFound().GetCopiesFull() && !found.GetEncrypted() && !byBackend(notice):
-		u.fail(ask, fault.CopiesFull())
-		return
-	case !repeat && !unseen && !found.GetEncrypted() && !f.makeSpace(c, notice):
-		u.fail(ask, fault.New(fault.MailboxFull, fault.ReasonSenderShare, "conversation: too many of your removals wait for this user's devices; try again later"))
-		return
-	case !repeat && !u.Empty(): // a restore may have lost the account
-		f.accept(c, send, notice, found, unseen, m.GetPurge())
-		rewritesOf(u).remove(c.peer, m.GetId())
-	}
-	olderChanges{u}.remove(c.peer, m.GetOlder())
-	if c.peer == u.id || formerAuthor {
-		u.done(ask)
-		return
-	}
-	copied := dedup.Notice(m, u.id, notice.GetOrder(), notice.GetTime())
-	dedup.NameControl(copied, found)
-	copied.Generation, copied.Payload = c.generation, notice.GetPayload()
-	step := storepb.NewRemovalCopy(c.peer, copied, ask.GetRequest())
-	if notice.GetOrder() != 0 && !found.GetEncrypted() && !m.GetPurge() {
-		step.Expires = u.ttl(0)
-	}
-	u.relay(step)
+// neverDelivered reports whether a message is older than the account, or was discarded by a block.
+// Devices get no notice then, or a blocked user could reach them by removing its messages.
+func (f removals) neverDelivered(c *conv, found *nodepb.FoundMessage) bool {
+	beforeAccount := !f.u.exists() || found.GetTime() != 0 && found.GetTime() <= f.u.account.GetStartTime()
+	return beforeAccount || f.u.ignores(c.peer) && ranges.Contains(c.undelivered, found.GetOrder())
 }
 
-// removalSend is the send of the server API as which a removal counts, so that its window remembers it.
+// admit returns the reason to refuse a removal, or else makes space for its notice.
+func (f removals) admit(r *removal) *nodepb.Fault {
+	authors := r.request.GetFound()
+	onlyInWindow := !r.held && authors.GetOrder() == 0
+	switch {
+	case !r.repeat && onlyInWindow && f.mayBeControl(r.conv, r.request, r.found):
+		return fault.NoSuchMessage()
+	case f.u.ctx.OutboxFull:
+		return fault.OutboxFull()
+	case r.repeat: // it adds no notice to either mailbox
+		return nil
+	case authors.GetCopiesFull() && !r.found.GetEncrypted() && !byBackend(r.notice):
+		return fault.CopiesFull()
+	case !r.unseen && !r.found.GetEncrypted() && !f.makeSpace(r.conv, r.notice):
+		return fault.New(fault.MailboxFull, fault.ReasonSenderShare, "conversation: too many of your removals wait for this user's devices; try again later")
+	}
+	return nil
+}
+
+// relayCopy sends the author a copy of the notice. Only a copy with an expiry is for the author's devices.
+func (f removals) relayCopy(r *removal, ask *nodepb.Ask) {
+	copied := dedup.Notice(r.request, f.u.id, r.notice.GetOrder(), r.notice.GetTime())
+	dedup.NameControl(copied, r.found)
+	copied.Generation, copied.Payload = r.conv.generation, r.notice.GetPayload()
+	step := storepb.NewRemovalCopy(r.conv.peer, copied, ask.GetRequest())
+	if accepted := r.notice.GetOrder() != 0; accepted && !r.found.GetEncrypted() && !r.request.GetPurge() {
+		step.Expires = f.u.ttl(0)
+	}
+	f.u.relay(step)
+}
+
+// removalSend returns the server API send that stands for a removal in the idempotency window.
 func removalSend(c *conv, id []byte) *nodepb.Send {
 	removal := dedup.RemovalID(id)
 	return &nodepb.Send{Id: removal[:], Origin: &nodepb.Origin{User: c.peer, Generation: c.generation}}
@@ -202,6 +236,11 @@ func (f removals) removed(c *conv, id []byte) bool {
 	if r := f.record(c.peer, c.peer, id); r != nil {
 		return r.Removed()
 	}
+	return f.inWindow(send)
+}
+
+// inWindow reports whether the idempotency window remembers a removal.
+func (f removals) inWindow(send *nodepb.Send) bool {
 	_, found := f.u.convs.ofSender(send).sender.Of(send).Find(send)
 	return found
 }
@@ -218,7 +257,7 @@ func (f removals) mayBeControl(c *conv, m *nodepb.RemoveMessage, found *nodepb.F
 		return false
 	}
 
-	// The history lacks it as a message, but that may have expired or been cleared.
+	// The history has no message with the id. A message may have expired or been cleared, so look for a CONTROL message.
 	var isControl, unfinished bool
 	historyOf(u).change(func(w *history.Writer) {
 		unfinished = w.Older(c.peer, 0, func(r *history.Record) bool {
@@ -229,11 +268,11 @@ func (f removals) mayBeControl(c *conv, m *nodepb.RemoveMessage, found *nodepb.F
 	return isControl || ranges.Contains(c.uncounted, found.GetOrder()) || unfinished && !m.GetPurge()
 }
 
-// byBackend reports whether a message is the notice of a backend's removal. Those count only in
-// their author's quotas: there is one for each message of a flood, however long that was.
+// byBackend reports whether a message is the notice of a backend's removal. Such notices count only in
+// their author's quotas, because a backend must be able to remove every message of a flood.
 func byBackend(m *storepb.Message) bool { return m.GetRemovedBy() == "*" }
 
-// makeSpace reports whether the mailbox takes a notice. An author's own must not fill it.
+// makeSpace reports whether the mailbox takes a notice. The removals that an author asks for must not fill it.
 func (f removals) makeSpace(c *conv, notice *storepb.Message) bool {
 	q := &f.u.quota
 	if byBackend(notice) || q.share(c).entries < limits.RemovalShares*f.u.settings.MailboxEntries/limits.SenderShare ||
@@ -246,26 +285,27 @@ func (f removals) makeSpace(c *conv, notice *storepb.Message) bool {
 }
 
 // accept erases the message, and gives the notice the next order.
-func (f removals) accept(c *conv, send *nodepb.Send, notice *storepb.Message, found *nodepb.FoundMessage, unseen, purge bool) {
-	u := f.u
+func (f removals) accept(r *removal) {
+	u, c, notice, found := f.u, r.conv, r.notice, r.found
 	u.convs.uncountFormer(c)
 	written := u.convs.hasWritten(c)
 	u.convs.skipOrders(c)
 	notice.Order, notice.Time = c.lastOrder+1, u.index.nextTime(0)
 	f.erase(notice)
-	setsTimer := purge && timersOf(u).purge(found.GetTime(), notice)
+	setsTimer := r.request.GetPurge() && timersOf(u).purge(found.GetTime(), notice)
 	silent := found.GetEncrypted() && !setsTimer
 	c.lastOrder++
 	if !written { // removing a key must not start a chat
 		c.silent = c.lastOrder
 	}
-	x := u.scratch.acceptRows()
+
+	x, send := u.scratch.acceptRows(), removalSend(c, r.request.GetId())
 	c.sender.Of(send).Accept(send, notice.GetOrder(), notice.GetTime(), u.ctx.Level, x)
 	u.convs.listSenders(c)
-	if silentControl := found.IsControl() && silent; !unseen && !silentControl {
+	if silentControl := found.IsControl() && silent; !r.unseen && !silentControl {
 		u.raiseAccepted(notice)
 	}
-	if unseen || silent {
+	if r.unseen || silent {
 		c.lose(notice.GetOrder())
 		c.advance()
 	} else {
@@ -309,7 +349,7 @@ func (f removals) takeCopy(step *storepb.Step) {
 	u.done(&nodepb.Ask{Request: step.GetRequest()})
 }
 
-// takeFormer takes a removal in a group that the user has left. It counts in no quota. So an overfull
+// takeFormer takes the notice of a removal in a group that the user has left. The notice counts in no quota. So an overfull
 // mailbox takes it only if a device has acked the message, or a stranger could fill it without end.
 func (f removals) takeFormer(m *storepb.FormerNotice) {
 	u, e := f.u, m.GetEntry()
@@ -355,7 +395,7 @@ func (f removals) page(d *device, after uint64, maxEntries, maxBytes int) (upTo 
 	}
 }
 
-// dangles reports whether an entry refers to one that its group has erased. That happens to a former
+// dangles reports whether a mailbox entry refers to a log entry that its group has erased. That happens to a former
 // member, and while a full mailbox cannot take the removal.
 func (f removals) dangles(it *item) (gone bool) {
 	rows := &f.u.rows
