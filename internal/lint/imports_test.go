@@ -50,6 +50,8 @@ var bridges = []struct{ from, to, why string }{
 	{"bench/relay", "transport/frames", "the floor must send a node's own frames, and that package only converts"},
 	{"client", "internal/atomicfile", "the file store replaces its file as the commands do, and that package pulls in no server code"},
 	{"client", "internal/nettest", "its tests restart a node at one address"},
+	{"client", "internal/tally", "its tests count their checks"},
+	{"e2e", "internal/tally", "the history checker counts its checks, and that package knows nothing of a server"},
 	{"actors", "persistence/mailbox", "keys and records are pure, and what an actor remembers is written in them"},
 }
 
