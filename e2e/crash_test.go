@@ -366,6 +366,7 @@ func (d *director) judge(when string) {
 func (d *director) judgeAtRest() {
 	d.t.Helper()
 	d.sentence("at rest", d.missing())
+	d.t.Logf("the checks so far:%v", d.judged.Counts())
 }
 
 // sentence ends the test where there are faults, and leaves the history.

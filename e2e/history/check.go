@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/rookery-im/rookery/internal/tally"
 )
 
 // Check reads the next events. It returns every violation so far that no later event can undo.
@@ -30,10 +32,14 @@ func (j *Checker) CheckAtRest() []error {
 
 // tentatively returns the violations, and those of a check that later events may undo.
 func (j *Checker) tentatively(check func()) []error {
-	broken := len(j.faults)
-	check()
+	broken, counts := len(j.faults), j.counts
+	j.counts = tally.Counts{}
+	if check(); len(j.faults) == broken {
+		counts.Add(j.counts)
+	}
+
 	all := slices.Clone(j.faults)
-	j.faults = j.faults[:broken]
+	j.faults, j.counts = j.faults[:broken], counts
 	return all
 }
 
@@ -46,13 +52,14 @@ type message struct {
 	by          Device
 	to, payload string
 	position    int // among all first attempts of all devices
+	begun       int // an event before it was dated: its first attempt, if it has one
 	attempts    int
 	refusals    int
 	over        bool   // refused permanently
 	known, sent bool   // known: a sent or a delivery has given order and time
 	before      bool   // known before the newest attempt
 	order, time uint64 // as first seen
-	after       uint64 // highest time delivered to the sending device before the first attempt
+	after       newest // delivered to the sending device before the first attempt
 	seqs        map[string]uint64
 	acked       map[string]bool // users with a device that acked it
 	delivered   map[Device]Delivered
@@ -84,7 +91,7 @@ type deviceState struct {
 	seen     map[uint64]*message
 	unacked  []*message // delivered, not acked yet
 	waiting  []*message // stored for this device, not acked yet
-	time     uint64     // highest time delivered
+	newest   newest
 	order    map[direction]uint64
 	receipts map[string]Receipt
 }
@@ -100,9 +107,10 @@ type Checker struct {
 	devices  []Device
 	restores *restores                // see AllowRestores
 	drops    bool                     // see AllowDrops
-	repeats  bool                     // see AllowRepeats
+	repeated func(id string) bool     // see AllowRepeatsOf
 	misdated func(millis uint64) bool // see AllowMisdated
-	latest   func() uint64            // see AllowClocksApart
+	clocks   *clocks                  // see WatchClocks
+	counts   tally.Counts
 	at       int
 	faults   []error
 	messages map[string]*message
@@ -111,6 +119,7 @@ type Checker struct {
 	states   map[Device]*deviceState
 	seqs     map[string]map[uint64]string // user -> seq -> id
 	byOrder  map[direction]map[uint64]*message
+	fell     map[direction]bool           // time has not risen with order
 	read     map[Device]map[string]uint64 // device -> peer -> order
 	groups   map[string]*group
 	prekeys  map[prekey]*Claimed // nil until it is handed out
@@ -121,6 +130,8 @@ type Checker struct {
 func NewChecker(devices []Device) *Checker {
 	j := &Checker{
 		devices:  devices,
+		counts:   tally.Counts{},
+		fell:     map[direction]bool{},
 		messages: map[string]*message{},
 		lanes:    map[lane][]*message{},
 		states:   map[Device]*deviceState{},
@@ -236,10 +247,10 @@ func (j *Checker) drained(e Drained) {
 		j.fault("%s: drained on connection %d while %d is the newest", e.Device, e.Conn, mk.conn)
 	}
 	for _, m := range mk.waiting {
-		if m.stored[e.Device.User] >= mk.began || m.delivered[e.Device].Conn == mk.conn || j.mayDrop(m, e.Device) {
+		if seq, ok := m.seqs[e.Device.User]; m.stored[e.Device.User] >= mk.began || ok && seq <= mk.floor {
 			continue
 		}
-		if seq, ok := m.seqs[e.Device.User]; !ok || seq > mk.floor {
+		if !j.counts.Passes(Redelivered, m.delivered[e.Device].Conn == mk.conn, j.ifDroppable(m, e.Device)) {
 			j.fault("%s: drained without %s from %s, order %d, which was stored before and never acked", e.Device, m.id, m.by, m.order)
 		}
 	}
@@ -250,7 +261,7 @@ func (j *Checker) sending(e Sending) {
 	m := j.message(e.ID)
 	if m.attempts == 0 {
 		m.by, m.to, m.payload = e.Device, e.To, e.Payload
-		m.position, m.after = len(j.inOrder), j.states[e.Device].time
+		m.position, m.begun, m.after = len(j.inOrder), j.at, j.states[e.Device].newest
 		j.inOrder = append(j.inOrder, m)
 		if IsGroup(m.to) {
 			m.top = j.group(m.to).top
@@ -275,9 +286,7 @@ func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 			j.fault("order %d from %s to %s given to %s and to %s", order, dir.from, dir.to, other.id, m.id)
 		}
 		j.byOrder[dir][order] = m
-		if !j.follows(time, m.after) {
-			j.fault("%s has time %d, not later than %d, which its sender had been delivered before", m.id, time, m.after)
-		}
+		j.afterDelivered(m)
 		if m.change == "" {
 			j.inLane(m)
 		}
@@ -294,7 +303,10 @@ func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 
 // AllowRepeats is for histories in which a connection may outlive a leader. Its gateway then
 // repeats sends, so that a client's first attempt may be answered as a duplicate.
-func (j *Checker) AllowRepeats() { j.repeats = true }
+func (j *Checker) AllowRepeats() { j.AllowRepeatsOf(func(string) bool { return true }) }
+
+// AllowRepeatsOf is like AllowRepeats, for histories that know which sends were passed on more than once.
+func (j *Checker) AllowRepeatsOf(repeated func(id string) bool) { j.repeated = repeated }
 
 func (j *Checker) sent(e Sent) {
 	m := j.message(e.ID)
@@ -302,12 +314,17 @@ func (j *Checker) sent(e Sent) {
 		j.fault("sent for %s, which nobody sent", e.ID)
 		return
 	}
+	if m.sent || m.before {
+		j.counts.Ran(AcceptedOnce)
+	}
+	othersRefused := m.refusals >= m.attempts-1
+	ifRepeated := tally.If(j.repeated != nil && j.repeated(e.ID), "a gateway may have repeated it")
 	switch {
 	case m.sent && !e.Duplicate:
 		j.fault("%s was accepted again: a second sent that is not a duplicate", e.ID)
 	case m.before && !e.Duplicate:
 		j.fault("%s was accepted again: it had been delivered before this attempt, and its sent is not a duplicate", e.ID)
-	case e.Duplicate && !j.repeats && m.refusals >= m.attempts-1:
+	case othersRefused && !j.counts.Passes(FirstIsNoDuplicate, !e.Duplicate, ifRepeated):
 		j.fault("%s is said to be a duplicate, though no attempt before can have been accepted", e.ID)
 	}
 	if e.To != m.to {
@@ -339,8 +356,8 @@ func (j *Checker) delivered(e Delivered) {
 		j.firstDelivery(mk, m, e)
 	}
 	m.delivered[e.Device] = e
-	if m.change == "" {
-		mk.time = max(mk.time, e.Time)
+	if m.change == "" && e.Time > mk.newest.time {
+		mk.newest = newest{e.Time, m.begun, e.Conn}
 	}
 	if e.Seq > mk.floor {
 		mk.unacked = append(mk.unacked, m)
@@ -349,6 +366,7 @@ func (j *Checker) delivered(e Delivered) {
 
 // advance checks a seq against what this connection had before.
 func (j *Checker) advance(d Device, conn int, seq uint64, what string) {
+	j.counts.Ran(SeqRises)
 	mk := j.states[d]
 	switch {
 	case conn != mk.conn:
@@ -365,6 +383,7 @@ func (j *Checker) advance(d Device, conn int, seq uint64, what string) {
 
 // consistent compares a delivery with the send.
 func (j *Checker) consistent(m *message, e Delivered) {
+	j.counts.Ran(Consistent)
 	peer := m.by.User
 	if e.Device.User == m.by.User || IsGroup(m.to) {
 		peer = m.to
@@ -405,7 +424,7 @@ func (j *Checker) firstDelivery(mk *deviceState, m *message, e Delivered) {
 	if e.Order <= mk.order[dir] {
 		j.fault("%s got order %d from %s to %s after order %d", e.Device, e.Order, dir.from, dir.to, mk.order[dir])
 	}
-	if user == m.to && !j.mayDropBetween(e.Device, dir, mk.order[dir], e.Order) {
+	if user == m.to && !j.counts.Passes(NoGap, e.Order <= mk.order[dir]+1, j.ifDroppableBetween(e.Device, dir, mk.order[dir], e.Order)) {
 		j.fault("%s got order %d from %s right after %d: a gap", e.Device, e.Order, dir.from, mk.order[dir])
 	}
 	if IsGroup(m.to) {
@@ -476,6 +495,7 @@ func (j *Checker) receipt(e Receipt) {
 		j.groupReceipt(e)
 		return
 	}
+	j.counts.Ran(ReceiptNotEarly)
 	read := j.readBy(e.By, e.Device.User, Device{})
 	if e.Read > read {
 		j.fault("%s: early receipt: %s read up to %d, but its devices said %d", e.Device, e.By, e.Read, read)
@@ -497,19 +517,8 @@ func (j *Checker) inLane(m *message) {
 	known = slices.Insert(known, at, m)
 	j.lanes[l] = known
 	for i := max(at, 1); i <= at+1 && i < len(known); i++ {
-		if p, n := known[i-1], known[i]; p.order > n.order {
+		if p, n := known[i-1], known[i]; !j.counts.Passes(SendersOrder, p.order <= n.order) {
 			j.fault("%s sent %s before %s to %s, but their orders are %d and %d", m.by, p.id, n.id, m.to, p.order, n.order)
-		}
-	}
-}
-
-// inTime checks that time rises with order. Orders have no gaps at rest, so by then each
-// message has been compared with its neighbours.
-func (j *Checker) inTime(dir direction, m *message) {
-	for _, o := range []uint64{m.order, m.order + 1} {
-		p, n := j.byOrder[dir][o-1], j.byOrder[dir][o]
-		if p != nil && n != nil && !j.follows(n.time, p.time) {
-			j.fault("time of order %d from %s to %s is %d, not later than %d of the one before", o, dir.from, dir.to, n.time, p.time)
 		}
 	}
 }
@@ -531,7 +540,7 @@ func (j *Checker) complete() {
 			if d == m.by || IsGroup(m.to) || (d.User != m.to && d.User != m.by.User) {
 				continue
 			}
-			if _, ok := m.delivered[d]; !ok && !j.mayDrop(m, d) {
+			if _, ok := m.delivered[d]; !j.counts.Passes(NothingLost, ok, j.ifDroppable(m, d)) {
 				j.fault("lost: %s from %s to %s, order %d, was sent but never reached %s", m.id, m.by, m.to, m.order, d)
 			}
 		}
@@ -558,7 +567,7 @@ func (j *Checker) complete() {
 			if d.User != dir.from {
 				continue
 			}
-			if r := j.states[d].receipts[dir.to+" by "+dir.to]; r.Delivered != top || r.Read != read {
+			if r := j.states[d].receipts[dir.to+" by "+dir.to]; !j.counts.Passes(LastReceipt, r.Delivered == top && r.Read == read) {
 				j.fault("%s: last receipt of %s says delivered %d, read %d; it should be %d, %d", d, dir.to, r.Delivered, r.Read, top, read)
 			}
 		}

@@ -26,7 +26,8 @@
 //     order is contiguous from 1 per direction, rises on every device, follows
 //     each sending device's own order; a seq means the same on all devices
 //   - time: rises with order, and is later than whatever the sending device
-//     had been delivered before
+//     had been delivered before; [Checker.AllowMisdated] and [Checker.WatchClocks]
+//     except clocks that are over an hour apart
 //   - receipts (6): not before the ack or read they report, never
 //     decreasing, and at rest at their final marks
 //

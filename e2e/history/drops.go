@@ -1,5 +1,7 @@
 package history
 
+import "github.com/rookery-im/rookery/internal/tally"
+
 // AllowDrops is for histories in which mailboxes may reach their quota. A device may then
 // lack entries that another device of its user has acked, but no more than it is told of.
 func (j *Checker) AllowDrops() { j.drops = true }
@@ -13,14 +15,20 @@ func (j *Checker) mayDrop(m *message, d Device) bool {
 	return m.acked[d.User] || m.by.User == d.User && j.states[m.by].acked >= max(1, m.seqs[d.User])
 }
 
-// mayDropBetween reports whether mayDrop holds for every order between two.
-func (j *Checker) mayDropBetween(d Device, dir direction, after, before uint64) bool {
+const droppable = "a full mailbox may have dropped it"
+
+func (j *Checker) ifDroppable(m *message, d Device) string {
+	return tally.If(j.mayDrop(m, d), droppable)
+}
+
+// ifDroppableBetween returns an excuse if there are orders between two, and mayDrop holds for each.
+func (j *Checker) ifDroppableBetween(d Device, dir direction, after, before uint64) string {
 	for o := after + 1; o < before; o++ {
 		if !j.mayDrop(j.byOrder[dir][o], d) {
-			return false
+			return ""
 		}
 	}
-	return true
+	return tally.If(after+1 < before, droppable)
 }
 
 // groupGap is firstInGroup's check with drops, where a device may miss its user's addition

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/rookery-im/rookery/internal/tally"
 )
 
 // IsGroup reports whether the name of a conversation is that of a group.
@@ -96,6 +98,9 @@ func (j *Checker) groupEvent(e GroupEvent) {
 	content := fmt.Sprint(e.Change, e.Users)
 	if m.attempts == 0 {
 		m.attempts, m.to, m.payload, m.change, m.users = 1, e.Group, content, e.Change, e.Users
+		if before := j.log(j.group(e.Group))[e.Order-1]; before != nil {
+			m.begun = before.begun
+		}
 	}
 	j.delivered(Delivered{Device: e.Device, Conn: e.Conn, Seq: e.Seq, ID: m.id, Peer: e.Group, Order: e.Order, Time: e.Time, Payload: content})
 }
@@ -183,6 +188,7 @@ func (j *Checker) completeGroup(g *group) {
 	j.groupDeliveries(g)
 	limits := j.limits(g)
 	for _, a := range g.answers {
+		j.counts.Ran(GroupAnswers)
 		agrees := func(members []string) bool { return slices.Contains(members, a.user) == a.member }
 		if limit := limits[a.position]; a.from >= limit || !slices.ContainsFunc(g.members[a.from:limit], agrees) {
 			j.fault("%s, but the log of %s disagrees from order %d to %d", a.what, g.id, a.from, limit-1)
@@ -203,9 +209,9 @@ func (j *Checker) groupDeliveries(g *group) {
 		m := j.log(g)[o]
 		for _, d := range j.devices {
 			switch _, has := m.delivered[d]; {
-			case has && !g.isFor(d.User, o):
+			case !g.isFor(d.User, o) && !j.counts.Passes(GroupMembersOnly, !has):
 				j.fault("%s got %s, order %d of %s, at which its user was not a member", d, m.id, o, g.id)
-			case !has && d != m.by && g.isFor(d.User, o) && !j.mayDrop(m, d):
+			case g.isFor(d.User, o) && d != m.by && !j.counts.Passes(GroupNothingLost, has, j.ifDroppable(m, d)):
 				j.fault("lost: %s, order %d of %s, never reached %s", m.id, o, g.id, d)
 			}
 		}
@@ -225,10 +231,9 @@ func (j *Checker) checkClaim(g *group, c claim, limit uint64) {
 				continue
 			}
 			for _, user := range g.members[o] {
-				if user == c.Device.User || reached(user) >= o {
-					continue
-				}
-				if left := g.leftAt(user, o); left == 0 || left >= limit {
+				left := g.leftAt(user, o)
+				ifRemoved := tally.If(left != 0 && left < limit, "the member was removed")
+				if user != c.Device.User && !j.counts.Passes(GroupReceipt, reached(user) >= o, ifRemoved) {
 					j.fault("%s: early receipt at event %d: %s %s up to %d, but %s had not come to order %d", c.Device, c.at, g.id, what, upTo, user, o)
 					return
 				}

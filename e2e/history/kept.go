@@ -1,5 +1,7 @@
 package history
 
+import "github.com/rookery-im/rookery/internal/tally"
+
 // Kept is a message in a page of the server's history.
 type Kept struct {
 	ID          string
@@ -28,7 +30,7 @@ func (j *Checker) CheckKept(user, peer string, kept []Kept) []error {
 				j.fault("%s has %s twice", where, k.ID)
 			case k.From != m.by || k.Payload != m.payload || m.known && (k.Order != m.order || k.Time != m.time):
 				j.fault("%s has %s changed: %+v", where, k.ID, k)
-			case !j.keptInOrder(peer, k.Order > orders[m.direction()], k.Time >= last):
+			case !j.keptInOrder(m.direction(), k.Order > orders[m.direction()], k.Time >= last):
 				j.fault("%s has %s out of order", where, k.ID)
 			}
 			seen[m], orders[m.direction()], last = true, k.Order, k.Time
@@ -42,13 +44,11 @@ func (j *Checker) CheckKept(user, peer string, kept []Kept) []error {
 }
 
 // keptInOrder judges two neighbours in a history. A group's is sorted by order, and a direct chat's
-// by time. The two agree, unless a message was misdated.
-func (j *Checker) keptInOrder(peer string, orderRises, timeRises bool) bool {
-	switch {
-	case !j.clocksWereApart():
-		return orderRises && timeRises
-	case IsGroup(peer):
-		return orderRises
+// by time. The two agree, unless time has fallen, which inTime has judged.
+func (j *Checker) keptInOrder(dir direction, orderRises, timeRises bool) bool {
+	sorted := timeRises
+	if IsGroup(dir.to) {
+		sorted = orderRises
 	}
-	return timeRises
+	return sorted && j.counts.Passes(KeptInOrder, orderRises && timeRises, tally.If(j.fell[dir], "time has fallen in its conversation"))
 }

@@ -31,6 +31,7 @@ func (j *Checker) uploading(e Uploading) {
 }
 
 func (j *Checker) claimed(e Claimed) {
+	j.counts.Ran(PrekeyOnce)
 	switch first, uploaded := j.prekeys[prekey{e.Owner, e.Key}]; {
 	case !uploaded:
 		j.fault("%s got the prekey %q of %s, which never uploaded it", e.Device, e.Key, e.Owner)

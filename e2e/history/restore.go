@@ -148,7 +148,7 @@ func (j *Checker) completeAcrossRestores() {
 	r := j.restores
 	for i, a := range r.kept {
 		for _, d := range j.recipients(a) {
-			if r.seqs[a][d] == 0 {
+			if !j.counts.Passes(SurvivesRestores, r.seqs[a][d] != 0) {
 				j.fault("lost: %s from %s to %s, order %d, survived the restores but never reached %s", a.id, a.by, a.to, a.order, d)
 			}
 		}

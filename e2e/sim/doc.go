@@ -82,6 +82,9 @@
 // asked of group 0 is answered, its members are those that are there, all of them
 // know its newest view, and every group is where that wants it.
 //
+// A batch of seeds logs how often each of those checks ran or was excused, and fails below the
+// counts in floors_test.go.
+//
 // Before any device reconnects to settle, every member must have all entries of its
 // chat groups, unless the run lost a push.
 //

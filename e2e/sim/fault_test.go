@@ -259,15 +259,17 @@ func (w *world) planSlowDisk(from, to micros) {
 func (w *world) planClock(from, to micros) {
 	n := w.anyNode()
 	leap := w.between(-2*3600*1000, 2*3600*1000)
-	set := func() {
-		n.skew += leap
-		w.slowest, w.fastest = min(w.slowest, n.skew), max(w.fastest, n.skew)
-	}
-	w.during(from, to, set, func() {}, "the clock of n%d leaps by %d ms", n.number, leap)
+	w.during(from, to, func() { n.skew += leap }, func() {}, "the clock of n%d leaps by %d ms", n.number, leap)
 }
 
-// misdated reports whether a time has been over an hour ahead of some node's clock.
-func (w *world) misdated(millis uint64) bool { return millis > uint64(epoch+w.slowest+3600*1000) }
+// now is the clock of a replica's actors. The judge sees it, unless the majority's time corrects it, which excuses nothing.
+func (r *replica) now() uint64 {
+	now, judge := r.node.latest(), r.node.world.judge
+	if r.term != 0 && judge != nil && r.node.clock == nil {
+		judge.ReadClock(r.shard, now)
+	}
+	return now
+}
 
 func (w *world) planDrops(from, to micros) {
 	n := 2 + w.random.IntN(10)

@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/tally"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -185,8 +186,10 @@ func (w *world) planAbsences() {
 // meanwhile, since either would make up for a fan-out that has stalled.
 func (w *world) awaitFanout() {
 	w.until(30*second, func() bool { return !slices.ContainsFunc(w.chats, func(c *chat) bool { return c.changing }) })
-	if w.stats.gaps > 0 {
-		return // a session notices a lost push only by the next one
+	// A session notices a lost push only by the next one.
+	lostPush := tally.If(w.stats.gaps > 0, "the run lost a push")
+	if w.judge.Counts().Passes(fanOutEnds, len(w.judge.Undelivered()) == 0, lostPush) {
+		return
 	}
 	for end := w.now + 60*second; len(w.faults) == 0; w.until(250*millisecond, nil) {
 		missing := w.judge.Undelivered()

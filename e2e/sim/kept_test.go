@@ -8,12 +8,14 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/e2e/history"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/tally"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // With history on, no fault loses, repeats or reorders a message there.
 func TestHistory(t *testing.T) {
-	for seed := range seeds(t, 2*max(1, seedCount(t)/5)) {
+	counts, count := tally.Counts{}, max(1, seedCount(t)/5)
+	for seed := range seeds(t, 2*count) {
 		if seed%2 == 0 {
 			continue // in some even runs the feature level is too low at first
 		}
@@ -27,7 +29,9 @@ func TestHistory(t *testing.T) {
 		if w.stats.kept == 0 {
 			t.Errorf("seed %d: nothing was kept", seed)
 		}
+		counts.Add(w.judge.Counts())
 	}
+	counts.Require(t, int(count), floorOfHistory)
 }
 
 func (w *world) retention() actor.Retention {

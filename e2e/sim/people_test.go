@@ -47,9 +47,8 @@ func (w *world) populate() bool {
 		}
 	}
 	w.judge = history.NewChecker(all)
-	w.judge.AllowMisdated(w.misdated)
-	w.judge.AllowClocksApart(func() uint64 { return uint64(epoch + w.now/millisecond + w.fastest) })
-	w.judge.AllowRepeats()
+	w.judge.WatchClocks(w.shardOf)
+	w.judge.AllowRepeatsOf(func(id string) bool { return w.passedOn[id] > 1 })
 	if w.shape.mailbox < limits.MailboxEntries {
 		w.judge.AllowDrops()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -152,6 +153,7 @@ func (u users) Tell(user string, msg nodepb.Input) error {
 	err := u.routing.hub.Port(u.loop).Tell(user, msg)
 	if m, ok := msg.(*nodepb.Send); ok && err == nil && u.world.census == nil {
 		u.world.bounds.told(u.node, m)
+		u.world.passedOn[ident.MessageIDString(m.GetId())]++
 	}
 	return err
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/tally"
 )
 
 // number from the environment.
@@ -157,6 +159,7 @@ func TestSeeds(t *testing.T) {
 	}
 	debug.SetGCPercent(400) // most of a run is young
 	var all stats
+	counts := tally.Counts{}
 	began := time.Now()
 	for seed := from; seed < from+count; seed++ {
 		w := simulate(t, seed, skipped(t))
@@ -167,7 +170,9 @@ func TestSeeds(t *testing.T) {
 			w.shrink(t).report(t)
 			return
 		}
+		counts.Add(w.judge.Counts())
 	}
+	counts.Require(t, int(count), floors...)
 	if idle := all.idle(); count >= enough && idle {
 		t.Errorf("some kind of fault, or of work, never came: %+v", all)
 	}
@@ -191,7 +196,8 @@ func TestStaleLeaders(t *testing.T) {
 // An actor that waits for a time must not stall when the clock is set back. Other faults
 // would hide that, since a new leader loads the actor again.
 func TestClocksLeap(t *testing.T) {
-	for seed := range seeds(t, max(2, seedCount(t)/4)) {
+	counts, count := tally.Counts{}, max(2, seedCount(t)/4)
+	for seed := range seeds(t, count) {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 		w.theme, w.shape.chaos = clocks, 8*second
@@ -199,7 +205,9 @@ func TestClocksLeap(t *testing.T) {
 			w.report(t)
 			return
 		}
+		counts.Add(w.judge.Counts())
 	}
+	counts.Require(t, int(count), floorsOfLeaps...)
 }
 
 // Nodes are cut off for long: they refuse, and end their sessions, in time.

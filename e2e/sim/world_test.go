@@ -63,8 +63,7 @@ type world struct {
 	chats    []*chat
 	accounts map[string]uint64 // by user
 	judge    *history.Checker
-	slowest  int64 // the lowest skew that a leap has given a node
-	fastest  int64 // the highest
+	passedOn map[string]int // how often gateways have passed each id to an actor
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
 	theme    theme
@@ -133,6 +132,7 @@ func newWorld(seed uint64, all bool, adjust ...func(*shape)) *world {
 		f(&w.shape)
 	}
 	w.accounts, w.calls = map[string]uint64{}, map[uint64]func(*nodepb.Answer){}
+	w.passedOn = map[string]int{}
 	w.net, w.fence, w.bounds = newNetwork(w), newFence(w), &bounds{world: w}
 	w.nodes = append(w.nodes, nil)
 	for i := range w.shape.nodes {
