@@ -244,6 +244,7 @@ func (d *simDevice) showMessage(e *client.Message) {
 	case c.shown:
 		s.fault("promise 1: %s shows %s twice", d, m)
 	default:
+		s.counts.Ran(checkShownOnce)
 		c.read, c.shown = s.now(), true
 	}
 }

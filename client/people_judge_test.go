@@ -1,11 +1,14 @@
 package client_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/rookery-im/rookery/internal/tally"
 )
 
 // The simulation checks three promises:
@@ -17,6 +20,8 @@ import (
 // judge waits until all devices are at rest, and the promises hold.
 func (s *simulation) judge() {
 	s.t.Helper()
+	var leavers, readers tally.Counts
+
 	// What one device sends at rest can make another answer, so the promises must hold in two rounds.
 	for range 2 {
 		for _, d := range s.devicesOf(s.users...) {
@@ -27,9 +32,16 @@ func (s *simulation) judge() {
 			d.rest()
 		}
 		s.locked(s.noteMissedChanges)
-		s.locked(s.judgeLeavers)
-		s.await(s.unreadMessages)
+		s.locked(func() { leavers = s.judgeLeavers() })
+		s.await(func() []string {
+			readers = tally.Counts{}
+			return s.unreadMessages(readers)
+		})
 	}
+	s.locked(func() {
+		s.counts.Add(leavers)
+		s.counts.Add(readers)
+	})
 }
 
 // The functions below need mu.
@@ -45,9 +57,12 @@ func (s *simulation) noteMissedChanges() {
 	}
 }
 
-func (s *simulation) unreadMessages() (list []string) {
+func (s *simulation) unreadMessages(counts tally.Counts) (list []string) {
 	for _, m := range s.messages {
-		if m.order == 0 || m.isMoot() {
+		if m.order == 0 {
+			continue
+		}
+		if counts.Passes(checkJudged, true, tally.If(m.isMoot(), "it was deleted")); m.isMoot() {
 			continue
 		}
 		var faults []string
@@ -56,13 +71,13 @@ func (s *simulation) unreadMessages() (list []string) {
 				continue
 			}
 			if u != m.from.user {
-				faults = append(faults, s.judgeSender(m, u)...)
+				faults = append(faults, s.judgeSender(counts, m, u)...)
 			}
 			for _, d := range s.devicesOf(u) {
-				faults = append(faults, s.judgeReader(m, d)...)
+				faults = append(faults, s.judgeReader(counts, m, d)...)
 			}
 		}
-		if m.group != nil && s.isFor(m, s.bot) && s.keeps(m) && !m.from.warned(m, s.bot) {
+		if m.group != nil && s.isFor(m, s.bot) && !counts.Passes(checkBot, m.from.warned(m, s.bot), tally.If(!s.keeps(m), senderLostIt)) {
 			faults = append(faults, fmt.Sprintf("the bot cannot read it, and %s was not told", m.from))
 		}
 		if len(faults) > 0 {
@@ -73,17 +88,19 @@ func (s *simulation) unreadMessages() (list []string) {
 }
 
 // judgeSender compares what the sender's devices show with what became of a message for one user.
-func (s *simulation) judgeSender(m *simMessage, u *simUser) (faults []string) {
-	var read, excused, placeholder, replaced bool
+func (s *simulation) judgeSender(counts tally.Counts, m *simMessage, u *simUser) (faults []string) {
+	var read, interrupted, stranger, failed, placeholder, repaired, confirmed bool
 	for d, c := range m.copies {
 		if d.user == u {
-			read, excused = read || c.read != 0, excused || c.excused || !d.answers(m)
-			failed := m.failedAt(c)
-			endedBeforeReport := d.gone && failed > d.rested
-			placeholder = placeholder || failed != 0 && !endedBeforeReport
-			replaced = replaced || failed != 0 && c.read != 0 && !c.excused
+			read, interrupted, stranger = read || c.read != 0, interrupted || c.excused, stranger || !d.answers(m)
+			if at := m.failedAt(c); at != 0 {
+				endedBeforeReport := d.gone && at > d.rested
+				failed, placeholder = true, placeholder || !endedBeforeReport
+				repaired, confirmed = repaired || c.read != 0, confirmed || c.read != 0 && !c.excused
+			}
 		}
 	}
+
 	for _, d := range s.devicesOf(m.from.user) {
 		if c := m.copies[d]; d != m.from && (c == nil || c.read == 0) {
 			continue // it does not have the message
@@ -91,14 +108,26 @@ func (s *simulation) judgeSender(m *simMessage, u *simUser) (faults []string) {
 		// A group's receipt says nothing of those who have left or were logged out. It can also wait for
 		// other members, so the sending device must hear of a placeholder without one.
 		passedOver := s.leftAfter(m, u) || m.group != nil && u.loggedOutUntil > m.queued
-		due := d.delivered[m.conversation()] >= m.order && !passedOver || placeholder && d == m.from
+		covered := d.delivered[m.conversation()] >= m.order
+		due := covered && !passedOver || placeholder && d == m.from
 		reported := d.reports[readerOf{m.id, u.name}]
-		reportUndone := d.forgot(reported, reported) // docs/limits.md
-		if !read && !excused && due && !reportUndone && !d.warned(m, u) {
+		if !read && (covered || failed && d == m.from) && !counts.Passes(checkWarned, d.warned(m, u),
+			tally.If(!due && covered, "the reader has left the group, or was logged out"),
+			tally.If(!due, "the reader was lost before its report"),
+			tally.If(interrupted, readerInterrupted),
+			tally.If(stranger, strangersChange),
+			tally.If(d.forgot(reported, reported), "a restore took the report"), // docs/limits.md
+		) {
 			faults = append(faults, fmt.Sprintf("%s cannot read it, and %s was not told", u.name, d))
 		}
+
 		told := d.unreadable[readerOf{m.id, u.name}]
-		if replaced && told != 0 && !d.forgot(told, told) && !m.confirmationUndone(u, told) && !m.confirmationUntrusted(u, d) {
+		if repaired && !counts.Passes(checkWarningEnds, told == 0,
+			tally.If(!confirmed, readerInterrupted),
+			tally.If(d.forgot(told, told), "a restore took the warning"),
+			tally.If(m.confirmationUndone(u, told), "a restore took the confirmation"),
+			tally.If(m.confirmationUntrusted(u, d), "the reader was unlinked, with a key that the sender never saw"),
+		) {
 			faults = append(faults, fmt.Sprintf("%s has read it, and %s still shows it as unreadable", u.name, d))
 		}
 	}
@@ -138,22 +167,35 @@ func (m *simMessage) confirmationUntrusted(u *simUser, sender *simDevice) bool {
 }
 
 // judgeReader says whether a surviving device lacks a message that it should show by now.
-func (s *simulation) judgeReader(m *simMessage, d *simDevice) []string {
-	switch c := m.copies[d]; {
-	case d == m.from || c != nil && c.read != 0:
+func (s *simulation) judgeReader(counts tally.Counts, m *simMessage, d *simDevice) []string {
+	c := m.copies[d]
+	read := c != nil && c.read != 0
+	switch {
+	case d == m.from:
 		return nil
-	case m.toAll && !m.missedReset(d.user):
+	case m.toAll && !counts.Passes(checkLastWords, read, tally.If(m.missedReset(d.user), resetMissed)):
 		return unless(false, "%s has not read it, though nothing is in the way", d)
-	case c == nil || c.forgotten || !d.answers(m):
+	case c == nil:
 		return nil
-	case c.placeholder == 0 && m.change == "":
+	case m.change == "" && !counts.Passes(checkShown, read || c.placeholder != 0, tally.If(c.forgotten, copyForgotten)):
 		return unless(false, "%s got it, and shows nothing", d)
-	case !d.approved || !s.canResend(m, d.user):
+	case read && m.failedAt(c) == 0:
 		return nil
-	case m.resent[d.user]:
-		return unless(false, "%s still has a placeholder after SendAgain", d)
 	}
-	return unless(!s.sameKey(m, d.user), "%s still has a placeholder, though the sending device and the account key are there", d)
+
+	obstacle := cmp.Or(
+		tally.If(c.forgotten, copyForgotten),
+		tally.If(!d.answers(m), strangersChange),
+		tally.If(!d.approved, "the reader is not approved"),
+		tally.If(!s.keeps(m), senderLostIt),
+		tally.If(!s.canResend(m, d.user), "a block or a departure came between"),
+	)
+	if m.resent[d.user] {
+		return unless(counts.Passes(checkSendAgain, read, obstacle), "%s still has a placeholder after SendAgain", d)
+	}
+	passes := counts.Passes(checkRepaired, read, obstacle,
+		tally.If(m.missedReset(d.user), resetMissed), tally.If(!s.sameKey(m, d.user), "it was meant for another account key"))
+	return unless(passes, "%s still has a placeholder, though the sending device and the account key are there", d)
 }
 
 // sameKey reports whether a user has the account key that a message was meant for. If the user had no
@@ -218,26 +260,26 @@ func (s *simulation) changesOf(g *simGroup, u *simUser, below uint64) []uint64 {
 
 // judgeLeavers checks the session of each group message against the devices that had left before it.
 // Only what the server accepted counts: a sender learns of a change from the refusal of an attempt.
-func (s *simulation) judgeLeavers() {
+func (s *simulation) judgeLeavers() tally.Counts {
+	counts := tally.Counts{}
 	for _, m := range s.messages {
 		if m.group == nil || m.key.chain == "" {
 			continue
 		}
 		for _, d := range s.devices {
 			held := s.heldSince(d, m.key.chain)
-			if held == 0 {
-				continue
-			}
-			if d.unlinked != 0 && d.unlinked < s.used[m.key].at {
+			if d.unlinked != 0 && d.unlinked < s.used[m.key].at && !counts.Passes(checkUnlinked, held == 0) {
 				s.fault("promise 3: %s uses a sender key of %s, which was unlinked at %.3f", m, d, d.unlinked.Seconds())
 			}
 			// A user who comes back may get the key then, from its current index on.
 			changes, joins := len(s.changesOf(m.group, d.user, m.order)), m.group.joins[d.user]
-			if changes%2 == 0 && (len(joins) == changes/2 || held < joins[changes/2]) {
+			cameBack := len(joins) > changes/2 && held >= joins[changes/2]
+			if changes%2 == 0 && !counts.Passes(checkNonMember, held == 0, tally.If(cameBack, "the user got the key on joining later")) {
 				s.fault("promise 3: %s uses a sender key of %s, whose user is not a member", m, d)
 			}
 		}
 	}
+	return counts
 }
 
 // heldSince returns when a device got a sender key. It also counts a key that the device's mailbox

@@ -16,11 +16,13 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/tally"
 )
 
 // TestPeople looks for the ordinary situations in which encryption loses or leaks a message. Four
 // people and a bot talk through a real node, while a seeded schedule changes their devices, keys,
-// groups and connections. people_judge_test.go has the promises that must hold.
+// groups and connections. people_judge_test.go has the promises that must hold, and
+// people_counts_test.go says how often each check must run.
 //
 // ROOKERY_PEOPLE_SEED repeats a schedule, though not its timing. With ROOKERY_PEOPLE_SEEDS, that
 // many run from there on. ROOKERY_PEOPLE_TRACE=1 adds every frame and event to a failure's story.
@@ -43,6 +45,9 @@ func TestPeople(t *testing.T) {
 	// A run spends most of its time waiting for the SDK's timers, so more run at once than there are cores.
 	slots := make(chan struct{}, numberFrom(t, "ROOKERY_PEOPLE_AT_ONCE", 4))
 	var runs sync.WaitGroup
+	var mu sync.Mutex
+	counts, passed := tally.Counts{}, 0
+	steps := int(numberFrom(t, "ROOKERY_PEOPLE_STEPS", usualSteps))
 	for seed := first; seed < first+count; seed++ {
 		slots <- struct{}{}
 		runs.Go(func() {
@@ -53,13 +58,26 @@ func TestPeople(t *testing.T) {
 				if seed%4 == 0 || os.Getenv("ROOKERY_PEOPLE_RULES") == "1" {
 					s.imposeRules()
 				}
-				s.run(int(numberFrom(t, "ROOKERY_PEOPLE_STEPS", 60)))
+				s.run(steps)
 				s.finish()
+
+				mu.Lock()
+				defer mu.Unlock()
+				s.locked(func() { counts.Add(s.counts) })
+				passed++
 			})
 		})
 	}
 	runs.Wait()
+
+	floors := peopleFloors
+	if steps < usualSteps {
+		floors = nil
+	}
+	counts.Require(t, passed, floors...)
 }
+
+const usualSteps = 60
 
 func numberFrom(t *testing.T, variable string, fallback uint64) uint64 {
 	t.Helper()
@@ -100,6 +118,7 @@ type simulation struct {
 	mu           sync.Mutex
 	story        []string
 	faults       []string // broken promises that no waiting can mend
+	counts       tally.Counts
 	devices      []*simDevice
 	messages     []*simMessage
 	byID         map[string]*simMessage
@@ -179,7 +198,7 @@ func (m *simMessage) String() string {
 func newSimulation(t *testing.T, seed uint64) *simulation {
 	s := &simulation{
 		t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), patience: time.Duration(numberFrom(t, "ROOKERY_PEOPLE_PATIENCE", 120)) * time.Second,
-		node: newNode(t, "--rate-login", "1000/1000", "--rate-requests", "1000/10000"), began: time.Now(),
+		node: newNode(t, "--rate-login", "1000/1000", "--rate-requests", "1000/10000"), began: time.Now(), counts: tally.Counts{},
 		byID: map[string]*simMessage{}, used: map[messageKey]ciphertext{}, changes: map[string]map[uint64]memberChange{},
 	}
 	t.Cleanup(s.end)

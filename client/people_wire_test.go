@@ -181,6 +181,7 @@ func (d *simDevice) wrote(f *clientpb.ClientFrame, plaintext bool) {
 	s, send := d.s, f.GetSend()
 	if m := s.byID[send.GetId()]; m != nil {
 		m.written = s.now()
+		s.counts.Ran(checkNoPlaintext)
 		plaintext = plaintext || string(send.GetPayload()) == m.payload // most changes have no text for the secret
 	}
 	switch {
@@ -270,6 +271,7 @@ func (d *simDevice) encrypted(envelope []byte) {
 	switch first, used := d.s.used[key]; {
 	case text == nil:
 	case !used:
+		d.s.counts.Ran(checkKeyOnce)
 		d.s.used[key] = ciphertext{string(text), d, d.s.now()}
 	case first.bytes != string(text):
 		d.s.fault("promise 3: %s used index %d of chain %x (envelope type %d) again, after %s did at %.3f",
