@@ -2,6 +2,8 @@ package host
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/actors/host/internal/runner"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
@@ -25,7 +27,7 @@ type activation struct {
 	sessions    int        // how many of conns are sessions
 	batch       uint64     // token of the last batch that a step joined
 	used        uint64     // time of the last input, in milliseconds
-	status      coreStatus
+	status      runner.Status
 	armed       uint64        // when its timer fires; 0 if not known
 	busy        bool          // a step is running
 	chatting    bool          // it has had an input that is not Brief
@@ -43,8 +45,8 @@ type activation struct {
 	stage    stage // the next
 	setBack  bool  // the clock was, since the previous input
 	applying *deferredAck
-	moved    *runner      // it has the core, on a worker
-	fault    *guard.Fault // on its way to the supervisor
+	moved    *runner.Runner // it has the core, on a worker
+	fault    *guard.Fault   // on its way to the supervisor
 
 	// inline is where those slices begin, so that most activations are one allocation.
 	inline struct {
@@ -143,23 +145,22 @@ func (a *activation) reaches(next stage) bool {
 // step runs the core once and adds its output to the open batch.
 func (a *activation) step(in actor.Input, now uint64) {
 	s := a.shard
-	r := s.cfg.System.runners.take()
-	r.core, r.in, r.traits = a.core, in, in.Traits()
-	r.ctx = s.context(now)
-	r.ctx.Unreachable, r.ctx.Rows, r.ctx.Scratch = r.unreachable, &r.rows, &r.scratch
-	r.ctx.Joined, r.ctx.Settled = a.batch, s.batches.settled
+	r := s.cfg.System.runners.Take()
+	r.Core, r.Input, r.Traits = a.core, in, in.Traits()
+	r.Context = s.context(now)
+	r.Context.Joined, r.Context.Settled = a.batch, s.batches.settled
 	if ask, ok := in.(*nodepb.Ask); ok && ask.ShutsOut() {
-		r.ctx.UnknownSessions = !s.cfg.KnowsSessions(s.cfg.Shard)
+		r.Context.UnknownSessions = !s.cfg.KnowsSessions(s.cfg.Shard)
 	}
-	if r.traits.StartsSession {
-		r.ctx.Session = s.nextSession()
+	if r.Traits.StartsSession {
+		r.Context.Session = s.nextSession()
 	}
 	a.start(r)
 }
 
 // context returns the part of a step's context that is the same for all actors.
 func (s *Shard) context(now uint64) actor.Context {
-	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), History: s.cfg.History()}
+	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.Full(), History: s.cfg.History()}
 	ctx.Lag, ctx.Traced = s.cfg.Lag(), s.cfg.Tracer.Traced()
 	if ctx.Level >= feature.Jobs {
 		ctx.Webhooks = s.cfg.Webhooks
@@ -171,30 +172,25 @@ func (s *Shard) context(now uint64) actor.Context {
 func (a *activation) load() {
 	s := a.shard
 	invariant.Check(a.batch <= s.batches.settled, "host: state loaded while its batch %d is not settled", a.batch)
-	r := s.cfg.System.runners.take()
-	r.attachments = s.actors.records.detach(a.record, nil)
-	a.noteAttachments(r.attachments)
+	r := s.cfg.System.runners.Take()
+	r.Attachments = s.actors.records.Detach(a.record, nil)
+	a.noteAttachments(r.Attachments)
 	a.start(r)
 }
 
 // start runs a task, and moves it to a worker if it needs the disk.
-func (a *activation) start(r *runner) {
+func (a *activation) start(r *runner.Runner) {
 	s := a.shard
 	defer s.stopwatch().charge(a.id)
-	r.actor, r.source, r.rows.space, r.rows.base = a, s.memory(), &s.cfg.Space, a.base
-	if ended, _ := r.resume(); ended {
+	env := runner.Env{ID: a.id, Kind: a.kind, Space: &s.cfg.Space, Base: a.base, Memory: s.memory(), Cached: s.cfg.Cache != nil, Unreachable: s.cfg.Unreachable}
+	if ended := r.Start(env, a.conns); ended {
 		a.finish(r)
 		return
 	}
-	for _, conn := range a.conns {
-		if s.cfg.Unreachable(conn) {
-			r.silent = append(r.silent, conn)
-		}
-	}
 	a.core, a.moved, a.state = nil, r, loading
-	s.cfg.Loader.Read(s.prefix, true, r.finishOn, func() {
+	s.cfg.Loader.Read(s.prefix, true, r.FinishOn, func() {
 		if a.state != loading {
-			s.cfg.System.runners.put(r)
+			s.cfg.System.runners.Put(r)
 			return
 		}
 		a.state = running
@@ -204,24 +200,24 @@ func (a *activation) start(r *runner) {
 }
 
 // finish takes the result of a task.
-func (a *activation) finish(r *runner) {
+func (a *activation) finish(r *runner.Runner) {
 	s := a.shard
-	defer s.cfg.System.runners.put(r)
-	if f := guard.AsFault(r.err); f != nil {
+	defer s.cfg.System.runners.Put(r)
+	if f := guard.AsFault(r.Err); f != nil {
 		a.escalate(f)
 	}
-	if !s.succeeded(a.id, outcome{r.err, r.rows.call.Blamed}) {
+	if !s.succeeded(a.id, outcome{r.Err, r.Blamed()}) {
 		return
 	}
 
-	a.core, a.status = r.core, r.status
-	if r.in == nil {
+	a.core, a.status = r.Core, r.Status
+	if r.Input == nil {
 		return
 	}
-	s.batches.collect(a, r.traits, r.out)
+	s.batches.collect(a, r.Traits, r.Output)
 	s.acks.applied(a)
-	if r.traits.ChangesAttachments {
-		a.noteAttachments(r.attachments)
+	if r.Traits.ChangesAttachments {
+		a.noteAttachments(r.Attachments)
 	}
 }
 
@@ -229,7 +225,7 @@ func (a *activation) finish(r *runner) {
 // Work that was put off by a full outbox, during which the core is not idle, does not.
 func (a *activation) due(now uint64) bool {
 	d := a.deadline()
-	return d != 0 && d <= now && (!a.status.idle || d <= a.shard.actorTick().Clock())
+	return d != 0 && d <= now && (!a.status.Idle || d <= a.shard.actorTick().Clock())
 }
 
 // noteAttachments records which connections must be told if the core is discarded.
@@ -245,25 +241,25 @@ func (a *activation) noteAttachments(list []actor.Attachment) {
 
 // dropAttachments tells the connections of a discarded core to attach again. It
 // also tells watchers that the user is offline, in case no device comes back.
-func (a *activation) dropAttachments(out *notices) {
+func (a *activation) dropAttachments(out *notices.List) {
 	for _, conn := range a.conns {
-		out.lost(conn, a.id)
+		out.Lost(conn, a.id)
 	}
 	if a.sessions > 0 {
 		now := a.shard.cfg.Now()
-		out.list = append(out.list, func(Gateway) { a.shard.presence.announce(a.id, false, now) })
+		out.Add(func(notices.Gateway) { a.shard.announce(a.id, false, now) })
 	}
 	a.conns, a.sessions = nil, 0
 }
 
 // waitingRequests are the queued inputs whose senders wait for an answer.
-func (a *activation) waitingRequests() []request {
-	var list []request
+func (a *activation) waitingRequests() []notices.Request {
+	var list []notices.Request
 	if a.moved != nil {
-		list = appendRequest(list, a.id, a.input.Traits())
+		list = notices.AppendRequest(list, a.id, a.input.Traits())
 	}
 	for _, in := range a.waiting {
-		list = appendRequest(list, a.id, in.Traits())
+		list = notices.AppendRequest(list, a.id, in.Traits())
 	}
 	return list
 }

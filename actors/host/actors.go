@@ -4,6 +4,12 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/actors/host/internal/records"
+	"github.com/rookery-im/rookery/actors/host/internal/wheel"
+	"github.com/rookery-im/rookery/internal/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -11,9 +17,9 @@ import (
 // activation for those that are not hibernated.
 type actorTable struct {
 	shard   *Shard
-	records *records
-	wheel   *wheel
-	slots   []*activation // by record.slot; slot 0 is unused
+	records *records.Table
+	wheel   *wheel.Wheel
+	slots   []*activation // by Record.Slot; slot 0 is unused
 	vacant  []uint32
 	hand    uint32        // the slot at which evictOne looked last
 	failing []*activation // suspended by a panic, and waiting for their batches
@@ -21,13 +27,13 @@ type actorTable struct {
 	// State of the call under way.
 	current *activation        // whose step is running
 	scratch []actor.Attachment // for reuse
-	rows    actorRows          // for reuse, by loads from the cache
+	rows    actorrows.Rows     // for reuse, by loads from the cache
 }
 
 func (t *actorTable) reset() {
 	cfg := &t.shard.cfg
-	t.records = newRecords(&cfg.System.sources)
-	t.wheel = newWheel(cfg.Now(), &cfg.System.sources.timers)
+	t.records = records.New(&cfg.System.records)
+	t.wheel = wheel.New(cfg.Now(), &cfg.System.timers)
 	t.slots, t.vacant, t.failing, t.hand = make([]*activation, 1), nil, nil, 0
 }
 
@@ -39,11 +45,11 @@ func (t *actorTable) of(record uint32) *activation {
 	if record == 0 {
 		return nil
 	}
-	return t.slots[t.records.at(record).slot]
+	return t.slots[t.records.At(record).Slot]
 }
 
 // find returns the activation of an actor, or nil.
-func (t *actorTable) find(id string) *activation { return t.of(t.records.find(id)) }
+func (t *actorTable) find(id string) *activation { return t.of(t.records.Find(id)) }
 
 // ready reports whether the actor would run an input at once.
 func (t *actorTable) ready(id string) bool {
@@ -110,7 +116,7 @@ func (t *actorTable) run(a *activation, in actor.Input) {
 		if a.state != running || len(a.waiting) == 0 {
 			break
 		}
-		in = shift(&a.waiting)
+		in = fifo.Shift(&a.waiting)
 	}
 	a.busy = false
 	t.current = outer
@@ -125,9 +131,9 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 	if t.active() >= s.cfg.Live {
 		t.evictOne()
 	}
-	n := t.records.find(id)
+	n := t.records.Find(id)
 	if n == 0 {
-		n = t.records.add(id)
+		n = t.records.Add(id)
 	}
 	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, used: s.cfg.Now()}
 	a.base, a.conns = s.cfg.Space.AppendUser(a.inline.base[:0], id), a.inline.conns[:0]
@@ -138,7 +144,7 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 		a.slot = uint32(len(t.slots))
 		t.slots = append(t.slots, a)
 	}
-	t.records.at(n).slot = a.slot
+	t.records.At(n).Slot = a.slot
 	s.engine.spawn(a)
 	s.cfg.Metrics.Activations.Inc()
 	t.arm(a)
@@ -161,11 +167,11 @@ func (t *actorTable) evictOne() {
 // rows and attachments do not hold.
 func (t *actorTable) hibernate(a *activation) bool {
 	s := t.shard
-	if a.busy || a.state != running || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.status.idle) {
+	if a.busy || a.state != running || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.status.Idle) {
 		return false
 	}
 	if a.core == nil { // not loaded since its activation or restart
-		t.vacate(a, t.records.detach(a.record, nil), 0)
+		t.vacate(a, t.records.Detach(a.record, nil), 0)
 	} else if attachments, ok := a.attachments(); ok {
 		t.vacate(a, attachments, a.deadline())
 	} else {
@@ -187,22 +193,22 @@ func (t *actorTable) hibernate(a *activation) bool {
 func (t *actorTable) vacate(a *activation, keep []actor.Attachment, deadline uint64) {
 	t.slots[a.slot], a.deferred = nil, nil
 	t.vacant = append(t.vacant, a.slot)
-	t.records.at(a.record).slot = 0
-	t.records.detach(a.record, nil)
-	t.records.attach(a.record, keep)
+	t.records.At(a.record).Slot = 0
+	t.records.Detach(a.record, nil)
+	t.records.Attach(a.record, keep)
 	t.wakeAt(a.record, deadline)
 }
 
 // discardAfter stops the actors that touched a batch later than settled. Those
 // batches were lost, so their state in memory is ahead of the log. It also stops
 // those whose step is on a worker, since its input may have come from such a batch.
-func (t *actorTable) discardAfter(settled uint64, out *notices) {
+func (t *actorTable) discardAfter(settled uint64, out *notices.List) {
 	for _, a := range t.slots {
 		if a == nil {
 			continue
 		}
 		if a.dropArrivals(); (a.batch > settled || a.moved != nil) && (a.state == running || a.state == loading) {
-			out.refuse(a.waitingRequests(), moved())
+			out.Refuse(a.waitingRequests(), fault.ShardMoved())
 			a.dropAttachments(out)
 			a.stop()
 			t.vacate(a, nil, 0)

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/outbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -12,7 +14,7 @@ import (
 type arrival struct {
 	src  uint32
 	step *storepb.Step
-	pair *inPair // nil for a step that was posted
+	pair *outbox.InPair // nil for a step that was posted
 }
 
 // give passes a step to its actor, or to its quarantine. For the actor, arrived, dropArrivals or giveUp follows.
@@ -39,7 +41,7 @@ func (t *actorTable) give(x arrival) error {
 		s.cfg.Metrics.dropBusy.Inc()
 		return ErrBusy
 	}
-	a.arrivals = appendInline(a.arrivals, a.inline.arrivals[:], x)
+	a.arrivals = fifo.AppendInline(a.arrivals, a.inline.arrivals[:], x)
 	err := s.engine.send(id, in)
 	if n := len(a.arrivals); err != nil {
 		a.arrivals = slices.Delete(a.arrivals, n-1, n)
@@ -67,7 +69,7 @@ func (a *activation) arrived(in actor.Input) {
 func (a *activation) dropArrivals() {
 	for _, x := range a.arrivals {
 		if x.pair != nil {
-			x.pair.abandon()
+			x.pair.Abandon()
 		}
 	}
 	a.arrivals = nil

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/buffers"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/observe"
@@ -19,12 +21,12 @@ import (
 // Mutations are encoded as they are added, so they may share memory with a core.
 type batch struct {
 	token    uint64
-	buffers  *bufferPool
+	buffers  *buffers.Pool
 	data     []byte // an encoded storepb.Batch; finish appends term and now
 	count    int    // mutations in data
 	last     span   // the last accepted send in data
 	effects  []pending
-	requests []request
+	requests []notices.Request
 	events   []observe.Event       // for traces
 	marks    []mark                // how far this batch takes the steps of other shards
 	trims    []*storepb.OutboxTrim // those in data
@@ -89,7 +91,7 @@ func (b *batch) add(m *storepb.Mutation) error {
 	if size > limits.RowBytes && !hasOnlySmallRows(m.GetProgress()) {
 		return fmt.Errorf("a mutation has %d bytes, which the store cannot hold", size)
 	}
-	b.data = b.buffers.grow(b.data, 1+binary.MaxVarintLen64+size)
+	b.data = b.buffers.Grow(b.data, 1+binary.MaxVarintLen64+size)
 	b.data = append(b.data, batchMutations<<3|byte(protowire.BytesType))
 	b.data = protowire.AppendVarint(b.data, uint64(size))
 	at := len(b.data)
@@ -125,7 +127,7 @@ func (b *batch) coalesce(a *activation, from int) {
 
 // finish completes the log entry. Its memory stays unchanged until the batch is settled.
 func (b *batch) finish(term, now uint64) []byte {
-	b.data = b.buffers.grow(b.data, 2*(1+binary.MaxVarintLen64))
+	b.data = b.buffers.Grow(b.data, 2*(1+binary.MaxVarintLen64))
 	b.data = protowire.AppendTag(b.data, batchTerm, protowire.VarintType)
 	b.data = protowire.AppendVarint(b.data, term)
 	b.data = protowire.AppendTag(b.data, batchNow, protowire.VarintType)
@@ -141,7 +143,7 @@ func (b *batch) reset(token uint64) *batch {
 	clear(b.early)
 	clear(b.resumes)
 	*b = batch{
-		token: token, buffers: b.buffers, data: b.buffers.release(b.data), effects: b.effects[:0], requests: b.requests[:0], marks: b.marks[:0], trims: b.trims[:0], early: b.early[:0],
+		token: token, buffers: b.buffers, data: b.buffers.Release(b.data), effects: b.effects[:0], requests: b.requests[:0], marks: b.marks[:0], trims: b.trims[:0], early: b.early[:0],
 		resumes: b.resumes[:0],
 	}
 	return b

@@ -3,6 +3,10 @@ package host
 import (
 	"slices"
 	"time"
+
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/internal/fault"
 )
 
 // batcher moves a shard's batches through Raft, one at a time. The open batch
@@ -50,7 +54,7 @@ func (s *Shard) Flush() {
 		// The batch stays open until Raft takes it or the term ends. Once it is
 		// full, Tell returns ErrBusy.
 		b.data, b.count, b.trims = b.data[:data], count, b.trims[:0]
-		s.relay.outbox.keepTrims()
+		s.relay.outbox.KeepTrims()
 		p.hold(now, err)
 		return
 	}
@@ -74,22 +78,22 @@ func (s *Shard) Dropped(token uint64) {
 	}
 	before := p.settled
 	flight, open := p.abandon()
-	var out notices
-	out.refuse(flight.requests, moved())
-	out.refuse(open.requests, moved())
+	var out notices.List
+	out.Refuse(flight.requests, fault.ShardMoved())
+	out.Refuse(open.requests, fault.ShardMoved())
 	s.actors.discardAfter(before, &out)
 	s.broadcasts.dropTentative()
 	p.lose(flight.effects, &out)
 	p.lose(open.effects, &out)
-	s.relay.outbox.rollback()
-	s.relay.inbox.rollback()
+	s.relay.outbox.Rollback()
+	s.relay.inbox.Rollback()
 	s.resumes.rollback(slices.Concat(flight.resumes, open.resumes))
 	s.jobs.rollback(s)
 	s.quarantine.abandon(&out)
 	s.quarantine.rollback(slices.Concat(flight.owed, open.owed))
 	s.cfg.Metrics.dropBatch.Inc()
 	s.actors.revive()
-	out.send(s.cfg.Gateway)
+	out.Send(s.cfg.Gateway)
 }
 
 // newest is the token of the last batch that holds anything.
@@ -130,7 +134,7 @@ func (p *batcher) hold(now uint64, err error) {
 	switch h := &p.held; {
 	case !h.is:
 		*h = held{is: true, since: now}
-	case !h.logged && elapsed(now, h.since, uint64(logHeldAfter.Milliseconds())):
+	case !h.logged && millis.Elapsed(now, h.since, logHeldAfter):
 		h.logged = true
 		p.shard.log.Warn("the shard cannot write; retrying", "err", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -26,7 +27,7 @@ type broadcast struct {
 func (q *broadcasts) add(b broadcast) {
 	if len(b.to) > 0 {
 		b.since = q.shard.cfg.Now()
-		q.queue, q.queued = appendInline(q.queue, q.inline[:], b), q.queued+len(b.to)
+		q.queue, q.queued = fifo.AppendInline(q.queue, q.inline[:], b), q.queued+len(b.to)
 	}
 }
 
@@ -43,9 +44,9 @@ func (q *broadcasts) advance() {
 	for steps := 0; steps < limits.BroadcastRound && q.due() && s.Leading(); {
 		b := q.queue[0]
 		if q.queue[0].to, q.queued = b.to[1:], q.queued-1; len(b.to) == 1 {
-			shift(&q.queue)
+			fifo.Shift(&q.queue)
 		}
-		if n := t.records.find(b.to[0]); b.wake || n != 0 && (t.records.at(n).slot != 0 || t.records.at(n).first != 0) {
+		if n := t.records.Find(b.to[0]); b.wake || n != 0 && (t.records.At(n).Slot != 0 || t.records.At(n).Attached()) {
 			steps++
 			q.tell(b.to[0], b)
 		}

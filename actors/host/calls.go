@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -23,12 +24,12 @@ func (o outcome) storeErr() error {
 }
 
 // call runs an actor's code outside its steps, on any goroutine. rows, if not nil, are what the code reads.
-func (s *Shard) call(id string, rows *actorRows, code func() error) outcome {
+func (s *Shard) call(id string, rows *actorrows.Rows, code func() error) outcome {
 	watch := &s.cfg.System.watch
 	c := watch.Take()
 	defer watch.Put(c)
 	if rows != nil {
-		rows.call = c
+		rows.Call = c
 	}
 	err := c.Run(id, code)
 	return outcome{err, c.Blamed}
@@ -56,39 +57,6 @@ func (s *Shard) reportFault(id string, f *guard.Fault) {
 type reportedFault struct{ fault *guard.Fault }
 
 func (reportedFault) Traits() nodepb.Traits { return nodepb.Traits{Essential: true, Brief: true} }
-
-// coreStatus is what a core has said of itself after its last step. Between steps the host uses this copy,
-// which needs no guard. Asking a core that is not in the CPU's cache would be slow, too.
-type coreStatus struct {
-	due, dueByClock, oldestHistory uint64
-	idle, empty                    bool
-}
-
-func statusOf(core actor.Core) coreStatus {
-	status := coreStatus{due: core.Deadline(), idle: core.Idle(), empty: core.Empty()}
-	if k, ok := core.(actor.Keeper); ok {
-		status.oldestHistory = k.OldestHistory()
-	}
-	if p, ok := core.(actor.Punctual); ok {
-		status.dueByClock = p.ClockDeadline()
-	} else if !status.idle {
-		status.dueByClock = status.due
-	}
-	return status
-}
-
-// deadline returns when the core needs a tick, for its own deadline or for its history, or 0.
-func (c coreStatus) deadline(history actor.Retention, lag uint64) (first uint64) {
-	if c.due != 0 {
-		first = c.due + lag
-	}
-	for _, due := range [...]uint64{c.dueByClock, history.Due(c.oldestHistory, lag)} {
-		if due != 0 && (first == 0 || due < first) {
-			first = due
-		}
-	}
-	return first
-}
 
 // attachments returns those of the loaded core. If it fails, the actor is about to lose them.
 func (a *activation) attachments() (list []actor.Attachment, ok bool) {

@@ -152,7 +152,7 @@ func TestUnencodableStepWithAQuery(t *testing.T) {
 		return actor.Output{Mutations: []*storepb.Mutation{{}}, Effects: []actor.Effect{actor.ReadRows{Query: storedEntries{&fake{}, 0, 2}}}}
 	}}
 	w.tell("bob", &nodepb.Ask{Request: 1})
-	if n := s.relay.outbox.depth(); n != 0 {
+	if n := s.relay.outbox.Depth(); n != 0 {
 		t.Errorf("the outbox has %d steps", n)
 	}
 }

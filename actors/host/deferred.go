@@ -2,6 +2,8 @@ package host
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -70,7 +72,7 @@ func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
 	a.used = s.cfg.Now()
 	if a.deferred == nil {
 		a.deferred = d.newAck(o, a.used)
-		d.queue = appendInline(d.queue, d.first[:], ackTimer{a, a.used})
+		d.queue = fifo.AppendInline(d.queue, d.first[:], ackTimer{a, a.used})
 	}
 	a.deferred.ack.Seq = ack.GetSeq()
 	for _, step := range steps {
@@ -162,10 +164,10 @@ func (d *deferredAcks) applyOverdue(now uint64) {
 	for len(d.queue) > 0 && d.shard.Leading() {
 		first := d.queue[0]
 		waiting := first.actor.deferred != nil && first.actor.deferred.since == first.since
-		if waiting && !elapsed(now, first.since, uint64(limits.AckDelay.Milliseconds())) {
+		if waiting && !millis.Elapsed(now, first.since, limits.AckDelay) {
 			return
 		}
-		shift(&d.queue)
+		fifo.Shift(&d.queue)
 		if waiting {
 			d.release(first.actor)
 		}

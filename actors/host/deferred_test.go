@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -151,7 +152,7 @@ func TestEarlyReceiptTwice(t *testing.T) {
 	w.ack(w.bob, 2)
 	w.mail[0]()
 	w.mail = nil
-	w.now += millis(limits.ReceiptDelay)
+	w.now += millis.Of(limits.ReceiptDelay)
 	w.shards[1].Flush()
 	w.shards[1].commit()
 	w.mail = nil
@@ -175,7 +176,7 @@ func TestEarlyReceiptInALostBatch(t *testing.T) {
 	w.ack(w.bob, 2)
 	w.mail[0]()
 	w.mail = nil
-	w.now += millis(limits.ReceiptDelay)
+	w.now += millis.Of(limits.ReceiptDelay)
 	w.shards[1].Flush()
 	w.shards[1].drop()
 	w.settle()
@@ -237,7 +238,7 @@ func TestInputsAroundADeferredAck(t *testing.T) {
 	w.ack(w.bob, 3)
 	w.mail = nil
 	s := w.shards[2]
-	l := s.actors.slots[s.actors.records.at(s.actors.records.find("bob2")).slot]
+	l := s.actors.slots[s.actors.records.At(s.actors.records.Find("bob2")).Slot]
 	if l.deferred == nil || l.deferred.ack.GetSeq() != 3 || len(l.deferred.steps) != 1 {
 		t.Fatalf("late is %v", l.deferred)
 	}

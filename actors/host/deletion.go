@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -20,7 +21,7 @@ type deletion struct {
 
 func (q *quarantine) continueDeletion(r *faultRecord) {
 	s, d := q.shard, r.deletion
-	if d.busy || d.batch > s.batches.settled || s.relay.outbox.full() || !s.actors.deactivate(r.id) {
+	if d.busy || d.batch > s.batches.settled || s.relay.outbox.Full() || !s.actors.deactivate(r.id) {
 		return
 	}
 	if d.ask.ShutsOut() && !s.cfg.KnowsSessions(s.cfg.Shard) {
@@ -37,8 +38,8 @@ func (q *quarantine) continueDeletion(r *faultRecord) {
 	var page []actor.Row
 	var out actor.Output
 	d.busy = true
-	q.runAside(r, func(ctx actor.Context, rows *actorRows) (err error) {
-		if page, err = rows.page(d.from); len(page) > 0 {
+	q.runAside(r, func(ctx actor.Context, rows *actorrows.Rows) (err error) {
+		if page, err = rows.Page(d.from); len(page) > 0 {
 			out = deleteRows(ctx, r, page)
 		} else if err == nil {
 			out = r.kind.Deletion.Finish(ctx, r.id)
@@ -93,15 +94,3 @@ func (t *actorTable) deactivate(id string) bool {
 }
 
 func keyOf(row actor.Row) []byte { return slices.Concat([]byte{row.Kind}, row.Suffix) }
-
-// page copies some of the actor's rows of all kinds, from a kind and suffix on.
-func (r *actorRows) page(from []byte) (rows []actor.Row, err error) {
-	size := 0
-	err = r.scan(r.base, slices.Concat(r.base, from), func(key, value []byte) bool {
-		key = key[len(r.base):]
-		rows = append(rows, actor.Row{Kind: key[0], Suffix: slices.Clone(key[1:]), Value: slices.Clone(value)})
-		size += len(value)
-		return len(rows) < limits.DeletedPage && size < limits.BatchBytes
-	})
-	return rows, err
-}

@@ -53,7 +53,7 @@ func TestDeleteQuarantinedUser(t *testing.T) {
 			c.level = feature.Newest
 			c.damage(2, "bob2", mailbox.Kind(row.Kind), row.Suffix, row.Value)
 			c.expectQuarantined("bob2")
-			if err := c.shards[2].TakeStep(1, c.shards[2].relay.inbox.pair(1).next(), copyTo("bob2", "secret")); err != nil {
+			if err := c.shards[2].TakeStep(1, c.shards[2].relay.inbox.Pair(1).Next(), copyTo("bob2", "secret")); err != nil {
 				t.Fatal(err)
 			}
 

@@ -2,6 +2,8 @@ package host
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/actors/host/internal/presence"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -62,7 +64,7 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 	}
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
 		a.batch, a.lateReceipt = b.token, out.Receipt
-		b.requests = appendRequest(b.requests, a.id, traits)
+		b.requests = notices.AppendRequest(b.requests, a.id, traits)
 		p.schedule(b.effects[effects:], wrote, &out, traits.LowPriority)
 	}
 	// These come last: a gateway may react with another input, whose step reuses
@@ -121,12 +123,12 @@ func (p *batcher) release(b *batch) {
 			return
 		}
 	}
-	s.relay.outbox.deleted(b.trims)
+	s.relay.outbox.Deleted(b.trims)
 	for _, r := range b.early {
 		s.cfg.Router.ConfirmEarly(r.src, s.cfg.Shard, r.step)
 	}
 	for _, m := range b.marks {
-		s.relay.inbox.pair(m.src).committed = m.number
+		s.relay.inbox.Pair(m.src).Committed = m.number
 		s.cfg.Router.Confirm(m.src, s.cfg.Shard, m.number)
 	}
 }
@@ -153,24 +155,24 @@ func (p *batcher) perform(x *pending) {
 	case actor.Broadcast:
 		s.broadcasts.add(broadcast{to: e.To, input: e.Input, wake: e.Activate})
 	case actor.Relay:
-		if s.relay.outbox.commit(x.to, x.number, e.Step, s.cfg.Now()) {
+		if s.relay.outbox.Commit(x.to, x.number, e.Step, s.cfg.Now()) {
 			s.cfg.Router.Relay(s.cfg.Shard, x.to, x.number, e.Step)
 		}
 	case actor.Enqueue:
 		s.jobs[e.Queue].commit(x.number, e.Job)
 	case actor.PresenceChanged:
-		s.presence.announce(x.actor, e.Online, e.LastSeen)
+		s.announce(x.actor, e.Online, e.LastSeen)
 	case actor.AddWatch:
-		if e.Again && !s.presence.watches(x.actor, e.Conn) {
+		if e.Again && !s.presence.Watches(x.actor, e.Conn) {
 			return
 		}
-		if !s.presence.add(x.actor, watcher{conn: e.Conn, user: e.Watcher, shown: e.Shown}, limits.Watchers) {
+		if !s.presence.Add(x.actor, presence.Watcher{Conn: e.Conn, User: e.Watcher, Shown: e.Shown}, limits.Watchers) {
 			s.cfg.Metrics.dropWatch.Inc()
 		}
 	case actor.DropWatch:
-		s.presence.drop(x.actor, func(w watcher) bool { return w.conn == e.Conn })
+		s.presence.Drop(x.actor, func(w presence.Watcher) bool { return w.Conn == e.Conn })
 	case actor.Rewatch:
-		s.presence.rewatch(x.actor, e.User)
+		s.rewatch(x.actor, e.User)
 	default:
 		invariant.Check(false, "host: effect of type %T", e)
 	}
@@ -178,23 +180,42 @@ func (p *batcher) perform(x *pending) {
 
 // lose handles the effects of a dropped batch: each session that would have had
 // one must attach again. Answers are left out, since their requests are refused.
-func (p *batcher) lose(effects []pending, out *notices) {
+func (p *batcher) lose(effects []pending, out *notices.List) {
 	for i, x := range effects {
 		switch e := x.effect.(type) {
 		case actor.ToConn:
 			switch e.Msg.(type) {
 			case *nodepb.Sent, *nodepb.Refused, *nodepb.Answer:
 			default:
-				out.lost(e.Conn, x.actor)
+				out.Lost(e.Conn, x.actor)
 			}
 		case actor.ReadRows:
 			if e.Conn != 0 {
-				out.lost(e.Conn, x.actor)
+				out.Lost(e.Conn, x.actor)
 			}
 		case actor.AddWatch:
-			out.lost(e.Conn, x.actor)
+			out.Lost(e.Conn, x.actor)
 		case actor.DropWatch:
 			p.perform(&effects[i]) // no session would repeat it
+		}
+	}
+}
+
+// announce sends an actor's presence to its watchers.
+func (s *Shard) announce(id string, online bool, lastSeen uint64) {
+	for _, w := range s.presence[id] {
+		if w.Shown {
+			s.cfg.Gateway.Deliver(w.Conn, &nodepb.Presence{User: id, Online: online, LastSeen: lastSeen})
+		}
+	}
+}
+
+// rewatch asks the actor again what its watchers may see. They see nothing until it has answered.
+func (s *Shard) rewatch(id, user string) {
+	for _, w := range s.presence.Hide(id, user) {
+		again := &nodepb.Watch{Origin: &nodepb.Origin{Conn: w.Conn, User: w.User}, Again: true}
+		if err := s.Tell(id, again); err != nil {
+			s.cfg.Metrics.dropWatch.Inc()
 		}
 	}
 }

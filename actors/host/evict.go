@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/presence"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -25,8 +26,8 @@ func (s *Shard) EvictSessions(ended func(conn uint64) bool) {
 	if !s.Leading() {
 		return // nothing is attached
 	}
-	for id := range s.presence.watchers {
-		s.presence.drop(id, func(w watcher) bool { return ended(w.conn) })
+	for id := range s.presence {
+		s.presence.Drop(id, func(w presence.Watcher) bool { return ended(w.Conn) })
 	}
 	s.evictor = evictor{shard: s, ended: ended, next: 1}
 }
@@ -42,7 +43,7 @@ func (e *evictor) advance() {
 	t := &e.shard.actors
 	e.waiting = slices.DeleteFunc(e.waiting, func(a *activation) bool { return a.state != loading })
 	for looked, detached := 0, 0; e.ended != nil && looked < limits.EvictScan && detached < limits.EvictDetach; looked++ {
-		if e.next > t.records.list.Last() {
+		if e.next > t.records.Last() {
 			if len(e.waiting) == 0 {
 				e.ended, e.last = nil, e.shard.batches.newest()
 			}
@@ -53,7 +54,7 @@ func (e *evictor) advance() {
 			return // an Attach may be among its waiting inputs
 		}
 		e.next++
-		if t.records.at(n).size != 0 && e.detach(n) {
+		if !t.records.At(n).Free() && e.detach(n) {
 			detached++
 		}
 	}
@@ -62,7 +63,7 @@ func (e *evictor) advance() {
 // detach ends the stale attachments of one record, and reports whether it had any.
 func (e *evictor) detach(record uint32) bool {
 	t := &e.shard.actors
-	list := t.records.attached(record, nil)
+	list := t.records.Attached(record, nil)
 	if a := t.of(record); a != nil && a.core != nil {
 		list, _ = a.attachments()
 		list = slices.Clone(list)
@@ -71,7 +72,7 @@ func (e *evictor) detach(record uint32) bool {
 	if len(list) == 0 {
 		return false
 	}
-	id := t.records.id(record)
+	id := t.records.ID(record)
 	for _, att := range list {
 		o := &nodepb.Origin{Conn: att.Conn, User: id, Device: att.Device, Session: att.Session}
 		var in actor.Input = &nodepb.Detach{Origin: o}

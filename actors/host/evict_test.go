@@ -36,8 +36,8 @@ func TestEvictSessions(t *testing.T) {
 		}
 		w.expect("-- shard 2: committed *storepb.Mutation_Row\n7 < presence of bob2: online false")
 		w.after(2 * time.Minute)
-		if s.actors.records.usedAtt != 1 || len(s.presence.watchers["bob2"]) != 1 {
-			t.Errorf("idle %v: %s, watchers %v; want the parked request, and conn 7", idle, s.counts(), s.presence.watchers)
+		if s.actors.records.Attachments != 1 || len(s.presence["bob2"]) != 1 {
+			t.Errorf("idle %v: %s, watchers %v; want the parked request, and conn 7", idle, s.counts(), s.presence)
 		}
 	}
 }

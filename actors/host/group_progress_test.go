@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -90,7 +91,7 @@ func TestOfferEndsWithItsDroppedBatch(t *testing.T) {
 	c.start(team, phones[0].message("hello", 0))
 	c.shards[1].commit()
 	for len(c.mail) > 0 {
-		shift(&c.mail)()
+		fifo.Shift(&c.mail)()
 	}
 	c.now += 30
 	shard.Flush() // Bob is still loading

@@ -49,13 +49,13 @@ func (s *Shard) Inspect(id string, most observe.Size, done func(observe.Actor)) 
 // describe returns what is in memory of an actor.
 func (t *actorTable) describe(id string) observe.Actor {
 	found := observe.Actor{Place: t.shard.placeOf(id), Term: t.shard.term, State: observe.Hibernated, Sessions: []observe.Session{}}
-	record := t.records.find(id)
+	record := t.records.Find(id)
 	if record == 0 {
 		return found
 	}
 
 	// The record has the attachments until a core takes them.
-	for _, attached := range t.records.attached(record, nil) {
+	for _, attached := range t.records.Attached(record, nil) {
 		found.Sessions = append(found.Sessions, observe.Session{Conn: attached.Conn})
 	}
 	a := t.of(record)

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/invariant"
@@ -163,7 +165,7 @@ func (q *jobQueue) enqueue(b *batch, e actor.Enqueue) {
 	j := e.Job
 	j.Created = cfg.Now()
 	life, _ := q.id.Limits()
-	latest := j.GetCreated() + uint64(life.Milliseconds())
+	latest := j.GetCreated() + millis.Of(life)
 	j.Expires = min(cmp.Or(j.GetExpires(), latest), latest)
 	if q.size >= q.capacity || e.BestEffort && q.size >= q.capacity/2 {
 		cfg.Jobs.Overflowed(q.id)
@@ -330,7 +332,7 @@ type jobPage struct {
 	upTo uint64
 }
 
-func (s *jobSpan) read(rows *actorRows) (jobPage, error) {
+func (s *jobSpan) read(rows *actorrows.Rows) (jobPage, error) {
 	prefix, page, size := []byte{byte(s.queue)}, jobPage{upTo: s.upTo}, uint64(0)
 	err := rows.Scan(byte(mailbox.Job), prefix, slices.Concat(prefix, mailbox.U64(s.after+1)), func(suffix, value []byte) error {
 		number := binary.BigEndian.Uint64(suffix[len(prefix):])

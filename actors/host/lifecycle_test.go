@@ -8,13 +8,14 @@ import (
 	protoactor "github.com/asynkron/protoactor-go/actor"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/presence"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 func (r *rig) counts() string {
 	live := len(r.actors.slots) - 1 - len(r.actors.vacant)
-	return fmt.Sprintf("%d live, %d rows, %d attachments, %d timers", live, r.actors.records.used, r.actors.records.usedAtt, r.actors.wheel.armed)
+	return fmt.Sprintf("%d live, %d rows, %d attachments, %d timers", live, r.actors.records.Used, r.actors.records.Attachments, r.actors.wheel.Armed)
 }
 
 func (r *rig) is(want string) {
@@ -377,8 +378,8 @@ func TestPresence(t *testing.T) {
 		31 < presence of bob: online true
 	`)
 	s := w.shards[1]
-	s.presence.hide("bob", "user of 30")
-	s.presence.announce("bob", false, 0)
+	s.presence.Hide("bob", "user of 30")
+	s.announce("bob", false, 0)
 	w.expect(`31 < presence of bob: online false`)
 	// A rewatch must not revive a watch that has ended.
 	s.batches.perform(&pending{actor: "bob", effect: actor.Rewatch{}})
@@ -387,10 +388,10 @@ func TestPresence(t *testing.T) {
 	s.batches.perform(&pending{actor: "bob", effect: actor.DropWatch{Conn: 31}})
 	w.settle()
 	w.trace.Reset()
-	if len(s.presence.watchers) != 0 {
+	if len(s.presence) != 0 {
 		t.Error("watchers are left")
 	}
-	if s.presence.add("bob", watcher{conn: 1}, 1); s.presence.add("bob", watcher{conn: 2}, 1) {
+	if s.presence.Add("bob", presence.Watcher{Conn: 1}, 1); s.presence.Add("bob", presence.Watcher{Conn: 2}, 1) {
 		t.Error("more watchers than the limit")
 	}
 }
@@ -411,12 +412,12 @@ func TestWatchesWhileBusy(t *testing.T) {
 	w.trace.Reset()
 	w.tell("bob", &nodepb.Unwatch{Origin: origin(30)})
 	w.tell("bob", &nodepb.Watch{Origin: origin(32)})
-	s.presence.rewatch("bob", "")
+	s.rewatch("bob", "")
 	w.expect("bob: " + ErrBusy.Error())
 	s.refuses = false
 	w.settle()
 	w.trace.Reset()
-	s.presence.announce("bob", true, 0)
+	s.announce("bob", true, 0)
 	w.expect(`31 < presence of bob: online true`)
 }
 

@@ -4,6 +4,9 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/runner"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -66,10 +69,10 @@ func (a *activation) startLoad(first actor.Input) {
 		}
 	}
 
-	attachments := s.actors.records.attached(a.record, nil)
+	attachments := s.actors.records.Attached(a.record, nil)
 	var loaded loadedCore
 	a.await(func(r Reader) {
-		if loaded = a.tryLoad(&actorRows{reader: r, base: a.base}, attachments, first); loaded.core != nil {
+		if loaded = a.tryLoad(&actorrows.Rows{Reader: r, Base: a.base}, attachments, first); loaded.core != nil {
 			a.tryRead(r, a.readsOf(loaded.core, first))
 		}
 	}, func() { a.adopt(loaded) })
@@ -78,22 +81,22 @@ func (a *activation) startLoad(first actor.Input) {
 // tryCache is tryLoad on the loop, which can reuse the table's memory.
 func (a *activation) tryCache(first actor.Input) loadedCore {
 	t := &a.shard.actors
-	t.scratch = t.records.attached(a.record, t.scratch[:0])
-	t.rows.reader, t.rows.base = a.shard.cfg.Cache, append(t.rows.base[:0], a.base...)
+	t.scratch = t.records.Attached(a.record, t.scratch[:0])
+	t.rows.Reader, t.rows.Base = a.shard.cfg.Cache, append(t.rows.Base[:0], a.base...)
 	return a.tryLoad(&t.rows, t.scratch, first)
 }
 
 type loadedCore struct {
 	core   actor.Core
-	status coreStatus
+	status runner.Status
 }
 
 // tryLoad returns no core after any failure. In the end the first input repeats the load, under supervision.
-func (a *activation) tryLoad(rows *actorRows, attachments []actor.Attachment, first actor.Input) (loaded loadedCore) {
+func (a *activation) tryLoad(rows *actorrows.Rows, attachments []actor.Attachment, first actor.Input) (loaded loadedCore) {
 	o := a.shard.call(a.id, rows, func() error {
 		core, err := a.kind.Load(a.id, rows, attachments)
 		if err == nil && core.Prepare(first, rows) == nil {
-			loaded = loadedCore{core, statusOf(core)}
+			loaded = loadedCore{core, runner.StatusOf(core)}
 		}
 		return nil
 	})
@@ -105,7 +108,7 @@ func (a *activation) tryLoad(rows *actorRows, attachments []actor.Attachment, fi
 
 func (a *activation) adopt(loaded loadedCore) {
 	if t := &a.shard.actors; loaded.core != nil {
-		t.scratch = t.records.detach(a.record, t.scratch[:0])
+		t.scratch = t.records.Detach(a.record, t.scratch[:0])
 		a.core, a.status = loaded.core, loaded.status
 		a.noteAttachments(t.scratch)
 	}
@@ -127,7 +130,7 @@ func (a *activation) tryRead(r Reader, reads actor.Reads) bool {
 	if reads.Run == nil {
 		return true
 	}
-	rows := &actorRows{reader: r, space: &a.shard.cfg.Space, base: a.base}
+	rows := &actorrows.Rows{Reader: r, Space: &a.shard.cfg.Space, Base: a.base}
 	return a.shard.call(a.id, rows, func() error { return reads.Run(rows) }).err == nil
 }
 
@@ -169,7 +172,7 @@ func (a *activation) await(work func(Reader), then func()) {
 		}
 		then()
 		if a.state = running; len(a.waiting) > 0 {
-			s.actors.run(a, shift(&a.waiting))
+			s.actors.run(a, fifo.Shift(&a.waiting))
 		} else {
 			s.actors.arm(a)
 		}

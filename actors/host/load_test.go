@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -131,7 +132,7 @@ func TestLoadFromAnEarlierTermIsIgnored(t *testing.T) {
 	w.shards[1].term = 2
 	w.shards[1].Lead(2)
 	w.tell("bob", attachTo("bob", 9))
-	stale := shift(&loader.reads)
+	stale := fifo.Shift(&loader.reads)
 	w.after(time.Minute) // Bob hibernates
 	stale()
 	w.trace.Reset()

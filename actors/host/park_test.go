@@ -48,7 +48,7 @@ func TestParkedWhileHibernated(t *testing.T) {
 	w.park(2, 0)
 	w.after(2 * time.Minute)
 	s := w.shards[2]
-	if len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.usedAtt != 2 {
+	if len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.Attachments != 2 {
 		t.Errorf("%s, want 2 attachments and no live actor", s.counts())
 	}
 	w.expect("")
@@ -62,7 +62,7 @@ func TestParkedWhileHibernated(t *testing.T) {
 		1099511627777 < *nodepb.Woken
 	`)
 	w.after(2 * time.Minute)
-	if s.actors.records.usedAtt != 0 || s.actors.records.used != 0 {
+	if s.actors.records.Attachments != 0 || s.actors.records.Used != 0 {
 		t.Errorf("%s, want nothing kept", s.counts())
 	}
 }

@@ -3,6 +3,7 @@ package host
 import (
 	"time"
 
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -14,16 +15,14 @@ import (
 type patience struct{ join, flush uint64 }
 
 var (
-	forLazyWrite   = patience{millis(limits.LazyDelay), millis(limits.LazyDelay)}
-	forLowPriority = patience{0, millis(limits.LazyDelay)}
-	forReceipt     = patience{millis(limits.ReceiptDelay - joinWindow), millis(limits.ReceiptDelay)}
-	forNobody      = patience{millis(limits.RideDelay - joinWindow), millis(limits.RideDelay)}
+	forLazyWrite   = patience{millis.Of(limits.LazyDelay), millis.Of(limits.LazyDelay)}
+	forLowPriority = patience{0, millis.Of(limits.LazyDelay)}
+	forReceipt     = patience{millis.Of(limits.ReceiptDelay - joinWindow), millis.Of(limits.ReceiptDelay)}
+	forNobody      = patience{millis.Of(limits.RideDelay - joinWindow), millis.Of(limits.RideDelay)}
 )
 
 // joinWindow is also the shortest time between two syncs that only patient batches cause.
 const joinWindow = 70 * time.Millisecond
-
-func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
 
 // begin returns the open batch, and has it flushed within limits.LazyDelay.
 func (p *batcher) begin() *batch { return p.within(forLazyWrite) }
@@ -44,7 +43,7 @@ func (p *batcher) within(wait patience) *batch {
 }
 
 func (b *batch) waits(now uint64) bool {
-	return !b.eager && !b.full() && !elapsed(now, b.since, b.wait.flush)
+	return !b.eager && !b.full() && !millis.Elapsed(now, b.since, time.Duration(b.wait.flush)*time.Millisecond)
 }
 
 // Pending reports whether there is something to flush, now or within limits.RideDelay.
@@ -69,7 +68,7 @@ func (s *Shard) Waits(now uint64) bool {
 
 // Join flushes a batch that has waited long enough. Call it in a round that syncs the log anyway.
 func (s *Shard) Join(now uint64) {
-	if b := s.batches.open; !b.empty() && s.batches.flight == nil && elapsed(now, b.since, b.wait.join) {
+	if b := s.batches.open; !b.empty() && s.batches.flight == nil && millis.Elapsed(now, b.since, time.Duration(b.wait.join)*time.Millisecond) {
 		b.eager = true
 		s.Flush()
 	}
@@ -101,5 +100,5 @@ func (s *Shard) Behind() bool {
 			return true
 		}
 	}
-	return s.actors.wheel.behind() || s.evictor.ended != nil || len(s.quarantine.records) > 0
+	return s.actors.wheel.Behind() || s.evictor.ended != nil || len(s.quarantine.records) > 0
 }

@@ -9,31 +9,37 @@ import (
 	cmap "github.com/orcaman/concurrent-map"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/buffers"
+	"github.com/rookery-im/rookery/actors/host/internal/inline"
+	"github.com/rookery-im/rookery/actors/host/internal/records"
+	"github.com/rookery-im/rookery/actors/host/internal/runner"
+	"github.com/rookery-im/rookery/actors/host/internal/wheel"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/invariant"
 )
 
-// System is the node's protoactor system, shared by its shards. This file and
-// protoactor_mailbox.go are the only ones that know the library. They use its actors,
+// System is the node's protoactor system, shared by its shards. Only this file and
+// package inline know the library. They use its actors,
 // PIDs, supervision and address resolver, all on the caller's goroutine. Its logger is off
 // because it prints messages. Its metrics, timeouts, futures and dead letters are not
 // used.
 type System struct {
 	system  *protoactor.ActorSystem
 	shards  map[string]protoactor.Process // by address
-	buffers *bufferPool
+	buffers *buffers.Pool
 	ended   int // activations, since shrinkRegistry last looked
 
-	sources sources
-	runners runners
+	records records.Memory
+	timers  wheel.Memory
+	runners *runner.Pool
 	own     ownMutations
 	watch   guard.Watch
 }
 
 // NewSystem returns a running system.
 func NewSystem() *System {
-	y := &System{shards: make(map[string]protoactor.Process), buffers: &bufferPool{}}
-	y.runners = runners{all: map[*runner]bool{}, watch: &y.watch}
+	y := &System{shards: make(map[string]protoactor.Process), buffers: &buffers.Pool{}}
+	y.runners = runner.NewPool(&y.watch)
 	y.system = protoactor.NewActorSystem(protoactor.WithLoggerFactory(func(*protoactor.ActorSystem) *slog.Logger {
 		return slog.New(slog.DiscardHandler)
 	}))
@@ -83,7 +89,7 @@ func (y *System) shrinkRegistry() {
 
 // Close ends the system. Neither its shards nor their Loader may run any more.
 func (y *System) Close() {
-	y.runners.close()
+	y.runners.Close()
 	y.system.Shutdown()
 }
 
@@ -129,7 +135,7 @@ type engine struct {
 // process is the protoactor side of an activation.
 type process struct {
 	pid      *protoactor.PID
-	mailbox  inlineMailbox
+	mailbox  inline.Mailbox
 	guardian protoactor.Supervisor // set by a panic
 }
 

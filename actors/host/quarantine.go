@@ -3,8 +3,11 @@ package host
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -30,8 +33,8 @@ type faultRecord struct {
 	quarantined bool
 	deleted     bool // in this quarantine
 	since       uint64
-	backoff     uint64   // from the last fault to the next trial
-	followers   []uint64 // the gateways that wait for a channel
+	backoff     time.Duration // from the last fault to the next trial
+	followers   []uint64      // the gateways that wait for a channel
 
 	owed  owedWork
 	batch uint64 // the last one that the quarantine has written to for this actor
@@ -55,7 +58,7 @@ type Fault struct {
 func (r *faultRecord) describe() Fault {
 	f := Fault{Actor: r.id, Kind: r.kind.Name, Cause: r.cause, At: r.at, Parked: r.owed.steps(), Dropped: int(r.owed.dropped)}
 	if r.quarantined {
-		f.Quarantined, f.Since, f.RetryAt = true, r.since, r.at+r.backoff
+		f.Quarantined, f.Since, f.RetryAt = true, r.since, r.at+millis.Of(r.backoff)
 	}
 	return f
 }
@@ -113,7 +116,7 @@ func (q *quarantine) note(id string, f *guard.Fault) *faultRecord {
 	if r.deleted {
 		r.cause = "it fails even after its deletion: " + f.Cause
 	}
-	r.recent = slices.DeleteFunc(r.recent, func(at uint64) bool { return elapsed(now, at, restartWindow) })
+	r.recent = slices.DeleteFunc(r.recent, func(at uint64) bool { return millis.Elapsed(now, at, restartWindow) })
 	r.recent = append(r.recent, now)
 	return r
 }
@@ -131,7 +134,7 @@ func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
 		r.quarantined, r.since = true, r.at
 	}
 	r.trial, r.recent = nil, nil
-	r.backoff = min(max(2*r.backoff, uint64(limits.FirstTrial.Milliseconds())), uint64(limits.LongestTrial.Milliseconds()))
+	r.backoff = min(max(2*r.backoff, limits.FirstTrial), limits.LongestTrial)
 }
 
 // end lets an actor take inputs again.
@@ -140,7 +143,7 @@ func (q *quarantine) end(r *faultRecord) {
 	r.quarantined, r.deleted, r.trial, r.followers = false, false, nil, nil
 	s.log.Info("an actor has left its quarantine", "actor", r.id, "kind", r.kind.Name, "dropped", r.owed.dropped)
 
-	s.presence.rewatch(r.id, "")
+	s.rewatch(r.id, "")
 	for _, conn := range followers {
 		s.cfg.Gateway.Lost(conn, r.id)
 	}
@@ -168,8 +171,8 @@ func (q *quarantine) take(r *faultRecord, in actor.Input) {
 		}
 	}
 
-	for _, awaited := range appendRequest(nil, r.id, traits) {
-		q.answer(r, traits, awaited.refusedWith(refusal))
+	for _, awaited := range notices.AppendRequest(nil, r.id, traits) {
+		q.answer(r, traits, awaited.RefusedWith(refusal))
 		q.shard.meterRefusal(r.id, in)
 	}
 }
@@ -180,7 +183,7 @@ func (q *quarantine) answer(r *faultRecord, traits nodepb.Traits, effects ...act
 	for _, e := range effects {
 		b.effects = append(b.effects, pending{actor: r.id, effect: e})
 	}
-	b.requests, b.eager = appendRequest(b.requests, r.id, traits), true
+	b.requests, b.eager = notices.AppendRequest(b.requests, r.id, traits), true
 }
 
 // tick begins the trials that are due, and continues trials and deletions.
@@ -195,7 +198,7 @@ func (q *quarantine) tick(now uint64) {
 			q.continueDeletion(r)
 		case r.trial != nil:
 			q.continueTrial(r)
-		case begun < limits.TrialsPerTick && elapsed(now, r.at, r.backoff):
+		case begun < limits.TrialsPerTick && millis.Elapsed(now, r.at, r.backoff):
 			begun++
 			q.beginTrial(r)
 		}
@@ -207,7 +210,7 @@ func (q *quarantine) tick(now uint64) {
 func (q *quarantine) forget(now uint64) {
 	excess := len(q.records) - limits.FaultyActors
 	q.records = slices.DeleteFunc(q.records, func(r *faultRecord) bool {
-		outdated := !r.quarantined && elapsed(now, r.at, uint64(limits.FaultMemory.Milliseconds()))
+		outdated := !r.quarantined && millis.Elapsed(now, r.at, limits.FaultMemory)
 		if excess <= 0 && !outdated || q.needs(r) {
 			return false
 		}
@@ -227,10 +230,10 @@ func (q *quarantine) needs(r *faultRecord) bool {
 }
 
 // abandon ends the trials and deletions, because their batches may be lost.
-func (q *quarantine) abandon(out *notices) {
+func (q *quarantine) abandon(out *notices.List) {
 	for _, r := range q.records {
 		if r.deletion != nil {
-			out.unknown(appendRequest(nil, r.id, r.deletion.ask.Traits()))
+			out.Unknown(notices.AppendRequest(nil, r.id, r.deletion.ask.Traits()))
 		}
 		r.trial, r.deletion = nil, nil
 	}

@@ -123,8 +123,8 @@ func TestParkedStepsArriveInOrder(t *testing.T) {
 	w.tell("alice", sendTo(7, 1, "copy eve2 behind"))
 	w.after(300 * time.Millisecond)
 	w.expectTexts("eve2", "behind")
-	if f, _ := w.shards[2].LastFault("bob2"); f.Parked != len(texts) || w.shards[1].relay.outbox.depth() != 0 {
-		t.Fatalf("%+v, and %d steps in the outbox", f, w.shards[1].relay.outbox.depth())
+	if f, _ := w.shards[2].LastFault("bob2"); f.Parked != len(texts) || w.shards[1].relay.outbox.Depth() != 0 {
+		t.Fatalf("%+v, and %d steps in the outbox", f, w.shards[1].relay.outbox.Depth())
 	}
 
 	clear(w.bugs)

@@ -7,6 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -31,6 +33,11 @@ type query struct {
 	outcome outcome
 }
 
+type connActor struct {
+	conn  uint64
+	actor string
+}
+
 // line keeps the order of an actor's messages to a session, behind one that a worker has yet to
 // build. If it overflows it is dropped, and the session attaches again.
 type line struct {
@@ -47,13 +54,13 @@ func pendingQuery(id string, e actor.Effect, traits nodepb.Traits, out actor.Out
 }
 
 // refuse tells the REST request of a query that no answer will come.
-func (x *pending) refuse(out *notices, f *nodepb.Fault) {
-	switch asked := []request{{refusal: nodepb.RefuseRequest, conn: x.number, actor: x.actor}}; {
+func (x *pending) refuse(out *notices.List, f *nodepb.Fault) {
+	switch asked := notices.AppendRequest(nil, x.actor, nodepb.Traits{Refusal: nodepb.RefuseRequest, Conn: x.number}); {
 	case x.number == 0:
 	case x.wrote:
-		out.unknown(asked)
+		out.Unknown(asked)
 	default:
-		out.refuse(asked, f)
+		out.Refuse(asked, f)
 	}
 }
 
@@ -95,10 +102,10 @@ func (q *queries) answer(x pending, e actor.ReadRows) {
 	case result == answered:
 		q.send(to, msg)
 	case e.Conn == 0 && x.number != 0 && s.cfg.Loader.Busy():
-		var out notices
+		var out notices.List
 		x.refuse(&out, fault.New(fault.Unavailable, "", "too many requests wait for the disk; try again"))
 		s.cfg.Metrics.dropBusy.Inc()
-		out.send(s.cfg.Gateway)
+		out.Send(s.cfg.Gateway)
 	case e.Conn == 0:
 		q.start(x, e.Query, func(msg proto.Message) { q.send(to, msg) })
 	case q.lines[to] != nil && s.cfg.Loader.Busy():
@@ -116,7 +123,7 @@ func (q *queries) reserve(to connActor) func(proto.Message) {
 	return func(msg proto.Message) {
 		l.messages[place-l.sent] = msg
 		for q.lines[to] == l && l.messages[0] != nil {
-			next := shift(&l.messages)
+			next := fifo.Shift(&l.messages)
 			if l.sent++; len(l.messages) == 0 {
 				delete(q.lines, to)
 			}
@@ -202,7 +209,7 @@ func (q *queries) succeeded(x *pending, o outcome) bool {
 		return false
 	}
 
-	var out notices
+	var out notices.List
 	if f.Panicked() {
 		x.refuse(&out, internalError())
 	} else {
@@ -210,9 +217,9 @@ func (q *queries) succeeded(x *pending, o outcome) bool {
 	}
 	if e, ok := x.effect.(actor.ReadRows); ok && e.Conn != 0 {
 		delete(q.lines, connActor{e.Conn, x.actor})
-		out.lost(e.Conn, x.actor)
+		out.Lost(e.Conn, x.actor)
 	}
-	out.send(s.cfg.Gateway)
+	out.Send(s.cfg.Gateway)
 	return false
 }
 
@@ -222,8 +229,8 @@ func (q *queries) doneUpTo(token uint64) bool {
 }
 
 // abandon answers the REST requests that still wait at the end of the term.
-func (q *queries) abandon(out *notices) {
+func (q *queries) abandon(out *notices.List) {
 	for _, x := range q.running {
-		x.refuse(out, moved())
+		x.refuse(out, fault.ShardMoved())
 	}
 }

@@ -7,6 +7,10 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
+	"github.com/rookery-im/rookery/actors/host/internal/outbox"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -18,8 +22,8 @@ import (
 // the destination confirms that taking it is durable.
 type relay struct {
 	shard  *Shard
-	outbox *outbox
-	inbox  inbox
+	outbox *outbox.Outbox
+	inbox  outbox.Inbox
 	// queued lists the shards whose steps may be waiting for an actor to load.
 	queued []uint32
 	// trimmedAt is when the outbox last had no confirmed step to delete, in milliseconds.
@@ -27,7 +31,7 @@ type relay struct {
 }
 
 func newRelay(s *Shard) relay {
-	return relay{shard: s, outbox: newOutbox(limits.OutboxSteps), inbox: newInbox()}
+	return relay{shard: s, outbox: outbox.New(limits.OutboxSteps), inbox: outbox.NewInbox()}
 }
 
 // TakeStep takes a step from a shard. The source learns the result by Confirm or
@@ -36,31 +40,31 @@ func (s *Shard) TakeStep(src uint32, number uint64, step *storepb.Step) error {
 	if err := s.admit(actor.Relayed{Step: step}); err != nil {
 		return err
 	}
-	p := s.relay.inbox.pair(src)
-	switch p.classify(number) {
-	case verdictKnown:
-		if number <= p.committed {
-			s.cfg.Router.Confirm(src, s.cfg.Shard, p.committed)
+	p := s.relay.inbox.Pair(src)
+	switch p.Classify(number) {
+	case outbox.StepKnown:
+		if number <= p.Committed {
+			s.cfg.Router.Confirm(src, s.cfg.Shard, p.Committed)
 		}
 		return nil
-	case verdictQueued:
+	case outbox.StepQueued:
 		return nil
-	case verdictGap:
-		if p.shouldRequest(s.cfg.Now(), uint64(s.cfg.Resend.Milliseconds())) {
-			s.cfg.Router.Resend(src, s.cfg.Shard, p.next())
+	case outbox.StepGap:
+		if p.ShouldRequest(s.cfg.Now(), s.cfg.Resend) {
+			s.cfg.Router.Resend(src, s.cfg.Shard, p.Next())
 		}
 		return nil
 	}
-	if !p.given && len(p.queue) == 0 {
+	if !p.Given && len(p.Queue) == 0 {
 		return s.relay.take(p, src, step)
 	}
-	if len(p.queue) >= outboxWindow {
+	if len(p.Queue) >= outbox.WindowSteps {
 		return ErrBusy
 	}
-	if len(p.queue) == 0 && !slices.Contains(s.relay.queued, src) {
+	if len(p.Queue) == 0 && !slices.Contains(s.relay.queued, src) {
 		s.relay.queued = append(s.relay.queued, src)
 	}
-	p.queue = append(p.queue, step)
+	p.Queue = append(p.Queue, step)
 	s.actors.readAhead(actor.Relayed{Step: step}) // steps are taken in order, but their actors load side by side
 	return nil
 }
@@ -70,22 +74,22 @@ var errRepeat = errors.New("host: the actor panicked on the step")
 
 // take gives the next step of a shard to its actor. A step from a newer version blocks all later
 // ones: its source keeps it until a leader understands it.
-func (r *relay) take(p *inPair, src uint32, step *storepb.Step) error {
-	s, x, number := r.shard, arrival{src, step, p}, p.taken+1
-	p.given = true
+func (r *relay) take(p *outbox.InPair, src uint32, step *storepb.Step) error {
+	s, x, number := r.shard, arrival{src, step, p}, p.Taken+1
+	p.Given = true
 	switch err := s.actors.give(x); {
 	case errors.Is(err, ErrID):
 		r.drop(x)
 	case err != nil:
-		if (errors.Is(err, ErrUnknownStep) || errors.Is(err, ErrUnknownKind)) && p.unknown != number {
-			p.unknown = number
+		if (errors.Is(err, ErrUnknownStep) || errors.Is(err, ErrUnknownKind)) && p.Unknown != number {
+			p.Unknown = number
 			s.log.Error("a step from a newer version is waiting; upgrade this node", "from", src, "number", number)
 		}
-		p.abandon()
+		p.Abandon()
 		return err
 	case s.failed != nil:
 		return s.admit(actor.Relayed{Step: step})
-	case !p.given && p.taken < number:
+	case !p.Given && p.Taken < number:
 		return errRepeat
 	}
 	return nil
@@ -94,16 +98,16 @@ func (r *relay) take(p *inPair, src uint32, step *storepb.Step) error {
 // taken counts a step as taken, as part of the open batch.
 func (r *relay) taken(x arrival) {
 	p := x.pair
-	p.taken, p.given = p.taken+1, false
-	r.shard.batches.ride().mark(x.src, p.taken)
-	if p.taken-p.committed >= outboxWindow/16 {
+	p.Taken, p.Given = p.Taken+1, false
+	r.shard.batches.ride().mark(x.src, p.Taken)
+	if p.Taken-p.Committed >= outbox.WindowSteps/16 {
 		r.shard.batches.begin() // the source may soon wait for the confirmation
 	}
 }
 
 func (r *relay) drop(x arrival) {
 	r.shard.cfg.Metrics.dropStep.Inc()
-	r.shard.log.Error("dropping a step for an invalid id", "from", x.src, "number", x.pair.taken+1, "user", x.step.GetTo())
+	r.shard.log.Error("dropping a step for an invalid id", "from", x.src, "number", x.pair.Taken+1, "user", x.step.GetTo())
 	r.taken(x)
 }
 
@@ -111,18 +115,18 @@ func (r *relay) drop(x arrival) {
 // queue behind it is dropped, and the source repeats them all.
 func (r *relay) resume() {
 	r.queued = slices.DeleteFunc(r.queued, func(src uint32) bool {
-		p := r.inbox.pair(src)
-		for len(p.queue) > 0 && !p.given {
-			_ = r.take(p, src, shift(&p.queue))
+		p := r.inbox.Pair(src)
+		for len(p.Queue) > 0 && !p.Given {
+			_ = r.take(p, src, fifo.Shift(&p.Queue))
 		}
-		return len(p.queue) == 0
+		return len(p.Queue) == 0
 	})
 }
 
 // TakeConfirm notes that shard dst has taken this shard's steps up to number.
 func (s *Shard) TakeConfirm(dst uint32, number uint64) {
-	if r := &s.relay; s.Leading() && r.outbox.confirm(dst, number, s.cfg.Now()) {
-		r.refill(r.outbox.pair(dst))
+	if r := &s.relay; s.Leading() && r.outbox.Confirm(dst, number, s.cfg.Now()) {
+		r.refill(r.outbox.Pair(dst))
 	}
 }
 
@@ -131,7 +135,7 @@ func (s *Shard) TakeResend(dst uint32, from uint64) {
 	if !s.Leading() {
 		return
 	}
-	if p := s.relay.outbox.pair(dst); from > p.confirmed {
+	if p := s.relay.outbox.Pair(dst); from > p.Confirmed {
 		s.relay.resend(p, from)
 	}
 }
@@ -139,7 +143,7 @@ func (s *Shard) TakeResend(dst uint32, from uint64) {
 // enqueue numbers a step and adds it to the outbox, as part of batch b.
 func (r *relay) enqueue(b *batch, from string, e actor.Relay) error {
 	to := r.shard.cfg.ShardOf(e.Step.GetTo())
-	n := r.outbox.give(to)
+	n := r.outbox.Give(to)
 	b.effects = append(b.effects, pending{actor: from, effect: e, to: to, number: n})
 	return b.add(r.shard.cfg.System.own.outboxPut(to, n, e.Step))
 }
@@ -148,50 +152,50 @@ func (r *relay) enqueue(b *batch, from string, e actor.Relay) error {
 func (r *relay) takeBack(effects []pending) {
 	for _, x := range effects {
 		if _, ok := x.effect.(actor.Relay); ok {
-			r.outbox.takeBack(x.to)
+			r.outbox.TakeBack(x.to)
 		}
 	}
 }
 
 // repeat sends again the steps that have been unconfirmed for Config.Resend.
 func (r *relay) repeat(now uint64) {
-	for _, p := range r.outbox.pairs {
-		if len(p.window) > 0 && elapsed(now, p.moved, uint64(r.shard.cfg.Resend.Milliseconds())) {
-			p.moved = now
-			r.resend(p, p.confirmed+1)
+	for _, p := range r.outbox.Pairs {
+		if len(p.Window) > 0 && millis.Elapsed(now, p.Moved, r.shard.cfg.Resend) {
+			p.Moved = now
+			r.resend(p, p.Confirmed+1)
 		}
 	}
 }
 
-func (r *relay) resend(p *outPair, from uint64) {
-	for i := from - p.confirmed - 1; i < uint64(len(p.window)); i++ {
-		r.shard.cfg.Router.Relay(r.shard.cfg.Shard, p.to, p.confirmed+1+i, p.window[i])
+func (r *relay) resend(p *outbox.OutPair, from uint64) {
+	for i := from - p.Confirmed - 1; i < uint64(len(p.Window)); i++ {
+		r.shard.cfg.Router.Relay(r.shard.cfg.Shard, p.To, p.Confirmed+1+i, p.Window[i])
 	}
 }
 
 // refill reads further steps from the store into the window, and sends them.
-func (r *relay) refill(p *outPair) {
-	from, n := p.missing()
-	if n == 0 || p.reading {
+func (r *relay) refill(p *outbox.OutPair) {
+	from, n := p.Missing()
+	if n == 0 || p.Reading {
 		return
 	}
-	p.reading = true
-	fetch(r.shard, func(rows *actorRows) ([]*storepb.Step, error) { return stepsOf(rows, p.to, from, n) }, func(steps []*storepb.Step) {
-		p.reading = false
-		next := p.confirmed + uint64(len(p.window)) + 1 // a confirmation may have passed some of them
+	p.Reading = true
+	fetch(r.shard, func(rows *actorrows.Rows) ([]*storepb.Step, error) { return stepsOf(rows, p.To, from, n) }, func(steps []*storepb.Step) {
+		p.Reading = false
+		next := p.Confirmed + uint64(len(p.Window)) + 1 // a confirmation may have passed some of them
 		if next-from < uint64(len(steps)) {
-			p.fill(steps[next-from:], r.shard.cfg.Now())
+			p.Fill(steps[next-from:], r.shard.cfg.Now())
 			r.resend(p, next)
 		}
 		r.refill(p)
 	})
 }
 
-func stepsOf(rows *actorRows, to uint32, from uint64, n int) ([]*storepb.Step, error) {
+func stepsOf(rows *actorrows.Rows, to uint32, from uint64, n int) ([]*storepb.Step, error) {
 	steps := make([]*storepb.Step, 0, n)
 	var failed error
-	prefix := rows.space.Key("", mailbox.Outbox, mailbox.U32(to)...)
-	err := rows.reader.Scan(prefix, mailbox.OutboxKey(*rows.space, to, from), func(key, value []byte) bool {
+	prefix := rows.Space.Key("", mailbox.Outbox, mailbox.U32(to)...)
+	err := rows.Reader.Scan(prefix, mailbox.OutboxKey(*rows.Space, to, from), func(key, value []byte) bool {
 		number := binary.BigEndian.Uint64(key[len(prefix):])
 		if want := from + uint64(len(steps)); number != want {
 			failed = fmt.Errorf("outbox to shard %d: row %d where %d should be", to, number, want)
@@ -224,7 +228,7 @@ func (r *relay) piggyback(b *batch, now uint64) {
 		return // a read stays a read
 	}
 	r.trimmedAt = now
-	for _, t := range r.outbox.trims() {
+	for _, t := range r.outbox.Trims() {
 		b.trims = append(b.trims, t)
 		r.addOwn(b, own.outboxTrim(t))
 	}
@@ -233,9 +237,9 @@ func (r *relay) piggyback(b *batch, now uint64) {
 // trimOverdue starts a batch for confirmed steps that no other batch has deleted for limits.TrimDelay.
 func (r *relay) trimOverdue(now uint64) {
 	switch b := &r.shard.batches; {
-	case !r.outbox.trimmable():
+	case !r.outbox.Trimmable():
 		r.trimmedAt = now
-	case b.open.empty() && b.flight == nil && elapsed(now, r.trimmedAt, uint64(limits.TrimDelay.Milliseconds())):
+	case b.open.empty() && b.flight == nil && millis.Elapsed(now, r.trimmedAt, limits.TrimDelay):
 		b.open.eager = true
 	}
 }
@@ -246,7 +250,7 @@ func (r *relay) addOwn(b *batch, m *storepb.Mutation) {
 }
 
 // restore reads the state of outbox and inbox from the store. It may run off the loop.
-func (r *relay) restore(rows *actorRows) error {
+func (r *relay) restore(rows *actorrows.Rows) error {
 	read := func(kind mailbox.Kind) (marks []mark, err error) {
 		err = rows.Scan(byte(kind), nil, nil, func(_, value []byte) error {
 			var m storepb.InboxMark
@@ -261,8 +265,8 @@ func (r *relay) restore(rows *actorRows) error {
 		return fmt.Errorf("read the inbox: %w", err)
 	}
 	for _, m := range taken {
-		p := r.inbox.pair(m.src)
-		p.taken, p.committed = m.number, m.number
+		p := r.inbox.Pair(m.src)
+		p.Taken, p.Committed = m.number, m.number
 	}
 	given, err := read(mailbox.OutboxNumber)
 	if err != nil {
@@ -276,7 +280,7 @@ func (r *relay) restore(rows *actorRows) error {
 	return nil
 }
 
-func (r *relay) restorePair(rows *actorRows, to uint32, given uint64) error {
+func (r *relay) restorePair(rows *actorrows.Rows, to uint32, given uint64) error {
 	var first uint64
 	prefix := mailbox.U32(to)
 	err := rows.Scan(byte(mailbox.Outbox), prefix, nil, func(suffix, _ []byte) error {
@@ -286,13 +290,13 @@ func (r *relay) restorePair(rows *actorRows, to uint32, given uint64) error {
 	if err != nil {
 		return err
 	}
-	r.outbox.restore(to, given, first)
-	p := r.outbox.pair(to)
-	from, n := p.missing()
+	r.outbox.Restore(to, given, first)
+	p := r.outbox.Pair(to)
+	from, n := p.Missing()
 	if n == 0 {
 		return nil
 	}
 	steps, err := stepsOf(rows, to, from, n)
-	p.fill(steps, 0) // time 0 makes Lead send them at once
+	p.Fill(steps, 0) // time 0 makes Lead send them at once
 	return err
 }

@@ -2,13 +2,12 @@ package host
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/host/internal/outbox"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // Alice's message has a copy for a user in shard 2. The step enters the outbox in the same commit,
@@ -38,7 +37,7 @@ func TestStepBetweenShards(t *testing.T) {
 	w.after(100*time.Millisecond + limits.TrimDelay)
 	w.expect(`-- shard 1: committed trim 1#1-1`)
 	for _, s := range w.each() {
-		if n := s.relay.outbox.depth(); n != 0 {
+		if n := s.relay.outbox.Depth(); n != 0 {
 			t.Errorf("shard %d: %d steps unconfirmed", s.cfg.Shard, n)
 		}
 	}
@@ -158,8 +157,8 @@ func TestOutboxIsBounded(t *testing.T) {
 	w.shards[1].Lead(1)
 	w.shards[1].term = 1
 	s := w.shards[1]
-	s.relay.outbox.limit = 3 * outboxWindow
-	for i := range 4 * outboxWindow {
+	s.relay.outbox.Limit = 3 * outbox.WindowSteps
+	for i := range 4 * outbox.WindowSteps {
 		if err := s.Tell("alice", sendTo(7, uint32(i), fmt.Sprint("copy bob2 ", i))); err != nil {
 			t.Fatal(err)
 		}
@@ -169,67 +168,30 @@ func TestOutboxIsBounded(t *testing.T) {
 		}
 	}
 	w.settle()
-	if got := s.relay.outbox.depth(); got != 3*outboxWindow {
+	if got := s.relay.outbox.Depth(); got != 3*outbox.WindowSteps {
 		t.Fatalf("%d steps in the outbox", got)
 	}
-	if got := len(s.relay.outbox.pair(2).window); got != outboxWindow {
+	if got := len(s.relay.outbox.Pair(2).Window); got != outbox.WindowSteps {
 		t.Fatalf("%d steps in memory", got)
 	}
 	w.trace.Reset()
 	w.shards[2].term = 1
 	w.shards[2].Lead(1)
 	w.after(2*time.Second + limits.TrimDelay)
-	if got := s.relay.outbox.depth(); got != 0 {
+	if got := s.relay.outbox.Depth(); got != 0 {
 		t.Errorf("%d steps left", got)
 	}
 	core, err := w.load("bob2", w.shards[2].rowsOf("bob2"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := core.(*fake).seq; got != 3*outboxWindow {
-		t.Errorf("bob2 has %d messages, want %d", got, 3*outboxWindow)
+	if got := core.(*fake).seq; got != 3*outbox.WindowSteps {
+		t.Errorf("bob2 has %d messages, want %d", got, 3*outbox.WindowSteps)
 	}
 	for k := range s.store.rows {
 		if len(k) > 9 && k[8] == 0 && k[9] == 'o' {
 			t.Fatal("a row of the outbox is left")
 		}
-	}
-}
-
-func TestInboxClassifies(t *testing.T) {
-	p := inPair{taken: 5, committed: 4}
-	for number, want := range map[uint64]verdict{1: verdictKnown, 5: verdictKnown, 6: verdictNext, 7: verdictGap} {
-		if got := p.classify(number); got != want {
-			t.Errorf("#%d is %v, want %v", number, got, want)
-		}
-	}
-	asked := []bool{p.shouldRequest(0, 1000), p.shouldRequest(999, 1000), p.shouldRequest(1000, 1000)}
-	if want := []bool{true, false, true}; !slices.Equal(asked, want) {
-		t.Errorf("asked %v, want %v", asked, want)
-	}
-}
-
-func TestOutboxConfirms(t *testing.T) {
-	o := newOutbox(limits.OutboxSteps)
-	for range 3 {
-		n := o.give(2)
-		if !o.commit(2, n, &storepb.Step{}, 0) {
-			t.Fatalf("#%d is not sent", n)
-		}
-	}
-	o.give(2) // not committed
-	for _, c := range []struct {
-		number uint64
-		news   bool
-		left   int
-	}{{0, false, 3}, {2, true, 1}, {1, false, 1}, {4, false, 1}, {3, true, 0}} {
-		if got := o.confirm(2, c.number, 0); got != c.news || len(o.pair(2).window) != c.left {
-			t.Errorf("confirm #%d: news %v, %d left, want %v, %d", c.number, got, len(o.pair(2).window), c.news, c.left)
-		}
-	}
-	o.rollback()
-	if got := o.give(2); got != 4 {
-		t.Errorf("gave #%d, want #4", got)
 	}
 }
 
@@ -245,7 +207,7 @@ func TestUnencodableOutputTakesNothing(t *testing.T) {
 		-- shard 1: read confirmed
 		0 < answer 1
 	`)
-	if got := w.shards[1].relay.outbox.pair(2).given; got != 0 {
+	if got := w.shards[1].relay.outbox.Pair(2).Given; got != 0 {
 		t.Errorf("%d numbers were assigned", got)
 	}
 }

@@ -5,10 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/actors/host/internal/presence"
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
@@ -36,7 +42,7 @@ type Shard struct {
 	actors     actorTable
 	acks       deferredAcks
 	relay      relay
-	presence   presence
+	presence   presence.Table
 	sweeper    sweeper
 	evictor    evictor
 	batches    batcher
@@ -80,7 +86,7 @@ func (s *Shard) reset() {
 	s.actors.reset()
 	s.acks.shard, s.acks.queue = s, nil
 	s.relay = newRelay(s)
-	s.presence = presence{shard: s, watchers: map[string][]watcher{}}
+	s.presence = presence.Table{}
 	s.broadcasts, s.resumes = broadcasts{shard: s}, resumeList{shard: s}
 	s.sweeper, s.evictor = sweeper{shard: s}, evictor{shard: s}
 	s.jobs.reset(s)
@@ -194,7 +200,7 @@ type storedState struct {
 	owing   []Owing
 }
 
-func (s *Shard) readState(rows *actorRows) (storedState, error) {
+func (s *Shard) readState(rows *actorrows.Rows) (storedState, error) {
 	stored := storedState{relay: newRelay(s)}
 	var errs [5]error
 	stored.era, errs[0] = ReadEra(rows)
@@ -213,32 +219,32 @@ func (s *Shard) Follow() {
 	}
 	s.leading = false
 	flight, open := s.batches.abandon()
-	var out notices
+	var out notices.List
 	s.queries.abandon(&out)
 	s.quarantine.abandon(&out)
 	if flight != nil {
 		if flight.count > 0 {
-			out.unknown(flight.requests)
+			out.Unknown(flight.requests)
 		} else {
-			out.refuse(flight.requests, moved())
+			out.Refuse(flight.requests, fault.ShardMoved())
 		}
 	}
-	out.refuse(open.requests, moved()) // never proposed
+	out.Refuse(open.requests, fault.ShardMoved()) // never proposed
 	for _, a := range s.actors.slots {
 		if a != nil {
-			out.refuse(a.waitingRequests(), moved())
+			out.Refuse(a.waitingRequests(), fault.ShardMoved())
 			a.stop()
 		}
 	}
 	s.reset()
 	s.report()
 	s.log.Info("no longer leading", "term", s.term)
-	out.send(s.cfg.Gateway)
+	out.Send(s.cfg.Gateway)
 	s.cfg.Gateway.Left(s.cfg.Shard)
 }
 
-// slowTick is the time in milliseconds between runs of Tick's less urgent work.
-const slowTick = 100
+// slowTick is the time between runs of Tick's less urgent work.
+const slowTick = 100 * time.Millisecond
 
 // Tick does a bounded amount of due work: deadlines, hibernation, jobs and repeats of
 // unconfirmed steps. Call it every 10 to 100 ms.
@@ -255,19 +261,15 @@ func (s *Shard) Tick() {
 	s.evictor.advance()
 	s.jobs.tick()
 	s.quarantine.tick(now)
-	if !elapsed(now, s.checked, slowTick) {
+	if !millis.Elapsed(now, s.checked, slowTick) {
 		return
 	}
 	s.checked = now
-	s.cfg.System.buffers.expire(now)
+	s.cfg.System.buffers.Expire(now)
 	s.relay.repeat(now)
 	s.relay.trimOverdue(now)
 	s.report()
 }
-
-// elapsed reports whether wait has passed. A clock that was set back counts as
-// elapsed, because waiting for it to catch up could take hours.
-func elapsed(now, since, wait uint64) bool { return now >= since+wait || now < since }
 
 // fail stops the shard permanently.
 func (s *Shard) fail(err error) {
@@ -289,7 +291,7 @@ func (s *Shard) report() {
 	t := &s.actors
 	s.jobs.report(s.cfg.Metrics)
 	s.cfg.Metrics.report(&s.reported, reported{
-		live: t.active(), hibernated: t.records.used - t.active(), bytes: t.records.size(), outbox: s.relay.outbox.depth(),
+		live: t.active(), hibernated: t.records.Used - t.active(), bytes: t.records.Size(), outbox: s.relay.outbox.Depth(),
 		quarantined: s.CountQuarantined(),
 	})
 }

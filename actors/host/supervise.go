@@ -2,9 +2,13 @@ package host
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/internal/guard"
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/invariant"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -13,8 +17,12 @@ import (
 // next panic quarantines it.
 const (
 	restartsAllowed = 3
-	restartWindow   = 10_000 // milliseconds
+	restartWindow   = 10 * time.Second
 )
+
+func internalError() *nodepb.Fault {
+	return fault.New(fault.Internal, "", "the request could not be handled")
+}
 
 // escalate ends the handling of the current input with a panic, which takes the fault to the actor's supervisor.
 func (a *activation) escalate(f *guard.Fault) {
@@ -32,7 +40,7 @@ func (t *actorTable) panicked(reason any) {
 		f = guard.Panic(reason)
 	}
 
-	var out notices
+	var out notices.List
 	r := s.quarantine.note(a.id, f)
 	if r.quarantined || len(r.recent) > restartsAllowed || !a.failsOnlyInput(f) {
 		s.quarantine.begin(r, f)
@@ -44,7 +52,7 @@ func (t *actorTable) panicked(reason any) {
 	a.dropAttachments(&out)
 	a.core, a.input, a.deferred, a.applying, a.fault = nil, nil, nil, nil, nil
 	t.failing = append(t.failing, a)
-	out.send(s.cfg.Gateway)
+	out.Send(s.cfg.Gateway)
 }
 
 // failsOnlyInput reports whether the actor can go on without the input that has failed.
@@ -68,7 +76,7 @@ func (a *activation) failsOnlyInput(f *guard.Fault) bool {
 }
 
 // suspend drops the input that has failed. The other inputs wait for the restart.
-func (a *activation) suspend(f *guard.Fault, out *notices) {
+func (a *activation) suspend(f *guard.Fault, out *notices.List) {
 	s := a.shard
 	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.input), "reason", f.Cause, "stack", f.Stack)
 	s.cfg.Metrics.dropInput.Inc()
@@ -76,7 +84,7 @@ func (a *activation) suspend(f *guard.Fault, out *notices) {
 
 	a.state = suspended
 	if a.input != nil {
-		out.refuse(appendRequest(nil, a.id, a.input.Traits()), internalError())
+		out.Refuse(notices.AppendRequest(nil, a.id, a.input.Traits()), internalError())
 	}
 	a.dropArrivals()
 }
@@ -86,7 +94,7 @@ func (a *activation) giveUp(r *faultRecord) {
 	q := &a.shard.quarantine
 	for _, x := range a.arrivals {
 		if x.pair != nil && q.park(r, x) != nil {
-			x.pair.abandon()
+			x.pair.Abandon()
 		}
 	}
 	if a.input != nil {
@@ -120,7 +128,7 @@ func (t *actorTable) revive() {
 				a.waiting = append(a.waiting, actor.Resume{})
 			}
 			if len(a.waiting) > 0 {
-				t.run(a, shift(&a.waiting))
+				t.run(a, fifo.Shift(&a.waiting))
 			} else {
 				t.arm(a)
 			}

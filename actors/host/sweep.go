@@ -5,6 +5,10 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
+	"github.com/rookery-im/rookery/actors/host/internal/runner"
+	"github.com/rookery-im/rookery/actors/host/internal/wheel"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 )
 
@@ -44,19 +48,19 @@ func (s *Shard) Sweep(actors int) (more bool) {
 		}
 		w.history, w.lag = history, lag
 	}
-	if !w.busy && (w.began == 0 || now >= w.began+uint64(s.cfg.SweepEvery.Milliseconds())) {
+	if !w.busy && (w.began == 0 || now >= w.began+millis.Of(s.cfg.SweepEvery)) {
 		w.busy, w.after, w.began = true, "", now
 	}
 	if after := w.after; w.busy && !w.reading {
 		w.reading = true
-		fetch(s, func(rows *actorRows) ([]string, error) { return nextActors(rows, after, actors) }, func(ids []string) {
+		fetch(s, func(rows *actorrows.Rows) ([]string, error) { return nextActors(rows, after, actors) }, func(ids []string) {
 			w.visit(ids, len(ids) == actors)
 		})
 	}
 	return w.busy
 }
 
-func nextActors(rows *actorRows, after string, limit int) (ids []string, err error) {
+func nextActors(rows *actorrows.Rows, after string, limit int) (ids []string, err error) {
 	for range limit {
 		if after, err = rows.NextActor(after); err != nil || after == "" {
 			break
@@ -72,25 +76,27 @@ func (w *sweeper) visit(ids []string, more bool) {
 	var list []swept
 	for _, id := range ids {
 		w.after = id
-		if n := t.records.find(id); n == 0 {
+		if n := t.records.Find(id); n == 0 {
 			list = append(list, swept{id: id})
 		} else if a := t.of(n); a != nil {
 			if w.all {
 				t.arm(a)
 			}
-		} else if w.all || t.records.at(n).timer == 0 {
-			list = append(list, swept{id: id, attachments: t.records.attached(n, nil)})
+		} else if w.all || t.records.At(n).Timer == 0 {
+			list = append(list, swept{id: id, attachments: t.records.Attached(n, nil)})
 		}
 	}
 	history, lag := w.history, w.lag
-	fetch(s, func(rows *actorRows) ([]swept, error) { return list, s.readDeadlines(rows.reader, history, lag, list) }, func(list []swept) {
+	fetch(s, func(rows *actorrows.Rows) ([]swept, error) {
+		return list, s.readDeadlines(rows.Reader, history, lag, list)
+	}, func(list []swept) {
 		w.busy, w.reading, w.all = more, false, w.all && more
 		for _, x := range list {
-			switch n := t.records.find(x.id); {
+			switch n := t.records.Find(x.id); {
 			case !s.succeeded(x.id, x.outcome):
 			case x.deadline == 0 || x.deadline >= t.horizon():
 			case n == 0:
-				t.wakeAt(t.records.add(x.id), x.deadline)
+				t.wakeAt(t.records.Add(x.id), x.deadline)
 			case w.sleepsPast(n, x.deadline):
 				t.wakeAt(n, x.deadline)
 			}
@@ -99,8 +105,8 @@ func (w *sweeper) visit(ids []string, more bool) {
 }
 
 func (w *sweeper) sleepsPast(record uint32, deadline uint64) bool {
-	r := w.shard.actors.records.at(record)
-	return r.slot == 0 && (r.timer == 0 || w.shard.actors.wheel.due(r.timer) > deadline+wheelTick)
+	r := w.shard.actors.records.At(record)
+	return r.Slot == 0 && (r.Timer == 0 || w.shard.actors.wheel.Due(r.Timer) > deadline+wheel.Tick)
 }
 
 // readDeadlines fills in the list. It returns only an error of the store.
@@ -116,7 +122,7 @@ func (s *Shard) readDeadlines(r Reader, history actor.Retention, lag uint64, lis
 		x.outcome = s.call(x.id, rows, func() error {
 			core, err := kind.Load(x.id, rows, x.attachments)
 			if err == nil {
-				x.deadline = statusOf(core).deadline(history, lag)
+				x.deadline = runner.StatusOf(core).Deadline(history, lag)
 			}
 			return err
 		})

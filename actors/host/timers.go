@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/millis"
+	"github.com/rookery-im/rookery/actors/host/internal/wheel"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -21,7 +23,7 @@ const (
 )
 
 func (t *actorTable) fireTimers(now uint64) {
-	t.wheel.advance(now, timersPerTick, func(record uint32) {
+	t.wheel.Advance(now, timersPerTick, func(record uint32) {
 		if t.shard.Leading() {
 			t.fire(record, now)
 		}
@@ -31,11 +33,11 @@ func (t *actorTable) fireTimers(now uint64) {
 // fire handles the timer of a record: a deadline, or the end of the idle time.
 func (t *actorTable) fire(record uint32, now uint64) {
 	s := t.shard
-	t.records.at(record).timer = 0
+	t.records.At(record).Timer = 0
 	a, tick := t.of(record), s.actorTick()
 	if a == nil {
 		// The step arms the next timer. If the tick is refused, it is still due.
-		if tick.Expiry == 0 || s.Tell(t.records.id(record), tick) != nil {
+		if tick.Expiry == 0 || s.Tell(t.records.ID(record), tick) != nil {
 			t.wakeAt(record, now+retryDelay)
 		}
 		return
@@ -69,28 +71,28 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 	if now != 0 && due <= now+1 {
 		due = now + retryDelay
 	}
-	if a.armed != 0 && a.armed <= due+wheelTick {
+	if a.armed != 0 && a.armed <= due+wheel.Tick {
 		return // the usual case touches neither the record nor the wheel
 	}
-	r := t.records.at(a.record)
-	if r.timer != 0 && t.wheel.due(r.timer) > due+wheelTick {
-		t.wheel.cancel(r.timer)
-		r.timer = 0
+	r := t.records.At(a.record)
+	if r.Timer != 0 && t.wheel.Due(r.Timer) > due+wheel.Tick {
+		t.wheel.Cancel(r.Timer)
+		r.Timer = 0
 	}
-	if r.timer == 0 {
-		r.timer = t.wheel.arm(due, a.record)
+	if r.Timer == 0 {
+		r.Timer = t.wheel.Arm(due, a.record)
 	}
-	a.armed = t.wheel.due(r.timer)
+	a.armed = t.wheel.Due(r.Timer)
 }
 
 func (a *activation) deadline() uint64 {
-	return a.status.deadline(a.shard.cfg.History(), a.shard.cfg.Lag())
+	return a.status.Deadline(a.shard.cfg.History(), a.shard.cfg.Lag())
 }
 
 func (s *Shard) actorTick() actor.Tick { return actor.Tick{Expiry: s.cfg.Expiry(), Lag: s.cfg.Lag()} }
 
 // brief reports whether the actor is empty or has had only Brief inputs.
-func (a *activation) brief() bool { return !a.chatting || a.core != nil && a.status.empty }
+func (a *activation) brief() bool { return !a.chatting || a.core != nil && a.status.Empty }
 
 // idleTime is how long the activation stays without input, in milliseconds.
 func (a *activation) idleTime() uint64 {
@@ -101,26 +103,26 @@ func (a *activation) idleTime() uint64 {
 	if a.lateReceipt {
 		idle += limits.ReceiptDelay // or a short idle time would end just before the device acks it
 	}
-	return uint64(idle.Milliseconds())
+	return millis.Of(idle)
 }
 
 // wakeAt sets the timer of a hibernated actor, and removes its record if that
 // holds nothing. A deadline beyond the horizon is left for a sweep to find.
 func (t *actorTable) wakeAt(record uint32, deadline uint64) {
-	r := t.records.at(record)
-	if r.timer != 0 {
-		t.wheel.cancel(r.timer)
-		r.timer = 0
+	r := t.records.At(record)
+	if r.Timer != 0 {
+		t.wheel.Cancel(r.Timer)
+		r.Timer = 0
 	}
 	if deadline != 0 && deadline < t.horizon() {
-		r.timer = t.wheel.arm(deadline, record)
+		r.Timer = t.wheel.Arm(deadline, record)
 	}
-	if r.first == 0 && r.timer == 0 && r.slot == 0 {
-		t.records.remove(record)
+	if !r.Attached() && r.Timer == 0 && r.Slot == 0 {
+		t.records.Remove(record)
 	}
 }
 
 // horizon is the latest deadline that gets a timer. Two sweeps run before it.
 func (t *actorTable) horizon() uint64 {
-	return t.shard.cfg.Now() + 2*uint64(t.shard.cfg.SweepEvery.Milliseconds())
+	return t.shard.cfg.Now() + 2*millis.Of(t.shard.cfg.SweepEvery)
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -51,7 +53,7 @@ func (q *quarantine) continueTrial(r *faultRecord) {
 		q.beginEra(r)
 	case first < t.stored:
 		var steps []*storepb.Step
-		q.runAside(r, func(ctx actor.Context, _ *actorRows) (err error) {
+		q.runAside(r, func(ctx actor.Context, _ *actorrows.Rows) (err error) {
 			steps, err = readParked(ctx.Rows.Local(""), r.id, first, t.stored)
 			return err
 		}, func() { q.givePage(r, steps) })
@@ -59,7 +61,7 @@ func (q *quarantine) continueTrial(r *faultRecord) {
 		var steps []*storepb.Step
 		for size := 0; len(t.late) > 0 && len(steps) < limits.ParkedPage && size < limits.PageBytes; {
 			size += t.late[0].SizeVT()
-			steps = append(steps, shift(&t.late))
+			steps = append(steps, fifo.Shift(&t.late))
 		}
 		q.givePage(r, steps)
 	}
@@ -102,7 +104,7 @@ func (q *quarantine) passed(a *activation, in trialInput) {
 func (q *quarantine) beginEra(r *faultRecord) {
 	var out actor.Output
 	redeliver := r.owed.redeliver
-	q.runAside(r, func(ctx actor.Context, _ *actorRows) (err error) {
+	q.runAside(r, func(ctx actor.Context, _ *actorrows.Rows) (err error) {
 		if r.kind.BeginEra == nil {
 			return nil
 		}
@@ -125,11 +127,11 @@ func (q *quarantine) beginEra(r *faultRecord) {
 
 // runAside runs code of an actor's trial or deletion without an activation, perhaps on a worker. If the code
 // succeeds and that work is still under way, then follows on the loop.
-func (q *quarantine) runAside(r *faultRecord, code func(actor.Context, *actorRows) error, then func()) {
+func (q *quarantine) runAside(r *faultRecord, code func(actor.Context, *actorrows.Rows) error, then func()) {
 	s, t, d := q.shard, r.trial, r.deletion
 	ctx := s.context(s.cfg.Now())
-	fetch(s, func(own *actorRows) (outcome, error) {
-		rows := s.rowsIn(own.reader, r.id)
+	fetch(s, func(own *actorrows.Rows) (outcome, error) {
+		rows := s.rowsIn(own.Reader, r.id)
 		ctx.Rows, ctx.Scratch = rows, new(actor.Scratch)
 		o := s.call(r.id, rows, func() error { return code(ctx, rows) })
 		return o, o.storeErr()

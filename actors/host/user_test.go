@@ -49,7 +49,7 @@ func TestRealUsers(t *testing.T) {
 	attach("alice", 12, 2, 1<<32|2)
 	attach("bob2", 20, 1, 1<<32|1)
 	w.after(2 * time.Minute) // all hibernate, attached
-	if s := w.shards[1]; len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.usedAtt != 2 {
+	if s := w.shards[1]; len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.Attachments != 2 {
 		t.Errorf("shard 1 has %s, want 2 attachments and no live actor", s.counts())
 	}
 	w.trace.Reset()

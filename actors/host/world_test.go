@@ -16,6 +16,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -98,7 +100,7 @@ func (r *rig) open(id uint32) {
 	s.Bind(r)
 }
 
-func (r *rig) rowsOf(id string) *actorRows { return r.rowsIn(r.store, id) }
+func (r *rig) rowsOf(id string) *actorrows.Rows { return r.rowsIn(r.store, id) }
 
 func shardOf(id string) uint32 {
 	if _, number, ok := strings.Cut(id, "-in-"); ok {
@@ -526,7 +528,7 @@ func (f *fake) send(ctx actor.Context, m *nodepb.Send, out *actor.Output) {
 		expires = ctx.Now + uint64(d.Milliseconds())
 	case "copy":
 		if ctx.OutboxFull {
-			out.Effects = append(out.Effects, actor.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Refused{Tag: m.GetTag(), Fault: moved()}})
+			out.Effects = append(out.Effects, actor.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Refused{Tag: m.GetTag(), Fault: fault.ShardMoved()}})
 			return
 		}
 		to, text, _ := strings.Cut(arg, " ")

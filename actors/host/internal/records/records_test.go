@@ -1,4 +1,4 @@
-package host
+package records
 
 import (
 	"fmt"
@@ -16,7 +16,7 @@ import (
 // the index finds exactly those that exist.
 func TestRowsModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r := newRecords(&sources{})
+		r := New(&Memory{})
 		model := map[string][]actor.Attachment{}
 		id := rapid.Custom(func(t *rapid.T) string {
 			n := rapid.IntRange(0, 60).Draw(t, "n")
@@ -31,12 +31,12 @@ func TestRowsModel(t *testing.T) {
 				if _, ok := model[k]; ok {
 					t.Skip()
 				}
-				n := r.add(k)
+				n := r.Add(k)
 				var list []actor.Attachment
 				for i := range rapid.IntRange(0, 3).Draw(t, "attachments") {
 					list = append(list, actor.Attachment{Conn: uint64(i) + 1<<40, Session: 7, Pushed: uint64(i), Device: uint32(i), Live: i%2 == 0, Next: i%3 == 0, Ending: i%4 == 1})
 				}
-				r.attach(n, list)
+				r.Attach(n, list)
 				model[k] = list
 			},
 			"remove": func(t *rapid.T) {
@@ -45,28 +45,28 @@ func TestRowsModel(t *testing.T) {
 				if !ok {
 					t.Skip()
 				}
-				n := r.find(k)
-				if got := r.detach(n, nil); !slices.Equal(got, want) {
+				n := r.Find(k)
+				if got := r.Detach(n, nil); !slices.Equal(got, want) {
 					t.Fatalf("%s: attachments %v, want %v", k, got, want)
 				}
-				r.remove(n)
+				r.Remove(n)
 				delete(model, k)
 			},
 			"": func(t *rapid.T) {
 				for n := range 61 {
 					for _, k := range []string{fmt.Sprintf("+49%d", n), fmt.Sprintf("%d@%s", n, strings.Repeat("x", 40))} {
 						_, want := model[k]
-						at := r.find(k)
+						at := r.Find(k)
 						if (at != 0) != want {
 							t.Fatalf("%s: found %v, want %v", k, at != 0, want)
 						}
-						if at != 0 && r.id(at) != k {
-							t.Fatalf("row %d is of %q, not %q", at, r.id(at), k)
+						if at != 0 && r.ID(at) != k {
+							t.Fatalf("row %d is of %q, not %q", at, r.ID(at), k)
 						}
 					}
 				}
-				if r.used != len(model) {
-					t.Fatalf("%d rows used, want %d", r.used, len(model))
+				if r.Used != len(model) {
+					t.Fatalf("%d rows used, want %d", r.Used, len(model))
 				}
 			},
 		})
@@ -75,18 +75,18 @@ func TestRowsModel(t *testing.T) {
 
 // The memory that an idle session costs in the host.
 func TestRowBudget(t *testing.T) {
-	if got := unsafe.Sizeof(record{}); got != 40 {
+	if got := unsafe.Sizeof(Record{}); got != 40 {
 		t.Errorf("row of %d bytes", got)
 	}
 	if got := unsafe.Sizeof(attachment{}); got != 32 {
 		t.Errorf("attachment of %d bytes", got)
 	}
 	const users = 100_000
-	r := newRecords(&sources{})
+	r := New(&Memory{})
 	for i := range users {
-		r.attach(r.add(fmt.Sprintf("+49151%08d", i)), []actor.Attachment{{Conn: uint64(i)}})
+		r.Attach(r.Add(fmt.Sprintf("+49151%08d", i)), []actor.Attachment{{Conn: uint64(i)}})
 	}
-	if per := float64(r.size()) / users; per > 84 {
+	if per := float64(r.Size()) / users; per > 84 {
 		t.Errorf("%.1f bytes per idle session, at most 84", per)
 	} else {
 		t.Logf("%.1f bytes per idle session", per)

@@ -1,17 +1,18 @@
-package host
+// Package wheel is a hierarchical timer wheel. Times are in milliseconds.
+package wheel
 
 import "github.com/rookery-im/rookery/internal/slab"
 
-// A wheel holds the timers of a shard: one per record at most, 24 bytes
+// A Wheel holds the timers of a shard: one per record at most, 24 bytes
 // without pointers each, armed and cancelled in constant time. Level n has 64
 // slots of 64^n ticks; a timer moves down a level when its slot comes up, so a
 // timer in a week is looked at four times. A timer never fires early, unless the clock was
 // set back meanwhile.
-type wheel struct {
+type Wheel struct {
 	tick  uint64 // the last tick that was handled
-	heads [wheelLevels * wheelSlots]uint32
+	heads [levels * slots]uint32
 	nodes slab.Slab[timer]
-	armed int
+	Armed int // the number of timers
 }
 
 type timer struct {
@@ -22,53 +23,56 @@ type timer struct {
 }
 
 const (
-	wheelTick   = 64 // milliseconds
-	wheelBits   = 6
-	wheelSlots  = 1 << wheelBits
-	wheelLevels = 6 // 64 ms * 64^6 is 139 years
+	Tick     = 64 // milliseconds
+	slotBits = 6
+	slots    = 1 << slotBits
+	levels   = 6 // 64 ms * 64^6 is 139 years
 )
 
-func newWheel(now uint64, timers *slab.Source[timer]) *wheel {
-	return &wheel{tick: now / wheelTick, nodes: slab.Of(timers)}
+// Memory supplies the timers of many wheels.
+type Memory = slab.Source[timer]
+
+func New(now uint64, timers *Memory) *Wheel {
+	return &Wheel{tick: now / Tick, nodes: slab.Of(timers)}
 }
 
-// arm makes a timer that fires with key at due, or soon after; never within
-// the call to advance that is under way.
-func (w *wheel) arm(due uint64, key uint32) uint32 {
+// Arm makes a timer that fires with key at due, or soon after; never within
+// the call to Advance that is under way.
+func (w *Wheel) Arm(due uint64, key uint32) uint32 {
 	id, t := w.nodes.Take()
-	*t = timer{due: max((due+wheelTick-1)/wheelTick, w.tick+1), key: key}
+	*t = timer{due: max((due+Tick-1)/Tick, w.tick+1), key: key}
 	w.link(id)
-	w.armed++
+	w.Armed++
 	return id
 }
 
-// cancel forgets an armed timer.
-func (w *wheel) cancel(id uint32) {
+// Cancel forgets an armed timer.
+func (w *Wheel) Cancel(id uint32) {
 	w.unlink(id)
 	w.release(id)
 }
 
-// due is when an armed timer fires, in milliseconds.
-func (w *wheel) due(id uint32) uint64 { return w.nodes.At(id).due * wheelTick }
+// Due is when an armed timer fires, in milliseconds.
+func (w *Wheel) Due(id uint32) uint64 { return w.nodes.At(id).due * Tick }
 
-func (w *wheel) release(id uint32) {
+func (w *Wheel) release(id uint32) {
 	w.nodes.Give(id)
-	w.armed--
+	w.Armed--
 }
 
 // link puts a timer into the slot of the lowest level whose span it is within.
-func (w *wheel) link(id uint32) {
+func (w *Wheel) link(id uint32) {
 	t := w.nodes.At(id)
 	level, shift := uint32(0), uint(0)
-	for level < wheelLevels-1 && (t.due>>shift)-(w.tick>>shift) >= wheelSlots {
+	for level < levels-1 && (t.due>>shift)-(w.tick>>shift) >= slots {
 		level++
-		shift += wheelBits
+		shift += slotBits
 	}
 	at := t.due >> shift
-	if at-(w.tick>>shift) >= wheelSlots { // past the top level: comes round again
-		at = (w.tick >> shift) + wheelSlots - 1
+	if at-(w.tick>>shift) >= slots { // past the top level: comes round again
+		at = (w.tick >> shift) + slots - 1
 	}
-	t.slot = level*wheelSlots + uint32(at%wheelSlots)
+	t.slot = level*slots + uint32(at%slots)
 	t.prev, t.next = 0, w.heads[t.slot]
 	if t.next != 0 {
 		w.nodes.At(t.next).prev = id
@@ -76,7 +80,7 @@ func (w *wheel) link(id uint32) {
 	w.heads[t.slot] = id
 }
 
-func (w *wheel) unlink(id uint32) {
+func (w *Wheel) unlink(id uint32) {
 	t := w.nodes.At(id)
 	if t.next != 0 {
 		w.nodes.At(t.next).prev = t.prev
@@ -88,15 +92,15 @@ func (w *wheel) unlink(id uint32) {
 	}
 }
 
-// advance fires what is due up to now, at most budget timers; the rest fire at
+// Advance fires what is due up to now, at most budget timers; the rest fire at
 // the next call. A fired timer is gone before its key is handed to fire.
-func (w *wheel) advance(now uint64, budget int, fire func(key uint32)) {
-	target := now / wheelTick
-	if target+wheelBack < w.tick {
+func (w *Wheel) Advance(now uint64, budget int, fire func(key uint32)) {
+	target := now / Tick
+	if target+toleratedBack < w.tick {
 		w.turnBack(target)
 	}
 	for {
-		slot := w.tick % wheelSlots
+		slot := w.tick % slots
 		for w.heads[slot] != 0 {
 			if budget == 0 {
 				return
@@ -104,13 +108,13 @@ func (w *wheel) advance(now uint64, budget int, fire func(key uint32)) {
 			budget--
 			id := w.heads[slot]
 			key := w.nodes.At(id).key
-			w.cancel(id)
+			w.Cancel(id)
 			fire(key)
 		}
 		if w.tick >= target {
 			return
 		}
-		if w.armed == 0 {
+		if w.Armed == 0 {
 			w.tick = target
 			return
 		}
@@ -119,19 +123,19 @@ func (w *wheel) advance(now uint64, budget int, fire func(key uint32)) {
 	}
 }
 
-// behind reports whether advance has left timers that are due.
-func (w *wheel) behind() bool { return w.heads[w.tick%wheelSlots] != 0 }
+// Behind reports whether Advance has left timers that are due.
+func (w *Wheel) Behind() bool { return w.heads[w.tick%slots] != 0 }
 
-// wheelBack is the number of ticks by which the clock may go back before the wheel
+// toleratedBack is the number of ticks by which the clock may go back before the wheel
 // follows. Timers can be late by that much, about a second.
-const wheelBack = 16
+const toleratedBack = 16
 
 // turnBack follows a clock that was set back. Timers armed before the clock ran ahead
 // cannot be told from later ones. So each keeps its remaining time: none is late, and some
 // fire early.
-func (w *wheel) turnBack(to uint64) {
+func (w *Wheel) turnBack(to uint64) {
 	by := w.tick - to
-	all := make([]uint32, 0, w.armed)
+	all := make([]uint32, 0, w.Armed)
 	for slot, id := range w.heads {
 		for ; id != 0; id = w.nodes.At(id).next {
 			all = append(all, id)
@@ -147,13 +151,13 @@ func (w *wheel) turnBack(to uint64) {
 }
 
 // cascade moves the timers of the slots that begin at this tick down.
-func (w *wheel) cascade() {
-	for level := uint32(1); level < wheelLevels; level++ {
-		shift := uint(level * wheelBits)
+func (w *Wheel) cascade() {
+	for level := uint32(1); level < levels; level++ {
+		shift := uint(level * slotBits)
 		if w.tick&(1<<shift-1) != 0 {
 			return
 		}
-		slot := level*wheelSlots + uint32(w.tick>>shift%wheelSlots)
+		slot := level*slots + uint32(w.tick>>shift%slots)
 		id := w.heads[slot]
 		w.heads[slot] = 0
 		for id != 0 {

@@ -1,4 +1,4 @@
-package host
+package inline
 
 import (
 	"fmt"
@@ -59,7 +59,7 @@ func (s *script) post() {
 func TestInlineMailboxMatchesTheLibrary(t *testing.T) {
 	for seed := range uint64(2000) {
 		var traces [2][]string
-		for i, box := range []protoactor.Mailbox{protoactor.Unbounded()(), &inlineMailbox{}} {
+		for i, box := range []protoactor.Mailbox{protoactor.Unbounded()(), &Mailbox{}} {
 			s := &script{box: box, rand: rand.New(rand.NewPCG(seed, 1))}
 			box.RegisterHandlers(s, protoactor.NewSynchronizedDispatcher(300))
 			box.Start()
