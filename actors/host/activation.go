@@ -22,20 +22,19 @@ type activation struct {
 	process process
 	state   activationState
 
-	core        actor.Core // nil until it is loaded, while it is moved, and after a panic
-	conns       []uint64   // attached or parked before the current step
-	sessions    int        // how many of conns are sessions
-	batch       uint64     // token of the last batch that a step joined
-	used        uint64     // time of the last input, in milliseconds
-	status      runner.Status
-	armed       uint64        // when its timer fires; 0 if not known
-	busy        bool          // a step is running
-	chatting    bool          // it has had an input that is not Brief
-	lateReceipt bool          // the last step that wrote was one with Output.Receipt
-	input       actor.Input   // of the running step
-	waiting     []actor.Input // arrived while it was loading, busy or suspended
-	arrivals    []arrival     // one for each Relayed among input and waiting
-	deferred    *deferredAck
+	core     actor.Core // nil until it is loaded, while it is moved, and after a panic
+	conns    []uint64   // attached or parked before the current step
+	sessions int        // how many of conns are sessions
+	batch    uint64     // token of the last batch that a step joined
+	used     uint64     // time of the last input, in milliseconds
+	status   runner.Status
+	armed    uint64        // when its timer fires; 0 if not known
+	busy     bool          // a step is running
+	chatting bool          // it has had an input that is not Brief
+	input    actor.Input   // of the running step
+	waiting  []actor.Input // arrived while it was loading, busy or suspended
+	arrivals []arrival     // one for each Relayed among input and waiting
+	deferred *deferredAck
 
 	cached     bool // the cache had rows of the actor at its activation
 	prefetched int  // the number of next inputs whose rows were read ahead

@@ -63,7 +63,7 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 		}
 	}
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
-		a.batch, a.lateReceipt = b.token, out.Receipt
+		a.batch = b.token
 		b.requests = notices.AppendRequest(b.requests, a.id, traits)
 		p.schedule(b.effects[effects:], wrote, &out, traits.LowPriority)
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/wheel"
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 const (
@@ -99,9 +98,6 @@ func (a *activation) idleTime() uint64 {
 	idle := a.shard.cfg.Idle
 	if a.brief() {
 		idle = min(idle, briefIdle)
-	}
-	if a.lateReceipt {
-		idle += limits.ReceiptDelay // or a short idle time would end just before the device acks it
 	}
 	return millis.Of(idle)
 }

@@ -19,9 +19,9 @@ var recorded = map[string]cost{
 	"resident/direct":   {27.8, 5180, 6.50, 5.94, 734},
 	"resident/groups8":  {43.5, 5670, 6.68, 5.89, 752},
 	"resident/groups40": {30.2, 3851, 4.39, 3.81, 506},
-	"waking/direct":     {72.4, 11629, 6.50, 9.77, 732},
-	"waking/groups8":    {117.5, 14411, 9.14, 9.17, 848},
-	"waking/groups40":   {85.3, 10849, 5.94, 5.77, 568},
+	"waking/direct":     {93.5, 14344, 6.50, 9.78, 732},
+	"waking/groups8":    {118.9, 14556, 9.14, 9.17, 848},
+	"waking/groups40":   {86.0, 10886, 5.94, 5.77, 568},
 }
 
 // population has the node's timers. Each user gets a message every five seconds.
