@@ -1,8 +1,6 @@
 package host
 
 import (
-	"slices"
-
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
@@ -25,9 +23,9 @@ type actorTable struct {
 	failing []*activation // suspended by a panic, and waiting for their batches
 
 	// State of the call under way.
-	current *activation        // whose step is running
-	scratch []actor.Attachment // for reuse
-	rows    actorrows.Rows     // for reuse, by loads from the cache
+	current *activation        // the actor whose step is running
+	scratch []actor.Attachment // reused by loads
+	rows    actorrows.Rows     // reused by loads from the cache
 }
 
 func (t *actorTable) reset() {
@@ -50,12 +48,6 @@ func (t *actorTable) of(record uint32) *activation {
 
 // find returns the activation of an actor, or nil.
 func (t *actorTable) find(id string) *activation { return t.of(t.records.Find(id)) }
-
-// ready reports whether the actor would run an input at once.
-func (t *actorTable) ready(id string) bool {
-	a := t.find(id)
-	return a == nil || !a.busy && a.state == running
-}
 
 // forward gives an input to an actor, and activates it first if necessary.
 func (t *actorTable) forward(id string, in actor.Input) error {
@@ -86,18 +78,11 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 		}
 		a = t.activate(id, in)
 	}
-	if a.busy || a.state != running {
-		full := !a.hasRoom(in)
-		if full && !in.Traits().Essential {
+	if !a.ready() {
+		if !a.inputs.push(in, a.state == loading) {
 			s.cfg.Metrics.dropBusy.Inc()
 			return ErrBusy
 		}
-		if c, ok := in.(actor.Coalescer); ok && full {
-			if in = c.Coalesced(); slices.Contains(a.waiting, in) {
-				return nil
-			}
-		}
-		a.waiting = append(a.waiting, in)
 		return nil
 	}
 	if ack, ok := in.(*nodepb.Ack); !ok || !s.acks.hold(a, ack) {
@@ -106,22 +91,36 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 	return nil
 }
 
-// run gives an idle activation an input, then those that arrive during its step.
-func (t *actorTable) run(a *activation, in actor.Input) {
+// run gives an idle activation a message, and then the inputs that wait for it. The message is
+// an input, or a runner that a worker has returned.
+func (t *actorTable) run(a *activation, message any) {
 	outer := t.current
 	a.busy = true
-	for !a.prefetch(in) {
-		t.current = a
-		a.process.post(in)
-		if a.state != running || len(a.waiting) == 0 {
+	for {
+		if in, ok := message.(actor.Input); ok && a.prefetch(in) {
 			break
 		}
-		in = fifo.Shift(&a.waiting)
+		t.current = a
+		a.process.mailbox.PostUserMessage(message)
+		if a.state != running || len(a.inputs.waiting) == 0 {
+			break
+		}
+		message = fifo.Shift(&a.inputs.waiting)
 	}
+
 	a.busy = false
 	t.current = outer
 	if outer == nil {
 		t.revive()
+	}
+}
+
+// runWaiting lets an actor go on that has been loading or suspended.
+func (t *actorTable) runWaiting(a *activation) {
+	if len(a.inputs.waiting) > 0 {
+		t.run(a, fifo.Shift(&a.inputs.waiting))
+	} else {
+		t.arm(a)
 	}
 }
 
@@ -135,7 +134,7 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 	if n == 0 {
 		n = t.records.Add(id)
 	}
-	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, used: s.cfg.Now()}
+	a := &activation{author: author{id: id, kind: s.cfg.Kinds.Of(id)}, shard: s, record: n, usage: usage{lastInput: s.cfg.Now()}}
 	a.base, a.conns = s.cfg.Space.AppendUser(a.inline.base[:0], id), a.inline.conns[:0]
 	if k := len(t.vacant); k > 0 {
 		a.slot, t.vacant = t.vacant[k-1], t.vacant[:k-1]
@@ -167,7 +166,7 @@ func (t *actorTable) evictOne() {
 // rows and attachments do not hold.
 func (t *actorTable) hibernate(a *activation) bool {
 	s := t.shard
-	if a.busy || a.state != running || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.status.Idle) {
+	if !a.ready() || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.status.Idle) {
 		return false
 	}
 	if a.core == nil { // not loaded since its activation or restart
@@ -180,7 +179,7 @@ func (t *actorTable) hibernate(a *activation) bool {
 	if a.kind.Resumes {
 		s.resumes.remove(a.id)
 	}
-	if s.cfg.Cache != nil && !a.cached && a.brief() {
+	if s.cfg.Cache != nil && !a.usage.cached && a.brief() {
 		s.cfg.Cache.Forget(a.base) // a session that only idles costs no cache
 	}
 	s.engine.poison(a)
@@ -207,7 +206,9 @@ func (t *actorTable) discardAfter(settled uint64, out *notices.List) {
 		if a == nil {
 			continue
 		}
-		if a.dropArrivals(); (a.batch > settled || a.moved != nil) && (a.state == running || a.state == loading) {
+		a.inputs.dropArrivals()
+		aheadOfLog := a.batch > settled || a.handling.onWorker
+		if aheadOfLog && (a.state == running || a.state == loading) {
 			out.Refuse(a.waitingRequests(), fault.ShardMoved())
 			a.dropAttachments(out)
 			a.stop()

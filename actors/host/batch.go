@@ -23,17 +23,17 @@ type batch struct {
 	token    uint64
 	buffers  *buffers.Pool
 	data     []byte // an encoded storepb.Batch; finish appends term and now
-	count    int    // mutations in data
+	count    int    // the number of mutations in data
 	last     span   // the last accepted send in data
 	effects  []pending
 	requests []notices.Request
 	events   []observe.Event       // for traces
 	marks    []mark                // how far this batch takes the steps of other shards
-	trims    []*storepb.OutboxTrim // those in data
+	trims    []*storepb.OutboxTrim // the deletions of confirmed steps that data holds
 	early    []earlyReceipt        // to be confirmed once the batch is durable
 	jobs     [job.Queues]bool      // the queues that it changes
-	resumes  []listChange          // those in data
-	owed     []owedChange          // those in data
+	resumes  []listChange          // the changes of the resume list that data holds
+	owed     []owedChange          // the changes of quarantined actors' work that data holds
 	eager    bool                  // flush as soon as possible
 	since    uint64                // time of the first output, in milliseconds
 	wait     patience              // counted from then
@@ -41,7 +41,7 @@ type batch struct {
 
 // span is the part of a batch's data that one step wrote.
 type span struct {
-	actor    *activation
+	actor    *author
 	from, to int
 }
 
@@ -62,8 +62,8 @@ const (
 type pending struct {
 	actor  string
 	effect actor.Effect
-	to     uint32 // of a Relay
-	number uint64 // of a Relay or an Enqueue; for a ReadRows, the REST request of its step
+	to     uint32 // the shard to which a Relay goes
+	number uint64 // the number of a Relay or an Enqueue, or the REST request of a ReadRows
 	wrote  bool   // the step of a ReadRows has mutations
 }
 
@@ -81,7 +81,7 @@ func (b *batch) full() bool {
 	return b.count >= limits.BatchMutations || len(b.data) >= limits.BatchBytes || len(b.effects)+len(b.early) >= limits.BatchMutations
 }
 
-// halfFull batches keep the rest of their space for clients.
+// halfFull reports whether background work must leave the rest of the batch to clients.
 func (b *batch) halfFull() bool {
 	return 2*max(b.count, len(b.effects)) >= limits.BatchMutations || 2*len(b.data) >= limits.BatchBytes
 }
@@ -116,8 +116,8 @@ func hasOnlySmallRows(p *storepb.Progress) bool {
 }
 
 // coalesce shortens the previous mutation if the accepted send at offset from writes the
-// same rows again. After it the step cannot be taken back.
-func (b *batch) coalesce(a *activation, from int) {
+// same rows again. After that the step cannot be taken back.
+func (b *batch) coalesce(a *author, from int) {
 	if b.last.actor == a && b.last.to == from {
 		saved := mailbox.Coalesce(b.data[b.last.from:])
 		b.data, from = b.data[:len(b.data)-saved], from-saved

@@ -40,7 +40,7 @@ func (q *broadcasts) due() bool { return len(q.queue) > 0 && !q.shard.batches.op
 // advance runs the next limits.BroadcastRound steps.
 func (q *broadcasts) advance() {
 	s, t := q.shard, &q.shard.actors
-	began, loads := false, false // of tentative inputs
+	began, loads := false, false // whether a tentative input has run, and whether one waits for its actor
 	for steps := 0; steps < limits.BroadcastRound && q.due() && s.Leading(); {
 		b := q.queue[0]
 		if q.queue[0].to, q.queued = b.to[1:], q.queued-1; len(b.to) == 1 {
@@ -51,7 +51,8 @@ func (q *broadcasts) advance() {
 			q.tell(b.to[0], b)
 		}
 		if tentative(b.input) {
-			began, loads = true, loads || !t.ready(b.to[0])
+			a := t.find(b.to[0])
+			began, loads = true, loads || a != nil && !a.ready()
 		}
 	}
 	if began && !loads {
@@ -75,7 +76,7 @@ func (q *broadcasts) dropTentative() {
 	}
 	for _, a := range q.shard.actors.slots {
 		if a != nil {
-			a.waiting = slices.DeleteFunc(a.waiting, tentative)
+			a.inputs.waiting = slices.DeleteFunc(a.inputs.waiting, tentative)
 		}
 	}
 }
@@ -84,7 +85,7 @@ func (q *broadcasts) dropTentative() {
 // the offline members of a busy group would never hibernate.
 func (q *broadcasts) tell(id string, b broadcast) {
 	if a := q.shard.actors.find(id); a != nil && a.state == running && len(a.conns) == 0 && !b.wake {
-		defer func(used uint64) { a.used = min(a.used, used) }(a.used)
+		defer func(used uint64) { a.usage.lastInput = min(a.usage.lastInput, used) }(a.usage.lastInput)
 	}
 	_ = q.shard.Tell(id, b.input) // only an input that may be lost is refused
 }

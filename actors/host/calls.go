@@ -3,7 +3,6 @@ package host
 import (
 	"fmt"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -11,7 +10,7 @@ import (
 
 // outcome is the result of a call into an actor's code.
 type outcome struct {
-	err    error // of the store, or a *guard.Fault
+	err    error // the store's error, or a *guard.Fault
 	blamed guard.Blame
 }
 
@@ -35,7 +34,7 @@ func (s *Shard) call(id string, rows *actorrows.Rows, code func() error) outcome
 	return outcome{err, c.Blamed}
 }
 
-// succeeded reports whether a call has. Otherwise it supervises the actor, or stops the shard if the store has failed.
+// succeeded reports whether a call has succeeded. Otherwise it supervises the actor, or stops the shard if the store has failed.
 func (s *Shard) succeeded(id string, o outcome) bool {
 	if err := o.storeErr(); err != nil {
 		s.fail(fmt.Errorf("read the rows of %q: %w", id, err))
@@ -57,15 +56,6 @@ func (s *Shard) reportFault(id string, f *guard.Fault) {
 type reportedFault struct{ fault *guard.Fault }
 
 func (reportedFault) Traits() nodepb.Traits { return nodepb.Traits{Essential: true, Brief: true} }
-
-// attachments returns those of the loaded core. If it fails, the actor is about to lose them.
-func (a *activation) attachments() (list []actor.Attachment, ok bool) {
-	o := a.shard.call(a.id, nil, func() error {
-		list = a.core.Attachments()
-		return nil
-	})
-	return list, a.shard.succeeded(a.id, o)
-}
 
 // Stuck returns the actors whose code does not end. Call it once a second, from one goroutine that is not the loop.
 func (y *System) Stuck() []string { return y.watch.Sample() }

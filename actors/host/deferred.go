@@ -24,8 +24,8 @@ type deferredAcks struct {
 	shard *Shard
 	queue []ackTimer      // oldest first
 	first [8]ackTimer     // inline space for queue
-	free  []*deferredAck  // for reuse
-	steps []*storepb.Step // for reuse
+	free  []*deferredAck  // applied acks, for reuse
+	steps []*storepb.Step // reused by hold
 }
 
 // deferredAck is the ack that one actor has yet to apply.
@@ -69,10 +69,10 @@ func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
 	if !s.succeeded(a.id, asked) || !ok {
 		return false
 	}
-	a.used = s.cfg.Now()
+	a.usage.lastInput = s.cfg.Now()
 	if a.deferred == nil {
-		a.deferred = d.newAck(o, a.used)
-		d.queue = fifo.AppendInline(d.queue, d.first[:], ackTimer{a, a.used})
+		a.deferred = d.newAck(o, a.usage.lastInput)
+		d.queue = fifo.AppendInline(d.queue, d.first[:], ackTimer{a, a.usage.lastInput})
 	}
 	a.deferred.ack.Seq = ack.GetSeq()
 	for _, step := range steps {
@@ -137,13 +137,11 @@ func (held *deferredAck) durable(step *storepb.Step) bool {
 	return false
 }
 
-// applied frees the ack that an actor's step has applied, if any.
-func (d *deferredAcks) applied(a *activation) {
-	held := a.applying
+// recycle frees an ack that has been applied. held may be nil.
+func (d *deferredAcks) recycle(held *deferredAck) {
 	if held == nil {
 		return
 	}
-	a.applying = nil
 	clear(held.steps)
 	if len(d.free) < maxFreeAcks {
 		d.free = append(d.free, held)
@@ -152,10 +150,10 @@ func (d *deferredAcks) applied(a *activation) {
 
 // release makes an idle actor apply its deferred ack.
 func (d *deferredAcks) release(a *activation) {
-	if !a.busy && a.state == running && a.deferred != nil {
+	if a.ready() && a.deferred != nil {
 		d.shard.actors.run(a, applyAck{})
 	} else if a.state == loading {
-		a.waiting = append(a.waiting, applyAck{})
+		a.inputs.waiting = append(a.inputs.waiting, applyAck{})
 	}
 }
 

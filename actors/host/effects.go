@@ -9,69 +9,92 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
+// author is an actor as the batches know it.
+type author struct {
+	id    string
+	kind  *actor.Kind
+	batch uint64 // the token of the last batch that holds output of the actor
+}
+
+// stepResult is the output of a step, with its cause.
+type stepResult struct {
+	in     actor.Input
+	traits nodepb.Traits
+	out    actor.Output
+	ack    *deferredAck // the ack that the step has applied, or nil
+}
+
 // collect adds the output of a step to the open batch. If any of it cannot be
 // encoded, collect adds nothing and panics.
-func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output) {
-	s, b := p.shard, p.open
+func (p *batcher) collect(by *author, step *stepResult) {
+	s, b, out := p.shard, p.open, &step.out
 	data, count, effects := len(b.data), b.count, len(b.effects)
-	var err error
-	for _, m := range out.Mutations {
-		if err == nil {
-			err = b.add(m)
-		}
-	}
-	now := make([]actor.Effect, 0, 2)
-	hasJobs := false
-	for _, e := range out.Effects {
-		switch m := e.(type) {
-		case actor.Relay:
-			if err == nil && !a.applying.durable(m.Step) {
-				err = s.relay.enqueue(b, a.id, m)
-			}
-		case actor.Enqueue, actor.TakeFailed, actor.DropJob:
-			hasJobs = true
-		case actor.ReadRows:
-			b.effects = append(b.effects, pendingQuery(a.id, e, traits, out))
-		default:
-			if immediate(e) {
-				now = append(now, e)
-			} else {
-				b.effects = append(b.effects, pending{actor: a.id, effect: e})
-			}
-		}
-	}
-	if err != nil {
+	if err := p.encode(by.id, step); err != nil {
 		// For example a string that is not UTF-8, which the gateway should have refused.
 		s.relay.takeBack(b.effects[effects:])
 		b.data, b.count, b.effects = b.data[:data], count, b.effects[:effects]
 		invariant.Check(false, "host: output cannot be encoded: %v", err)
 	}
+
+	// From here on the step cannot be taken back.
 	if b.count == count+1 && len(out.Mutations) == 1 && out.Mutations[0].GetAccept() != nil {
-		b.coalesce(a, data)
+		b.coalesce(by, data)
 	}
-	a.meterStep(&out, len(b.data)-data)
+	s.meterStep(by.id, step, len(b.data)-data)
 	b.events = append(b.events, out.Events...)
-	if a.kind.Resumes && b.count > count {
-		s.resumes.add(a.id, false)
+	if by.kind.Resumes && b.count > count {
+		s.resumes.add(by.id, false)
 	}
 	if out.Displaced > 0 {
 		s.cfg.Metrics.displaced.Add(float64(out.Displaced))
 	}
-	if hasJobs { // only now, because a job cannot be taken back
-		for _, e := range out.Effects {
-			s.jobs.change(b, e)
+	atOnce := make([]actor.Effect, 0, 2)
+	for _, e := range out.Effects {
+		s.jobs.change(b, e)
+		if immediate(e) {
+			atOnce = append(atOnce, e)
 		}
 	}
+
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
-		a.batch = b.token
-		b.requests = notices.AppendRequest(b.requests, a.id, traits)
-		p.schedule(b.effects[effects:], wrote, &out, traits.LowPriority)
+		by.batch = b.token
+		b.requests = notices.AppendRequest(b.requests, by.id, step.traits)
+		p.schedule(b.effects[effects:], wrote, out, step.traits.LowPriority)
 	}
-	// These come last: a gateway may react with another input, whose step reuses
-	// the memory of out.
-	for _, e := range now {
+
+	// These come last: a gateway may react with another input, whose step reuses the memory of out.
+	for _, e := range atOnce {
 		p.perform(&pending{effect: e})
 	}
+}
+
+// encode adds to the open batch those parts of a step that can be taken back.
+func (p *batcher) encode(id string, step *stepResult) error {
+	b := p.open
+	for _, m := range step.out.Mutations {
+		if err := b.add(m); err != nil {
+			return err
+		}
+	}
+	for _, e := range step.out.Effects {
+		switch m := e.(type) {
+		case actor.Relay:
+			if step.ack.durable(m.Step) {
+				continue
+			}
+			if err := p.shard.relay.enqueue(b, id, m); err != nil {
+				return err
+			}
+		case actor.Enqueue, actor.TakeFailed, actor.DropJob: // a job cannot be taken back, so collect adds it later
+		case actor.ReadRows:
+			b.effects = append(b.effects, pendingQuery(id, e, step))
+		default:
+			if !immediate(e) {
+				b.effects = append(b.effects, pending{actor: id, effect: e})
+			}
+		}
+	}
+	return nil
 }
 
 // immediate reports whether an effect does not wait for its batch.

@@ -66,7 +66,7 @@ func (t *actorTable) describe(id string) observe.Actor {
 		found.Sessions = append(found.Sessions, observe.Session{Conn: conn})
 	}
 
-	found.Inputs = len(a.waiting)
+	found.Inputs = len(a.inputs.waiting)
 	switch a.state {
 	case running:
 		found.State = observe.Active

@@ -5,9 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
-	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/runner"
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // Loader reads rows off the loop.
@@ -36,22 +34,6 @@ func (t *actorTable) mustRefuse(id string, in actor.Input) bool {
 	return cfg.Loader != nil && cfg.Loader.Busy() && !in.Traits().Essential && (cfg.Cache == nil || !cfg.Cache.Has(cfg.Space.User(id)))
 }
 
-// hasRoom reports whether one more input may wait. A popular actor gets more than
-// limits.ActorQueue in the round that the fastest read takes, so it may queue a batch's worth more.
-func (a *activation) hasRoom(in actor.Input) bool {
-	if len(a.waiting) < limits.ActorQueue {
-		a.overflow = 0
-		return true
-	}
-	a.overflow += limits.BatchBytes / limits.BatchMutations
-	if m, ok := in.(interface{ SizeVT() int }); ok {
-		a.overflow += m.SizeVT()
-	} else if m, ok := in.(actor.Relayed); ok {
-		a.overflow += m.Step.SizeVT()
-	}
-	return a.state == loading && a.overflow <= limits.BatchBytes
-}
-
 // startLoad loads a new activation's core, and the rows for its first input: from the cache,
 // or else with the Loader. Inputs wait for the Loader. If there is none, the first input loads the core.
 //
@@ -63,7 +45,7 @@ func (a *activation) startLoad(first actor.Input) {
 		return
 	}
 	defer s.stopwatch().charge(a.id)
-	if a.cached = s.cfg.Cache != nil && s.cfg.Cache.Has(a.base); a.cached {
+	if a.usage.cached = s.cfg.Cache != nil && s.cfg.Cache.Has(a.base); a.usage.cached {
 		if a.adopt(a.tryCache(first)); a.core != nil {
 			return
 		}
@@ -138,20 +120,17 @@ func (a *activation) tryRead(r Reader, reads actor.Reads) bool {
 // the rows of the first. Otherwise each would wait for a worker in turn. It reports whether it has
 // put the input back into the queue.
 func (a *activation) prefetch(in actor.Input) bool {
-	if a.moved != nil {
+	if a.inputs.prefetched > 0 {
+		a.inputs.prefetched--
 		return false
 	}
-	if a.prefetched > 0 {
-		a.prefetched--
+	if cache := a.shard.cfg.Cache; len(a.inputs.waiting) == 0 || cache == nil || a.tryRead(cache, a.readsOf(a.core, in)) {
 		return false
 	}
-	if cache := a.shard.cfg.Cache; len(a.waiting) == 0 || cache == nil || a.tryRead(cache, a.readsOf(a.core, in)) {
-		return false
-	}
-	a.waiting = slices.Insert(a.waiting, 0, in)
-	a.prefetched = len(a.waiting)
-	all := make([]actor.Reads, len(a.waiting))
-	for i, in := range a.waiting {
+	a.inputs.waiting = slices.Insert(a.inputs.waiting, 0, in)
+	a.inputs.prefetched = len(a.inputs.waiting)
+	all := make([]actor.Reads, len(a.inputs.waiting))
+	for i, in := range a.inputs.waiting {
 		all[i] = a.readsOf(a.core, in)
 	}
 	a.await(func(r Reader) {
@@ -162,7 +141,7 @@ func (a *activation) prefetch(in actor.Input) bool {
 	return true
 }
 
-// await makes inputs wait until the Loader has run work, and the loop has run then.
+// await makes inputs wait while the Loader runs work. Afterwards it calls then on the loop.
 func (a *activation) await(work func(Reader), then func()) {
 	s := a.shard
 	a.state = loading
@@ -171,11 +150,8 @@ func (a *activation) await(work func(Reader), then func()) {
 			return
 		}
 		then()
-		if a.state = running; len(a.waiting) > 0 {
-			s.actors.run(a, fifo.Shift(&a.waiting))
-		} else {
-			s.actors.arm(a)
-		}
+		a.state = running
+		s.actors.runWaiting(a)
 		s.relay.resume()
 	})
 }

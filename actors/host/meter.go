@@ -21,30 +21,26 @@ func (s *Shard) stopwatch() stopwatch {
 	return stopwatch{s, time.Now()}
 }
 
-// charge counts the time so far as an actor's.
+// charge adds the time since the start to an actor's work.
 func (w stopwatch) charge(id string) {
 	if s := w.shard; s != nil {
 		s.cfg.Meter.Add(s.placeOf(id), "", observe.Work{LoopTime: time.Since(w.began)})
 	}
 }
 
-// meterStep counts a step that has added so many bytes to its batch.
-func (a *activation) meterStep(out *actor.Output, bytes int) {
-	s := a.shard
+// meterStep counts a step that has added the given number of bytes to its batch.
+func (s *Shard) meterStep(id string, step *stepResult, bytes int) {
 	if !s.cfg.Meter.On() {
 		return
 	}
 
-	work, sender := observe.Work{Steps: 1, Bytes: bytes}, ""
-	for _, e := range out.Effects {
+	work := observe.Work{Steps: 1, Bytes: bytes}
+	for _, e := range step.out.Effects {
 		if reply, ok := e.(actor.ToConn); ok && isRefusal(reply) {
 			work.Refusals++
 		}
 	}
-	if a.stage > stageInput { // otherwise it is an ack or a tick before the input
-		sender = senderOf(a.input)
-	}
-	s.cfg.Meter.Add(s.placeOf(a.id), sender, work)
+	s.cfg.Meter.Add(s.placeOf(id), senderOf(step.in), work)
 }
 
 // meterRefusal counts an input that the host has refused in the actor's place.

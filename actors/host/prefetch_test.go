@@ -173,7 +173,7 @@ func TestPushesBeyondTheQueueBecomeOneWake(t *testing.T) {
 			}
 		}
 	}
-	waiting := w.shards[2].actors.find("bob2").waiting
+	waiting := w.shards[2].actors.find("bob2").inputs.waiting
 	if most := limits.ActorQueue + limits.BatchMutations + 2; len(waiting) > most {
 		t.Errorf("%d inputs wait, want %d at most", len(waiting), most)
 	}

@@ -139,12 +139,16 @@ type process struct {
 	guardian protoactor.Supervisor // set by a panic
 }
 
-func (p *process) post(in actor.Input) { p.mailbox.PostUserMessage(in) }
-
 // Receive implements protoactor.Actor. It ignores lifecycle messages.
 func (a *activation) Receive(ctx protoactor.Context) {
-	if in, ok := ctx.Message().(actor.Input); ok {
-		a.receive(in)
+	if a.shard.failed != nil {
+		return
+	}
+	switch m := ctx.Message().(type) {
+	case actor.Input:
+		a.receive(m)
+	case *runner.Runner:
+		a.receiveFromWorker(m)
 	}
 }
 

@@ -24,8 +24,7 @@ type quarantine struct {
 
 // faultRecord is what the leader knows of an actor that has failed. Times are in milliseconds.
 type faultRecord struct {
-	id     string
-	kind   *actor.Kind
+	author
 	cause  string
 	at     uint64   // of the last fault
 	recent []uint64 // the faults within restartWindow
@@ -36,8 +35,7 @@ type faultRecord struct {
 	backoff     time.Duration // from the last fault to the next trial
 	followers   []uint64      // the gateways that wait for a channel
 
-	owed  owedWork
-	batch uint64 // the last one that the quarantine has written to for this actor
+	owed owedWork
 
 	// At most one of these is set.
 	trial    *trial
@@ -103,7 +101,7 @@ func (s *Shard) CountQuarantined() (n int) {
 func (q *quarantine) recordOf(id string) *faultRecord {
 	r := q.byActor[id]
 	if r == nil {
-		r = &faultRecord{id: id, kind: q.shard.cfg.Kinds.Of(id)}
+		r = &faultRecord{author: author{id: id, kind: q.shard.cfg.Kinds.Of(id)}}
 		q.byActor[id], q.records = r, append(q.records, r)
 	}
 	return r

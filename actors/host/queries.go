@@ -20,7 +20,7 @@ import (
 // worker if that lacks a row. Its actor goes on meanwhile.
 type queries struct {
 	shard   *Shard
-	running []*query // on workers, oldest first
+	running []*query // the queries on workers, oldest first
 	lines   map[connActor]*line
 }
 
@@ -41,14 +41,14 @@ type connActor struct {
 // line keeps the order of an actor's messages to a session, behind one that a worker has yet to
 // build. If it overflows it is dropped, and the session attaches again.
 type line struct {
-	messages []proto.Message // nil for those of unfinished queries
-	sent     int             // how many have left it
+	messages []proto.Message // nil in the place of each unfinished query
+	sent     int             // how many messages have left the line
 }
 
-func pendingQuery(id string, e actor.Effect, traits nodepb.Traits, out actor.Output) pending {
-	x := pending{actor: id, effect: e, wrote: len(out.Mutations) > 0}
-	if traits.Refusal == nodepb.RefuseRequest {
-		x.number = traits.Conn
+func pendingQuery(id string, e actor.Effect, step *stepResult) pending {
+	x := pending{actor: id, effect: e, wrote: len(step.out.Mutations) > 0}
+	if step.traits.Refusal == nodepb.RefuseRequest {
+		x.number = step.traits.Conn
 	}
 	return x
 }
@@ -198,7 +198,7 @@ func (s *Shard) runQuery(r Reader, id string, what actor.Query) (msg proto.Messa
 	return msg, o
 }
 
-// succeeded reports whether a query has. After a fault, it tells whoever waits for the result.
+// succeeded reports whether a query has succeeded. After a fault, it tells whoever waits for the result.
 func (q *queries) succeeded(x *pending, o outcome) bool {
 	s := q.shard
 	if s.succeeded(x.actor, o) {

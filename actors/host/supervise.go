@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/fault"
@@ -26,7 +25,7 @@ func internalError() *nodepb.Fault {
 
 // escalate ends the handling of the current input with a panic, which takes the fault to the actor's supervisor.
 func (a *activation) escalate(f *guard.Fault) {
-	a.fault = f
+	a.handling.fault = f
 	invariant.Check(false, "host: a core has failed")
 }
 
@@ -35,7 +34,7 @@ func (a *activation) escalate(f *guard.Fault) {
 // attachments.
 func (t *actorTable) panicked(reason any) {
 	s, a := t.shard, t.current
-	f := a.fault
+	f := a.handling.fault
 	if f == nil {
 		f = guard.Panic(reason)
 	}
@@ -50,7 +49,7 @@ func (t *actorTable) panicked(reason any) {
 	}
 
 	a.dropAttachments(&out)
-	a.core, a.input, a.deferred, a.applying, a.fault = nil, nil, nil, nil, nil
+	a.core, a.deferred, a.handling = nil, nil, handling{}
 	t.failing = append(t.failing, a)
 	out.Send(s.cfg.Gateway)
 }
@@ -60,16 +59,16 @@ func (a *activation) failsOnlyInput(f *guard.Fault) bool {
 	if !f.Panicked() {
 		return false // its rows make no sense
 	}
-	if failed := a.stage - 1; failed != stageAck && failed != stageInput {
+	if failed := a.handling.stage; failed != stageAck && failed != stageInput {
 		return false // the load or the tick would fail before every other input too
 	}
-	switch in := a.input.(type) {
+	switch in := a.handling.input.(type) {
 	case *nodepb.Ask:
 		return !asksDeletion(a.kind, in) // the quarantine has its own way to delete
 	case actor.Resume:
 		return false
 	case actor.Relayed:
-		fromOutbox := len(a.arrivals) > 0 && a.arrivals[0].pair != nil
+		fromOutbox := len(a.inputs.arrivals) > 0 && a.inputs.arrivals[0].pair != nil
 		return !fromOutbox
 	}
 	return true
@@ -78,32 +77,32 @@ func (a *activation) failsOnlyInput(f *guard.Fault) bool {
 // suspend drops the input that has failed. The other inputs wait for the restart.
 func (a *activation) suspend(f *guard.Fault, out *notices.List) {
 	s := a.shard
-	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.input), "reason", f.Cause, "stack", f.Stack)
+	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.handling.input), "reason", f.Cause, "stack", f.Stack)
 	s.cfg.Metrics.dropInput.Inc()
 	s.cfg.Metrics.Restarts.Inc()
 
 	a.state = suspended
-	if a.input != nil {
-		out.Refuse(notices.AppendRequest(nil, a.id, a.input.Traits()), internalError())
+	if a.handling.input != nil {
+		out.Refuse(notices.AppendRequest(nil, a.id, a.handling.input.Traits()), internalError())
 	}
-	a.dropArrivals()
+	a.inputs.dropArrivals()
 }
 
 // giveUp leaves the actor's inputs to its quarantine.
 func (a *activation) giveUp(r *faultRecord) {
 	q := &a.shard.quarantine
-	for _, x := range a.arrivals {
+	for _, x := range a.inputs.arrivals {
 		if x.pair != nil && q.park(r, x) != nil {
 			x.pair.Abandon()
 		}
 	}
-	if a.input != nil {
-		q.take(r, a.input)
+	if a.handling.input != nil {
+		q.take(r, a.handling.input)
 	}
-	for _, in := range a.waiting {
+	for _, in := range a.inputs.waiting {
 		q.take(r, in)
 	}
-	a.state, a.arrivals, a.waiting = stopping, nil, nil
+	a.state, a.inputs = stopping, inputQueue{}
 }
 
 // revive restarts or stops the suspended actors whose batches are settled.
@@ -125,13 +124,9 @@ func (t *actorTable) revive() {
 			a.state = running
 			s.engine.restart(a)
 			if a.kind.Resumes {
-				a.waiting = append(a.waiting, actor.Resume{})
+				a.inputs.waiting = append(a.inputs.waiting, actor.Resume{})
 			}
-			if len(a.waiting) > 0 {
-				t.run(a, fifo.Shift(&a.waiting))
-			} else {
-				t.arm(a)
-			}
+			t.runWaiting(a)
 		}
 	}
 }

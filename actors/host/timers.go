@@ -21,6 +21,14 @@ const (
 	briefIdle = time.Second
 )
 
+// usage decides when an activation hibernates. Times are in milliseconds.
+type usage struct {
+	lastInput uint64
+	timerAt   uint64 // when its timer fires; 0 if that is not known
+	chatting  bool   // it has had an input that is not Brief
+	cached    bool   // the cache had rows of the actor at its activation
+}
+
 func (t *actorTable) fireTimers(now uint64) {
 	t.wheel.Advance(now, timersPerTick, func(record uint32) {
 		if t.shard.Leading() {
@@ -41,13 +49,14 @@ func (t *actorTable) fire(record uint32, now uint64) {
 		}
 		return
 	}
-	a.armed = 0
-	setBack := now < a.used
-	if !a.kind.Resumes { // otherwise receive has to notice it
-		a.used = min(a.used, now)
+	a.usage.timerAt = 0
+	setBack := now < a.usage.lastInput
+	if !a.kind.Resumes { // otherwise stageResume must see that the clock was set back
+		a.usage.lastInput = min(a.usage.lastInput, now)
 	}
-	ticked := a.core != nil && a.state == running && (a.due(now) || setBack && a.kind.Resumes) && s.Tell(a.id, tick) == nil && t.slots[a.slot] == a
-	if ticked || now < a.used+a.idleTime() || !t.hibernate(a) {
+	needsTick := a.core != nil && a.state == running && (a.due(now) || setBack && a.kind.Resumes)
+	ticked := needsTick && s.Tell(a.id, tick) == nil && t.slots[a.slot] == a
+	if ticked || now < a.usage.lastInput+a.idleTime() || !t.hibernate(a) {
 		t.armAfter(a, now)
 	}
 }
@@ -58,7 +67,7 @@ func (t *actorTable) arm(a *activation) { t.armAfter(a, 0) }
 
 // armAfter is arm, but turns a time that has passed by now into a retry.
 func (t *actorTable) armAfter(a *activation, now uint64) {
-	due := a.used + a.idleTime()
+	due := a.usage.lastInput + a.idleTime()
 	if due <= now+1 {
 		due = now + retryDelay // a hibernation that was not possible must not delay the deadline
 	}
@@ -70,7 +79,7 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 	if now != 0 && due <= now+1 {
 		due = now + retryDelay
 	}
-	if a.armed != 0 && a.armed <= due+wheel.Tick {
+	if a.usage.timerAt != 0 && a.usage.timerAt <= due+wheel.Tick {
 		return // the usual case touches neither the record nor the wheel
 	}
 	r := t.records.At(a.record)
@@ -81,7 +90,14 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 	if r.Timer == 0 {
 		r.Timer = t.wheel.Arm(due, a.record)
 	}
-	a.armed = t.wheel.Due(r.Timer)
+	a.usage.timerAt = t.wheel.Due(r.Timer)
+}
+
+// due reports whether the core needs a tick. Expiry waits for a trusted clock. Work that was put
+// off by a full outbox, during which the core is not idle, does not wait for it.
+func (a *activation) due(now uint64) bool {
+	d := a.deadline()
+	return d != 0 && d <= now && (!a.status.Idle || d <= a.shard.actorTick().Clock())
 }
 
 func (a *activation) deadline() uint64 {
@@ -91,7 +107,7 @@ func (a *activation) deadline() uint64 {
 func (s *Shard) actorTick() actor.Tick { return actor.Tick{Expiry: s.cfg.Expiry(), Lag: s.cfg.Lag()} }
 
 // brief reports whether the actor is empty or has had only Brief inputs.
-func (a *activation) brief() bool { return !a.chatting || a.core != nil && a.status.Empty }
+func (a *activation) brief() bool { return !a.usage.chatting || a.core != nil && a.status.Empty }
 
 // idleTime is how long the activation stays without input, in milliseconds.
 func (a *activation) idleTime() uint64 {

@@ -145,12 +145,10 @@ func (q *quarantine) runAside(r *faultRecord, code func(actor.Context, *actorrow
 // collect adds an output of runAside to the open batch, and reports whether it could be encoded.
 func (q *quarantine) collect(r *faultRecord, traits nodepb.Traits, out actor.Output) bool {
 	s := q.shard
-	author := &activation{shard: s, id: r.id, kind: r.kind}
 	o := s.call(r.id, nil, func() error {
-		s.batches.collect(author, traits, out)
+		s.batches.collect(&r.author, &stepResult{traits: traits, out: out})
 		return nil
 	})
-	r.batch = max(r.batch, author.batch)
 	return q.survived(r, o)
 }
 
