@@ -147,9 +147,7 @@ func (l *loop) round() {
 	l.shards.Relay().Deliver(l.port)
 	now := n.clock.LatestMillis()
 	for _, s := range l.hosts {
-		if !s.Waits(now) {
-			s.Flush()
-		}
+		s.FlushIfDue(now)
 	}
 	if l.replicas.Proposing() {
 		for _, s := range l.hosts {
@@ -235,9 +233,8 @@ func (l *loop) tick() {
 // tickShards continues with the shards that have not had the current tick.
 func (l *loop) tickShards() {
 	for begin := time.Now(); l.ticked < len(l.hosts) && time.Since(begin) < tickFor; l.ticked++ {
-		s := l.hosts[l.ticked]
-		s.Tick()
-		l.hostsBehind = l.hostsBehind || s.Behind()
+		behind := l.hosts[l.ticked].Tick()
+		l.hostsBehind = l.hostsBehind || behind
 	}
 }
 
@@ -279,11 +276,8 @@ func (l *loop) pollTimeout() time.Duration {
 	}
 	now := l.node.clock.LatestMillis()
 	for _, s := range l.hosts {
-		if s.Due() {
-			return 0
-		}
-		if s.Pending() {
-			wait = min(wait, s.Pause(now), l.hostTickInterval())
+		if untilFlush, ok := s.NextFlush(now); ok {
+			wait = min(wait, untilFlush, l.hostTickInterval())
 		}
 	}
 	return wait

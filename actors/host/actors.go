@@ -5,6 +5,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/actors/host/internal/records"
 	"github.com/rookery-im/rookery/actors/host/internal/wheel"
 	"github.com/rookery-im/rookery/internal/fault"
@@ -64,9 +65,9 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 	a := t.find(id)
 	if a == nil {
 		if traits := in.Traits(); traits.OnlyEndsWatch {
-			// A session that closes sends up to limits.Watched of these.
-			b := s.batches.open
-			b.effects, b.eager = append(b.effects, pending{actor: id, effect: actor.DropWatch{Conn: traits.Conn}}), true
+			// A session that closes sends up to limits.Watched of these, so they activate no actor.
+			b := s.batches.openFor(patience.Awaited)
+			b.effects = append(b.effects, pending{actor: id, effect: actor.DropWatch{Conn: traits.Conn}})
 			return nil
 		}
 		if s.cfg.Kinds.Of(id) == nil {

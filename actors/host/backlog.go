@@ -7,7 +7,7 @@ import (
 )
 
 // Backlog returns the inputs that wait in broadcasts, and the mutations that are not committed.
-// Those count as waiting only while Raft refuses them, as when checkpoints fall behind.
+// The mutations count as waiting only while Raft refuses them, as when checkpoints fall behind.
 func (s *Shard) Backlog() (broadcast, uncommitted overload.Backlog) {
 	if !s.Leading() {
 		return broadcast, uncommitted
@@ -24,7 +24,7 @@ func (s *Shard) Backlog() (broadcast, uncommitted overload.Backlog) {
 		uncommitted.Items += p.flight.count
 	}
 	if p.held.is && p.open.count > 0 {
-		uncommitted.Wait = age(max(p.held.since, p.open.since))
+		uncommitted.Wait = age(max(p.held.since, p.open.deadline.Since()))
 	}
 	return broadcast, uncommitted
 }
@@ -37,7 +37,7 @@ type commitTimes struct{ began, last, previous uint64 }
 
 func (c *commitTimes) end(now uint64) { c.previous, c.last = c.last, max(now, c.began)-c.began }
 
-// usual is the shorter one, because a stall delays only one batch.
+// usual returns the shorter of the two times, because a stall delays only one batch.
 func (c *commitTimes) usual() time.Duration {
 	return time.Duration(min(c.last, c.previous)) * time.Millisecond
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/buffers"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/observe"
@@ -34,9 +35,7 @@ type batch struct {
 	jobs     [job.Queues]bool      // the queues that it changes
 	resumes  []listChange          // the changes of the resume list that data holds
 	owed     []owedChange          // the changes of quarantined actors' work that data holds
-	eager    bool                  // flush as soon as possible
-	since    uint64                // time of the first output, in milliseconds
-	wait     patience              // counted from then
+	deadline patience.Deadline
 }
 
 // span is the part of a batch's data that one step wrote.
@@ -74,7 +73,7 @@ type mark struct {
 }
 
 func (b *batch) empty() bool {
-	return b.count == 0 && len(b.effects) == 0 && len(b.marks) == 0 && len(b.early) == 0 && !b.eager
+	return b.count == 0 && len(b.effects) == 0 && len(b.marks) == 0 && len(b.early) == 0 && !b.deadline.Awaited()
 }
 
 func (b *batch) full() bool {

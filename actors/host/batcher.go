@@ -2,9 +2,7 @@ package host
 
 import (
 	"slices"
-	"time"
 
-	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/internal/fault"
 )
@@ -19,47 +17,6 @@ type batcher struct {
 	settled uint64 // every batch up to this token is applied or lost; tokens never repeat
 	held    held
 	commits commitTimes
-}
-
-// held describes a run of proposals that Raft refused.
-type held struct {
-	is     bool
-	since  uint64 // milliseconds
-	logged bool
-}
-
-// logHeldAfter keeps the short refusals during a leadership transfer out of the log.
-const logHeldAfter = 2 * time.Second
-
-// Flush continues the broadcasts. Then it proposes the open batch, unless one is in
-// flight or all of it may wait.
-func (s *Shard) Flush() {
-	p := &s.batches
-	s.broadcasts.advance()
-	if !s.Leading() || p.flight != nil || p.open.empty() {
-		return
-	}
-	b, now := p.open, s.cfg.Now()
-	if b.waits(now) {
-		return
-	}
-	data, count := len(b.data), b.count
-	s.relay.piggyback(b, now)
-	s.jobs.piggyback(b)
-	if b.count == 0 && len(b.effects) == 0 && len(b.early) == 0 {
-		b.reset(b.token)
-		return
-	}
-	if err := p.propose(b, now); err != nil {
-		// The batch stays open until Raft takes it or the term ends. Once it is
-		// full, Tell returns ErrBusy.
-		b.data, b.count, b.trims = b.data[:data], count, b.trims[:0]
-		s.relay.outbox.KeepTrims()
-		p.hold(now, err)
-		return
-	}
-	p.held.is, p.commits.began = false, now
-	p.flight, p.open = b, p.fresh(b.token+1)
 }
 
 // Committed reports that the batch in flight is applied.
@@ -113,31 +70,6 @@ func (p *batcher) fresh(token uint64) *batch {
 		return b
 	}
 	return &batch{token: token, buffers: p.shard.cfg.System.buffers}
-}
-
-func (p *batcher) propose(b *batch, now uint64) error {
-	s := p.shard
-	if b.count == 0 {
-		s.cfg.Metrics.Reads.Inc()
-		return s.raft.Read(b.token)
-	}
-	err := s.raft.Propose(b.token, b.finish(s.term, now))
-	if err == nil {
-		s.cfg.Metrics.BatchMutations.Observe(float64(b.count))
-		s.cfg.Metrics.BatchBytes.Observe(float64(len(b.data)))
-	}
-	return err
-}
-
-func (p *batcher) hold(now uint64, err error) {
-	p.shard.cfg.Metrics.Held.Inc()
-	switch h := &p.held; {
-	case !h.is:
-		*h = held{is: true, since: now}
-	case !h.logged && millis.Elapsed(now, h.since, logHeldAfter):
-		h.logged = true
-		p.shard.log.Warn("the shard cannot write; retrying", "err", err)
-	}
 }
 
 func (p *batcher) settle(token uint64) {

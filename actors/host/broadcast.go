@@ -5,6 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -56,7 +57,7 @@ func (q *broadcasts) advance() {
 		}
 	}
 	if began && !loads {
-		s.batches.open.eager = true // the batch has no further write to wait for
+		s.batches.openFor(patience.Awaited) // the batch has no further write to wait for
 	}
 }
 

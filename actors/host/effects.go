@@ -59,7 +59,12 @@ func (p *batcher) collect(by *author, step *stepResult) {
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
 		by.batch = b.token
 		b.requests = notices.AppendRequest(b.requests, by.id, step.traits)
-		p.schedule(b.effects[effects:], wrote, out, step.traits.LowPriority)
+		for _, x := range b.effects[effects:] {
+			if e, ok := x.effect.(actor.Notify); ok {
+				s.resumes.add(e.To, true)
+			}
+		}
+		p.openFor(urgencyOf(step, b.effects[effects:], wrote))
 	}
 
 	// These come last: a gateway may react with another input, whose step reuses the memory of out.
@@ -106,34 +111,6 @@ func immediate(e actor.Effect) bool {
 		return tentative(e.Input)
 	}
 	return false
-}
-
-// schedule decides how long the open batch may wait, now that it has a step with these effects.
-// It also lists the actors that the step notifies.
-func (p *batcher) schedule(effects []pending, wrote bool, out *actor.Output, lowPriority bool) {
-	awaited := !out.Lazy
-	for _, x := range effects {
-		switch e := x.effect.(type) {
-		case actor.Notify:
-			p.shard.resumes.add(e.To, true)
-		case actor.Post:
-			awaited = awaited || !e.Unhurried
-		default:
-			awaited = true
-		}
-	}
-	switch {
-	case !awaited:
-		p.ride()
-	case wrote && lowPriority:
-		p.within(forLowPriority)
-	case wrote && out.Lazy && out.Receipt:
-		p.within(forReceipt)
-	case wrote && out.Lazy:
-		p.begin()
-	default:
-		p.open.eager = true
-	}
 }
 
 // release carries out the effects of a durable batch, in the order of the steps.

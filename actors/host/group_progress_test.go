@@ -8,6 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -115,7 +116,7 @@ func TestBranchReportsOnceItsMembersHaveAcked(t *testing.T) {
 
 	for i, want := range []string{"[]", "[bob2 carol2]"} {
 		phones[1+i].ack()
-		c.shards[2].batches.open.eager = true // so that no time passes
+		c.shards[2].batches.openFor(patience.Awaited) // so that no time passes
 		c.settle()
 		if who := c.whoReceived("alice", order); fmt.Sprint(who) != want {
 			t.Errorf("after %d acks the group knows of %v, want %s", i+1, who, want)

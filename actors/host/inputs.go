@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/outbox"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -105,7 +106,7 @@ func (a *activation) arrived(step *storepb.Step) {
 	case x.pair != nil:
 		s.relay.taken(x)
 	case x.step.GetWatermark() != nil:
-		b := s.batches.within(forReceipt)
+		b := s.batches.openFor(patience.Receipt)
 		b.early = append(b.early, earlyReceipt{x.src, x.step})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/invariant"
@@ -275,6 +276,16 @@ func (qs *jobQueues) tick() {
 	}
 }
 
+// behind reports whether any queue has durable jobs that are not started.
+func (qs *jobQueues) behind() bool {
+	for i := range qs {
+		if qs[i].started < qs[i].committed {
+			return true
+		}
+	}
+	return false
+}
+
 // deleteFinished deletes jobs in the order in which they ended. So if deletions are lost, the
 // next leader repeats the last jobs of a key, and never an earlier one alone.
 func (q *jobQueue) deleteFinished() {
@@ -292,13 +303,13 @@ func (q *jobQueue) deleteFinished() {
 		}
 		j := &q.window[i]
 		q.jobs, q.size, q.held, j.size = q.jobs-1, q.size-j.size, q.held-j.size, 0
-		q.write(s.batches.ride(), number, nil)
+		q.write(s.batches.openFor(patience.Unawaited), number, nil)
 		switch failed := &s.jobs[job.Failed]; {
 		case aside == nil:
 		case q != failed && failed.size >= failed.capacity:
 			s.cfg.Jobs.Overflowed(job.Failed)
 		default:
-			failed.add(s.batches.begin(), aside)
+			failed.add(s.batches.openFor(patience.Lazy), aside)
 		}
 	}
 	q.window = slices.DeleteFunc(q.window, func(j startedJob) bool { return j.size == 0 })

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -90,7 +91,7 @@ func (q *quarantine) setOwed(r *faultRecord, w owedWork) {
 
 func (q *quarantine) write(m *storepb.Mutation, encodeErr error) {
 	invariant.Check(encodeErr == nil, "host: encode a row of a quarantine: %v", encodeErr)
-	q.shard.relay.addOwn(q.shard.batches.begin(), m)
+	q.shard.relay.addOwn(q.shard.batches.openFor(patience.Lazy), m)
 }
 
 // rollback undoes the changes of lost batches. An actor that owes work again returns to its quarantine.

@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -177,11 +178,11 @@ func (q *quarantine) take(r *faultRecord, in actor.Input) {
 
 // answer puts effects into the open batch, so that they follow those of the actor's last steps.
 func (q *quarantine) answer(r *faultRecord, traits nodepb.Traits, effects ...actor.Effect) {
-	b := q.shard.batches.open
+	b := q.shard.batches.openFor(patience.Awaited)
 	for _, e := range effects {
 		b.effects = append(b.effects, pending{actor: r.id, effect: e})
 	}
-	b.requests, b.eager = notices.AppendRequest(b.requests, r.id, traits), true
+	b.requests = notices.AppendRequest(b.requests, r.id, traits)
 }
 
 // tick begins the trials that are due, and continues trials and deletions.

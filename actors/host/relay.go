@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/outbox"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -99,9 +100,9 @@ func (r *relay) take(p *outbox.InPair, src uint32, step *storepb.Step) error {
 func (r *relay) taken(x arrival) {
 	p := x.pair
 	p.Taken, p.Given = p.Taken+1, false
-	r.shard.batches.ride().mark(x.src, p.Taken)
+	r.shard.batches.openFor(patience.Unawaited).mark(x.src, p.Taken)
 	if p.Taken-p.Committed >= outbox.WindowSteps/16 {
-		r.shard.batches.begin() // the source may soon wait for the confirmation
+		r.shard.batches.openFor(patience.Lazy) // the source may soon wait for the confirmation
 	}
 }
 
@@ -240,7 +241,7 @@ func (r *relay) trimOverdue(now uint64) {
 	case !r.outbox.Trimmable():
 		r.trimmedAt = now
 	case b.open.empty() && b.flight == nil && millis.Elapsed(now, r.trimmedAt, limits.TrimDelay):
-		b.open.eager = true
+		b.openFor(patience.Awaited) // Flush adds the deletions
 	}
 }
 

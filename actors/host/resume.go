@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
@@ -75,7 +76,7 @@ func (l *resumeList) remove(id string) {
 }
 
 func (l *resumeList) write(id string, value []byte) {
-	b := l.shard.batches.ride()
+	b := l.shard.batches.openFor(patience.Unawaited)
 	b.resumes = append(b.resumes, listChange{id, value != nil})
 	l.shard.relay.addOwn(b, l.shard.cfg.System.own.row.Set("", mailbox.Resume, []byte(id), value))
 }

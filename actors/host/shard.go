@@ -247,28 +247,30 @@ func (s *Shard) Follow() {
 const slowTick = 100 * time.Millisecond
 
 // Tick does a bounded amount of due work: deadlines, hibernation, jobs and repeats of
-// unconfirmed steps. Call it every 10 to 100 ms.
-func (s *Shard) Tick() {
+// unconfirmed steps. Call it every 10 to 100 ms. It reports whether it may have left work for the next call.
+func (s *Shard) Tick() (behind bool) {
 	if s.postponed != 0 {
 		s.Lead(s.postponed)
 	}
 	if !s.Leading() {
-		return
+		return false
 	}
+
 	now := s.cfg.Now()
 	s.actors.fireTimers(now)
 	s.acks.applyOverdue(now)
 	s.evictor.advance()
 	s.jobs.tick()
 	s.quarantine.tick(now)
-	if !millis.Elapsed(now, s.checked, slowTick) {
-		return
+	if millis.Elapsed(now, s.checked, slowTick) {
+		s.checked = now
+		s.cfg.System.buffers.Expire(now)
+		s.relay.repeat(now)
+		s.relay.trimOverdue(now)
+		s.report()
 	}
-	s.checked = now
-	s.cfg.System.buffers.Expire(now)
-	s.relay.repeat(now)
-	s.relay.trimOverdue(now)
-	s.report()
+
+	return s.Leading() && (s.jobs.behind() || s.actors.wheel.Behind() || s.evictor.ended != nil || len(s.quarantine.records) > 0)
 }
 
 // fail stops the shard permanently.

@@ -73,7 +73,7 @@ func TestPageIsOfItsBatch(t *testing.T) {
 	`)
 }
 
-// Acks wait up to RideDelay for a batch to join, and any eager write takes them along.
+// Acks wait up to RideDelay for a batch to join, and any awaited write takes them along.
 func TestLazyRidesAlong(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -104,8 +104,8 @@ func TestHeldBatchIsNotDue(t *testing.T) {
 	s.refuses = true
 	w.tell("alice", sendTo(7, 1, "one"))
 	s.Flush()
-	if s.Due() || !s.Pending() {
-		t.Errorf("due %v, pending %v", s.Due(), s.Pending())
+	if wait, ok := s.NextFlush(w.now); wait == 0 || !ok {
+		t.Errorf("the next flush is in %v, pending %v", wait, ok)
 	}
 	s.refuses = false
 	w.settle()

@@ -165,7 +165,8 @@ func (n *node) settle() {
 // commit proposes and commits a shard's batch, and reports whether one was due.
 func (n *node) commit(g *raftGroup) bool {
 	if g.Flush(); g.token == 0 {
-		return g.Due()
+		wait, ok := g.NextFlush(uint64(n.now.UnixMilli()))
+		return ok && wait == 0
 	}
 	token := g.token
 	g.token = 0

@@ -325,11 +325,8 @@ func (n *node) patience() micros {
 		if r.host == nil {
 			continue
 		}
-		if r.host.Due() {
-			return 30 * microsecond
-		}
-		if r.host.Pending() {
-			wait = min(wait, hostTick, max(30*microsecond, r.host.Pause(n.latest()).Microseconds()))
+		if untilFlush, ok := r.host.NextFlush(n.latest()); ok {
+			wait = min(wait, hostTick, max(30*microsecond, untilFlush.Microseconds()))
 		}
 	}
 	return min(wait, max(n.raft-n.world.now, millisecond))

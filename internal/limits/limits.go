@@ -101,9 +101,10 @@ const (
 	OutboxRetry    = time.Second      // delay before retrying work that found the outbox full
 	GatherDelay    = time.Millisecond // the longest that a frame waits for others, on a loop with many active clients
 	LazyDelay      = 25 * time.Millisecond
-	ReceiptDelay   = 125 * time.Millisecond              // the longest that a receipt or a read waits for another write
-	LinkDelay      = 20 * time.Millisecond               // the longest that an ack or a receipt waits for another message to the same node
-	RideDelay      = 200 * time.Millisecond              // the longest that a write which nobody awaits waits for another
+	ReceiptDelay   = 125 * time.Millisecond // the longest that a receipt or a read waits for another write
+	LinkDelay      = 20 * time.Millisecond  // the longest that an ack or a receipt waits for another message to the same node
+	RideDelay      = 200 * time.Millisecond // the longest that a write which nobody awaits waits for another
+	JoinWindow     = 70 * time.Millisecond
 	TrimDelay      = time.Second                         // the same for the deletion of confirmed steps
 	AckDelay       = time.Second - RideDelay - LinkDelay // the longest that an ack is deferred
 	DeferredAcks   = 8192                                // deferred acks of one shard
