@@ -15,12 +15,13 @@ import (
 type deletion struct {
 	ask   *nodepb.Ask
 	from  []byte // the kind and suffix at which to go on
-	batch uint64 // the last one with changes of the actor's rows
+	batch uint64 // the last batch with changes of the actor's rows
 	busy  bool   // a worker reads rows
 }
 
-func (q *quarantine) continueDeletion(r *faultRecord) {
-	s, d := q.shard, r.deletion
+// continueDeletion deletes the next page, once the previous one is durable.
+func (q *quarantine) continueDeletion(r *faultRecord, d *deletion) {
+	s := q.shard
 	if d.busy || d.batch > s.batches.settled || s.relay.outbox.Full() || !s.actors.deactivate(r.id) {
 		return
 	}
@@ -47,7 +48,7 @@ func (q *quarantine) continueDeletion(r *faultRecord) {
 		return out.Err
 	}, func() {
 		if len(page) == 0 {
-			q.finishDeletion(r, out)
+			q.finishDeletion(r, d.ask, out)
 		} else if q.collect(r, nodepb.Traits{}, out) {
 			d.from, d.batch, d.busy = append(keyOf(page[len(page)-1]), 0), r.batch, false
 		}
@@ -71,18 +72,17 @@ func deleteRows(ctx actor.Context, r *faultRecord, page []actor.Row) (all actor.
 }
 
 // finishDeletion answers the request. What is left of the actor then leaves the quarantine by a trial.
-func (q *quarantine) finishDeletion(r *faultRecord, out actor.Output) {
-	ask := r.deletion.ask
+func (q *quarantine) finishDeletion(r *faultRecord, ask *nodepb.Ask, out actor.Output) {
 	done := &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
 	out.Lazy, out.Effects = false, append(out.Effects, actor.ToConn{Msg: done})
 	if q.collect(r, ask.Traits(), out) {
 		q.shard.log.Warn("deleting a quarantined actor, with the steps that waited for it", "actor", r.id, "kind", r.kind.Name)
-		r.deletion, r.deleted, r.backoff = nil, true, 0
+		r.wasDeleted, r.backoff = true, 0
 		q.beginTrial(r)
 	}
 }
 
-// deactivate ends the activation that a trial has left, once it has no work under way. It reports whether there is none.
+// deactivate ends the activation that a trial has left, once it has no work under way. It reports whether the actor is inactive.
 func (t *actorTable) deactivate(id string) bool {
 	a := t.find(id)
 	if a != nil && a.state == running && a.batch <= t.shard.batches.settled {

@@ -21,10 +21,11 @@ import (
 // errCannotPark leaves a step in its source's outbox.
 var errCannotPark = errors.New("host: the actor is quarantined, and the feature level allows no parked steps")
 
-// owedWork is a storepb.QuarantineRow.
+// owedWork is what an actor must do before it leaves its quarantine. A storepb.QuarantineRow stores it.
 type owedWork struct {
-	first, next, bytes, dropped uint64
-	era, redeliver              bool
+	first, next    uint64 // the parked steps have the numbers from first and below next
+	bytes, dropped uint64 // their size, and how many steps did not fit
+	era, redeliver bool   // a restore could not call Kind.BeginEra; the argument of that call
 }
 
 func (w owedWork) steps() int { return int(w.next - w.first) }
@@ -55,8 +56,8 @@ func (q *quarantine) park(r *faultRecord, x arrival) error {
 		s.traceParking(observe.Parked, x.step)
 		owed.next++
 		owed.bytes += size
-		if r.trial != nil {
-			r.trial.late = append(r.trial.late, x.step)
+		if t, ok := r.phase.(*trial); ok {
+			t.late = append(t.late, x.step)
 		}
 	}
 
@@ -65,7 +66,7 @@ func (q *quarantine) park(r *faultRecord, x arrival) error {
 	return nil
 }
 
-// unpark deletes the first parked steps, which have this size together.
+// unpark deletes the first parked steps. size is their total size.
 func (q *quarantine) unpark(r *faultRecord, steps int, size uint64) {
 	owed := r.owed
 	for range steps {
@@ -76,6 +77,7 @@ func (q *quarantine) unpark(r *faultRecord, steps int, size uint64) {
 	q.setOwed(r, owed)
 }
 
+// setOwed changes an actor's owed work as part of the open batch.
 func (q *quarantine) setOwed(r *faultRecord, w owedWork) {
 	b := q.shard.batches.open
 	b.owed = append(b.owed, owedChange{r, r.owed})
@@ -99,7 +101,9 @@ func (q *quarantine) rollback(lost []owedChange) {
 	for _, change := range slices.Backward(lost) {
 		r := change.record
 		r.owed = change.before
-		r.quarantined = r.quarantined || r.owed.any()
+		if r.owed.any() && !r.quarantined() {
+			r.phase = awaitsTrial{}
+		}
 	}
 }
 
@@ -130,7 +134,7 @@ func (q *quarantine) restore(list []Owing) {
 			continue
 		}
 		r, row := q.recordOf(x.Actor), x.Row
-		r.quarantined, r.since, r.at, r.cause = true, now, now, "it has work left from an earlier quarantine"
+		r.phase, r.since, r.at, r.cause = awaitsTrial{}, now, now, "it has work left from an earlier quarantine"
 		r.owed = owedWork{row.GetFirst(), row.GetNext(), row.GetBytes(), row.GetDropped(), row.GetOwesEra(), row.GetRedeliver()}
 	}
 }
@@ -150,4 +154,23 @@ func readParked(rows actor.Rows, id string, first, end uint64) (steps []*storepb
 		steps, size = append(steps, step), size+len(value)
 	}
 	return steps, nil
+}
+
+// traceParking notes in the open batch what becomes of a step for a quarantined actor. A step that
+// carries no message is named by its body, such as watermark for a receipt.
+func (s *Shard) traceParking(what observe.What, step *storepb.Step) {
+	if !s.cfg.Tracer.Traced().Anyone() {
+		return
+	}
+
+	e := observe.Event{What: what, To: step.GetTo(), User: step.GetTo()}
+	if m := step.MessageCopy(); m != nil {
+		e = observe.OfMessage(what, step.GetTo(), m)
+	}
+	e.Reason = "quarantined"
+	fields := step.ProtoReflect()
+	if body := fields.WhichOneof(fields.Descriptor().Oneofs().ByName("body")); body != nil {
+		e.Reason += ": " + string(body.Name())
+	}
+	s.batches.open.events = append(s.batches.open.events, e)
 }

@@ -25,23 +25,43 @@ type quarantine struct {
 
 // faultRecord is what the leader knows of an actor that has failed. Times are in milliseconds.
 type faultRecord struct {
-	author
+	author // its batch is the last one that the quarantine has written to for this actor
+	phase  phase
+	owed   owedWork
+
+	// The actor's faults.
 	cause  string
-	at     uint64   // of the last fault
-	recent []uint64 // the faults within restartWindow
+	at     uint64   // the time of the last one
+	recent []uint64 // the times of those within restartWindow
 
-	quarantined bool
-	deleted     bool // in this quarantine
-	since       uint64
-	backoff     time.Duration // from the last fault to the next trial
-	followers   []uint64      // the gateways that wait for a channel
-
-	owed owedWork
-
-	// At most one of these is set.
-	trial    *trial
-	deletion *deletion
+	// Its current quarantine.
+	since      uint64
+	backoff    time.Duration // the time from the last fault to the next trial
+	wasDeleted bool
+	followers  []uint64 // the gateways that wait for a channel
 }
+
+// phase is the state of an actor that has failed. In every phase but released the actor is quarantined.
+//
+//	released             lasting fault        -> awaitsTrial
+//	awaitsTrial          backoff elapsed      -> *trial
+//	*trial               owed work done       -> released
+//	awaitsTrial, *trial  request to delete    -> *deletion
+//	*deletion            rows deleted         -> *trial
+//	*trial, *deletion    fault, or lost batch -> awaitsTrial
+type phase interface{ isPhase() }
+
+type (
+	released    struct{} // the actor runs, and the record only remembers its faults
+	awaitsTrial struct{}
+)
+
+func (released) isPhase()    {}
+func (awaitsTrial) isPhase() {}
+func (*trial) isPhase()      {}
+func (*deletion) isPhase()   {}
+
+func (r *faultRecord) quarantined() bool { return r.phase != released{} }
 
 // Fault describes an actor's last fault. Times are in Unix milliseconds.
 type Fault struct {
@@ -56,7 +76,7 @@ type Fault struct {
 
 func (r *faultRecord) describe() Fault {
 	f := Fault{Actor: r.id, Kind: r.kind.Name, Cause: r.cause, At: r.at, Parked: r.owed.steps(), Dropped: int(r.owed.dropped)}
-	if r.quarantined {
+	if r.quarantined() {
 		f.Quarantined, f.Since, f.RetryAt = true, r.since, r.at+millis.Of(r.backoff)
 	}
 	return f
@@ -65,7 +85,7 @@ func (r *faultRecord) describe() Fault {
 // Quarantined returns the quarantined actors, sorted by id.
 func (s *Shard) Quarantined() (list []Fault) {
 	for _, r := range s.quarantine.records {
-		if r.quarantined {
+		if r.quarantined() {
 			list = append(list, r.describe())
 		}
 	}
@@ -73,7 +93,7 @@ func (s *Shard) Quarantined() (list []Fault) {
 	return list
 }
 
-// LastFault returns an actor's last fault in this term, for limits.FaultMemory.
+// LastFault returns an actor's last fault in this term. The shard remembers it for limits.FaultMemory.
 func (s *Shard) LastFault(id string) (Fault, bool) {
 	if r := s.quarantine.byActor[id]; r != nil {
 		return r.describe(), true
@@ -83,7 +103,7 @@ func (s *Shard) LastFault(id string) (Fault, bool) {
 
 // of returns the record of an actor that is quarantined, or nil.
 func (q *quarantine) of(id string) *faultRecord {
-	if r := q.byActor[id]; r != nil && r.quarantined {
+	if r := q.byActor[id]; r != nil && r.quarantined() {
 		return r
 	}
 	return nil
@@ -92,7 +112,7 @@ func (q *quarantine) of(id string) *faultRecord {
 // CountQuarantined returns the number of quarantined actors.
 func (s *Shard) CountQuarantined() (n int) {
 	for _, r := range s.quarantine.records {
-		if r.quarantined {
+		if r.quarantined() {
 			n++
 		}
 	}
@@ -102,7 +122,7 @@ func (s *Shard) CountQuarantined() (n int) {
 func (q *quarantine) recordOf(id string) *faultRecord {
 	r := q.byActor[id]
 	if r == nil {
-		r = &faultRecord{author: author{id: id, kind: q.shard.cfg.Kinds.Of(id)}}
+		r = &faultRecord{author: author{id: id, kind: q.shard.cfg.Kinds.Of(id)}, phase: released{}}
 		q.byActor[id], q.records = r, append(q.records, r)
 	}
 	return r
@@ -112,7 +132,7 @@ func (q *quarantine) recordOf(id string) *faultRecord {
 func (q *quarantine) note(id string, f *guard.Fault) *faultRecord {
 	r, now := q.recordOf(id), q.shard.cfg.Now()
 	r.cause, r.at = f.Cause, now
-	if r.deleted {
+	if r.wasDeleted {
 		r.cause = "it fails even after its deletion: " + f.Cause
 	}
 	r.recent = slices.DeleteFunc(r.recent, func(at uint64) bool { return millis.Elapsed(now, at, restartWindow) })
@@ -123,23 +143,26 @@ func (q *quarantine) note(id string, f *guard.Fault) *faultRecord {
 // begin quarantines an actor for the fault that was just noted, or ends its trial.
 func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
 	log := q.shard.log.With("actor", r.id, "kind", r.kind.Name, "cause", f.Cause)
-	if firstInTerm := r.backoff == 0; firstInTerm || !r.quarantined {
+	if firstInTerm := r.backoff == 0; firstInTerm || !r.quarantined() {
 		log.Error("quarantined an actor", "stack", f.Stack)
 	} else {
 		log.Debug("a quarantined actor has failed again")
 	}
 
-	if !r.quarantined {
-		r.quarantined, r.since = true, r.at
+	if !r.quarantined() {
+		r.since = r.at
 	}
-	r.trial, r.recent = nil, nil
+	if _, deletes := r.phase.(*deletion); !deletes { // a deletion does not need the actor to run
+		r.phase = awaitsTrial{}
+	}
+	r.recent = nil
 	r.backoff = min(max(2*r.backoff, limits.FirstTrial), limits.LongestTrial)
 }
 
 // end lets an actor take inputs again.
 func (q *quarantine) end(r *faultRecord) {
 	s, followers := q.shard, r.followers
-	r.quarantined, r.deleted, r.trial, r.followers = false, false, nil, nil
+	r.phase, r.wasDeleted, r.followers = released{}, false, nil
 	s.log.Info("an actor has left its quarantine", "actor", r.id, "kind", r.kind.Name, "dropped", r.owed.dropped)
 
 	s.rewatch(r.id, "")
@@ -153,8 +176,8 @@ func (q *quarantine) take(r *faultRecord, in actor.Input) {
 	traits, refusal := in.Traits(), fault.Quarantined(r.kind.Name)
 	switch m := in.(type) {
 	case *nodepb.Ask:
-		if asksDeletion(r.kind, m) && r.deletion == nil {
-			r.trial, r.deletion = nil, &deletion{ask: m, batch: r.batch}
+		if _, deletes := r.phase.(*deletion); !deletes && asksDeletion(r.kind, m) {
+			r.phase = &deletion{ask: m, batch: r.batch}
 			return
 		}
 	case *nodepb.Watch:
@@ -189,17 +212,19 @@ func (q *quarantine) answer(r *faultRecord, traits nodepb.Traits, effects ...act
 func (q *quarantine) tick(now uint64) {
 	s, begun := q.shard, 0
 	for _, r := range q.records {
-		if !r.quarantined || !s.Leading() || s.batches.open.halfFull() {
-			continue
+		if !s.Leading() || s.batches.open.halfFull() {
+			break
 		}
-		switch {
-		case r.deletion != nil:
-			q.continueDeletion(r)
-		case r.trial != nil:
-			q.continueTrial(r)
-		case begun < limits.TrialsPerTick && millis.Elapsed(now, r.at, r.backoff):
-			begun++
-			q.beginTrial(r)
+		switch phase := r.phase.(type) {
+		case *deletion:
+			q.continueDeletion(r, phase)
+		case *trial:
+			q.continueTrial(r, phase)
+		case awaitsTrial:
+			if begun < limits.TrialsPerTick && millis.Elapsed(now, r.at, r.backoff) {
+				begun++
+				q.beginTrial(r)
+			}
 		}
 	}
 	q.forget(now)
@@ -209,7 +234,7 @@ func (q *quarantine) tick(now uint64) {
 func (q *quarantine) forget(now uint64) {
 	excess := len(q.records) - limits.FaultyActors
 	q.records = slices.DeleteFunc(q.records, func(r *faultRecord) bool {
-		outdated := !r.quarantined && millis.Elapsed(now, r.at, limits.FaultMemory)
+		outdated := !r.quarantined() && millis.Elapsed(now, r.at, limits.FaultMemory)
 		if excess <= 0 && !outdated || q.needs(r) {
 			return false
 		}
@@ -221,19 +246,22 @@ func (q *quarantine) forget(now uint64) {
 
 // needs reports whether a record holds more than the memory of a fault.
 func (q *quarantine) needs(r *faultRecord) bool {
-	if r.owed.any() || r.batch > q.shard.batches.settled {
+	switch r.phase.(type) {
+	case *trial, *deletion:
 		return true
 	}
-	working := r.trial != nil || r.deletion != nil
-	return working || len(r.followers) > 0 || r.quarantined && q.shard.actors.find(r.id) != nil
+	stillActive := r.quarantined() && q.shard.actors.find(r.id) != nil
+	return stillActive || r.owed.any() || r.batch > q.shard.batches.settled || len(r.followers) > 0
 }
 
 // abandon ends the trials and deletions, because their batches may be lost.
 func (q *quarantine) abandon(out *notices.List) {
 	for _, r := range q.records {
-		if r.deletion != nil {
-			out.Unknown(notices.AppendRequest(nil, r.id, r.deletion.ask.Traits()))
+		if d, ok := r.phase.(*deletion); ok {
+			out.Unknown(notices.AppendRequest(nil, r.id, d.ask.Traits()))
 		}
-		r.trial, r.deletion = nil, nil
+		if r.quarantined() {
+			r.phase = awaitsTrial{}
+		}
 	}
 }

@@ -41,7 +41,7 @@ func (t *actorTable) panicked(reason any) {
 
 	var out notices.List
 	r := s.quarantine.note(a.id, f)
-	if r.quarantined || len(r.recent) > restartsAllowed || !a.failsOnlyInput(f) {
+	if r.quarantined() || len(r.recent) > restartsAllowed || !a.failsOnlyInput(f) {
 		s.quarantine.begin(r, f)
 		a.giveUp(r)
 	} else {

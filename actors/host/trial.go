@@ -15,15 +15,13 @@ import (
 // trial is one attempt to end a quarantine. The actor changes its era if it owes that, loads, runs its due tick,
 // and takes its parked steps. It gets no other input until all of that has succeeded.
 type trial struct {
-	// The steps below stored are in the rows once batch is settled. Those that were parked later are in late,
-	// or a busy actor would never catch up.
-	stored, batch uint64
-	late          []*storepb.Step
-
-	busy bool // a read or a page of inputs is under way
+	stored uint64          // the steps below this number were parked before the trial, and are read from the rows
+	late   []*storepb.Step // the later ones; if the trial waited for their rows, a busy actor would never catch up
+	batch  uint64          // the trial reads no rows until this batch is settled
+	busy   bool            // a read or a page of inputs is under way
 }
 
-// trialInput is an input of a trial: a parked step, or else the end of a page of them.
+// trialInput is an input of a trial: a parked step, or the end of a page of steps if step is nil.
 type trialInput struct {
 	record *faultRecord
 	trial  *trial
@@ -33,15 +31,18 @@ type trialInput struct {
 
 func (trialInput) Traits() nodepb.Traits { return nodepb.Traits{Essential: true, Brief: true} }
 
-func (in trialInput) current() bool { return in.record.trial == in.trial }
+// current reports whether the trial is still under way.
+func (in trialInput) current() bool { return in.record.phase == in.trial }
 
 func (q *quarantine) beginTrial(r *faultRecord) {
-	r.trial = &trial{stored: r.owed.next, batch: r.batch}
-	q.continueTrial(r)
+	t := &trial{stored: r.owed.next, batch: r.batch}
+	r.phase = t
+	q.continueTrial(r, t)
 }
 
-func (q *quarantine) continueTrial(r *faultRecord) {
-	s, t := q.shard, r.trial
+// continueTrial begins the next part of the owed work, once the previous one has ended.
+func (q *quarantine) continueTrial(r *faultRecord, t *trial) {
+	s := q.shard
 	a := s.actors.find(r.id)
 	if stops := a != nil && a.state == stopping; stops || t.busy || t.batch > s.batches.settled {
 		return
@@ -50,26 +51,25 @@ func (q *quarantine) continueTrial(r *faultRecord) {
 	t.busy = true
 	switch first := r.owed.first; {
 	case r.owed.era:
-		q.beginEra(r)
+		q.beginEra(r, t)
 	case first < t.stored:
 		var steps []*storepb.Step
 		q.runAside(r, func(ctx actor.Context, _ *actorrows.Rows) (err error) {
 			steps, err = readParked(ctx.Rows.Local(""), r.id, first, t.stored)
 			return err
-		}, func() { q.givePage(r, steps) })
+		}, func() { q.givePage(r, t, steps) })
 	default:
 		var steps []*storepb.Step
 		for size := 0; len(t.late) > 0 && len(steps) < limits.ParkedPage && size < limits.PageBytes; {
 			size += t.late[0].SizeVT()
 			steps = append(steps, fifo.Shift(&t.late))
 		}
-		q.givePage(r, steps)
+		q.givePage(r, t, steps)
 	}
 }
 
 // givePage gives the actor its next parked steps, of which there may be none.
-func (q *quarantine) givePage(r *faultRecord, steps []*storepb.Step) {
-	t := r.trial
+func (q *quarantine) givePage(r *faultRecord, t *trial, steps []*storepb.Step) {
 	for _, step := range append(steps, nil) {
 		_ = q.shard.Tell(r.id, trialInput{r, t, step, uint64(step.SizeVT())}) // an error means that the term has ended
 	}
@@ -94,14 +94,14 @@ func (q *quarantine) passed(a *activation, in trialInput) {
 		q.unpark(r, 1, in.size)
 		a.batch = r.batch
 	case r.owed.any():
-		r.trial.busy = false
+		in.trial.busy = false
 	default:
 		q.end(r)
 	}
 }
 
-// beginEra does what a restore has skipped.
-func (q *quarantine) beginEra(r *faultRecord) {
+// beginEra changes the era of an actor that a restore had to skip.
+func (q *quarantine) beginEra(r *faultRecord, t *trial) {
 	var out actor.Output
 	redeliver := r.owed.redeliver
 	q.runAside(r, func(ctx actor.Context, _ *actorrows.Rows) (err error) {
@@ -120,15 +120,15 @@ func (q *quarantine) beginEra(r *faultRecord) {
 			owed := r.owed
 			owed.era, owed.redeliver = false, false
 			q.setOwed(r, owed)
-			r.trial.batch, r.trial.busy = r.batch, false
+			t.batch, t.busy = r.batch, false
 		}
 	})
 }
 
 // runAside runs code of an actor's trial or deletion without an activation, perhaps on a worker. If the code
-// succeeds and that work is still under way, then follows on the loop.
+// succeeds and the actor is still in the same phase, the loop calls then.
 func (q *quarantine) runAside(r *faultRecord, code func(actor.Context, *actorrows.Rows) error, then func()) {
-	s, t, d := q.shard, r.trial, r.deletion
+	s, phase := q.shard, r.phase
 	ctx := s.context(s.cfg.Now())
 	fetch(s, func(own *actorrows.Rows) (outcome, error) {
 		rows := s.rowsIn(own.Reader, r.id)
@@ -136,7 +136,7 @@ func (q *quarantine) runAside(r *faultRecord, code func(actor.Context, *actorrow
 		o := s.call(r.id, rows, func() error { return code(ctx, rows) })
 		return o, o.storeErr()
 	}, func(o outcome) {
-		if r.trial == t && r.deletion == d && q.survived(r, o) {
+		if r.phase == phase && q.survived(r, o) {
 			then()
 		}
 	})
@@ -159,8 +159,8 @@ func (q *quarantine) survived(r *faultRecord, o outcome) bool {
 		return true
 	}
 	q.begin(q.note(r.id, f), f)
-	if d := r.deletion; d != nil {
-		r.deletion = nil
+	if d, ok := r.phase.(*deletion); ok {
+		r.phase = awaitsTrial{}
 		q.shard.log.Error("cannot delete a quarantined actor", "actor", r.id, "cause", f.Cause, "stack", f.Stack)
 		q.answer(r, d.ask.Traits(), actor.Refusal(nil, d.ask, internalError()))
 	}
