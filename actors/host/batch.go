@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/buffers"
 	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
+	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/observe"
@@ -106,6 +107,12 @@ func (b *batch) add(m *storepb.Mutation) error {
 	}
 	b.count++
 	return nil
+}
+
+// addOwn adds a mutation of the shard's own rows, which can always be encoded.
+func (b *batch) addOwn(m *storepb.Mutation) {
+	err := b.add(m)
+	invariant.Check(err == nil, "host: encode %T: %v", m.GetOp(), err)
 }
 
 // hasOnlySmallRows reports whether a mutation is large only because it changes many rows. p may be nil.

@@ -55,21 +55,21 @@ func (noRunner) Overflowed(job.Queue)                     {}
 // Only a window of the oldest jobs is in memory and with the runner. The others are read as the
 // window empties, so a dead endpoint costs disk space but no more memory.
 type jobQueue struct {
-	shard *Shard
-	id    job.Queue
+	cfg *Config
+	id  job.Queue
 
 	// Bounds.
 	capacity, windowJobs, windowSize uint64
 
 	// As of the open batch.
 	last       uint64 // the last number given
-	jobs, size uint64 // of all stored jobs
+	jobs, size uint64 // the number and the size of all stored jobs
 
 	committed uint64 // the last number that is durable
 	started   uint64 // each job up to here is in the window or deleted
 	window    []startedJob
 	held      uint64   // size of the window
-	reading   *jobSpan // for the window, or nil
+	reading   *jobSpan // what a worker reads for the window, or nil
 	// taken are the jobs after started that were deleted. The store may still have them.
 	taken map[uint64]bool
 
@@ -84,14 +84,14 @@ type startedJob struct{ number, size uint64 }
 type jobQueues [job.Queues]jobQueue
 
 // reset forgets the state of the queues, and takes their jobs from the runner.
-func (qs *jobQueues) reset(s *Shard) {
-	s.cfg.Jobs.Cancel(s.cfg.Shard)
+func (qs *jobQueues) reset(cfg *Config) {
+	cfg.Jobs.Cancel(cfg.Shard)
 	for i := range qs {
 		q := &qs[i]
-		*q = jobQueue{shard: s, id: job.Queue(i), reportedJobs: q.reportedJobs, reportedSize: q.reportedSize}
+		*q = jobQueue{cfg: cfg, id: job.Queue(i), reportedJobs: q.reportedJobs, reportedSize: q.reportedSize}
 	}
 	hooks, push := &qs[job.Webhooks], &qs[job.Push]
-	hooks.capacity, hooks.windowJobs, hooks.windowSize = uint64(s.cfg.WebhookQueue), limits.WebhookWindow, limits.WebhookWindowSize
+	hooks.capacity, hooks.windowJobs, hooks.windowSize = uint64(cfg.WebhookQueue), limits.WebhookWindow, limits.WebhookWindowSize
 	hooks.taken = map[uint64]bool{}
 	failed := &qs[job.Failed]
 	failed.capacity, failed.windowJobs, failed.windowSize, failed.taken = hooks.capacity, limits.WebhookWindow, limits.FailedWindowSize, map[uint64]bool{}
@@ -116,8 +116,8 @@ func readJobCounters(rows actor.Rows) (all jobCounters, err error) {
 }
 
 // restore sets the counters. The next ticks read the jobs, which then run without delay.
-func (qs *jobQueues) restore(s *Shard, stored jobCounters) {
-	qs.reset(s)
+func (qs *jobQueues) restore(cfg *Config, stored jobCounters) {
+	qs.reset(cfg)
 	for i, row := range stored {
 		q := &qs[i]
 		q.stored = row
@@ -135,12 +135,12 @@ func (qs *jobQueues) settle(b *batch) {
 }
 
 // rollback forgets what lost batches have changed.
-func (qs *jobQueues) rollback(s *Shard) {
+func (qs *jobQueues) rollback(cfg *Config) {
 	var stored jobCounters
 	for i := range qs {
 		stored[i] = qs[i].stored
 	}
-	qs.restore(s, stored)
+	qs.restore(cfg, stored)
 }
 
 // change applies an effect to batch b, if it is about jobs.
@@ -154,22 +154,21 @@ func (qs *jobQueues) change(b *batch, e actor.Effect) {
 		if qs[job.Failed].take(b, e.Number, e.Job) && e.Retry {
 			j := proto.CloneOf(e.Job)
 			j.NotBefore = 0
-			qs[job.Webhooks].add(b, j) // even if that is full: the job needs no more space than before
+			qs[job.Webhooks].add(b, j) // even if that queue is full: the job needs no more space than before
 		}
 	}
 }
 
 // enqueue adds a job to batch b, unless the queue is full.
 func (q *jobQueue) enqueue(b *batch, e actor.Enqueue) {
-	cfg := &q.shard.cfg
-	invariant.Check(cfg.Level() >= feature.Jobs, "host: a job below its feature level")
+	invariant.Check(q.cfg.Level() >= feature.Jobs, "host: a job below its feature level")
 	j := e.Job
-	j.Created = cfg.Now()
+	j.Created = q.cfg.Now()
 	life, _ := q.id.Limits()
 	latest := j.GetCreated() + millis.Of(life)
 	j.Expires = min(cmp.Or(j.GetExpires(), latest), latest)
 	if q.size >= q.capacity || e.BestEffort && q.size >= q.capacity/2 {
-		cfg.Jobs.Overflowed(q.id)
+		q.cfg.Jobs.Overflowed(q.id)
 		return
 	}
 	q.add(b, j)
@@ -187,7 +186,7 @@ func (q *jobQueue) take(b *batch, number uint64, j *storepb.Job) bool {
 	switch i, inWindow := q.find(number); {
 	case inWindow:
 		q.window, q.held = slices.Delete(q.window, i, i+1), q.held-size
-		q.shard.cfg.Jobs.Withdraw(q.ref(number))
+		q.cfg.Jobs.Withdraw(q.ref(number))
 	case number <= q.started || q.taken[number]:
 		return false
 	default:
@@ -203,7 +202,7 @@ func (q *jobQueue) find(number uint64) (i int, inWindow bool) {
 }
 
 func (q *jobQueue) ref(number uint64) job.Ref {
-	return job.Ref{Shard: q.shard.cfg.Shard, Queue: q.id, Number: number}
+	return job.Ref{Shard: q.cfg.Shard, Queue: q.id, Number: number}
 }
 
 func jobSize(j *storepb.Job) uint64 { return uint64(j.SizeVT()) + limits.JobOverhead }
@@ -216,7 +215,7 @@ func (q *jobQueue) write(b *batch, number uint64, j *storepb.Job) {
 		row.Value, err = j.MarshalVTStrict()
 		invariant.Check(err == nil, "host: encode a job: %v", err)
 	}
-	q.shard.relay.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
+	b.addOwn(&storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
 	b.jobs[q.id] = true
 }
 
@@ -234,7 +233,7 @@ func (qs *jobQueues) piggyback(b *batch) {
 		q.proposed = row
 		m, err := mailbox.RowOf("", mailbox.JobQueue, []byte{byte(i)}, row)
 		invariant.Check(err == nil, "host: %v", err)
-		q.shard.relay.addOwn(b, m)
+		b.addOwn(m)
 	}
 }
 
@@ -257,69 +256,60 @@ func (q *jobQueue) start(number uint64, j *storepb.Job) {
 	size := jobSize(j)
 	q.held += size
 	q.window = append(q.window, startedJob{number, size})
-	q.shard.cfg.Jobs.Start(job.Job{Ref: q.ref(number), Job: j})
+	q.cfg.Jobs.Start(job.Job{Ref: q.ref(number), Job: j})
 }
 
-// tick deletes finished jobs and refills the windows.
-func (qs *jobQueues) tick() {
+// tick deletes finished jobs and refills the windows. It reports whether any durable job is not started yet.
+func (qs *jobQueues) tick(s *Shard) (behind bool) {
 	for i := range qs {
 		q := &qs[i]
 		if len(q.taken) > 0 {
 			maps.DeleteFunc(q.taken, func(number uint64, _ bool) bool { return number <= q.started })
 		}
-		if len(q.window) > 0 && !q.shard.batches.open.halfFull() {
-			q.deleteFinished()
+		if len(q.window) > 0 && !s.batches.open.halfFull() {
+			q.deleteFinished(&s.batches, &qs[job.Failed])
 		}
 		if q.started < q.committed && q.hasSpace() && q.reading == nil {
-			q.refill()
+			q.refill(s)
 		}
+		behind = behind || q.started < q.committed
 	}
-}
-
-// behind reports whether any queue has durable jobs that are not started.
-func (qs *jobQueues) behind() bool {
-	for i := range qs {
-		if qs[i].started < qs[i].committed {
-			return true
-		}
-	}
-	return false
+	return behind
 }
 
 // deleteFinished deletes jobs in the order in which they ended. So if deletions are lost, the
 // next leader repeats the last jobs of a key, and never an earlier one alone.
-func (q *jobQueue) deleteFinished() {
-	s := q.shard
-	numbers := s.cfg.Jobs.Finished(s.cfg.Shard, q.id, limits.JobsPerTick)
+func (q *jobQueue) deleteFinished(batches *batcher, failed *jobQueue) {
+	numbers := q.cfg.Jobs.Finished(q.cfg.Shard, q.id, limits.JobsPerTick)
 	if len(numbers) == 0 {
 		return
 	}
 	for _, number := range numbers {
 		i, ok := q.find(number)
-		aside := s.cfg.Jobs.SetAside(q.ref(number))
+		aside := q.cfg.Jobs.SetAside(q.ref(number))
 		if !ok {
 			invariant.Check(q.id != job.Push, "host: job %d has finished without being started", number)
 			continue // it was taken
 		}
 		j := &q.window[i]
 		q.jobs, q.size, q.held, j.size = q.jobs-1, q.size-j.size, q.held-j.size, 0
-		q.write(s.batches.openFor(patience.Unawaited), number, nil)
-		switch failed := &s.jobs[job.Failed]; {
+		q.write(batches.openFor(patience.Unawaited), number, nil)
+		switch {
 		case aside == nil:
 		case q != failed && failed.size >= failed.capacity:
-			s.cfg.Jobs.Overflowed(job.Failed)
+			q.cfg.Jobs.Overflowed(job.Failed)
 		default:
-			failed.add(s.batches.openFor(patience.Lazy), aside)
+			failed.add(batches.openFor(patience.Lazy), aside)
 		}
 	}
 	q.window = slices.DeleteFunc(q.window, func(j startedJob) bool { return j.size == 0 })
 }
 
 // refill starts the next stored jobs, once they are read.
-func (q *jobQueue) refill() {
+func (q *jobQueue) refill(s *Shard) {
 	span := &jobSpan{q.id, q.started, q.committed, min(limits.JobsPerTick, q.windowJobs-uint64(len(q.window))), q.windowSize - q.held}
 	q.reading = span
-	fetch(q.shard, span.read, func(page jobPage) {
+	fetch(s, span.read, func(page jobPage) {
 		if q.reading != span {
 			return // a batch was lost meanwhile
 		}

@@ -93,7 +93,7 @@ func (q *quarantine) setOwed(r *faultRecord, w owedWork) {
 
 func (q *quarantine) write(m *storepb.Mutation, encodeErr error) {
 	invariant.Check(encodeErr == nil, "host: encode a row of a quarantine: %v", encodeErr)
-	q.shard.relay.addOwn(q.shard.batches.openFor(patience.Lazy), m)
+	q.shard.batches.openFor(patience.Lazy).addOwn(m)
 }
 
 // rollback undoes the changes of lost batches. An actor that owes work again returns to its quarantine.

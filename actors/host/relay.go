@@ -12,7 +12,6 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/outbox"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
-	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -223,7 +222,7 @@ func stepsOf(rows *actorrows.Rows, to uint32, from uint64, n int) ([]*storepb.St
 func (r *relay) piggyback(b *batch, now uint64) {
 	own := &r.shard.cfg.System.own
 	for _, m := range b.marks {
-		r.addOwn(b, own.inboxMark(m))
+		b.addOwn(own.inboxMark(m))
 	}
 	if b.count == 0 && len(b.effects)+len(b.early) > 0 {
 		return // a read stays a read
@@ -231,7 +230,7 @@ func (r *relay) piggyback(b *batch, now uint64) {
 	r.trimmedAt = now
 	for _, t := range r.outbox.Trims() {
 		b.trims = append(b.trims, t)
-		r.addOwn(b, own.outboxTrim(t))
+		b.addOwn(own.outboxTrim(t))
 	}
 }
 
@@ -243,11 +242,6 @@ func (r *relay) trimOverdue(now uint64) {
 	case b.open.empty() && b.flight == nil && millis.Elapsed(now, r.trimmedAt, limits.TrimDelay):
 		b.openFor(patience.Awaited) // Flush adds the deletions
 	}
-}
-
-func (r *relay) addOwn(b *batch, m *storepb.Mutation) {
-	err := b.add(m)
-	invariant.Check(err == nil, "host: encode %T: %v", m.GetOp(), err)
 }
 
 // restore reads the state of outbox and inbox from the store. It may run off the loop.

@@ -14,7 +14,8 @@ import (
 // Resumes. An id is listed in the batch that gives the actor work, and stays until the actor
 // hibernates. So a new leader finds unfinished work at once, without a sweep.
 type resumeList struct {
-	shard *Shard
+	batches *batcher
+	row     *mailbox.RowMutation // for reuse
 	// listed has, for each id, the last batch that holds a Notify for the actor.
 	listed map[string]uint64
 }
@@ -36,23 +37,23 @@ func readResumes(rows actor.Rows) (ids []string, err error) {
 	return ids, nil
 }
 
-// restore sets the list, and gives each actor in it a Resume.
-func (l *resumeList) restore(ids []string) {
+// restore sets the list, and returns the broadcast that gives each actor in it a Resume.
+func (l *resumeList) restore(ids []string) broadcast {
 	l.listed = map[string]uint64{}
 	for _, id := range ids {
 		l.listed[id] = 0
 	}
-	l.shard.broadcasts.add(broadcast{to: ids, input: actor.Resume{}, wake: true})
+	return broadcast{to: ids, input: actor.Resume{}, wake: true}
 }
 
 // rollback restores the list as it was before the changes of lost batches.
-func (l *resumeList) rollback(lost []listChange) {
+func (l *resumeList) rollback(lost []listChange) broadcast {
 	for _, change := range slices.Backward(lost) {
 		if l.listed[change.id] = 0; change.listed {
 			delete(l.listed, change.id)
 		}
 	}
-	l.restore(slices.Sorted(maps.Keys(l.listed)))
+	return l.restore(slices.Sorted(maps.Keys(l.listed)))
 }
 
 // add lists an actor as part of the open batch.
@@ -62,21 +63,21 @@ func (l *resumeList) add(id string, notified bool) {
 		l.write(id, []byte{})
 	}
 	if notified {
-		token = l.shard.batches.open.token
+		token = l.batches.open.token
 	}
 	l.listed[id] = token
 }
 
 // remove takes an actor that hibernates off the list, unless a Notify will activate it again.
 func (l *resumeList) remove(id string) {
-	if token, ok := l.listed[id]; ok && token <= l.shard.batches.settled {
+	if token, ok := l.listed[id]; ok && token <= l.batches.settled {
 		delete(l.listed, id)
 		l.write(id, nil)
 	}
 }
 
 func (l *resumeList) write(id string, value []byte) {
-	b := l.shard.batches.openFor(patience.Unawaited)
+	b := l.batches.openFor(patience.Unawaited)
 	b.resumes = append(b.resumes, listChange{id, value != nil})
-	l.shard.relay.addOwn(b, l.shard.cfg.System.own.row.Set("", mailbox.Resume, []byte(id), value))
+	b.addOwn(l.row.Set("", mailbox.Resume, []byte(id), value))
 }

@@ -38,7 +38,7 @@ type Shard struct {
 	era       actor.Era
 
 	// Parts whose state ends with the term.
-	sessions   uint32 // counter of the last Context.Session
+	sessions   uint32 // the number of sessions that have begun in this term
 	actors     actorTable
 	acks       deferredAcks
 	relay      relay
@@ -87,9 +87,9 @@ func (s *Shard) reset() {
 	s.acks.shard, s.acks.queue = s, nil
 	s.relay = newRelay(s)
 	s.presence = presence.Table{}
-	s.broadcasts, s.resumes = broadcasts{shard: s}, resumeList{shard: s}
+	s.broadcasts, s.resumes = broadcasts{shard: s}, resumeList{batches: &s.batches, row: &s.cfg.System.own.row}
 	s.sweeper, s.evictor = sweeper{shard: s}, evictor{shard: s}
-	s.jobs.reset(s)
+	s.jobs.reset(&s.cfg)
 }
 
 // Leading reports whether Tell takes inputs.
@@ -183,8 +183,8 @@ func (s *Shard) Lead(term uint64) {
 	fetch(s, s.readState, func(stored storedState) {
 		s.term, s.era, s.relay, s.leading = term, stored.era, stored.relay, true
 		s.quarantine.restore(stored.owing)
-		s.resumes.restore(stored.resumes)
-		s.jobs.restore(s, stored.jobs)
+		s.broadcasts.add(s.resumes.restore(stored.resumes))
+		s.jobs.restore(&s.cfg, stored.jobs)
 		s.log.Debug("leading", "term", term)
 		s.relay.repeat(s.cfg.Now())
 		s.cfg.OnLead(s.cfg.Shard)
@@ -260,7 +260,7 @@ func (s *Shard) Tick() (behind bool) {
 	s.actors.fireTimers(now)
 	s.acks.applyOverdue(now)
 	s.evictor.advance()
-	s.jobs.tick()
+	jobsBehind := s.jobs.tick(s)
 	s.quarantine.tick(now)
 	if millis.Elapsed(now, s.checked, slowTick) {
 		s.checked = now
@@ -270,7 +270,7 @@ func (s *Shard) Tick() (behind bool) {
 		s.report()
 	}
 
-	return s.Leading() && (s.jobs.behind() || s.actors.wheel.Behind() || s.evictor.ended != nil || len(s.quarantine.records) > 0)
+	return s.Leading() && (jobsBehind || s.actors.wheel.Behind() || s.evictor.ended != nil || len(s.quarantine.records) > 0)
 }
 
 // fail stops the shard permanently.
