@@ -1,14 +1,14 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host/internal/notices"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -43,13 +43,7 @@ type Store interface {
 
 // Gateway reaches sessions and REST requests, on any node.
 type Gateway interface {
-	// Deliver sends a nodepb message to a session or a REST request.
-	Deliver(conn uint64, msg proto.Message)
-	// Lost tells conn that its attachment to the user, or its watch, is gone. The
-	// session attaches or watches again.
-	Lost(conn uint64, user string)
-	// Unknown tells conn that a request may or may not have had its effect.
-	Unknown(conn uint64)
+	notices.Gateway
 	// Left reports that this node no longer leads the shard. It stands for a Lost
 	// to every session and watcher of the shard's actors.
 	Left(shard uint32)
@@ -154,27 +148,17 @@ func (c Config) withDefaults() Config {
 	if c.Jobs == nil {
 		c.Jobs = noRunner{}
 	}
-	if c.WebhookQueue == 0 {
-		c.WebhookQueue = limits.WebhookQueue
-	}
 	if c.Expiry == nil {
 		c.Expiry = c.Now
 	}
 	if c.Lag == nil {
 		c.Lag = func() uint64 { return 0 }
 	}
-	if c.Idle == 0 {
-		c.Idle = DefaultIdle
-	}
-	if c.Live == 0 {
-		c.Live = 16_384
-	}
-	if c.Resend == 0 {
-		c.Resend = time.Second
-	}
-	if c.SweepEvery == 0 {
-		c.SweepEvery = 12 * time.Hour
-	}
+	c.WebhookQueue = cmp.Or(c.WebhookQueue, limits.WebhookQueue)
+	c.Idle = cmp.Or(c.Idle, DefaultIdle)
+	c.Live = cmp.Or(c.Live, 16_384)
+	c.Resend = cmp.Or(c.Resend, time.Second)
+	c.SweepEvery = cmp.Or(c.SweepEvery, 12*time.Hour)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}

@@ -32,7 +32,7 @@ type deferredAcks struct {
 type deferredAck struct {
 	ack       nodepb.Ack
 	origin    nodepb.Origin
-	since     uint64          // milliseconds
+	since     uint64          // when it was deferred, in milliseconds
 	steps     []*storepb.Step // early receipts, at most one for each sender
 	confirmed uint64          // bit n is set once steps[n] is durable
 }

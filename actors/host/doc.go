@@ -4,20 +4,21 @@
 // finds the actor for an input, loads it from the store if necessary, collects
 // the mutations of its steps into batches for the shard's Raft group, and carries
 // out their effects once the batch is durable. The event loop owns every shard:
-// the package has no lock. The loop never reads the disk: what misses the cache goes on
-// with the Loader (runner.go for steps, queries.go for effects, fetch for the shard's own rows).
+// the package has no lock. The loop never reads the disk: work that misses the cache continues
+// with the Loader (package runner for steps, queries.go for effects, fetch for the shard's own rows).
+// The parts that need nothing of a Shard are packages under internal.
 //
 // # One input
 //
-//	Tell       finds or activates the actor, and runs its step; the mutations and
-//	           effects join the open batch
+//	Tell       finds or activates the actor, and runs its step (handling.go); the
+//	           mutations and effects join the open batch
 //	Flush      proposes the open batch, or asks for a ReadIndex if it changes
 //	           nothing; the next batch collects meanwhile
 //	Apply      writes the rows, without reading any
 //	Committed  carries out the effects, in the order of the steps
 //
 // A batch is proposed at once if a client waits for it, within limits.ReceiptDelay if it holds
-// a receipt, and otherwise within limits.RideDelay (patience.go).
+// a receipt, and otherwise within limits.RideDelay (flush.go).
 // Acks are applied late, so that their receipts can bypass the outbox (deferred.go).
 // Work that leaves the cluster waits in durable queues (jobs.go).
 //
@@ -42,8 +43,8 @@
 //
 // # Faults
 //
-// All code of an actor runs under package guard: steps in runner.go, and everything else through
-// calls.go. A failed read of the store stops the shard. A panic fails the one input, and the actor
+// All code of an actor runs under package guard: steps in package runner, and everything else through
+// Shard.call. A failed read of the store stops the shard. A panic fails the one input, and the actor
 // restarts (supervise.go). These faults last, and quarantine the actor (quarantine.go):
 //
 //   - rows that make no sense;

@@ -14,10 +14,10 @@ import (
 type evictor struct {
 	shard *Shard
 	ended func(conn uint64) bool // nil between passes
-	next  uint32                 // record
+	next  uint32                 // the next record to visit
 	last  uint64                 // last batch that may hold effects for those connections
 
-	waiting []*activation // whose Detach may wait for rows
+	waiting []*activation // the actors whose Detach may wait for rows
 }
 
 // EvictSessions drops the watches of the connections for which ended is true. Later

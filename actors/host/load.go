@@ -1,11 +1,15 @@
 package host
 
 import (
+	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host/internal/actorrows"
 	"github.com/rookery-im/rookery/actors/host/internal/runner"
+	"github.com/rookery-im/rookery/actors/internal/guard"
+	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
 // Loader reads rows off the loop.
@@ -35,7 +39,7 @@ func (t *actorTable) mustRefuse(id string, in actor.Input) bool {
 }
 
 // startLoad loads a new activation's core, and the rows for its first input: from the cache,
-// or else with the Loader. Inputs wait for the Loader. If there is none, the first input loads the core.
+// or else with the Loader. Inputs wait for the Loader. Without a Loader, the first input loads the core.
 //
 // The worker sees current rows: only an actor's own steps write them, and an actor
 // leaves memory only when its batches are settled.
@@ -73,7 +77,7 @@ type loadedCore struct {
 	status runner.Status
 }
 
-// tryLoad returns no core after any failure. In the end the first input repeats the load, under supervision.
+// tryLoad returns no core after any failure. If all tries fail, the first input repeats the load, under supervision.
 func (a *activation) tryLoad(rows *actorrows.Rows, attachments []actor.Attachment, first actor.Input) (loaded loadedCore) {
 	o := a.shard.call(a.id, rows, func() error {
 		core, err := a.kind.Load(a.id, rows, attachments)
@@ -96,7 +100,7 @@ func (a *activation) adopt(loaded loadedCore) {
 	}
 }
 
-// readsOf ignores a fault, because no step depends on what is read ahead.
+// readsOf asks the core which rows an input needs. It ignores a fault, because no step depends on what is read ahead.
 func (a *activation) readsOf(core actor.Core, in actor.Input) (reads actor.Reads) {
 	if p, ok := core.(actor.Prefetcher); ok {
 		a.shard.call(a.id, nil, func() error {
@@ -170,4 +174,63 @@ func (t *actorTable) readAhead(in actor.Relayed) {
 	} else if reads := a.readsOf(a.core, in); cfg.Cache != nil && !a.tryRead(cfg.Cache, reads) {
 		cfg.Loader.Read(t.shard.prefix, true, func(r Reader) { a.tryRead(r, reads) }, func() {})
 	}
+}
+
+// Reader reads rows. Keys and values are valid during the call, or until the next one.
+type Reader = actorrows.Reader
+
+func (s *Shard) rowsIn(r Reader, id string) *actorrows.Rows {
+	return actorrows.New(r, nil, &s.cfg.Space, id)
+}
+
+// memory returns the rows that the loop may read. Only the leader may use them.
+func (s *Shard) memory() Reader {
+	if s.cfg.Cache != nil {
+		return s.cfg.Cache
+	}
+	return s.cfg.Store
+}
+
+// fetch runs read on the shard's own rows as they are now, and calls then with the result. That
+// happens at once if the rows are in memory. Otherwise a worker runs read again, and the loop calls then
+// unless the term has ended. An error stops the shard.
+func fetch[T any](s *Shard, read func(*actorrows.Rows) (T, error), then func(T)) {
+	result, err := read(s.rowsIn(s.memory(), ""))
+	epoch := s.epoch
+	done := func() {
+		switch {
+		case s.epoch != epoch || s.failed != nil:
+		case err != nil:
+			s.fail(err)
+		default:
+			then(result)
+		}
+	}
+	if err == nil || s.cfg.Cache == nil {
+		done()
+		return
+	}
+	s.cfg.Loader.Read(s.prefix, false, func(r Reader) { result, err = read(s.rowsIn(r, "")) }, done)
+}
+
+// StoredRows reads the rows of a shard that is not running.
+func StoredRows(from Store, space mailbox.Space) actor.ShardRows {
+	return GuardedRows(from, space, nil)
+}
+
+// GuardedRows is StoredRows for an actor's code that runs under the given guard.
+func GuardedRows(from Reader, space mailbox.Space, call *guard.Call) actor.ShardRows {
+	return &actorrows.Rows{Reader: from, Call: call, Space: &space, Base: space.User("")}
+}
+
+// ReadEra reads the era from a shard's own rows.
+func ReadEra(rows actor.Rows) (actor.Era, error) {
+	value, ok, err := rows.Get(byte(mailbox.Era), nil)
+	switch {
+	case !ok || err != nil:
+		return 0, err
+	case len(value) != 4:
+		return 0, fmt.Errorf("damaged: the era has %d bytes", len(value))
+	}
+	return actor.Era(binary.BigEndian.Uint32(value)), nil
 }

@@ -191,26 +191,23 @@ func (r *relay) refill(p *outbox.OutPair) {
 	})
 }
 
-func stepsOf(rows *actorrows.Rows, to uint32, from uint64, n int) ([]*storepb.Step, error) {
-	steps := make([]*storepb.Step, 0, n)
-	var failed error
-	prefix := rows.Space.Key("", mailbox.Outbox, mailbox.U32(to)...)
-	err := rows.Reader.Scan(prefix, mailbox.OutboxKey(*rows.Space, to, from), func(key, value []byte) bool {
-		number := binary.BigEndian.Uint64(key[len(prefix):])
+// stepsOf reads n steps of the outbox to a shard, beginning with the number from.
+func stepsOf(rows actor.Rows, to uint32, from uint64, n int) ([]*storepb.Step, error) {
+	steps, prefix := make([]*storepb.Step, 0, n), mailbox.U32(to)
+	err := rows.Scan(byte(mailbox.Outbox), prefix, slices.Concat(prefix, mailbox.U64(from)), func(suffix, value []byte) error {
+		number := binary.BigEndian.Uint64(suffix[len(prefix):])
 		if want := from + uint64(len(steps)); number != want {
-			failed = fmt.Errorf("outbox to shard %d: row %d where %d should be", to, number, want)
-			return false
+			return fmt.Errorf("outbox to shard %d: row %d where %d should be", to, number, want)
 		}
 		step := &storepb.Step{}
-		if failed = step.UnmarshalVT(value); failed != nil {
-			return false
+		if err := step.UnmarshalVT(value); err != nil {
+			return err
 		}
-		steps = append(steps, step)
-		return len(steps) < n
+		if steps = append(steps, step); len(steps) == n {
+			return actor.SkipRest
+		}
+		return nil
 	})
-	if err == nil {
-		err = failed
-	}
 	if err == nil && len(steps) < n {
 		err = fmt.Errorf("outbox to shard %d: %d rows from %d, %d should be", to, len(steps), from, n)
 	}
@@ -294,4 +291,24 @@ func (r *relay) restorePair(rows *actorrows.Rows, to uint32, given uint64) error
 	steps, err := stepsOf(rows, to, from, n)
 	p.Fill(steps, 0) // time 0 makes Lead send them at once
 	return err
+}
+
+// Drain returns a function that reports whether other shards have durably taken all steps that this
+// one has committed by now. If leads is false, the term has ended, and this node can no longer tell.
+func (s *Shard) Drain() func() (done, leads bool) {
+	epoch, led, last := s.epoch, s.Leading(), map[*outbox.OutPair]uint64{}
+	for _, p := range s.relay.outbox.Pairs {
+		last[p] = p.Committed
+	}
+	return func() (bool, bool) {
+		if !led || s.epoch != epoch {
+			return false, false
+		}
+		for p, number := range last {
+			if p.Confirmed < number {
+				return false, true
+			}
+		}
+		return true, true
+	}
 }

@@ -95,6 +95,9 @@ func (s *Shard) reset() {
 // Leading reports whether Tell takes inputs.
 func (s *Shard) Leading() bool { return s.leading && s.failed == nil }
 
+// Number returns Config.Shard.
+func (s *Shard) Number() uint32 { return s.cfg.Shard }
+
 // Term is the Raft term in which the actors run. It is valid while Leading.
 func (s *Shard) Term() uint64 { return s.term }
 

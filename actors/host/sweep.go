@@ -21,8 +21,8 @@ type sweeper struct {
 	after   string // the last actor that it visited
 	began   uint64
 	reading bool            // a worker has its next actors
-	history actor.Retention // as last seen
-	lag     uint64          // likewise
+	history actor.Retention // Config.History as the sweeper last saw it
+	lag     uint64          // Config.Lag as the sweeper last saw it
 	all     bool            // the pass also visits actors that have a timer
 }
 
@@ -34,7 +34,7 @@ type swept struct {
 	outcome     outcome
 }
 
-// Sweep continues the search for deadlines by some actors, unless the last ones are still being
+// Sweep continues the search for deadlines with the given number of actors, unless the previous ones are still being
 // read. It reports whether the pass has more to read.
 func (s *Shard) Sweep(actors int) (more bool) {
 	w, now := &s.sweeper, s.cfg.Now()
@@ -70,7 +70,7 @@ func nextActors(rows *actorrows.Rows, after string, limit int) (ids []string, er
 	return ids, err
 }
 
-// visit sets timers for the deadlines of actors. One that runs meanwhile sets its own.
+// visit sets timers for the deadlines of actors. An actor that runs meanwhile sets its own timer.
 func (w *sweeper) visit(ids []string, more bool) {
 	s, t := w.shard, &w.shard.actors
 	var list []swept

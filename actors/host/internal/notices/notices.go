@@ -14,7 +14,7 @@ import (
 type Request struct {
 	refusal nodepb.Refusal
 	tag     uint32
-	conn    uint64 // or the id of a REST request
+	conn    uint64 // the connection, or the id of a REST request
 	actor   string
 }
 
@@ -26,10 +26,14 @@ func AppendRequest(list []Request, id string, t nodepb.Traits) []Request {
 	return append(list, Request{refusal: t.Refusal, tag: t.Tag, conn: t.Conn, actor: id})
 }
 
-// Gateway reaches sessions and REST requests. host.Gateway describes its methods.
+// Gateway reaches sessions and REST requests.
 type Gateway interface {
+	// Deliver sends a nodepb message to a session or a REST request.
 	Deliver(conn uint64, msg proto.Message)
+	// Lost tells conn that its attachment to the user, or its watch, is gone. The
+	// session attaches or watches again.
 	Lost(conn uint64, user string)
+	// Unknown tells conn that a request may or may not have had its effect.
 	Unknown(conn uint64)
 }
 

@@ -20,7 +20,7 @@ type Outbox struct {
 	byTo      map[uint32]*OutPair
 	Limit     uint64     // unconfirmed steps per pair
 	over      int        // pairs at their limit
-	untrimmed []*OutPair // those with confirmed > trimming
+	untrimmed []*OutPair // the pairs with Confirmed > trimming
 }
 
 // OutPair is the state of the steps to one shard.
@@ -37,6 +37,7 @@ type OutPair struct {
 	Reading   bool // a worker reads further steps
 }
 
+// WindowSteps is the most steps of one pair that are in memory.
 const WindowSteps = 1024
 
 func New(limit uint64) *Outbox { return &Outbox{byTo: make(map[uint32]*OutPair), Limit: limit} }

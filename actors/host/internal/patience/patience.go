@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Urgency says who waits for a write. The most urgent comes first.
+// Urgency says who waits for a write. docs/internals/delays.md gives the reasons for the times.
 type Urgency uint8
 
 const (
@@ -23,17 +23,12 @@ const (
 	Unawaited                  // nobody waits for it, as for an ack
 )
 
-// waits returns after how long a write joins another shard's proposal, and after how long it goes alone.
-func (u Urgency) waits() (join, alone time.Duration) {
-	switch u {
-	case LowPriority:
-		return 0, limits.LazyDelay
-	case Lazy:
-		return limits.LazyDelay, limits.LazyDelay
-	case Receipt:
-		return limits.ReceiptDelay - limits.JoinWindow, limits.ReceiptDelay
-	}
-	return limits.RideDelay - limits.JoinWindow, limits.RideDelay
+// waits says after how long a write joins another shard's proposal, and after how long it goes alone.
+var waits = [...]struct{ join, alone time.Duration }{
+	LowPriority: {0, limits.LazyDelay},
+	Lazy:        {limits.LazyDelay, limits.LazyDelay},
+	Receipt:     {limits.ReceiptDelay - limits.JoinWindow, limits.ReceiptDelay},
+	Unawaited:   {limits.RideDelay - limits.JoinWindow, limits.RideDelay},
 }
 
 // Deadline is when one batch must be proposed. Times are in milliseconds. The zero value has passed.
@@ -51,8 +46,7 @@ func (d *Deadline) Add(u Urgency, clock func() uint64) {
 	}
 
 	now := clock()
-	join, alone := u.waits()
-	joinAt, aloneAt := now+millis.Of(join), now+millis.Of(alone)
+	joinAt, aloneAt := now+millis.Of(waits[u].join), now+millis.Of(waits[u].alone)
 	if d.since == 0 {
 		d.since, d.joinAt, d.aloneAt = now, joinAt, aloneAt
 	} else if now >= d.since { // otherwise the clock was set back, and the batch is due anyway

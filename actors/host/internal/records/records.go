@@ -35,7 +35,7 @@ type Record struct {
 	first uint32 // its first attachment, or 0
 	Slot  uint32 // the place of its activation; 0 if hibernated
 	Timer uint32 // its timer in the wheel, or 0
-	size  uint8  // of the id; 0 where the record is free
+	size  uint8  // the length of the id; 0 if the record is free
 	id    [inlineID]byte
 }
 

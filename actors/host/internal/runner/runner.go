@@ -202,7 +202,7 @@ func (r *Runner) isUnreachable(conn uint64) bool {
 	return r.env.Unreachable(conn)
 }
 
-// Status is what a core has said of itself after its last step. Between steps the host uses this copy,
+// Status is what a core has reported about itself after its last step. Between steps the host uses this copy,
 // which needs no guard. Asking a core that is not in the CPU's cache would be slow, too.
 type Status struct {
 	due, dueByClock, oldestHistory uint64
