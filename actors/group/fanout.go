@@ -146,7 +146,7 @@ func (f *fanout) acked(o *core.Output, ack *storepb.FanoutAck, last uint64) {
 		f.cursors = slices.DeleteFunc(f.cursors, func(other *cursor) bool { return other == c })
 		f.save(o)
 	} else if f.saveAt == 0 {
-		f.saveAt = o.Ctx.Now + core.Millis(limits.FanoutRetry)
+		f.saveAt = o.Ctx.Now + core.Millis(limits.BookkeepingDelay)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -69,7 +70,7 @@ func (t *step) takeProgress(report *storepb.GroupProgress) {
 	for _, w := range report.GetMembers() {
 		if report.GetRepeats() {
 			p.reported[w.GetPeer()] = w
-			p.saveAt = cmp.Or(p.saveAt, t.output.Ctx.Now+core.Millis(branch.ConfirmDelay))
+			p.saveAt = cmp.Or(p.saveAt, t.output.Ctx.Now+core.Millis(limits.BookkeepingDelay))
 		}
 		m := t.named(w.GetPeer())
 		if m == nil {

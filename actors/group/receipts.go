@@ -17,8 +17,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// receiptDelay lets the reports of several branches share one round of receipts.
-const receiptDelay = 50 * time.Millisecond
+// receiptRoundDelay lets the reports of several branches share one round of receipts.
+const receiptRoundDelay = 50 * time.Millisecond
 
 // awaitReceipts notes a member's message. If the member is owed no receipt for an earlier
 // one, nothing below it needs a receipt.
@@ -41,7 +41,7 @@ func (t *step) awaitReceipts(m *storepb.GroupMemberRow, order uint64) {
 
 func (t *step) receiptsSoon() {
 	if t.receiptsAt == 0 && len(t.members) > 0 {
-		t.receiptsAt = t.output.Ctx.Now + core.Millis(receiptDelay)
+		t.receiptsAt = t.output.Ctx.Now + core.Millis(receiptRoundDelay)
 	}
 }
 

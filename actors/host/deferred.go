@@ -14,7 +14,7 @@ import (
 //
 // The host holds an ack back, and sends its receipts at once as early receipts,
 // which may be lost. When the senders' shards have made them durable, it applies
-// the ack and leaves those receipts out of the outbox. After limits.AckDelay it
+// the ack and leaves those receipts out of the outbox. After limits.AckDeferral it
 // applies the ack in any case, and unconfirmed receipts go through the outbox.
 //
 // This is safe because a held ack is like one that is late on the network: if it
@@ -157,12 +157,12 @@ func (d *deferredAcks) release(a *activation) {
 	}
 }
 
-// applyOverdue applies the acks that have waited for limits.AckDelay.
+// applyOverdue applies the acks that have waited for limits.AckDeferral.
 func (d *deferredAcks) applyOverdue(now uint64) {
 	for len(d.queue) > 0 && d.shard.Leading() {
 		first := d.queue[0]
 		waiting := first.actor.deferred != nil && first.actor.deferred.since == first.since
-		if waiting && !millis.Elapsed(now, first.since, limits.AckDelay) {
+		if waiting && !millis.Elapsed(now, first.since, limits.AckDeferral) {
 			return
 		}
 		fifo.Shift(&d.queue)

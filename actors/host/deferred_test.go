@@ -115,7 +115,7 @@ func TestEarlyReceipt(t *testing.T) {
 	w.after(forReceipts)
 	w.ack(w.alice, 3)
 	w.trace.Reset()
-	w.after(limits.AckDelay + limits.RideDelay)
+	w.after(limits.AckDeferral + limits.RideDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[3]
 		-- shard 1: committed delete alice/[3]
@@ -130,9 +130,9 @@ func TestEarlyReceiptIsLost(t *testing.T) {
 	w.trace.Reset()
 	w.ack(w.bob, 2)
 	w.mail = nil
-	w.after(limits.AckDelay - 100*time.Millisecond)
+	w.after(limits.AckDeferral - 100*time.Millisecond)
 	w.expect(`tell 2>1`)
-	w.after(300*time.Millisecond + limits.TrimDelay)
+	w.after(300*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2], out 1#1
 		step 2>1 #1
@@ -157,7 +157,7 @@ func TestEarlyReceiptTwice(t *testing.T) {
 	w.shards[1].commit()
 	w.mail = nil
 	w.trace.Reset()
-	w.after(limits.AckDelay + 300*time.Millisecond + limits.TrimDelay)
+	w.after(limits.AckDeferral + 300*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2], out 1#1
 		step 2>1 #1
@@ -185,7 +185,7 @@ func TestEarlyReceiptInALostBatch(t *testing.T) {
 		-- shard 1: dropped
 		10 lost alice
 	`)
-	w.after(limits.AckDelay + 300*time.Millisecond + limits.TrimDelay)
+	w.after(limits.AckDeferral + 300*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2], out 1#1
 		step 2>1 #1
@@ -247,7 +247,7 @@ func TestInputsAroundADeferredAck(t *testing.T) {
 	}
 	w.trace.Reset()
 	w.tell("bob2", &nodepb.Detach{Origin: w.bob})
-	w.after(150*time.Millisecond + limits.TrimDelay)
+	w.after(150*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2 3], out 1#1, *storepb.Mutation_Row
 		step 2>1 #1

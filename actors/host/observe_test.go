@@ -71,7 +71,7 @@ func TestTraceNamesWhatAMailboxDiscards(t *testing.T) {
 	bob.connect()
 	c.rest()
 	bob.ack()
-	c.after(2 * limits.AckDelay)
+	c.after(2 * limits.AckDeferral)
 	expect("accepted ann1>bob2 at ann1", "stored ann1>bob2 at bob2", "acked ann1>bob2 at bob2")
 
 	c.must(c.ask("bob2", ann.message("second", 0)))

@@ -204,7 +204,7 @@ func TestDeferredAckOutlastsTheWaitForRows(t *testing.T) {
 	w.ack(w.bob, 2)
 	w.mail = nil // the early receipt is lost
 	w.sendFrom("carol", 101)
-	w.shards[2].acks.applyOverdue(w.now + uint64(limits.AckDelay.Milliseconds()))
+	w.shards[2].acks.applyOverdue(w.now + uint64(limits.AckDeferral.Milliseconds()))
 	w.after(200 * time.Millisecond)
 	w.mustTrace("10 < push")
 }

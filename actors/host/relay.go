@@ -231,12 +231,12 @@ func (r *relay) piggyback(b *batch, now uint64) {
 	}
 }
 
-// trimOverdue starts a batch for confirmed steps that no other batch has deleted for limits.TrimDelay.
+// trimOverdue starts a batch for confirmed steps that no other batch has deleted for limits.BookkeepingDelay.
 func (r *relay) trimOverdue(now uint64) {
 	switch b := &r.shard.batches; {
 	case !r.outbox.Trimmable():
 		r.trimmedAt = now
-	case b.open.empty() && b.flight == nil && millis.Elapsed(now, r.trimmedAt, limits.TrimDelay):
+	case b.open.empty() && b.flight == nil && millis.Elapsed(now, r.trimmedAt, limits.BookkeepingDelay):
 		b.openFor(patience.Awaited) // Flush adds the deletions
 	}
 }

@@ -34,7 +34,7 @@ func TestStepBetweenShards(t *testing.T) {
 		-- shard 1: committed append carol/1, in 1#1
 		confirm 1>1 #1
 	`)
-	w.after(100*time.Millisecond + limits.TrimDelay)
+	w.after(100*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`-- shard 1: committed trim 1#1-1`)
 	for _, s := range w.each() {
 		if n := s.relay.outbox.Depth(); n != 0 {
@@ -71,7 +71,7 @@ func TestStepsSurviveCrashes(t *testing.T) {
 		confirm 1>2 #1
 		-- shard 2: crashes, leads term 3
 	`)
-	w.after(1200*time.Millisecond + limits.TrimDelay)
+	w.after(1200*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
 		step 1>2 #1
 		confirm 1>2 #1
@@ -117,7 +117,7 @@ func TestStepInADroppedBatchIsAcceptedAgain(t *testing.T) {
 		7 < sent 1 order 1
 		-- shard 2: dropped
 	`)
-	w.after(1200*time.Millisecond + limits.TrimDelay)
+	w.after(1200*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
 		step 1>2 #1
 		-- shard 2: committed append bob2/1, in 1#1
@@ -177,7 +177,7 @@ func TestOutboxIsBounded(t *testing.T) {
 	w.trace.Reset()
 	w.shards[2].term = 1
 	w.shards[2].Lead(1)
-	w.after(2*time.Second + limits.TrimDelay)
+	w.after(2*time.Second + limits.BookkeepingDelay)
 	if got := s.relay.outbox.Depth(); got != 0 {
 		t.Errorf("%d steps left", got)
 	}

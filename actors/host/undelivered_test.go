@@ -51,7 +51,7 @@ func TestReceiptAfterADeviceIsReplaced(t *testing.T) {
 					bob.connect()
 					c.rest()
 					bob.ack()
-					c.after(2 * limits.AckDelay)
+					c.after(2 * limits.AckDeferral)
 					if how == ackFirst {
 						bob.unlink(old)
 						c.rest()

@@ -202,10 +202,10 @@ func newDownstream(stream grpc.ServerStream, received uint64) *downstream {
 	return d
 }
 
-// ackDelay is how long acknowledgements are coalesced. The delay costs only the
+// frameAckInterval is how long acknowledgements are coalesced. The wait costs only the
 // sender's memory, and writing and reading an acknowledgement costs more than most
 // messages.
-const ackDelay = 100 * time.Millisecond
+const frameAckInterval = 100 * time.Millisecond
 
 // acked schedules an acknowledgement of all frames up to a number. Unreliable messages
 // are not acknowledged.
@@ -226,7 +226,7 @@ func heartbeat(g *peerpb.Greeting) time.Duration {
 
 // run sends acknowledgements, and heartbeats even while the Handler blocks.
 func (d *downstream) run(ctx context.Context, every time.Duration) {
-	beat, delay := time.NewTicker(every), time.NewTimer(ackDelay)
+	beat, delay := time.NewTicker(every), time.NewTimer(frameAckInterval)
 	defer beat.Stop()
 	defer delay.Stop()
 	for {
@@ -235,7 +235,7 @@ func (d *downstream) run(ctx context.Context, every time.Duration) {
 			return
 		case <-beat.C:
 		case <-d.news:
-			delay.Reset(ackDelay)
+			delay.Reset(frameAckInterval)
 			select {
 			case <-ctx.Done():
 				return

@@ -83,9 +83,9 @@ func TestAcknowledgementsWaitForEachOther(t *testing.T) {
 		}
 		for n := range uint64(50) {
 			d.acked(4 + n)
-			time.Sleep(ackDelay / 10)
+			time.Sleep(frameAckInterval / 10)
 		}
-		time.Sleep(ackDelay)
+		time.Sleep(frameAckInterval)
 		synctest.Wait() // the last acknowledgement may be due at this very moment
 		if n := len(s.sent); n < 5 || n > 6 || s.sent[n-1] != 53 {
 			t.Errorf("sent %v", s.sent)

@@ -91,24 +91,28 @@ const (
 const (
 	BatchMutations = 4096
 	BatchBytes     = 4 << 20
-	RowBytes       = 1<<20 - 64       // the value of one row
-	BatchBuffers   = 8 << 20          // pooled batch buffers, all shards together
-	OutboxSteps    = 65_536           // unconfirmed outbox messages from one shard to another
-	ActorQueue     = 256              // inputs that wait for one actor while it restarts or reads
-	Loaders        = 2                // goroutines that read the rows that are not in memory
-	Loads          = 4096             // reads that wait for them; what needs a further one is refused
-	BehindPage     = 1024             // messages to a session that wait while its page is read
-	OutboxRetry    = time.Second      // delay before retrying work that found the outbox full
-	GatherDelay    = time.Millisecond // the longest that a frame waits for others, on a loop with many active clients
-	LazyDelay      = 25 * time.Millisecond
-	ReceiptDelay   = 125 * time.Millisecond // the longest that a receipt or a read waits for another write
-	LinkDelay      = 20 * time.Millisecond  // the longest that an ack or a receipt waits for another message to the same node
-	RideDelay      = 200 * time.Millisecond // the longest that a write which nobody awaits waits for another
-	JoinWindow     = 70 * time.Millisecond
-	TrimDelay      = time.Second                         // the same for the deletion of confirmed steps
-	AckDelay       = time.Second - RideDelay - LinkDelay // the longest that an ack is deferred
-	DeferredAcks   = 8192                                // deferred acks of one shard
-	EarlyReceipts  = 16                                  // senders that get an early receipt for one deferred ack; the rest get theirs when it is applied
+	RowBytes       = 1<<20 - 64  // the value of one row
+	BatchBuffers   = 8 << 20     // pooled batch buffers, all shards together
+	OutboxSteps    = 65_536      // unconfirmed outbox messages from one shard to another
+	ActorQueue     = 256         // inputs that wait for one actor while it restarts or reads
+	Loaders        = 2           // goroutines that read the rows that are not in memory
+	Loads          = 4096        // reads that wait for them; what needs a further one is refused
+	BehindPage     = 1024        // messages to a session that wait while its page is read
+	OutboxRetry    = time.Second // delay before retrying work that found the outbox full
+	DeferredAcks   = 8192        // deferred acks of one shard
+	EarlyReceipts  = 16          // senders that get an early receipt for one deferred ack; the rest get theirs when it is applied
+)
+
+// The longest times that work waits for other work. docs/internals/delays.md says what each wait saves.
+const (
+	GatherDelay      = time.Millisecond                    // a frame, on a loop with many active clients
+	LinkDelay        = 20 * time.Millisecond               // an ack or a receipt, for another message to the same node
+	LazyDelay        = 25 * time.Millisecond               // a lazy write, or a send from a device near its rate limit
+	ReceiptDelay     = 125 * time.Millisecond              // the write of a receipt or a read
+	RideDelay        = 200 * time.Millisecond              // a write that nobody awaits
+	JoinWindow       = 70 * time.Millisecond               // the end of those two waits, in which a write joins any shard's sync
+	AckDeferral      = time.Second - RideDelay - LinkDelay // a device's ack, for its receipts to become durable
+	BookkeepingDelay = time.Second                         // a write whose loss only repeats a transfer
 )
 
 // Sockets. PendingLow, PendingHigh and PendingMax bound the pending output of one connection.

@@ -19,10 +19,8 @@ const (
 	reportDelay = 100 * time.Millisecond
 	// firstReportDelay lets the report of a new activation wait for the acks of the message that caused it.
 	firstReportDelay = 800 * time.Millisecond
-	// ConfirmDelay is the longest that a group collects reports before it stores and confirms them.
-	ConfirmDelay = time.Second
-	// reportRetry is how long a report waits for its confirmation.
-	reportRetry = ConfirmDelay + time.Second
+	// reportRetry is how long a report waits for its confirmation. The group first collects other reports.
+	reportRetry = limits.BookkeepingDelay + time.Second
 	// ReportSize is the most members in one step of a report.
 	ReportSize = 128
 )
