@@ -55,7 +55,7 @@ TESTS    ?=
 E2E_FLAGS ?=
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
-NO_RACE := actors/user|actors/group|actors/group/channel|actors/group/grouplog|actors/history|actors/host|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/costs|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
+NO_RACE := actors/user|actors/group|actors/group/channel|actors/group/grouplog|actors/history|actors/host|actors/host/internal/.*|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/costs|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
 
 # Many tests wait for timers or the disk, so more of them run at once than there are cores.
 AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
