@@ -14,7 +14,7 @@ type Output struct {
 	// Lazy mutations may wait up to limits.LazyDelay to share a batch with others. They may wait
 	// up to limits.RideDelay if the step has no effects but Notify and unhurried Posts.
 	Lazy bool
-	// Receipt extends limits.LazyDelay to limits.ReceiptDelay, for a step that only moves ticks.
+	// Receipt extends limits.LazyDelay to limits.ReceiptDelay, for a step that only records a receipt or a read.
 	Receipt bool
 	Effects []Effect
 	// Events go to an operator's traces once the step's batch is durable. They are no Effects, so that

@@ -32,7 +32,7 @@ type activation struct {
 	// The core, and what the host has noted of it after its last step.
 	core     actor.Core // nil until it is loaded, while a worker has it, and after a panic
 	status   runner.Status
-	conns    []uint64 // the connections that are attached or parked
+	conns    []uint64 // the connections of its sessions and long polls
 	sessions int      // how many of conns are sessions
 
 	// inline is where base and conns begin, so that most activations are one allocation.
@@ -157,8 +157,8 @@ type arrival struct {
 	pair *outbox.InPair // nil if the step was posted, and not sent through an outbox
 }
 
-// give passes a step to its actor, or to its quarantine. A step that the actor gets ends in
-// one of arrived, dropArrivals and giveUp.
+// give passes a step to its actor, or to its quarantine. The actor keeps the step in inputQueue.arrivals
+// until arrived, dropArrivals or giveUp removes it.
 func (t *actorTable) give(x arrival) error {
 	s, id, in := t.shard, x.step.GetTo(), actor.Relayed{Step: x.step}
 	if err := s.admit(in); err != nil {

@@ -21,7 +21,7 @@ type actorTable struct {
 	slots   []*activation // by Record.Slot; slot 0 is unused
 	vacant  []uint32
 	hand    uint32        // the slot at which evictOne looked last
-	failing []*activation // suspended by a panic, and waiting for their batches
+	failing []*activation // suspended or stopping, and waiting for their batches
 
 	// State of the call under way.
 	current *activation        // the actor whose step is running

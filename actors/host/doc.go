@@ -17,8 +17,8 @@
 //	Apply      writes the rows, without reading any
 //	Committed  carries out the effects, in the order of the steps
 //
-// A batch is proposed at once if a client waits for it, within limits.ReceiptDelay if it holds
-// a receipt, and otherwise within limits.RideDelay (flush.go).
+// A batch is proposed at once if a client waits for it. Otherwise its most urgent write decides how
+// long it may wait, up to limits.RideDelay (flush.go and package patience).
 // Acks are applied late, so that their receipts can bypass the outbox (deferred.go).
 // Work that leaves the cluster waits in durable queues (jobs.go).
 //
@@ -34,10 +34,11 @@
 //	hibernated  input          -> as from none
 //	running     panic          -> suspended   state discarded; inputs wait
 //	suspended   batch settled  -> running     loaded again
-//	running     lasting fault  -> quarantined inputs are refused, and steps are parked
-//	quarantined trial passed   -> running
+//	running     lasting fault  -> stopping    the quarantine takes its inputs
+//	stopping    batch settled  -> none
 //	any         Follow         -> none
 //
+// A quarantine outlasts the activation, and has its own states (type phase).
 // The host loads an actor only when no batch that it touched is open or in
 // flight. Otherwise the store would lack what the actor has already promised.
 //
@@ -51,8 +52,8 @@
 //   - a panic in what cannot be left out: the load, a due tick, a Resume or a step from an outbox;
 //   - the fourth panic in 10 s.
 //
-// Steps from outboxes then wait in the shard's own rows (parked.go), until the actor passes a trial
-// (trial.go) or the operator deletes it (deletion.go).
+// The actor's requests are then refused. Steps from outboxes wait in the shard's own rows (parked.go), until the
+// actor passes a trial (trial.go) or the operator deletes it (deletion.go).
 //
 // # Lost proposals
 //

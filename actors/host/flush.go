@@ -19,7 +19,8 @@ func (p *batcher) openFor(u patience.Urgency) *batch {
 	return p.open
 }
 
-// urgencyOf returns the urgency of a step that has added these effects to its batch.
+// urgencyOf returns the urgency of a step that has added these effects to its batch. wrote says whether
+// it has added mutations. An awaited effect without mutations has no write to share, so it never waits.
 func urgencyOf(step *stepResult, effects []pending, wrote bool) patience.Urgency {
 	switch out := &step.out; {
 	case out.Lazy && !slices.ContainsFunc(effects, pending.awaited):
@@ -133,10 +134,10 @@ func (p *batcher) propose(b *batch, now uint64) error {
 	return err
 }
 
-// held describes a run of proposals that Raft refused.
+// held describes a run of proposals that Raft refused. The run ends when Raft takes one.
 type held struct {
-	is     bool
-	since  uint64 // milliseconds
+	is     bool   // Raft refused the last proposal
+	since  uint64 // the time of the first refusal, in milliseconds
 	logged bool
 }
 

@@ -17,13 +17,13 @@ import (
 //	              ^         |
 //	              +-- receiveFromWorker
 //
-// Both entries are messages to the actor's process, so that its supervisor gets their panics.
+// Only the actor's process calls receive and receiveFromWorker, so that its supervisor gets their panics.
 type handling struct {
 	input        actor.Input  // nil between inputs
-	stage        stage        // the one that runs, or ran last
+	stage        stage        // the stage that runs, or ran last
 	clockSetBack bool         // the clock is earlier than at the previous input
 	onWorker     bool         // the stage's task has moved to a worker
-	ack          *deferredAck // the one that stageAck is applying
+	ack          *deferredAck // the ack that stageAck is applying
 	fault        *guard.Fault // set by escalate, for the supervisor
 }
 
@@ -117,7 +117,8 @@ func (a *activation) endHandling() {
 	a.shard.actors.arm(a)
 }
 
-// load builds the core from the store, which holds all that the actor ever wrote.
+// load builds the core from the store, which holds all that the actor ever wrote. Usually startLoad has
+// done that already. This load is for a restart, and for when startLoad has failed or has no Loader.
 func (a *activation) load() {
 	s := a.shard
 	invariant.Check(a.batch <= s.batches.settled, "host: state loaded while its batch %d is not settled", a.batch)
@@ -176,7 +177,7 @@ func (a *activation) start(r *runner.Runner) {
 	})
 }
 
-// finish takes the result of a task.
+// finish takes the result of a task. If the core has failed, finish panics: see escalate.
 func (a *activation) finish(r *runner.Runner) {
 	s := a.shard
 	defer s.cfg.System.runners.Put(r)

@@ -107,7 +107,7 @@ func (q *quarantine) rollback(lost []owedChange) {
 	}
 }
 
-// Owing is an actor with its stored row.
+// Owing is an actor that owes work from a quarantine, with the row that describes that work.
 type Owing struct {
 	Actor string
 	Row   *storepb.QuarantineRow

@@ -37,13 +37,14 @@ type faultRecord struct {
 	// Its current quarantine.
 	since      uint64
 	backoff    time.Duration // the time from the last fault to the next trial
-	wasDeleted bool
-	followers  []uint64 // the gateways that wait for a channel
+	wasDeleted bool          // a deletion has ended, and the actor has passed no trial since
+	followers  []uint64      // the gateways that wait for a channel
 }
 
 // phase is the state of an actor that has failed. In every phase but released the actor is quarantined.
 //
 //	released             lasting fault        -> awaitsTrial
+//	released             owed work restored   -> awaitsTrial
 //	awaitsTrial          backoff elapsed      -> *trial
 //	*trial               owed work done       -> released
 //	awaitsTrial, *trial  request to delete    -> *deletion
@@ -140,7 +141,7 @@ func (q *quarantine) note(id string, f *guard.Fault) *faultRecord {
 	return r
 }
 
-// begin quarantines an actor for the fault that was just noted, or ends its trial.
+// begin quarantines an actor for the fault that was just noted. If the actor is in a trial, that trial has failed.
 func (q *quarantine) begin(r *faultRecord, f *guard.Fault) {
 	log := q.shard.log.With("actor", r.id, "kind", r.kind.Name, "cause", f.Cause)
 	if firstInTerm := r.backoff == 0; firstInTerm || !r.quarantined() {

@@ -106,7 +106,7 @@ func (a *activation) giveUp(r *faultRecord) {
 	a.state, a.inputs = stopping, inputQueue{}
 }
 
-// revive restarts or stops the suspended actors whose batches are settled.
+// revive restarts the suspended actors and ends the stopping ones, once their batches are settled.
 func (t *actorTable) revive() {
 	if len(t.failing) == 0 || t.current != nil {
 		return
@@ -158,7 +158,8 @@ func (s *Shard) call(id string, rows *actorrows.Rows, code func() error) outcome
 	return outcome{err, c.Blamed}
 }
 
-// succeeded reports whether a call has succeeded. Otherwise it supervises the actor, or stops the shard if the store has failed.
+// succeeded reports whether a call has succeeded. After the actor's fault it has the actor supervised,
+// and after the store's error it stops the shard.
 func (s *Shard) succeeded(id string, o outcome) bool {
 	if err := o.storeErr(); err != nil {
 		s.fail(fmt.Errorf("read the rows of %q: %w", id, err))

@@ -94,7 +94,7 @@ func (q *quarantine) passed(a *activation, in trialInput) {
 		q.unpark(r, 1, in.size)
 		a.batch = r.batch
 	case r.owed.any():
-		in.trial.busy = false
+		in.trial.busy = false // the next tick gives the actor another page
 	default:
 		q.end(r)
 	}
@@ -152,7 +152,7 @@ func (q *quarantine) collect(r *faultRecord, traits nodepb.Traits, out actor.Out
 	return q.survived(r, o)
 }
 
-// survived reports whether a call has succeeded. Otherwise it ends the actor's trial or deletion.
+// survived reports whether a call has succeeded. If the call has failed, it ends the actor's trial or deletion.
 func (q *quarantine) survived(r *faultRecord, o outcome) bool {
 	f := guard.AsFault(o.err)
 	if f == nil {

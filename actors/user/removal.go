@@ -18,9 +18,10 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// removals removes a direct message for everyone. The recipient erases it and accepts the notice in
-// one batch. The notice's copy follows the copies of the message and its edits through the outbox,
-// so the author has all of those when it erases them and answers the request.
+// removals removes a direct message for everyone. First the author is asked what it knows of the message
+// (answerFind), and RemoveMessage.Found brings that answer to the recipient. The recipient erases the message
+// and accepts the notice in one batch (remove). The notice's copy follows the copies of the message and its edits
+// through the outbox, so the author has all of those when it erases them and answers the request (takeCopy).
 type removals struct{ u *State }
 
 func removalsOf(u *State) removals { return removals{u} }
@@ -166,7 +167,7 @@ func (f removals) remove(ask *nodepb.Ask) {
 // target combines what this user and the author know of the message that a removal names. held says whether
 // this user is known to store it.
 func (f removals) target(c *conv, m *nodepb.RemoveMessage) (found *nodepb.FoundMessage, held bool) {
-	authors := m.GetFound()
+	atAuthor := m.GetFound()
 	found, held = f.find(c.peer, c.peer, m.GetId())
 	if !held && !found.GetRemoved() && !m.GetPurge() { // a purge has listed the reactions
 		if reaction := f.findReaction(c.peer, c.peer, m.GetId(), 0); reaction.IsControl() {
@@ -174,11 +175,11 @@ func (f removals) target(c *conv, m *nodepb.RemoveMessage) (found *nodepb.FoundM
 		}
 	}
 
-	if found.GetOrder() == 0 || authors.IsControl() {
-		return authors, held
+	if found.GetOrder() == 0 || atAuthor.IsControl() {
+		return atAuthor, held
 	}
 	if !held { // if neither user has the message, it counts as encrypted if both have keys
-		found.Encrypted = authors.GetEncrypted() && (authors.GetOrder() != 0 || found.GetEncrypted())
+		found.Encrypted = atAuthor.GetEncrypted() && (atAuthor.GetOrder() != 0 || found.GetEncrypted())
 	}
 	return found, held
 }
@@ -192,8 +193,8 @@ func (f removals) neverDelivered(c *conv, found *nodepb.FoundMessage) bool {
 
 // admit returns the reason to refuse a removal, or else makes space for its notice.
 func (f removals) admit(r *removal) *nodepb.Fault {
-	authors := r.request.GetFound()
-	onlyInWindow := !r.held && authors.GetOrder() == 0
+	atAuthor := r.request.GetFound()
+	onlyInWindow := !r.held && atAuthor.GetOrder() == 0
 	switch {
 	case !r.repeat && onlyInWindow && f.mayBeControl(r.conv, r.request, r.found):
 		return fault.NoSuchMessage()
@@ -201,7 +202,7 @@ func (f removals) admit(r *removal) *nodepb.Fault {
 		return fault.OutboxFull()
 	case r.repeat: // it adds no notice to either mailbox
 		return nil
-	case authors.GetCopiesFull() && !r.found.GetEncrypted() && !byBackend(r.notice):
+	case atAuthor.GetCopiesFull() && !r.found.GetEncrypted() && !byBackend(r.notice):
 		return fault.CopiesFull()
 	case !r.unseen && !r.found.GetEncrypted() && !f.makeSpace(r.conv, r.notice):
 		return fault.New(fault.MailboxFull, fault.ReasonSenderShare, "conversation: too many of your removals wait for this user's devices; try again later")

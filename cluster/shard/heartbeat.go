@@ -10,10 +10,10 @@ import (
 
 // heartbeats sends every heartbeat and response that does not come from Raft. None of them confirms a read.
 //
-//	form        contents                          used
-//	full        replicas, term and commit index   by a quiescent replica (quiesce.go)
-//	brief       the term: 3 bytes instead of 30   between two quiescent replicas
-//	keep-alive  replicas and term                 between two slow syncs, while Raft is silent
+//	form        contents                           sent by
+//	full        sender, recipient, term, commit    a quiescent replica that may not be brief (quiesce.go)
+//	brief       the term: 3 bytes instead of 30    a quiescent follower, and then its quiescent leader
+//	keep-alive  sender, recipient, term            a replica between two slow syncs, while Raft is silent
 //
 // A quiescent follower responds briefly, which shows that it has applied all that is committed. Its
 // quiescent leader then sends it brief heartbeats. A follower that has woken or restarted accepts a
@@ -29,7 +29,7 @@ func newHeartbeat(kind raftpb.MessageType, from, to, term uint64) *raftpb.Messag
 	return &raftpb.Message{Type: &kind, From: &from, To: &to, Term: &term}
 }
 
-// isBrief reports whether m is a brief heartbeat or response. Its two nodes imply its replicas.
+// isBrief reports whether m is a brief heartbeat or response. The nodes of the link imply its sender and recipient.
 func isBrief(m *raftpb.Message) bool { return m.GetTo() == 0 && isIdleHeartbeat(m) }
 
 // beat sends the heartbeats of a quiescent leader.

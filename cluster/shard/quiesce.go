@@ -14,7 +14,7 @@ import (
 // that it missed, so its timeouts expire as they would have. A heartbeat that arrives during a
 // stalled sync also ends quiescence, so that a node whose disk hangs stops responding.
 
-// maxSilence is how many ticks a quiescent replica waits for its leader or for any follower.
+// maxSilence is how many ticks a quiescent follower waits for its leader, and a leader for each follower.
 func (c *Config) maxSilence() int { return 2 * c.HeartbeatTicks }
 
 // raftClock gives a RawNode its ticks, and counts those that it misses while it is quiescent.
@@ -45,7 +45,8 @@ func (c *raftClock) alignHeartbeats(now uint64) {
 }
 
 // quorumCheckIsNear reports whether Raft is about to check its quorum, as it does once per election
-// timeout. A leader that quiesces now and then loses its followers steps down no later than usual.
+// timeout. A leader quiesces only at this point, so that it steps down no later than usual if it
+// loses its followers while it is quiescent.
 func (c *raftClock) quorumCheckIsNear() bool {
 	return c.quorumTicks >= c.config.ElectionTicks-c.config.HeartbeatTicks
 }

@@ -29,7 +29,7 @@ func (s *Set) Step(node string, group uint32, m *raftpb.Message) error {
 	return g.Step(m)
 }
 
-// stepBrief adds the replicas to a brief message, and handles it. If it refuses the message, the
+// stepBrief adds the sender and the recipient to a brief message, and handles it. If it refuses the message, the
 // leader misses a response, which soon ends its quiescence.
 func (g *RaftGroup) stepBrief(node string, m *raftpb.Message) error {
 	from, known := g.replicaOn(node)
