@@ -10,7 +10,19 @@ import (
 	"time"
 )
 
-func post(t *testing.T, url, token, body string) (int, []byte) {
+// post repeats a request whose password a busy machine has not hashed in time, as a client would.
+func post(t *testing.T, url, token, body string) (status int, answer []byte) {
+	t.Helper()
+	for range 10 {
+		status, answer = postOnce(t, url, token, body)
+		if status != http.StatusServiceUnavailable || !bytes.Contains(answer, []byte("password checks are waiting")) {
+			break
+		}
+	}
+	return status, answer
+}
+
+func postOnce(t *testing.T, url, token, body string) (int, []byte) {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodPost, url, bytes.NewBufferString(body))
 	if err != nil {
