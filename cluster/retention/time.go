@@ -20,9 +20,6 @@ const (
 	storeTimeEvery = time.Minute
 	// noticeableSkew is the offset from which a clock gets a warning, although it still agrees.
 	noticeableSkew = 5 * time.Second
-	// longLag is how far the clocks may be ahead of the stored time before that is a problem. An
-	// outage of a few hours causes a shorter lag, which passes by itself.
-	longLag = 24 * time.Hour
 )
 
 // TimeConfig configures a Time.
@@ -108,7 +105,7 @@ func (k *Time) advance(ctx context.Context) error {
 func (k *Time) Accept(ctx context.Context) error {
 	k.cfg.Clock.Accept()
 	now := k.cfg.Clock.LatestMillis()
-	if k.cfg.Clock.Compare().Standing != clock.Agreed || k.cfg.Clock.Stored().Lag(now) == 0 {
+	if k.cfg.Clock.Compare().Standing != clock.Agreed || k.cfg.Clock.Stored().Behind(now) == 0 {
 		return nil
 	}
 
@@ -162,18 +159,15 @@ func (k *Time) Problem() *status.Problem {
 		}
 	case p != nil && k.cfg.Clock.Jump() != 0:
 		p.Next += " If you have set the clocks of all nodes, run `rookery ctl clock accept` on each."
-	case k.cfg.Clock.Lag() >= longLag:
+	case k.cfg.Clock.Lag() > 0:
 		return gap(k.cfg.Clock.Lag())
 	}
 	return p
 }
 
-// Warning reports a short gap or a small disagreement.
+// Warning reports a small disagreement.
 func (k *Time) Warning() *status.Problem {
-	switch c, lag := k.cfg.Clock.Compare(), k.cfg.Clock.Lag(); {
-	case lag > 0 && lag < longLag:
-		return gap(lag)
-	case c.Standing == clock.Agreed && c.Ahead.Abs() > noticeableSkew:
+	if c := k.cfg.Clock.Compare(); c.Standing == clock.Agreed && c.Ahead.Abs() > noticeableSkew {
 		return &status.Problem{
 			Kind: "clock", Cause: "its clock is " + offsetText(c.Ahead) + " that of most data nodes",
 			Next: "Check its time service, such as NTP. From a minute on, the node gives up its shards.",
@@ -189,7 +183,7 @@ func gap(lag time.Duration) *status.Problem {
 	}
 	return &status.Problem{
 		Kind: "clock",
-		Cause: "expiry is " + roughly(max(time.Hour, lag.Round(time.Hour))) + " behind the clock, " +
+		Cause: "expiry is " + roughly(lag) + " behind the clock, " +
 			"as after an outage or a restore, and needs as long to catch up",
 		Next: "Correct the clock if it is wrong. Otherwise wait, or delete what is overdue with `rookery ctl clock accept`.",
 	}

@@ -1,8 +1,8 @@
 // Package clock gives a node the time by which it dates messages, and the time by which data ages.
 //
-// Data ages by a paced time (paced.go). After a gap, that advances a little, and then catches up
-// slowly. An outage, a suspended machine, a restore and a clock that is ahead all make a gap, and
-// a node cannot tell them apart.
+// Data ages by a paced time (paced.go). After a gap of over three days, that advances a little, and
+// then catches up slowly. An outage, a suspended machine, a restore and a clock that is ahead all make
+// a gap, and a node cannot tell them apart.
 //
 // A node doubts its clock if that jumps, or starts behind the time that the last run saved. There
 // are then two candidate times, the wall clock and the one that the monotonic clock predicts, and
@@ -129,7 +129,7 @@ func (c *Clock) check() (r reading, b *baseline, jump time.Duration) {
 // undoesGap reports whether a backward jump takes back only time that was part of a gap. The
 // clock was then wrong before the jump, as when a node starts before the time service.
 func (c *Clock) undoesGap(r reading, jump time.Duration) bool {
-	hadGap := c.paced(r).Lag(millis(r.wall.Add(-jump))) > 0
+	hadGap := c.paced(r).Behind(millis(r.wall.Add(-jump))) > 0
 	return hadGap && millis(r.wall.Add(Tolerance)) >= c.saved.Load()
 }
 
@@ -223,7 +223,7 @@ func (c *Clock) Advance() (time.Time, bool) {
 
 	paced := c.paced(r)
 	c.own.CompareAndSwap(own, &storedTime{paced.towards(millis(now)), r.monotonic}) // unless Accept was faster
-	if paced.Lag(millis(now)) > 0 {
+	if paced.Behind(millis(now)) > 0 {
 		return time.Time{}, false
 	}
 	c.saved.Store(millis(now))

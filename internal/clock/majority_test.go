@@ -151,18 +151,18 @@ func TestTheStoredTimeHoldsBackAWrongMajority(t *testing.T) {
 // One node that was down for long takes the cluster's time. A whole cluster has a gap.
 func TestAfterAnOutage(t *testing.T) {
 	c := newNodes(t, 0, 0, 0)
-	c.start(0, lastStored.Add(-oneDay))
+	c.start(0, lastStored.Add(-fortyDays))
 	c.beat()
 	if c.expect("one node returns", 0, Agreed, 0, false); c.clocks[0].Lag() != 0 {
 		t.Errorf("one node returns, and is %v behind", c.clocks[0].Lag())
 	}
 
-	c.uptime += oneDay
+	c.uptime += fortyDays
 	for i := range c.clocks {
 		c.start(i, lastStored)
 	}
 	c.beat()
-	if lag := c.clocks[0].Lag().Round(time.Hour); lag != 22*time.Hour {
+	if lag := c.clocks[0].Lag().Round(time.Hour); lag != fortyDays-2*time.Hour {
 		t.Errorf("all return, and are %v behind", lag)
 	}
 }

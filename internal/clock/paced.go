@@ -5,6 +5,10 @@ import "time"
 const (
 	// pace is how much faster than the uptime a stored time may advance.
 	pace = 2
+	// A gap of up to shortGap, as of a server that is off at night, counts in full at once. The stored
+	// time passes it at shortGapPace, so gaps with little uptime between them make one long gap.
+	shortGap     = uint64(3 * 24 * time.Hour / time.Millisecond)
+	shortGapPace = 12
 	// slack is how far the clocks may be ahead of a stored time at once.
 	slack = uint64(2 * time.Hour / time.Millisecond)
 	// A stored time that is staleAfter off the clock is replaced once a node has known it for rest.
@@ -15,7 +19,7 @@ const (
 	longestKnown = 2 * time.Hour
 )
 
-// Paced is a stored time that follows the clocks at no more than twice the
+// Paced is a stored time that follows the clocks across a long gap at no more than twice the
 // uptime. So clocks that are years ahead at a start delete little before somebody notices.
 // Its times are Unix milliseconds.
 type Paced struct {
@@ -25,20 +29,31 @@ type Paced struct {
 	Known time.Duration
 }
 
-func (p Paced) reached() uint64 {
-	return p.Stored + pace*uint64(min(p.Known, longestKnown).Milliseconds())
-}
+func (p Paced) uptime() uint64 { return uint64(min(p.Known, longestKnown).Milliseconds()) }
+
+func (p Paced) reached() uint64 { return p.Stored + pace*p.uptime() }
 
 // towards returns the time to store next.
 func (p Paced) towards(now uint64) uint64 {
 	if p.Stored == 0 {
 		return now
 	}
-	return min(now, p.reached())
+	if p.Lag(now) == 0 {
+		return min(now, p.Stored+shortGapPace*p.uptime())
+	}
+	return p.reached()
 }
 
 // Lag returns how much of the time up to now must not count yet.
 func (p Paced) Lag(now uint64) uint64 {
+	if gap := p.Behind(now); gap > shortGap {
+		return gap
+	}
+	return 0
+}
+
+// Behind returns the gap between the stored time and now, even a short one.
+func (p Paced) Behind(now uint64) uint64 {
 	if p.Stored == 0 {
 		return 0
 	}
@@ -48,7 +63,7 @@ func (p Paced) Lag(now uint64) uint64 {
 // aheadOf reports whether the stored time is in the future of a clock.
 func (p Paced) aheadOf(now uint64) bool { return now+staleAfter < p.Stored }
 
-func (p Paced) farFrom(now uint64) bool { return p.Lag(now) > 0 || p.aheadOf(now) }
+func (p Paced) farFrom(now uint64) bool { return p.Behind(now) > 0 || p.aheadOf(now) }
 
 // storedTime is a stored time, and the monotonic time at which this node learnt of it.
 type storedTime struct {

@@ -94,7 +94,35 @@ func TestAGapEnds(t *testing.T) {
 		end(n)
 		n.expectLag(t, name, 0, 0)
 		n.run(time.Minute)
-		n.restartAfter(oneDay)
-		n.expectLag(t, name+", and down for a day", 22*time.Hour, oneDay)
+		n.restartAfter(4 * oneDay)
+		n.expectLag(t, name+", and down for four days", 4*oneDay-2*time.Hour, 4*oneDay)
+	}
+}
+
+// A server that is off at night and over a long weekend never falls behind.
+func TestShortGapsCountInFull(t *testing.T) {
+	for _, stores := range []bool{true, false} {
+		n := newLoneNode(stores)
+		for day := range 20 {
+			off := 16 * time.Hour
+			if day%5 == 4 {
+				off = 3 * oneDay
+			}
+			n.restartAfter(off)
+			n.expectLag(t, fmt.Sprint("on morning ", day), 0, 0)
+			n.run(8 * time.Hour)
+		}
+	}
+}
+
+// A clock that is two days further ahead at each start makes one long gap.
+func TestShortGapsDoNotAddUp(t *testing.T) {
+	for _, stores := range []bool{true, false} {
+		n := newLoneNode(stores)
+		for range 20 {
+			n.restartAfter(2 * oneDay)
+			n.run(20 * time.Minute)
+		}
+		n.expectLag(t, "after 20 starts", fortyDays-oneDay, fortyDays+oneDay)
 	}
 }

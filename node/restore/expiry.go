@@ -18,8 +18,8 @@ func reached(source backup.Header, stored uint64, now time.Time) time.Time {
 			now = ended
 		}
 	}
-	if at := time.UnixMilli(int64(stored)); lag(at, now) > 0 {
-		return at
+	if (clock.Paced{Stored: stored}).Behind(uint64(now.UnixMilli())) > 0 {
+		return time.UnixMilli(int64(stored))
 	}
 	return now
 }
@@ -31,11 +31,10 @@ func lag(from, to time.Time) uint64 {
 
 // reportExpiry tells the operator of a long gap, of a clock that is behind, and of an unknown time-to-live.
 func reportExpiry(out io.Writer, source backup.Header, aged, now time.Time) {
-	const day = 24 * time.Hour
 	const advice = "If the clock is wrong, correct it and restore again before any client connects."
 	shown := now.UTC().Format(time.RFC3339)
 	switch age := now.Sub(aged); {
-	case age >= day:
+	case lag(aged, now) > 0:
 		fmt.Fprintf(out, "WARNING: by this machine's clock (%s), the data is %.1f days old. Waiting messages and absent devices were kept, "+
 			"and expire gradually, or at once after `rookery ctl clock accept`. %s\n", shown, age.Hours()/24, advice)
 	case source.Started.Sub(now) > clock.Tolerance:
