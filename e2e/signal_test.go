@@ -31,26 +31,43 @@ func TestClosedLogPipe(t *testing.T) {
 	}
 }
 
-// SIGUSR1 and SIGUSR2 do nothing, and SIGHUP drains the node.
+// SIGUSR1 and SIGUSR2 do nothing, and SIGHUP drains the node. Under systemd it then asks for a restart,
+// and its journal gets no tutorial.
 func TestSignals(t *testing.T) {
 	t.Parallel()
 	if signal.Ignored(syscall.SIGHUP) {
 		t.Skip("the node would inherit that SIGHUP is ignored")
 	}
-	s := startServer(t, "--shards", "1")
-	for _, sig := range []syscall.Signal{syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGPIPE, syscall.SIGHUP} {
-		s.waitReady()
-		if err := s.process.Process.Signal(sig); err != nil {
-			t.Fatal(err)
+	for _, c := range []struct {
+		invocation string
+		last       syscall.Signal
+		exitCode   int
+	}{{"", syscall.SIGHUP, 0}, {"1", syscall.SIGHUP, 75}, {"1", syscall.SIGTERM, 0}} {
+		s := newServer(t, "--shards", "1")
+		s.begin = func(cmd *exec.Cmd) error {
+			cmd.Env = append(cmd.Environ(), "INVOCATION_ID="+c.invocation, "JOURNAL_STREAM=")
+			return cmd.Start()
 		}
-	}
-	eventually(t, "the node ends", func() error {
-		if s.alive() {
-			return os.ErrExist
+		s.restart()
+		s.awaitLogged("Rookery is up")
+		for _, sig := range []syscall.Signal{syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGPIPE, c.last} {
+			s.waitReady()
+			if err := s.process.Process.Signal(sig); err != nil {
+				t.Fatal(err)
+			}
 		}
-		return nil
-	})
-	if !s.process.ProcessState.Success() || !strings.Contains(s.logged(), "shutting down") {
-		t.Errorf("the node ended with %v", s.process.ProcessState)
+		eventually(t, "the node ends", func() error {
+			if s.alive() {
+				return os.ErrExist
+			}
+			return nil
+		})
+
+		if s.process.ProcessState.ExitCode() != c.exitCode || !strings.Contains(s.logged(), "shutting down") {
+			t.Errorf("%+v: the node ended with %v", c, s.process.ProcessState)
+		}
+		if tutorial := strings.Contains(s.logged(), "To chat without a browser"); tutorial != (c.invocation == "") {
+			t.Errorf("%+v: it prints the tutorial: %v", c, tutorial)
+		}
 	}
 }

@@ -132,6 +132,9 @@ func exitCode(err error, stderr io.Writer) int {
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
+	case errors.Is(err, errRestart):
+		fmt.Fprintln(stderr, "rookery:", err)
+		return exitRestart
 	case errors.As(err, &wrong):
 		fmt.Fprintln(stderr, "rookery:", err)
 		return 2

@@ -70,8 +70,9 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	if err != nil {
 		return &usageError{err}
 	}
-	ctx, stop := nodeSignals(ctx)
+	running, stop := nodeSignals(ctx)
 	defer stop()
+	isService := underSystemd() // a terminal can no longer be recognized once it has hung up
 	log := logger(std.err, e.Config)
 	followMemoryLimit(e, memlimit.FromCgroup, log)
 	cfg := e.Config.Node
@@ -112,10 +113,14 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 		select {
 		case <-joined:
 			joined = nil
-			greet(std.out, n, allowed, cfg)
-		case <-ctx.Done():
+			greet(std.out, n, allowed, cfg, !isService)
+		case <-running.Done():
 			cfg.Log.Info("shutting down", "timeout", cfg.DrainTimeout)
-			return n.Drain()
+			err := n.Drain()
+			if onlySIGHUP := ctx.Err() == nil; err == nil && onlySIGHUP && isService {
+				return errRestart
+			}
+			return err
 		case <-n.Removed():
 			cfg.Log.Info("this node was permanently removed from the cluster; its data directory cannot be reused")
 			return n.Drain()
@@ -156,9 +161,9 @@ func browserAddress(listen string) string {
 	return listen
 }
 
-// greet prints the node's addresses in one write. On a first node with open registration, it adds
-// commands for a first message.
-func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
+// greet prints the node's addresses in one write. On a first node with open registration, the
+// tutorial adds commands for a first message.
+func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config, tutorial bool) {
 	scheme, ws := "http", "ws"
 	if n.TLS() {
 		scheme, ws = "https", "wss"
@@ -169,7 +174,7 @@ func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
 	}
 	var text strings.Builder
 	defer func() { _, _ = io.WriteString(w, text.String()) }() // standard output may be closed
-	firstUse := n.Registration() == "open" && !n.HasIssuer() && len(cfg.Place.Join) == 0
+	firstUse := tutorial && n.Registration() == "open" && !n.HasIssuer() && len(cfg.Place.Join) == 0
 	text.WriteString("Rookery is up.\n\n")
 	if n.ServesWebApp() {
 		fmt.Fprintf(&text, "  Open %s://%s/ in a browser.\n", scheme, browserAddress(address))

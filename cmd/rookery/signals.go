@@ -7,6 +7,8 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"golang.org/x/term"
 )
 
 // cleanUpWithin is how long an interrupted command may take to remove what it has begun.
@@ -30,6 +32,17 @@ func interruptible(run runFunc) runFunc {
 			return errors.New("interrupted while waiting for a file; delete what the command has left")
 		}
 	}
+}
+
+// exitRestart is the exit code with which a node asks systemd for a restart. See deploy/rookery.service.
+const exitRestart = 75
+
+// errRestart ends a node with exitRestart.
+var errRestart = errors.New("stopped by SIGHUP, for systemd to start it again")
+
+// underSystemd reports whether the process is a service. A desktop's terminals inherit the variables of one.
+func underSystemd() bool {
+	return os.Getenv("INVOCATION_ID")+os.Getenv("JOURNAL_STREAM") != "" && !term.IsTerminal(int(os.Stdout.Fd()))
 }
 
 // nodeSignals handles the signals that would end a node without draining it. The context also
