@@ -198,7 +198,7 @@ func TestClusterWaitsAfterALeap(t *testing.T) {
 	users.expectTTLByTheClock(first)
 
 	bob := first.groupDevice(t, users.tokens["bob/1"]).rest
-	first.ctl("clock", "accept")
+	first.ctl("clock", "accept", "--yes")
 	first.ctl("status", "--check", "--wait", "1m")
 	eventually(t, "bob's message has expired", func() error {
 		if got, _ := waiting(t, bob); len(got) > 0 {

@@ -109,7 +109,8 @@ func TestGapInARestore(t *testing.T) {
 		s.restart()
 		users.expectNothingLost(s)
 
-		s.ctl("clock", "accept")
+		s.ctlFails("confirm with --yes", "clock", "accept")
+		s.ctl("clock", "accept", "--yes")
 		s.ctl("status", "--check", "--wait", "1m")
 		eventually(t, "bob's messages have expired", func() error {
 			if got, _ := waiting(t, s.groupDevice(t, users.tokens["bob/1"]).rest); len(got) > 0 {

@@ -9,8 +9,12 @@ import (
 
 // acceptClock runs `rookery ctl clock accept`.
 func (c *call) acceptClock(ctx context.Context) error {
-	if c.terminal != nil && !c.yes {
-		fmt.Fprint(c.prompt, "This permanently deletes the messages and unlinks the devices that are overdue by the node's clock.\nIs that clock right? [y/N] ")
+	const cost = "permanently deletes the messages and unlinks the devices that are overdue by the node's clock"
+	if !c.yes {
+		if c.terminal == nil {
+			return errors.New("clock accept " + cost + "; confirm with --yes")
+		}
+		fmt.Fprint(c.prompt, "This "+cost+".\nIs that clock right? [y/N] ")
 		if !c.agrees(ctx) {
 			return errors.New("the clock was not accepted")
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
@@ -45,7 +46,7 @@ func (c *call) listSettings(ctx context.Context) error {
 	}
 	table(c.out, func(w io.Writer) {
 		fmt.Fprintln(w, "SETTING\tFROM\tCHANGES\tVALUE")
-		for _, s := range list.Settings {
+		for _, s := range changedFirst(list.Settings) {
 			changes := "at restart"
 			if s.Live {
 				changes = "live"
@@ -59,6 +60,24 @@ func (c *call) listSettings(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// changedFirst moves the settings that differ from their defaults to the top.
+func changedFirst(all []admin.Setting) []admin.Setting {
+	defaults := map[string]string{}
+	for _, s := range settings.Settings() {
+		defaults[s.Name] = s.Default()
+	}
+
+	var changed, others []admin.Setting
+	for _, s := range all {
+		if s.Source != "default" && s.Value != defaults[s.Name] {
+			changed = append(changed, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	return append(changed, others...)
 }
 
 func source(s admin.Setting) string {

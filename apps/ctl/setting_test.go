@@ -6,7 +6,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/rookery-im/rookery/transport/admin"
 )
 
 // Only a typed yes or --yes confirms a change that deletes, and the question says what.
@@ -28,5 +31,31 @@ func TestSettingAsksBeforeItDeletes(t *testing.T) {
 		if (err == nil) != c.changed || strings.Contains(prompt.String(), "it deletes all.") != (c.terminal != nil) {
 			t.Errorf("%+v: %v, %q", c, err, &prompt)
 		}
+	}
+}
+
+// A script that does not say --yes deletes nothing.
+func TestAcceptingTheClockNeedsAYes(t *testing.T) {
+	var accepted atomic.Int32
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		accepted.Add(1)
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	defer node.Close()
+	for flag, want := range map[string]int32{"": 0, "--yes": 1} {
+		err := run(t.Context(), &call{out: io.Discard}, strings.Fields("--admin "+node.URL+" clock accept "+flag))
+		if got := accepted.Swap(0); got != want || (err == nil) != (want == 1) {
+			t.Errorf("with %q: %d requests, %v", flag, got, err)
+		}
+	}
+}
+
+func TestChangedSettingsComeFirst(t *testing.T) {
+	got := changedFirst([]admin.Setting{
+		{Name: "shards", Value: "64", Source: "flag"}, {Name: "directory", Value: "false", Source: "default"},
+		{Name: "registration", Value: "closed", Source: "cluster"},
+	})
+	if got[0].Name != "registration" || got[1].Name != "shards" || got[2].Name != "directory" {
+		t.Errorf("the order is %v", got)
 	}
 }
