@@ -162,6 +162,7 @@ func TestServiceOutlivesItsFirstNode(t *testing.T) {
 	second.ctl("node", "remove", "1", "--yes")
 	(&director{t: t}).awaitEnd(first, 0, "permanently removed")
 	third.expectService(want, "remembered", token)
+	third.awaitStatus("no node states any longer: backup-every, backup-keep")
 	third.mediaClient(token).upload("name=a", "application/octet-stream", randomFile(1, 2000))
 	if local := append(second.mediaFiles(), third.mediaFiles()...); len(local) > 0 {
 		t.Errorf("the upload is in %v, and not in the bucket", local)
@@ -180,4 +181,43 @@ func TestServiceOutlivesItsFirstNode(t *testing.T) {
 	restored.expectSetting("time-to-live", "30d", "default")
 	restored.ctl("setting", "unset", "before-send-url")
 	restored.awaitSend(token, "order")
+}
+
+// An operator can give a running node the same service by commands alone.
+func TestEverySettingOfTheServiceCanBeSet(t *testing.T) {
+	t.Parallel()
+	s3, backend := startS3In(t, "eu-west-1"), refusingBackend(t)
+	s := startServer(t, "--shards", "3")
+	token := s.people(1, "alice", "bob")["alice/1"]
+	s.ctlFails("webhook-secret-file", "setting", "set", "before-send-url", backend)
+	s.ctlFails("inside the data directory", "setting", "set", "backup-to", filepath.Join(s.dataDir(), "backups"))
+	s.ctlFails("absolute path", "setting", "set", "backup-to", "backups")
+	s.ctlFails("give a URL", "setting", "set", "issuer-keys", fileWith(t, "{}"))
+	s.stop()
+
+	issuer := newIssuer(t, newKey(t, "k")).flags()
+	s.args = slices.Concat(s.args, serviceFiles(t, backend))
+	s.restart()
+	settings := strings.Fields(changedSettings)[1:] // without shards
+	slices.Reverse(settings)                        // the details of a feature come before its switch
+	for _, setting := range slices.Concat([]string{"webhook-url=" + backend}, settings) {
+		name, value, _ := strings.Cut(setting, "=")
+		s.ctl("setting", "set", name, value, "--yes")
+	}
+	switches := slices.Concat([]string{
+		"--before-send-url", backend, "--push-apns-url", backend, "--push-fcm-url", backend, "--backup-to", "s3://" + s3Bucket + "/backups",
+		"--backup-s3-endpoint", "http://" + s3.address,
+	}, s3.flags()[:4], issuer)
+	for i := len(switches) - 2; i >= 0; i -= 2 {
+		s.set(switches[i][2:], switches[i+1])
+	}
+
+	got := s.serviceSettings()
+	for _, setting := range got {
+		if setting.Source != "cluster" && setting.Name != "shards" && !slices.Contains(excludedByOthers, setting.Name) {
+			t.Errorf("%+v", setting)
+		}
+	}
+	s.expectService(got, "", token)
+	s.awaitLogged("the scheduled backup is stored")
 }

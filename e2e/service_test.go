@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -101,30 +102,72 @@ func TestJoinedNodesDoTheServicesWork(t *testing.T) {
 	}
 }
 
-// Nothing is inherited while a rollback is possible, and the operator learns beforehand what will be.
-func TestFinalizeListsInheritedSettings(t *testing.T) {
+// One node's hook, short time-to-live or webhook, and an internal gateway, leave the other nodes as they are.
+func TestOneNodesSettingsStayThere(t *testing.T) {
 	t.Parallel()
-	c := &cluster{t: t, begin: running(release("0.4").server(t))}
-	first := c.add("--shards=2", "--registration=closed", "--time-to-live=7d",
-		"--webhook-url="+refusingBackend(t)+"/?key=hush", "--webhook-secret-file="+eventSecretFile(t))
-	second := c.add()
-	c.restartAllAs(binary(t))
-	second.expectSetting("registration", "open", "default")
-	first.expectSetting("time-to-live", "30d", "cluster")
+	receiver := newEventReceiver(t, 1000)
+	secret, webhook := "--webhook-secret-file="+receiver.flags[5], "--webhook-url="+receiver.flags[3]
+	c := startCluster(t, 3, "--shards=3", secret, webhook)
+	first, second, third := c.nodes[0], c.nodes[1], c.nodes[2]
+	token := c.people(1, "alice", "bob")["alice/1"]
 
-	first.expectUpgradeStatus("Every node supports")
-	for _, command := range []string{"status", "finalize"} {
-		out := second.ctlOutput("upgrade", command)
-		for _, want := range []string{
-			"node 1:\n  time-to-live: from 30d to 7d, which deletes sooner\n\n",
-			"node 2:\n  registration: from open to closed\n", "/?(hidden)\n", "until the node has webhook-secret-file",
-		} {
-			if !strings.Contains(out, want) {
-				t.Errorf("upgrade %s lacks %q:\n%s", command, want, out)
-			}
+	third.stop()
+	third.args = append(third.args, "--before-send-url="+refusingBackend(t), "--time-to-live=1s")
+	third.restart()
+	third.awaitSend(token, "the backend says no")
+	third.expectSetting("time-to-live", "30d", "cluster")
+	first.awaitSend(token, "order")
+	if status := first.ctlOutput("status", "--check", "--wait", "1m"); !strings.Contains(status, "settings differ") {
+		t.Errorf("the status does not warn:\n%s", status)
+	}
+
+	gateway := c.add("--roles=gateway", "--web-app=false", "--directory", "--before-send-url=")
+	second.expectSetting("directory", "false", "default")
+	gateway.stop()
+	first.restartWithout([]string{webhook})
+	second.restartWithout([]string{webhook})
+	first.ctl("node", "remove", "3", "--yes")
+	for _, s := range []*server{first, second} {
+		for name, value := range map[string]string{"web-app": "true", "directory": "false", "webhook-url": "", "before-send-url": "", "time-to-live": "30d"} {
+			s.expectSetting(name, value, "default")
 		}
 	}
-	second.awaitStatus("lacks webhook-secret-file")
-	second.expectSetting("registration", "closed", "cluster")
-	second.expectSetting("time-to-live", "7d", "cluster")
+}
+
+// An upgrade changes no value. Release 0.5 has passed on every setting, and 0.4 none.
+func TestAnUpgradeKeepsTheSettings(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]struct{ registration, source, timeToLive string }{
+		"0.4": {"open", "default", "30d"}, "0.5": {"closed", "cluster", "7d"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := &cluster{t: t, begin: running(release(name).server(t))}
+			first := c.add("--shards=2", "--registration=closed", "--time-to-live=7d")
+			second := c.add()
+			c.restartAllAs(binary(t))
+			expectKept := func() {
+				t.Helper()
+				second.expectSetting("registration", want.registration, want.source)
+				for _, s := range slices.Concat(first.serviceSettings(), second.serviceSettings()) {
+					if s.Name == "time-to-live" && s.Value != want.timeToLive {
+						t.Errorf("%+v, want %s", s, want.timeToLive)
+					}
+				}
+			}
+
+			expectKept()
+			first.awaitStatus("the upgrade is not finalized")
+			first.ctlFails("feature level 11", "setting", "set", "directory", "true")
+			first.expectUpgradeStatus("Every node supports")
+			second.ctl("upgrade", "finalize")
+			eventually(t, "the warning has ended", func() error {
+				if status := first.ctlOutput("status"); strings.Contains(status, "not finalized") {
+					return errors.New(status)
+				}
+				return nil
+			})
+			first.set("directory", "true") // both nodes have the view of the new level
+			expectKept()
+		})
+	}
 }

@@ -66,7 +66,8 @@ func TestSettingsApplyAtOnce(t *testing.T) {
 	files := s.mediaClient(alice.rest.token)
 	file := files.upload("name=a", "application/octet-stream", randomFile(1, 2000)).ID
 
-	s.set("mailbox-entries", "4")
+	s.ctlFails("permanently deletes", "setting", "set", "mailbox-entries", "4")
+	s.ctl("setting", "set", "mailbox-entries", "4", "--yes")
 	alice.refused("mailbox_full", "POST /v1/messages", toBob())
 	s.ctl("setting", "unset", "mailbox-entries")
 	alice.do("POST /v1/messages", toBob(), nil)
@@ -122,7 +123,7 @@ func TestSettingsApplyAtOnce(t *testing.T) {
 	s.expectSetting("rate-login", "100/100", "flag")
 	s.ctlFails("needs a restart", "setting", "set", "shards", "8")
 	s.ctlFails("did you mean registration?", "setting", "set", "registraton", "closed")
-	s.ctlFails("must be between 4 and", "setting", "set", "mailbox-entries", "1")
+	s.ctlFails("must be between 4 and", "setting", "set", "mailbox-entries", "1", "--yes")
 	s.ctlFails("a URL to ask is needed", "setting", "set", "registration", "webhook")
 	s.ctlFails("webhook-secret-file", "setting", "set", "webhook-url", "https://127.0.0.1/events")
 }
@@ -158,7 +159,7 @@ func TestSettingsMoveTheWebhook(t *testing.T) {
 
 	// A typo in the URL fills the queue.
 	s.set("webhook-url", "http://"+freeAddress(t))
-	s.set("webhook-queue-size", "4KiB")
+	s.ctl("setting", "set", "webhook-queue-size", "4KiB", "--yes")
 	users := 0
 	eventually(t, "the status reports the dropped events", func() error {
 		for range 20 {

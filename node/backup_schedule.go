@@ -15,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -37,7 +38,7 @@ type BackupConfig struct {
 }
 
 func (c BackupConfig) withDefaults() BackupConfig {
-	c.Every, c.Keep = cmp.Or(c.Every, 24*time.Hour), cmp.Or(c.Keep, 7)
+	c.Every, c.Keep = cmp.Or(c.Every, limits.BackupEvery), cmp.Or(c.Keep, limits.BackupKeep)
 	c.S3.Region, c.S3.Style = cmp.Or(c.S3.Region, defaultS3Region), cmp.Or(c.S3.Style, "auto")
 	return c
 }
@@ -68,24 +69,29 @@ type scheduledBackups struct {
 // build plans no backups on a node that lacks one of their files: without the key they would not be encrypted.
 func (s *scheduledBackups) build(c *liveConfig) error {
 	s.plan, *s.keyName = nil, ""
-	if !c.Place.isDataNode() && c.Backup.To != "" && c.taken["backup-to"] == "" {
+	if !c.Place.isDataNode() && c.Backup.To != "" && c.fromCluster()["backup-to"] == "" {
 		c.Log.Warn("this node ignores backup-to, because only data nodes make scheduled backups")
 	}
 	if !c.Place.isDataNode() || c.Backup.To == "" || c.lacks.Stops("backup-to") {
 		return nil
 	}
 
-	cfg := c.Config
-	if !strings.HasPrefix(cfg.Backup.To, "s3://") && c.taken["backup-s3-endpoint"] != "" { // that is for another node's bucket
-		cfg.Backup.S3.Endpoint = ""
-	}
-	plan, err := cfg.backupSchedule()
+	plan, err := c.backupPlan()
 	if err != nil {
 		return err
 	}
 	s.guardDisk(plan)
 	s.plan, *s.keyName = plan, plan.KeyName()
 	return nil
+}
+
+// backupPlan ignores an endpoint beside a directory, unless both are the node's own.
+func (c *liveConfig) backupPlan() (*backup.Schedule, error) {
+	cfg, values := c.Config, c.fromCluster()
+	if !strings.HasPrefix(cfg.Backup.To, "s3://") && values["backup-to"]+values["backup-s3-endpoint"] != "" {
+		cfg.Backup.S3.Endpoint = ""
+	}
+	return cfg.backupSchedule()
 }
 
 // follow starts no schedule before the first view, which may tell of a drill or a key.
@@ -130,15 +136,24 @@ func (c Config) backupSchedule() (*backup.Schedule, error) {
 	return plan, nil
 }
 
+func (c Config) checkBackupPlace(plan *backup.Schedule) error {
+	if _, isDir := plan.Folder.(backup.Directory); isDir && datadir.Contains(c.Data, plan.To) {
+		return &Fault{[]string{"backup-to", "data"}, plan.To + " is inside the data directory, and would be lost with it; choose a place on another disk"}
+	}
+	return nil
+}
+
 // probeBackups fails if the destination is wrong, but not if it is down or full, because messages do not need it.
 func (c Config) probeBackups(plan *backup.Schedule) error {
 	ctx, cancel := context.WithTimeout(context.Background(), backupProbe)
 	defer cancel()
 	_, err := plan.Folder.List(ctx, 1)
-	_, isDir := plan.Folder.(backup.Directory)
+	if ctx.Err() == nil { // or else the disk hangs
+		if err := c.checkBackupPlace(plan); err != nil {
+			return err
+		}
+	}
 	switch {
-	case isDir && ctx.Err() == nil && datadir.Contains(c.Data, plan.To):
-		return &Fault{[]string{"backup-to", "data"}, plan.To + " is inside the data directory, and would be lost with it; choose a place on another disk"}
 	case errors.Is(err, media.ErrRefused), errors.Is(err, os.ErrPermission), errors.Is(err, syscall.ENOTDIR):
 		return &Fault{[]string{"backup-to"}, fmt.Sprintf("%s: %v", plan.To, err)}
 	case err != nil:

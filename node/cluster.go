@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/cluster/status"
 )
 
 // firstNode is the number of the node that creates a cluster.
@@ -17,12 +18,11 @@ const firstNode = 1
 // openCluster loads the last known view and starts listening for other nodes.
 func (n *Node) openCluster() error {
 	c := n.cfg.Place
-	n.live.stated = n.cfg.statements()
 	var err error
 	n.agent, err = agent.New(agent.Config{
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(),
 		Name: n.cfg.nodeName(n.dir.Path()), Limits: n.cfg.ownLimits(), Light: n.light(),
-		Stated: n.live.stated, ChangesAtFinalize: n.cfg.changesAtFinalize,
+		Stated: n.cfg.statements(),
 		Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
 		ReplaceAfter: c.ReplaceAfter, RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter,
 		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, UnexpectedTLS: n.calledWithTLS,
@@ -44,6 +44,7 @@ func (n *Node) openCluster() error {
 		loops: n.loops, timeout: n.cfg.DrainTimeout, view: n.agent.View, endpoints: n.routing.endpoints, spawn: n.running.Go,
 	}
 	n.openSettings()
+	n.warnings.Add(func() *status.Problem { return upgradeWarning(n.agent.View()) })
 	if n.agent.Standalone() {
 		return nil
 	}

@@ -35,6 +35,18 @@ func (c *Config) addClusterWarnings(warnings *status.Checks, view func() *contro
 	)
 }
 
+// upgradeWarning finds a cluster that does not use all of this version. The view may be nil.
+func upgradeWarning(v *control.View) *status.Problem {
+	if v == nil || v.Level >= feature.Newest {
+		return nil
+	}
+	return &status.Problem{
+		Kind:  "upgrade",
+		Cause: fmt.Sprintf("the upgrade is not finalized, so it uses feature level %d instead of %d", v.Level, feature.Newest),
+		Next:  "When every node is upgraded and you no longer need to roll back, run `rookery ctl upgrade finalize`.",
+	}
+}
+
 // createsClusterWarning is for a node that has peers.
 func createsClusterWarning(p ClusterConfig) *status.Problem {
 	const risk = ", so it could create a second cluster if it lost its data directory"

@@ -12,7 +12,6 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -26,8 +25,7 @@ const settingsHold = 5 * time.Second
 type live struct {
 	atomic.Pointer[liveConfig]
 	own       *Config
-	stated    service.Values // of own
-	self      string         // the node's id
+	self      control.Member // as it describes itself
 	backupKey string         // names the key of scheduled backups; empty without a schedule
 	confirmed chan struct{}  // closed once no change from before this start can be missing
 	holdUntil time.Time
@@ -43,13 +41,20 @@ func (n *Node) Registration() string { return n.live.Load().Registration }
 // outdated reports whether a view has other settings or statements than those in force.
 func (v *live) outdated(view *control.View) bool {
 	c := v.Load()
-	return !c.hasView || view.Settings().GetVersion() != c.stored.GetVersion() || !maps.Equal(v.inheritance(view), c.inherited)
+	return !c.hasView || view.Settings().GetVersion() != c.stored.GetVersion() || !maps.Equal(view.Inheritance(v.self, view.Settings()), c.inherited)
+}
+
+// configuration returns the one that a view with these settings gives. The view may be nil.
+func (v *live) configuration(view *control.View, stored *controlpb.Settings) *liveConfig {
+	row, _ := view.Node(v.self.Node)
+	return overlay(*v.own, sources{
+		stated: v.self.Stated, inherited: view.Inheritance(v.self, stored), stored: stored, hasView: view != nil, number: row.Number,
+	})
 }
 
 // replace makes a view's settings and statements the configuration in force. The view may be nil.
 func (v *live) replace(view *control.View) (was, c *liveConfig) {
-	self, _ := view.Node(v.self)
-	c = overlay(*v.own, sources{stated: v.stated, inherited: v.inheritance(view), stored: view.Settings(), hasView: view != nil, number: self.Number})
+	c = v.configuration(view, view.Settings())
 	values := c.fromCluster()
 	if c.Settings != nil {
 		c.shared = c.Settings.SharedWith(values)
@@ -104,13 +109,6 @@ func (v *live) hold(ctx context.Context) {
 // messages without the history that was turned on meanwhile.
 func (v *live) known() bool {
 	return v.isConfirmed() || v.Load().hasView && !time.Now().Before(v.holdUntil)
-}
-
-// Check implements agent.Settings.
-func (v *live) Check(values map[string]string) string {
-	from := v.Load().sources
-	from.stored = &controlpb.Settings{Values: values, Drill: from.stored.GetDrill()}
-	return overlay(*v.own, from).newProblem(v.Load())
 }
 
 // Shared implements agent.Settings.

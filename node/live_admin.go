@@ -3,14 +3,20 @@ package node
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/retention"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/service"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
@@ -78,7 +84,11 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 	if h.cluster.View() == nil {
 		return nil, agent.ErrJoining
 	}
-	if f := h.cluster.Level().Require(feature.ClusterSettings, "a setting for the whole cluster"); f != nil {
+	needs := feature.ClusterSettings
+	if value != "" && h.live.own.level11Field(name) != nil {
+		needs = feature.InheritedSettings
+	}
+	if f := h.cluster.Level().Require(needs, "setting "+name+" for the whole cluster"); f != nil {
 		return nil, admin.WithStatus(http.StatusConflict, errors.New(f.GetMessage()))
 	}
 	var pending []uint16
@@ -87,10 +97,13 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 		pending, err = h.history.Set(r.Context(), value, confirmed)
 	case name == retention.QuotaSetting && value != "":
 		pending, err = h.history.SetQuota(r.Context(), value, confirmed)
-	case value == "" && !confirmed && h.live.Load().unsetDeletes(name):
-		err = fmt.Errorf("without the remembered %s, the cluster permanently deletes what is beyond a lower one; %w", name, retention.ErrUnconfirmed)
 	default:
-		pending, err = h.cluster.SetSetting(r.Context(), name, value)
+		if !confirmed {
+			err = h.checkLimits(name, value)
+		}
+		if err == nil {
+			pending, err = h.cluster.SetSetting(r.Context(), name, value)
+		}
 	}
 	if errors.Is(err, retention.ErrUnconfirmed) {
 		return nil, admin.WithStatus(http.StatusPreconditionRequired, err)
@@ -121,7 +134,7 @@ func (h settingsAdmin) readChange(r *http.Request) (name, value string, err erro
 	if name, err = c.Settings.Name(typed); err != nil {
 		return "", "", admin.WithStatus(http.StatusNotFound, err)
 	}
-	if endsRemembered := unset && c.stored.GetRemembered()[name] != nil; c.LiveField(name) == nil && !endsRemembered {
+	if _, inheritable := service.Settings[name]; c.LiveField(name) == nil && (!unset || !inheritable) {
 		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s needs a restart: change it in each node's flags, variables or file", typed))
 	}
 	if unset {
@@ -140,8 +153,25 @@ func (h settingsAdmin) readChange(r *http.Request) (name, value string, err erro
 	return name, value, nil
 }
 
-// unsetDeletes reports whether unsetting a setting ends a remembered limit that deletes.
-func (c *liveConfig) unsetDeletes(name string) bool {
-	isRemembered := c.stored.GetRemembered()[name] != nil && c.stored.GetValues()[name] == ""
-	return isRemembered && service.Settings[name].Deletes && name != retention.QuotaSetting // that one outlives an unset
+// checkLimits fails if a change lowers a limit that deletes.
+func (h settingsAdmin) checkLimits(name, value string) error {
+	view, next := h.cluster.View(), &controlpb.Settings{Values: map[string]string{}}
+	proto.Merge(next, view.Settings())
+	view.EditSetting(next, name, value)
+	was, now := h.live.configuration(view, view.Settings()), h.live.configuration(view, next)
+
+	for _, limit := range slices.Sorted(maps.Keys(service.DefaultLimits)) {
+		endsBackups := strings.HasPrefix(limit, "backup-") && limit != name && now.Backup.To == ""
+		if !endsBackups && service.Safer(limit, was.serviceValue(limit), now.serviceValue(limit)) {
+			return fmt.Errorf("lowering %s from %s to %s permanently deletes what is beyond that, on every node; %w",
+				limit, was.display(limit), now.display(limit), retention.ErrUnconfirmed)
+		}
+	}
+	return nil
+}
+
+// display returns a value as `rookery ctl setting list` shows it.
+func (c *liveConfig) display(name string) string {
+	all := c.Settings.List(c.fromCluster())
+	return all[slices.IndexFunc(all, func(s admin.Setting) bool { return s.Name == name })].Value
 }

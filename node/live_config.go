@@ -25,8 +25,12 @@ import (
 // LiveField returns a pointer to the field of a setting that the cluster can change while the node
 // runs, or nil for any other name. The cluster stores the field's JSON, so its type must not change.
 //
-// To make a setting live, add it here, and read it from n.live.Load() instead of n.cfg.
+// Read such a setting from n.live.Load() instead of n.cfg. Older nodes refuse a new one, so it needs a feature level.
 func (c *Config) LiveField(name string) any {
+	if field := c.level11Field(name); field != nil {
+		return field
+	}
+
 	rates := &c.Session.Limits
 	return map[string]any{
 		"registration": &c.Registration, "invite-life": &c.InviteLife,
@@ -74,7 +78,8 @@ type liveConfig struct {
 	taken    map[string]string // the values in Config that are inherited, or a drill's
 	origins  map[string]string // of those
 	applied  map[string]string // the stored values that are in Config
-	problems map[string]string // why each other one is not
+	problems map[string]string // why a stored value is not applied, or does not work
+	faults   []*Fault          // of the settings that the node uses
 	shared   map[string]string // what `ctl status` compares
 	lacks    service.Needs
 	spare    []string // the files that Config lacks because nothing uses them
@@ -99,8 +104,7 @@ func overlay(own Config, from sources) *liveConfig {
 	if c.inherit(); stored.GetDrill() {
 		c.turnOffCalls()
 	}
-	c.spare, c.ownQuota = c.dropSpareFiles(), c.HistoryQuota
-	own = c.Config
+	own, c.ownQuota = c.Config, c.HistoryQuota
 
 	for dropped := true; dropped; dropped = c.dropFaulty() {
 		c.Config = own
@@ -109,6 +113,7 @@ func overlay(own Config, from sources) *liveConfig {
 				c.drop(name, name+": "+err.Error())
 			}
 		}
+		c.spare = c.dropSpareFiles()
 		// Keep the filter of a URL that is dropped, so that its events wait for a node that can sign them.
 		if filter, err := hook.NewFilter(c.Events.Types, c.Events.Users); err == nil && c.Events.URL != "" {
 			c.filter = filter
@@ -150,46 +155,6 @@ func (c *liveConfig) describeApplied() string {
 func (c *liveConfig) drop(name, problem string) {
 	delete(c.applied, name)
 	c.problems[name] = problem
-}
-
-// dropFaulty drops the cluster's values that the first fault names, and reports whether it found one.
-// Unlike a start, it ignores what the node's roles do not use and what the cluster has turned off.
-func (c *liveConfig) dropFaulty() (found bool) {
-	used := c.Config
-	if !used.Place.isGateway() {
-		used.Registration = "open"
-	}
-	if used.Registration != "webhook" {
-		used.Webhook = Webhook{}
-	}
-	if !used.Place.isDataNode() || used.Events.URL == "" && c.applied["webhook-url"] != "" {
-		used.Events = EventsConfig{SecretFile: used.Events.SecretFile}
-	}
-	var all interface{ Unwrap() []error }
-	if len(c.applied) == 0 || !errors.As(used.validate(), &all) {
-		return false
-	}
-	for _, err := range all.Unwrap() {
-		if f := (*Fault)(nil); !found && errors.As(err, &f) {
-			for _, name := range f.Settings {
-				if c.applied[name] != "" {
-					c.drop(name, f.Error())
-					found = true
-				}
-			}
-		}
-	}
-	return found
-}
-
-// newProblem returns a problem that the change from an earlier configuration causes, or "".
-func (c *liveConfig) newProblem(was *liveConfig) string {
-	for _, name := range slices.Sorted(maps.Keys(c.problems)) {
-		if was.problems[name] == "" || was.stored.GetValues()[name] != c.stored.GetValues()[name] {
-			return c.problems[name]
-		}
-	}
-	return ""
 }
 
 // configureAPI sets the fields of the REST API that the cluster can change.

@@ -16,7 +16,7 @@ import (
 
 // openSettings builds what follows the cluster's settings, and applies the saved view.
 func (n *Node) openSettings() {
-	n.live.own, n.live.self, n.live.confirmed = &n.cfg, n.dir.Node(), make(chan struct{})
+	n.live.own, n.live.self, n.live.confirmed = &n.cfg, n.agent.Self(), make(chan struct{})
 	n.openHistory()
 	n.applySettings(n.agent.View())
 	n.checks.Add(n.live.problem)

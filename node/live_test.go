@@ -41,6 +41,44 @@ func TestOverlay(t *testing.T) {
 	}
 }
 
+// Each node says what a change lacks. The details of a feature may come before the setting that turns it on.
+func TestCheckNamesWhatIsMissing(t *testing.T) {
+	const idp, bucket = `"https://id.example.org"`, `"s3://media"`
+	for _, c := range []struct {
+		role   string
+		values map[string]string
+		want   string
+	}{
+		{"gateway", map[string]string{"before-send-url": idp}, "webhook-secret-file"},
+		{"data", map[string]string{"before-send-url": idp}, ""},
+		{"gateway", map[string]string{"issuer-keys": idp, "issuer-audience": `"chat"`}, ""},
+		{"gateway", map[string]string{"issuer": idp}, "issuer-keys"},
+		{"gateway", map[string]string{"issuer": idp, "issuer-keys": idp}, ""},
+		{"gateway", map[string]string{"ice-servers": `["turn:example.org"]`}, "turn-secret-file"},
+		{"data", map[string]string{"media-s3-endpoint": idp, "backup-keep": "9", "push-apns-topic": `"a.b"`}, ""},
+		{"data", map[string]string{"media-s3-endpoint": idp, "media-store": bucket}, "media-s3-secret-file"},
+		{"data", map[string]string{"push-apns-key-id": `"AAAAAAAAAA"`}, "push-apns-key-file"},
+		{"data", map[string]string{"backup-to": bucket}, "backup-s3-endpoint"},
+		{"gateway", map[string]string{"backup-to": bucket}, ""},
+	} {
+		own := DefaultConfig()
+		own.Data, own.Place.Roles = t.TempDir(), []string{c.role}
+		v := &live{own: &own}
+		v.replace(nil)
+		if got := v.Check(c.values); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("a %s node says %q of %v", c.role, got, c.values)
+		}
+	}
+}
+
+// A member that returns without the secret must not let messages pass unchecked.
+func TestAHookOfTheClusterStaysWithoutItsSecret(t *testing.T) {
+	c := overlay(DefaultConfig(), sources{stored: &controlpb.Settings{Values: map[string]string{"before-send-url": `"https://example.org"`}}})
+	if c.BeforeSend.URL == "" || c.refusesClients() == nil || !strings.Contains(c.problems["before-send-url"], "webhook-secret-file") {
+		t.Errorf("the URL is %q, and the problems are %v", c.BeforeSend.URL, c.problems)
+	}
+}
+
 // A node that a program starts obeys the cluster, and changes made at the same time all count.
 func TestEmbeddedNodesObeyTheCluster(t *testing.T) {
 	t.Parallel()

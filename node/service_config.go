@@ -19,20 +19,25 @@ import (
 // ServiceField returns a pointer to the field of a setting that the node can take from its cluster, or
 // nil for any other name. The cluster stores the field's JSON, so its type must not change.
 func (c *Config) ServiceField(name string) any {
-	if field := c.LiveField(name); field != nil {
-		return field
+	if name == "shards" {
+		return &c.Shards
 	}
 	if file := c.serviceFiles()[name]; file != nil {
 		return file
 	}
+	return c.LiveField(name)
+}
 
+// level11Field is LiveField for the settings that the cluster can set from feature.InheritedSettings on.
+// A node obeys them even if it lacks what they need, because their parts then fail safely.
+func (c *Config) level11Field(name string) any {
 	issuer, push, media, backups := &c.Issuer, &c.Push, &c.Media.S3, &c.Backup
 	return map[string]any{
-		"time-to-live": &c.TimeToLive, "erase-within": &c.EraseWithin, "shards": &c.Shards,
+		"time-to-live": &c.TimeToLive, "erase-within": &c.EraseWithin,
 		"replace-after": &c.Place.ReplaceAfter, "remove-gateways-after": &c.Bootstrap.RemoveGatewaysAfter,
 		"cors-origin": &c.Origins, "directory": &c.Directory, "token-life": &c.TokenLife, "registration-webhook": &c.Webhook.URL,
 
-		"issuer": &issuer.Name, "issuer-audience": &issuer.Audience, "issuer-keys-max-age": &issuer.KeysMaxStale,
+		"issuer": &issuer.Name, "issuer-audience": &issuer.Audience, "issuer-keys": &issuer.Keys, "issuer-keys-max-age": &issuer.KeysMaxStale,
 		"issuer-user-claim": &issuer.UserClaim, "issuer-user-id": &issuer.UserID, "issuer-device-claim": &issuer.DeviceClaim,
 		"issuer-client-id": &c.Web.ClientID, "issuer-login-parameters": &c.Web.LoginParameters,
 

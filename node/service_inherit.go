@@ -11,7 +11,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/retention"
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/service"
 	"github.com/rookery-im/rookery/transport/admin"
@@ -32,15 +31,6 @@ func (c *Config) ownLimits() control.Limits {
 		own.BackupEvery, own.BackupKeep = b.Every, b.Keep
 	}
 	return own
-}
-
-// inheritance returns what the node takes from a view, which may be nil.
-func (v *live) inheritance(view *control.View) service.Inheritance {
-	own := v.stated
-	if view != nil && view.Level < feature.StatedSettings { // the others count this node's defaults too
-		own = v.own.ownLimits().Values()
-	}
-	return service.Inherit(own, view.Statements(v.self))
 }
 
 // inherit puts the inherited values into the configuration.
@@ -142,6 +132,11 @@ func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
 		warn("backup-key", "its scheduled backups are not encrypted, and hold all messages and the keys that sign tokens", "Set backup-key-file.")
 	}
 
+	if names := c.unstated(); len(names) > 0 {
+		warn("remembered", "it uses inherited values that no node states any longer: "+strings.Join(names, ", "),
+			"Keep or change each with `rookery ctl setting set`, or end it with `rookery ctl setting unset`.")
+	}
+
 	var raised []string
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.taken))) {
 		if service.Settings[name].Deletes && c.stated[name] != "" && c.applied[name] == "" {
@@ -149,10 +144,21 @@ func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
 		}
 	}
 	if len(raised) > 0 {
-		warn("limit", "it obeys the higher limits of another data node ("+strings.Join(raised, "; ")+")",
-			"Give all data nodes the same values. A lower one holds once every data node has it.")
+		warn("limit", "it obeys the higher limits of the cluster ("+strings.Join(raised, "; ")+")",
+			"Use `rookery ctl setting set`, or give all data nodes the same values.")
 	}
 	return found
+}
+
+// unstated returns the settings that the node uses although no file or command names them.
+func (c *liveConfig) unstated() (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(c.inherited)) {
+		isUsed := service.Settings[name].UsedBy&c.Place.serviceRoles() != 0 && c.origin(name) == admin.OriginRemembered
+		if c.inherited[name].Unstated && (isUsed || c.lacks.Has(name)) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func (c *Config) limitText(name string) string {
@@ -160,49 +166,4 @@ func (c *Config) limitText(name string) string {
 		return d.String()
 	}
 	return c.serviceValue(name)
-}
-
-// changesAtFinalize implements upgrade.Config.Changes.
-func (c *Config) changesAtFinalize(v *control.View, stated map[string]service.Values, m control.Member) (changes []string) {
-	var others []service.Statement
-	for _, other := range v.Members {
-		others = append(others, service.Statement{Node: other.Number, Values: stated[other.Node]})
-	}
-	own, defaults := stated[m.Node], DefaultConfig()
-	before := control.InForce(own, service.Inherit(m.Limits.Values(), v.Statements(m.Node)), v.Settings())
-	after := control.InForce(own, service.Inherit(own, others), v.Settings())
-
-	for _, name := range slices.Sorted(maps.Keys(after)) {
-		was := cmp.Or(before[name], defaults.serviceValue(name))
-		keptByCluster := name == retention.HistorySetting || name == retention.QuotaSetting
-		isFile := after[name] == service.File && c.serviceFiles()[name] != nil
-		if used := service.Settings[name].UsedBy&m.ServiceRoles() != 0; !used || keptByCluster || isFile || was == after[name] {
-			continue
-		}
-
-		change := fmt.Sprintf("%s: from %s to %s", name, c.display(name, was), c.display(name, after[name]))
-		if service.Settings[name].Deletes && service.Safer(name, was, after[name]) {
-			change += ", which deletes sooner"
-		}
-		changes = append(changes, change)
-	}
-	if lacking := service.Lacks(m.ServiceRoles(), own, after); len(lacking) > 0 {
-		changes = append(changes, fmt.Sprintf("the status is not OK until the node has %v", lacking))
-		if stopsClients(lacking) {
-			changes = append(changes, "until then, its clients cannot log in or cannot send")
-		}
-	}
-	return changes
-}
-
-// display shows a stored value without its secrets, which takes the table of settings.
-func (c *Config) display(name, value string) string {
-	if c.Settings != nil {
-		for _, s := range c.Settings.List(map[string]string{name: value}) {
-			if s.Name == name {
-				return cmp.Or(s.Value, "(not set)")
-			}
-		}
-	}
-	return "(hidden)"
 }

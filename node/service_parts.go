@@ -13,7 +13,7 @@ import (
 	"github.com/rookery-im/rookery/internal/service"
 )
 
-// A node learns the service's settings only when it joins, and they change when another member restarts.
+// A node learns the service's settings only when it joins, and they can change while it runs.
 // So each part that is built from them is built again when they change.
 
 // servicePart is one such part.
@@ -56,12 +56,12 @@ func (n *Node) openServiceParts() error {
 
 // probeDestinations refuses a wrong bucket or directory in the node's own settings.
 func (n *Node) probeDestinations(c *liveConfig) error {
-	if bucket := n.bucket.Load(); bucket != nil && n.cfg.Media.S3.URL != "" {
+	if bucket := n.bucket.Load(); bucket != nil && n.cfg.Media.S3.URL != "" && c.applied["media-store"] == "" {
 		if err := c.probeBucket(bucket); err != nil {
 			return err
 		}
 	}
-	if n.schedule.plan != nil && n.cfg.Backup.To != "" {
+	if n.schedule.plan != nil && n.cfg.Backup.To != "" && c.applied["backup-to"] == "" {
 		return c.probeBackups(n.schedule.plan)
 	}
 	return nil
@@ -72,7 +72,7 @@ func (p *servicePart) uses(name string) bool {
 }
 
 func (p *servicePart) inherits(c *liveConfig) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(c.taken)), p.uses)
+	return slices.ContainsFunc(slices.Collect(maps.Keys(c.fromCluster())), p.uses)
 }
 
 // follow builds the part if its settings have changed.

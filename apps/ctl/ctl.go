@@ -52,15 +52,16 @@ Commands:
   drain [--json]             move this node's clients and leadership to other nodes
        [--when-safe]         first wait, up to --wait, until every majority can do without it
   undrain                    let a drained node serve again
-  clock accept [--yes]       confirm this node's clock, and delete what is overdue by it
+  clock accept               confirm this node's clock, and delete what is overdue by it
+       [--yes]               do not ask; a script needs it
   upgrade status [--json]    show the cluster's feature level and what each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
   backup --to DIR|s3://...   back up the cluster with its media; without --to, list the S3 flags
        [--key-file F]        encrypt the backup with the key in this file
-  setting list [--json]      show this node's settings, and where each value comes from
+  setting list [--json]      show this node's settings and their sources, the changed ones first
   setting set NAME VALUE     change a setting on every node, while they run
-       [--yes]               do not ask before it deletes history
-  setting unset NAME         let each node use its own value again
+       [--yes]               do not ask before it lowers a limit that deletes; a script needs it
+  setting unset NAME [--yes] end that value, or else an inherited one that no node states
   user list [--json]         list the accounts
   user show ID [--json]      show an account and its devices, but no messages
   user password ID           set a new password, read from the terminal or standard input

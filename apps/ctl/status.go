@@ -130,7 +130,7 @@ func showDifferences(out io.Writer, differences []status.SettingDifference) {
 	if len(differences) == 0 {
 		return
 	}
-	fmt.Fprint(out, "\nWARNING: settings differ between nodes. Give them the same values, and restart the nodes that you change.\n")
+	fmt.Fprint(out, "\nWARNING: settings differ between nodes. Use `rookery ctl setting set`, or restart the nodes with the same values.\n")
 	table(out, func(w io.Writer) {
 		fmt.Fprintln(w, "SETTING\tVALUE\tNODES")
 		for _, d := range differences {

@@ -24,7 +24,6 @@ func (c *call) upgrade(ctx context.Context, method, path string) error {
 		return c.print(s)
 	case s.Raised:
 		fmt.Fprintf(c.out, "Raised the feature level to %d. Nodes can no longer be rolled back to a version below that level.\n", s.Active)
-		showChanges(c.out, s)
 	case method == http.MethodPost:
 		fmt.Fprintf(c.out, "The cluster is already at feature level %d. Nothing was changed.\n", s.Active)
 	default:
@@ -50,23 +49,10 @@ func showUpgrade(out io.Writer, s upgrade.Status) {
 		fmt.Fprintln(out, "\nNo reachable node supports a higher level.")
 	case len(blockers) == 0:
 		fmt.Fprintf(out, "\nEvery node supports level %d. When you no longer need to roll back, run `rookery ctl upgrade finalize`.\n", s.Target)
-		showChanges(out, s)
 	default:
 		fmt.Fprintf(out, "\nThe level cannot be raised to %d yet:\n", s.Target)
 		for _, line := range blockers {
 			fmt.Fprintf(out, "  %s\n", line)
-		}
-	}
-}
-
-// showChanges lists what the next level changes in each node's settings.
-func showChanges(out io.Writer, s upgrade.Status) {
-	for _, m := range s.Members {
-		if len(m.Changes) > 0 {
-			fmt.Fprintf(out, "\nLevel %d changes this on node %d:\n", s.Target, m.Number)
-		}
-		for _, change := range m.Changes {
-			fmt.Fprintf(out, "  %s\n", shown(change))
 		}
 	}
 }

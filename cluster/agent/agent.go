@@ -94,8 +94,6 @@ type Config struct {
 	Limits control.Limits
 	// Stated has the service's settings that this node was started with.
 	Stated service.Values
-	// ChangesAtFinalize is upgrade.Config.Changes.
-	ChangesAtFinalize func(v *control.View, stated map[string]service.Values, m control.Member) []string
 	// Light means that the node is a gateway without storage.
 	Light bool
 	// ReplaceAfter is how long a member may be down before it is marked as lost.
@@ -234,7 +232,7 @@ func (a *Agent) makeParts() {
 		Admitted: func() bool { return a.dir.Number() != 0 },
 		SendAll:  a.network.sendAll, SendUnreliable: a.network.sendUnreliable, Log: a.log,
 	})
-	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Changes: cfg.ChangesAtFinalize, Log: a.log, Metrics: cfg.Registry})
+	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Log: a.log, Metrics: cfg.Registry})
 	a.collector = collector{rpc: a.rpc, views: a.views, network: a.network}
 
 	a.election = election{

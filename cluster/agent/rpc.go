@@ -91,9 +91,6 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 			if a.Level() >= feature.StatusFigures {
 				report.Settings, report.Traffic = a.cfg.Settings.Shared(), a.cfg.Meter.Report()
 			}
-			if _, member := a.View().Node(from); member && a.Level() < feature.StatedSettings { // a URL may hold a secret
-				report.Stated = &controlpb.Stated{Values: a.cfg.Stated}
-			}
 			done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
 		})
 	case *controlpb.Request_CheckSettings:

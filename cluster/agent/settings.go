@@ -30,19 +30,12 @@ type Settings interface {
 	Clock() uint64
 }
 
-// SetSetting stores a setting for the whole cluster, unless a reachable member objects. An empty value
-// removes it, or else the remembered one. It returns the members that have not confirmed that they obey it.
+// SetSetting stores a setting for the whole cluster, unless a reachable member objects. See
+// View.EditSetting for an empty value. It returns the members that have not confirmed that they obey it.
 // Any goroutine but the loop may call it, from level feature.ClusterSettings on.
 func (c *Client) SetSetting(ctx context.Context, name, value string) (pending []uint16, err error) {
 	return c.ChangeSettings(ctx, func(next *controlpb.Settings) error {
-		switch {
-		case value != "":
-			next.Values[name] = value
-		case next.Values[name] != "":
-			delete(next.Values, name)
-		default:
-			delete(next.Remembered, name)
-		}
+		c.View().EditSetting(next, name, value)
 		return nil
 	})
 }

@@ -20,7 +20,7 @@ func (v *View) restrict(p *controlpb.View, node string) *controlpb.View {
 	if !member {
 		p.Keys, p.VapidKey, p.Settings = nil, nil, nil // a URL among the settings may hold a secret
 		for _, other := range p.GetMembers() {
-			other.Stated = nil
+			other.Stated, other.Inherited = nil, nil
 		}
 	}
 	if !member || m.Has(RoleData) || v.Level < feature.GatewayStar {

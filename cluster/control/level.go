@@ -44,6 +44,9 @@ func (d *draft) raise(level feature.Level, recorded []string, dryRun bool) error
 	if dryRun {
 		return nil
 	}
+	if d.level() < feature.InheritedSettings && level >= feature.InheritedSettings {
+		d.storeRecords(serviceCluster(d.ordered(), d.settings, d.level()))
+	}
 	d.cluster = proto.CloneOf(d.cluster)
 	d.cluster.Level = uint32(level)
 	d.put(kindCluster, nil, d.cluster)

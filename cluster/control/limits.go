@@ -33,18 +33,6 @@ func (l Limits) Values() service.Values {
 	return values
 }
 
-// Max returns the larger of each limit.
-func (l Limits) Max(other Limits) Limits {
-	return Limits{
-		TimeToLive:        max(l.TimeToLive, other.TimeToLive),
-		MailboxEntries:    max(l.MailboxEntries, other.MailboxEntries),
-		MailboxBytes:      max(l.MailboxBytes, other.MailboxBytes),
-		WebhookQueueBytes: max(l.WebhookQueueBytes, other.WebhookQueueBytes),
-		BackupEvery:       max(l.BackupEvery, other.BackupEvery),
-		BackupKeep:        max(l.BackupKeep, other.BackupKeep),
-	}
-}
-
 func (l Limits) proto() *controlpb.Limits {
 	if l == (Limits{}) {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -74,7 +75,7 @@ func (m Member) Proto() *controlpb.Member {
 		Node: m.Node, Number: uint32(m.Number), Incarnation: m.Incarnation, Peer: m.Peer, Gossip: m.Gossip, Clients: m.Clients,
 		Roles: m.Roles, Zone: m.Zone, Version: m.Version, State: controlpb.MemberState(m.State), Since: uint64(m.Since.UnixMilli()),
 		SupportedLevel: uint32(m.Supports), Name: m.Name, Expired: m.expired, Base: m.Base, Limits: m.Limits.proto(),
-		PublicKey: m.PublicKey, Stated: statedProto(m.Stated), Withdrawn: m.withdrawn,
+		PublicKey: m.PublicKey, Stated: statedProto(m.Stated), Withdrawn: m.withdrawn, Inherited: recordProto(m.inherited),
 	}
 }
 
@@ -84,7 +85,7 @@ func MemberOf(p *controlpb.Member) (Member, error) {
 		Node: p.GetNode(), Number: uint16(p.GetNumber()), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
 		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())),
 		Name: p.GetName(), expired: p.GetExpired(), Base: p.GetBase(), Limits: limitsOf(p.GetLimits()),
-		PublicKey: p.GetPublicKey(), Stated: StatedOf(p.GetStated()), withdrawn: p.GetWithdrawn(),
+		PublicKey: p.GetPublicKey(), Stated: StatedOf(p.GetStated()), withdrawn: p.GetWithdrawn(), inherited: recordOf(p.GetInherited()),
 	}
 	if n := p.GetNumber(); n == 0 && m.State != Removed || n > math.MaxUint16 {
 		return m, fmt.Errorf("control: member with number %d", n)
@@ -147,12 +148,19 @@ func (s *state) byNumber(number uint16) (Member, bool) {
 
 func (d *draft) putMember(m Member) {
 	m.Supports = 0
-	if m.State == Removed {
+	switch {
+	case d.level() >= feature.InheritedSettings:
+		m = d.applyInheritance(m)
+	case m.State == Removed:
 		d.keepStatements(m)
 		m.Stated, m.withdrawn = nil, nil
-	} else {
+	default:
 		d.takeStatements(m)
 	}
+	d.storeMember(m)
+}
+
+func (d *draft) storeMember(m Member) {
 	d.members[m.Node] = m
 	d.put(kindMember, []byte(m.Node), m.Proto())
 	d.viewChanged = true
@@ -182,7 +190,7 @@ func (d *draft) admit(m Member) (Member, error) {
 		m.Stated = nil
 	}
 	was, known := d.members[m.Node]
-	m.withdrawn = d.withdrawals(was, m)
+	m.withdrawn, m.inherited = d.withdrawals(was, m), was.inherited
 	if !known {
 		if err := d.checkFiles(m); err != nil {
 			return Member{}, err
@@ -190,11 +198,13 @@ func (d *draft) admit(m Member) (Member, error) {
 		if err := d.assignNumber(&m); err != nil {
 			return Member{}, err
 		}
-		d.holdDefaults(m)
+		if d.level() == feature.StatedSettings {
+			d.holdDefaults(m)
+		}
 		m.State, m.Since = Joining, time.UnixMilli(int64(d.now))
 		d.putMember(m)
 		d.endEnrollment(m.Node)
-		return m, nil
+		return d.members[m.Node], nil
 	}
 	m.Number, m.Base, m.State, m.Since = was.Number, was.Base, was.State, was.Since
 	switch {
@@ -223,13 +233,13 @@ func (d *draft) admit(m Member) (Member, error) {
 	if replan {
 		d.replan()
 	}
-	return m, nil
+	return d.members[m.Node], nil
 }
 
 func same(a, b Member) bool {
 	return a.Incarnation == b.Incarnation && a.Peer == b.Peer && a.Gossip == b.Gossip && a.Clients == b.Clients &&
-		slices.Equal(a.Roles, b.Roles) && a.Zone == b.Zone && a.Version == b.Version && a.Name == b.Name &&
-		a.Limits == b.Limits && a.StatesAs(b) && bytes.Equal(a.PublicKey, b.PublicKey)
+		a.Zone == b.Zone && a.Version == b.Version && a.Name == b.Name &&
+		a.startedAs(b) && maps.Equal(a.inherited, b.inherited) && bytes.Equal(a.PublicKey, b.PublicKey)
 }
 
 // checkMember fails unless the node is a member.

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -68,13 +68,16 @@ func (s *Setup) Take(key, value []byte) error {
 	return err
 }
 
-// Inheritance returns what a node without settings of its own would have taken from the old cluster.
-func (s *Setup) Inheritance() service.Inheritance {
-	return service.Inherit(nil, statementsOf(s.members, &s.settings, ""))
+// Next returns the settings of the new cluster. They remember what a new node would have inherited from
+// the old one, which had this feature level.
+func (s *Setup) Next(level feature.Level) *controlpb.Settings {
+	next := proto.CloneOf(&s.settings)
+	next.Version, next.Remembered = next.GetVersion()+1, map[string]*controlpb.Remembered{}
+	for name, source := range serviceCluster(s.members, &s.settings, level).Offer() {
+		next.Remembered[name] = &controlpb.Remembered{Value: source.Value}
+	}
+	return next
 }
-
-// Settings returns the old cluster's settings.
-func (s *Setup) Settings() *controlpb.Settings { return &s.settings }
 
 var settingsKey = []byte{0, kindSettings}
 

@@ -27,6 +27,21 @@ func (v *View) Settings() *controlpb.Settings {
 	return v.settings
 }
 
+// EditSetting gives a setting its value for the whole cluster in next, which is a copy of the view's
+// settings. An empty value removes that, or else ends the inherited values that no node states.
+func (v *View) EditSetting(next *controlpb.Settings, name, value string) {
+	switch {
+	case value != "":
+		next.Values[name] = value
+	case next.Values[name] != "":
+		delete(next.Values, name)
+	default:
+		if delete(next.Remembered, name); v.Level >= feature.InheritedSettings {
+			next.Forget = name
+		}
+	}
+}
+
 // PutSettings replaces the settings with their next version. It refuses any other version, so
 // that only combinations which the caller has checked are stored. It is safe to repeat.
 func (c *Control) PutSettings(next *controlpb.Settings, done func(error)) {
@@ -37,7 +52,7 @@ func (c *Control) PutSettings(next *controlpb.Settings, done func(error)) {
 		case proto.Size(&controlpb.Settings{Values: next.GetValues()}) > MaxSettings:
 			return fmt.Errorf("%w: all settings together may have %d bytes", ErrSettings, MaxSettings)
 		case next.GetVersion() == d.settings.GetVersion()+1:
-			d.putSettings(next)
+			d.putSettings(d.forget(next))
 		case !proto.Equal(next, d.settings):
 			return ErrSettingsChanged
 		}

@@ -8,48 +8,70 @@ import (
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/service"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// Node 1 never states anything. A step starts or restarts a node ("2=7", or "2=" without the setting), or
-// removes it ("2-"), and gives the value that node 1 then inherits. Nodes from 7 on are gateways.
-// The default of mailbox-entries, a limit that deletes, is 30.
+// A step starts or restarts a node ("2=7", or "2=" without the setting), removes it ("2-") or unsets the setting
+// ("0!"). After the colon is the value on node 2, which never states one. Nodes from 7 on are gateways.
+// The default of mailbox-entries, a limit that deletes, is 30 here.
 func TestStatementsBeginAndEnd(t *testing.T) {
-	for _, c := range []struct{ story, setting, steps string }{
-		{"taken out of every file", "token-life", "2=7:7 3=7:7 2=:7 3=:"},
-		{"its node is removed", "token-life", "2=7:7 2-:7 3=:7 3=9:9 3=:"},
-		{"another member states it too", "token-life", "2=7:7 3=9:7 2-:9 3=:"},
-		{"a gateway stops, and returns without it", "token-life", "7=7:7 7-:7 8=:7 7=:"},
-		{"a rollout replaces the gateways last", "token-life", "2=7:7 7=7:7 2=:7 8=:7 7-:"},
-		{"a member lowers a limit", "mailbox-entries", "2=: 2=7:7 3=:7 2-:7"},
-		{"a newcomer lowers no default", "mailbox-entries", "2=7:30 2=7:30 3=7:30 2-:30 3-:30"},
-		{"a removal lowers no limit", "mailbox-entries", "2=99:99 3=7:99 2-:99 3=100:100 3=:"},
-	} {
-		n := leaderAt(t, rows{}, feature.Newest)
-		first := named(1, "", RoleData)
-		first.Stated, first.Limits = service.Values{}, Limits{MailboxEntries: 30}
-		n.join(first)
+	const ten, newest = feature.Level10, feature.Newest
+	for _, c := range []struct {
+		level                 feature.Level
+		story, setting, steps string
+	}{
+		{newest, "it follows its source only", "token-life", "1=7: 2=:7 3=5:7 1=9:9 3=:9 1=: 1=7:"},
+		{newest, "taken out of every file", "token-life", "1=7: 2=:7 3=7:7 1=:7 3=:"},
+		{newest, "its source is removed", "token-life", "1=7: 2=:7 1-:7 3=9:7 3=:7 0!:"},
+		{newest, "another member states it too", "token-life", "1=7: 2=:7 3=7:7 1-:7 0!:7 3=:"},
+		{newest, "a gateway stops, and returns without it", "token-life", "7=7: 2=:7 7-:7 7=:"},
+		{newest, "a gateway has left nothing", "directory", "7=true: 7-: 2=:"},
+		{newest, "the last gateway was closed", "registration", `7="closed": 7-: 2=:"closed"`},
+		{newest, "a rollout replaces the gateways last", "token-life", "1=7: 7=7: 1=: 2=:"},
+		{newest, "a member lowers a limit", "mailbox-entries", "2=: 1=7: 3=7:"},
+		{newest, "a source lowers a limit", "mailbox-entries", "1=99: 2=:99 1=50:99 0!:50"},
+		{newest, "a removal lowers no limit", "mailbox-entries", "2=: 3=99:99 3-:99 0!:"},
+		{newest, "a default raises a limit", "mailbox-entries", "1=7: 2=:7 1=:"},
 
-		nodes := map[int]Member{}
+		{ten, "taken out of every file", "token-life", "2=: 4=7:7 3=7:7 4=:7 3=:"},
+		{ten, "its node is removed", "token-life", "2=: 4=7:7 4-:7 3=:7 3=9:9 3=:"},
+		{ten, "a gateway stops, and returns without it", "token-life", "2=: 7=7:7 7-:7 8=:7 7=:"},
+		{ten, "a rollout replaces the gateways last", "token-life", "2=: 4=7:7 7=7:7 4=:7 8=:7 7-:"},
+		{ten, "a newcomer lowers no default", "mailbox-entries", "2=: 4=7: 3=7: 4-: 3-:"},
+		{ten, "a removal lowers no limit", "mailbox-entries", "2=: 4=99:99 3=7:99 4-:99 3=100:100 3=:"},
+	} {
+		describe := func(id int, incarnation uint64, value string) Member {
+			m := gatewayNode(id)
+			if m.Incarnation, m.Stated = incarnation, (service.Values{}); value != "" {
+				m.Stated[c.setting] = value
+			}
+			if id < 7 {
+				m.Roles, m.Limits.MailboxEntries = []string{RoleData}, 30
+			}
+			return m
+		}
+		n := leaderAt(t, rows{}, c.level)
+		nodes := map[int]Member{1: n.join(describe(1, 2, ""))}
+
 		for i, step := range strings.Fields(c.steps) {
 			id, _ := strconv.Atoi(step[:1])
 			value, want, _ := strings.Cut(step[2:], ":")
 			switch m := nodes[id]; {
+			case step[1] == '!':
+				next := &controlpb.Settings{Version: n.c.View().Settings().GetVersion() + 1}
+				n.c.View().EditSetting(next, c.setting, "")
+				n.do(func(done func(error)) { n.c.PutSettings(next, done) })
 			case step[1] == '-' && id >= 7:
 				n.do(func(done func(error)) { n.c.Expire(m, done) })
 			case step[1] == '-':
 				n.do(func(done func(error)) { n.c.Remove(m.Number, done) })
 			default:
-				if m = named(id, "", RoleData); id >= 7 {
-					m = gatewayNode(id)
-				}
-				if m.Incarnation, m.Stated = uint64(i+2), (service.Values{}); value != "" {
-					m.Stated[c.setting] = value
-				}
-				nodes[id] = n.join(m)
+				nodes[id] = n.join(describe(id, uint64(i+3), value))
 			}
 
-			if got := service.Inherit(nil, n.c.View().Statements(first.Node))[c.setting].Value; got != want {
-				t.Errorf("%s: after step %d of %s, the value is %q", c.story, i+1, c.steps, got)
+			heir, joined := nodes[2]
+			if got := n.c.View().Inheritance(heir, n.c.View().Settings())[c.setting].Value; joined && got != want {
+				t.Errorf("level %d, %s: after step %d of %s, the value is %q", c.level, c.story, i+1, c.steps, got)
 			}
 		}
 	}
@@ -74,7 +96,7 @@ func TestNoStatementsBelowTheirLevel(t *testing.T) {
 	n, m := leaderAt(t, rows{}, feature.Level9), named(2, "", RoleData)
 	m.Stated, m.Limits = service.Values{"directory": "true"}, Limits{MailboxEntries: 30}
 	n.join(m)
-	if got := service.Inherit(nil, n.c.View().Statements("")); len(got) != 1 || got["mailbox-entries"].Value != "30" {
+	if got := n.c.View().Inheritance(member(1), nil); len(got) != 1 || got["mailbox-entries"].Value != "30" {
 		t.Errorf("the others inherit %v", got)
 	}
 }

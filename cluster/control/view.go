@@ -86,7 +86,8 @@ type Member struct {
 	Limits Limits
 	// Stated has the service's settings that the node was started with. It is nil below feature.StatedSettings.
 	Stated    service.Values
-	withdrawn []string // see withdrawals
+	withdrawn []string       // see withdrawals
+	inherited service.Record // nil below feature.InheritedSettings
 	// PublicKey is that of the node's certificate, in PKIX form. Only a cluster with join tokens
 	// records it, from feature.NodeKeys on.
 	PublicKey []byte
@@ -166,7 +167,7 @@ func (v *View) WithKeysOf(was *View) *View {
 	with.settings, with.Members = was.settings, slices.Clone(v.Members)
 	for i := range with.Members {
 		known, _ := was.Node(with.Members[i].Node)
-		with.Members[i].Stated = known.Stated
+		with.Members[i].Stated, with.Members[i].inherited = known.Stated, known.inherited
 	}
 	return &with
 }

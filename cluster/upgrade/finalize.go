@@ -10,7 +10,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -47,10 +46,6 @@ type MemberStatus struct {
 	Recorded  feature.Level `json:"recorded"`
 	// Blocks says why the member keeps the level below Target; empty if it does not.
 	Blocks string `json:"blocks,omitempty"`
-	// Changes says what raising the level changes in the member's settings.
-	Changes []string `json:"changes,omitempty"`
-
-	stated service.Values
 }
 
 // Blockers returns one sentence for each member that keeps the level below Target.
@@ -81,24 +76,8 @@ func (m *Manager) Status(done func(Status, error)) {
 	m.askAll(s.Members, report, reportTimeout, func(*MemberStatus, error) {}, func() {
 		s.Active = m.Active()
 		s.findBlockers()
-		m.findChanges(v, &s)
 		done(s, nil)
 	})
-}
-
-// findChanges needs an answer from every member, each with this version or a later one.
-func (m *Manager) findChanges(v *control.View, s *Status) {
-	if m.config.Changes == nil || s.Active >= feature.StatedSettings || len(s.Blockers()) > 0 {
-		return
-	}
-
-	stated := map[string]service.Values{}
-	for _, member := range s.Members {
-		stated[member.Node] = member.stated
-	}
-	for i, member := range v.Members {
-		s.Members[i].Changes = m.config.Changes(v, stated, member)
-	}
 }
 
 func (s *Status) findBlockers() {
@@ -191,7 +170,7 @@ func (m *Manager) askAll(members []MemberStatus, request func() *controlpb.Reque
 		member := &members[i]
 		m.config.RPC.CallNode(member.Node, request(), timeout, func(a *controlpb.Response, err error) {
 			levels := a.GetReport().GetLevels()
-			member.Reachable, member.stated = err == nil, control.StatedOf(a.GetReport().GetStated())
+			member.Reachable = err == nil
 			member.Supported, member.Recorded = feature.Level(levels.GetSupported()), feature.Level(levels.GetRecorded())
 			each(member, metarpc.ResponseError(a, err))
 			if left--; left == 0 {

@@ -12,7 +12,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -29,14 +28,12 @@ type RPC interface {
 	CallNode(node string, request *controlpb.Request, timeout time.Duration, done func(*controlpb.Response, error))
 }
 
-// Config configures a Manager. Only Metrics and Changes may be nil.
+// Config configures a Manager. Only Metrics may be nil.
 type Config struct {
 	Dir     Dir
 	RPC     RPC
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
-	// Changes describes what feature.StatedSettings changes on a member. stated is by node id.
-	Changes func(v *control.View, stated map[string]service.Values, m control.Member) []string
 }
 
 // Manager holds a node's feature level. It belongs to the loop, except for Active.

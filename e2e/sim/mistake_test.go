@@ -95,8 +95,13 @@ func (n *node) expiry() uint64 {
 
 func (n *node) settled() bool { return n.clock == nil || n.clock.Settled() }
 
-// stated has the limits on every node. A default is no statement, and would not hold against the mistaken one.
-func (n *node) stated() service.Values { return n.limits().Values() }
+// stated has only the mistake. The defaults of the other nodes hold against it.
+func (n *node) stated() service.Values {
+	if n.limits().TimeToLive == limits.TimeToLive {
+		return service.Values{}
+	}
+	return n.limits().Values()
+}
 
 // timeToLive returns a function that gives the value in force on the node.
 func (n *node) timeToLive() func() time.Duration {
@@ -104,7 +109,7 @@ func (n *node) timeToLive() func() time.Duration {
 	inForce := n.limits().TimeToLive
 	return func() time.Duration {
 		if v := n.agent.view; v != seen {
-			nanos, _ := strconv.ParseInt(service.Inherit(n.stated(), v.Statements(n.name))["time-to-live"].Value, 10, 64)
+			nanos, _ := strconv.ParseInt(v.Inheritance(n.member(), v.Settings())["time-to-live"].Value, 10, 64)
 			seen, inForce = v, cmp.Or(time.Duration(nanos), n.limits().TimeToLive)
 		}
 		return inForce

@@ -157,3 +157,7 @@ const (
 	RemovedFiles = Level10 // a removal finds the files of its message
 	ManyGroups   = Level10 // a bot without a device may be in more groups than a user
 )
+
+// InheritedSettings are each member's record of what it has inherited, and every setting of the service as one
+// for the whole cluster.
+const InheritedSettings = Level11

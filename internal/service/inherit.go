@@ -1,46 +1,21 @@
 package service
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
-// Statement is what one member states. With Node 0, it is what the cluster remembers of former members.
-type Statement struct {
-	Node   uint16
-	Values Values
-}
-
-// Inherited is a value that a node takes from a Statement.
+// Inherited is a value that a node takes from its cluster.
 type Inherited struct {
 	Value string
-	Node  uint16
+	// Node is the number of the member that it comes from, or 0 if it is only remembered.
+	Node uint16
+	// Unstated means that no member has the value as its own.
+	Unstated bool
 }
 
 // Inheritance is what a node takes from its cluster, by the setting's name.
 type Inheritance map[string]Inherited
-
-// Inherit returns the values that a node takes from the others. Where they disagree, it takes the safer
-// one, or else the first. It leaves out the settings of later versions.
-func Inherit(own Values, others []Statement) Inheritance {
-	taken := Inheritance{}
-	for _, other := range others {
-		for name, value := range other.Values {
-			if _, known := Settings[name]; !known || keepsOwn(own, name, value) {
-				continue
-			}
-			if best, found := taken[name]; !found || Safer(name, value, best.Value) {
-				taken[name] = Inherited{value, other.Node}
-			}
-		}
-	}
-	return taken
-}
-
-// keepsOwn reports whether a node's statement wins over another's value. It does, unless that would
-// delete more, or store backups without their key.
-func keepsOwn(own Values, name, other string) bool {
-	value, stated := own[name]
-	saferHolds := Settings[name].Deletes || name == "backup-key-file"
-	return stated && (!saferHolds || !Safer(name, other, value))
-}
 
 // Over returns a copy of the values, with the inherited ones in their place.
 func (i Inheritance) Over(own Values) Values {
@@ -50,4 +25,142 @@ func (i Inheritance) Over(own Values) Values {
 		all[name] = inherited.Value
 	}
 	return all
+}
+
+// Inheritance returns what a member has inherited, and the limits that delete of the whole cluster.
+func (c Cluster) Inheritance(id string) Inheritance {
+	taken, n := Inheritance{}, c.node(id)
+	for name, s := range n.Record {
+		if rule, known := Settings[name]; !known || rule.Deletes {
+			continue
+		}
+		if source := c.node(s.From); source.Stated[name] == s.Value {
+			taken[name] = Inherited{Value: s.Value, Node: source.Number}
+		} else {
+			taken[name] = Inherited{Value: s.Value, Unstated: c.stater(name, s.Value, "", Data|Gateway) == ""}
+		}
+	}
+
+	for name := range DefaultLimits {
+		if limit := c.highest(name); limit.Value != "" && limit.Value != n.ownLimit(name) {
+			taken[name] = limit
+		}
+	}
+	return taken
+}
+
+// Offer returns what a new node without settings of its own inherits. Where the members differ, that is
+// the safest value, or else the oldest member's. The default of a member that uses the setting counts.
+func (c Cluster) Offer() Record {
+	offer := Record{}
+	for name, rule := range Settings {
+		if rule.Deletes {
+			if limit := c.highest(name).Value; limit != "" && limit != DefaultLimits[name] {
+				offer[name] = Source{Value: limit}
+			} else if s, remembered := c.Remembered[name]; remembered {
+				offer[name] = s
+			}
+			continue
+		}
+
+		best := c.safest(name)
+		hasDefault := func(n Node) bool { return n.Roles&rule.UsedBy != 0 && n.Stated != nil && isEmpty(n.value(name)) }
+		defaultWins := slices.ContainsFunc(c.Nodes, hasDefault) && !Safer(name, best.Value, "")
+		if best.Value != "" && !defaultWins && !c.isEnding(name) {
+			offer[name] = best
+		}
+	}
+	return offer
+}
+
+// safest prefers a statement to an inherited value that is as safe, and a data node to a gateway.
+func (c Cluster) safest(name string) (best Source) {
+	consider := func(s Source) {
+		if !isEmpty(s.Value) && (best.Value == "" || Safer(name, s.Value, best.Value)) {
+			best = s
+		}
+	}
+
+	for _, roles := range []Roles{Data, Gateway} {
+		for _, n := range c.Nodes {
+			if n.Roles&roles != 0 {
+				consider(Source{n.Stated[name], n.ID})
+			}
+		}
+	}
+	for _, n := range c.Nodes {
+		consider(n.Record[name])
+	}
+	consider(c.Remembered[name])
+	return best
+}
+
+// isEnding reports whether a setting was taken out of the data nodes, and only gateways still have it.
+// A rollout replaces those instead of restarting them, so they would pass it on for ever.
+func (c Cluster) isEnding(name string) bool {
+	withdrew := func(n Node) bool { return slices.Contains(n.Withdrawn, name) }
+	return slices.ContainsFunc(c.Nodes, withdrew) && !c.anyHas(name, Data)
+}
+
+// follow returns a node's record after the node changed has started or left.
+func (c Cluster) follow(n Node, changed string) Record {
+	record := Record{}
+	for name, s := range n.Record {
+		if Settings[name].Deletes {
+			record[name] = s
+			continue
+		}
+		if s.From != "" && (s.From == changed || n.ID == changed) {
+			s = c.followSource(n, name, s)
+		}
+		if s.Value != "" && n.inherits(name, s.Value) {
+			record[name] = s
+		}
+	}
+	return record
+}
+
+// followSource returns what becomes of one inherited value. That is zero if it ends.
+func (c Cluster) followSource(n Node, name string, s Source) Source {
+	source := c.node(s.From)
+	if now := source.Stated[name]; !isEmpty(now) {
+		if now != s.Value && c.canChange(n, name, now) {
+			s.Value = now
+		}
+		return s
+	}
+
+	// The source has left, or no longer states the setting. Another that states the same takes its place.
+	successors := Data
+	if source.Roles == Gateway {
+		successors |= Gateway
+	}
+	if id := c.stater(name, s.Value, n.ID, successors); id != "" {
+		return Source{s.Value, id}
+	}
+	if hasLeft := source.ID == ""; hasLeft {
+		return s
+	}
+	return Source{}
+}
+
+// canChange reports whether a node has the files and the other settings that a new value needs.
+func (c Cluster) canChange(n Node, name, value string) bool {
+	was := Values{}
+	for name := range Settings {
+		was[name] = n.value(name)
+	}
+	maps.Copy(was, c.Set)
+	now := maps.Clone(was)
+	now[name] = value
+
+	lacked := Lacks(n.Roles, n.Stated, was)
+	isNew := func(need Need) bool { return !slices.Contains(lacked, need) }
+	return !slices.ContainsFunc(Lacks(n.Roles, n.Stated, now), isNew) && (isComplete(now) || !isComplete(was))
+}
+
+// inherits reports whether a node takes a value beside its statements. The need for a file outlasts its own copy.
+func (n Node) inherits(name, value string) bool {
+	own := n.Stated[name]
+	return own == "" || name == backupKey || Settings[name].isFile && own == File && value == File
 }

@@ -1,38 +1,93 @@
 package service
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
-// Each case holds in either order of the two members.
-func TestInherit(t *testing.T) {
+// Each case holds in either order of the two members. "" is a node that states nothing.
+func TestWhatANewNodeInherits(t *testing.T) {
 	for _, c := range []struct{ name, own, a, b, want string }{
 		{"registration", "", `"open"`, `"invite"`, `"invite"`},
+		{"registration", "", "", `"closed"`, `"closed"`},
 		{"registration", `"open"`, `"closed"`, `"closed"`, `"open"`},
 		{"time-to-live", "", "9", "10", "10"},
 		{"time-to-live", "5", "1", "10", "10"},
 		{"time-to-live", "20", "1", "10", "20"},
+		{"time-to-live", "5", "1", "", DefaultLimits["time-to-live"]},
 		{"token-life", "", "9", "10", "9"},
 		{"strangers-per-day", "", "0", "50", "50"},
 		{"strangers-per-day", "", "5", "50", "5"},
 		{"rate-sends", "", `{"PerSecond":2,"Burst":9}`, `{"PerSecond":3,"Burst":1}`, `{"PerSecond":2,"Burst":9}`},
 		{"directory", "", "true", "false", "false"},
+		{"directory", "", "true", "", ""},
+		{"web-app", "", "false", "", ""},
 		{"users-cannot", "", "null", `["call"]`, `["call"]`},
 		{"cors-origin", "", `["*"]`, `["https://a","https://b"]`, `["https://a","https://b"]`},
 		{"before-send-url", "", `""`, `"https://a"`, `"https://a"`},
 		{"before-send-on-failure", "", `"allow"`, `"refuse"`, `"refuse"`},
+		{"before-send-on-failure", "", `"allow"`, "", ""},
 		{"webhook-url", `""`, `"https://a"`, `"https://a"`, `""`},
+		{"webhook-events", "", `["user.created"]`, "", `["user.created"]`},
 		{"backup-key-file", `""`, `""`, File, File},
 		{"webhook-secret-file", "", File, File, ""},
 		{"of-a-later-version", "", "1", "1", ""},
 	} {
-		own := Values{}
-		if c.own != "" {
-			own[c.name] = c.own
-		}
-		a, b := Statement{1, Values{c.name: c.a}}, Statement{2, Values{c.name: c.b}}
-		for _, others := range [][]Statement{{a, b}, {b, a}} {
-			if got := Inherit(own, others).Over(own)[c.name]; got != c.want {
-				t.Errorf("own %q and %v give %q, want %q", c.own, others, got, c.want)
+		node := func(number uint16, value string) Node {
+			n := Node{ID: fmt.Sprint(number), Number: number, Roles: Data | Gateway, Stated: Values{}}
+			if value != "" {
+				n.Stated[c.name] = value
 			}
+			return n
+		}
+		n := node(3, c.own)
+		for _, members := range [][]Node{{node(1, c.a), node(2, c.b)}, {node(1, c.b), node(2, c.a)}} {
+			if got := (Cluster{Nodes: members}).Join(n).Inheritance(n.ID).Over(n.Stated)[c.name]; got != c.want {
+				t.Errorf("own %q and %v give %q, want %q", c.own, members, got, c.want)
+			}
+		}
+	}
+}
+
+// One node that adds a feature must not stop the work of a node that lacks a part of it.
+func TestAnHeirKeepsTheValueThatItCanUse(t *testing.T) {
+	const secret = "registration-webhook-secret-file"
+	for _, c := range []struct {
+		name, was, now string
+		heir           Values
+		follows        bool
+	}{
+		{"registration", `"invite"`, `"webhook"`, Values{}, false},
+		{"registration", `"invite"`, `"webhook"`, Values{secret: File}, false},
+		{"registration", `"invite"`, `"webhook"`, Values{secret: File, "registration-webhook": `"https://a"`}, true},
+		{"ice-servers", `["stun:a"]`, `["turn:a"]`, Values{}, false},
+		{"backup-to", `"/backups"`, `"s3://backups"`, Values{}, false},
+	} {
+		was := Node{ID: "1", Number: 1, Roles: Data | Gateway, Stated: Values{c.name: c.was}}
+		now := was
+		now.Stated = Values{c.name: c.now}
+		cluster := Cluster{}.Join(was).Join(Node{ID: "2", Number: 2, Roles: Data | Gateway, Stated: c.heir}).Restart(was, now)
+
+		want := Inherited{Value: c.was, Unstated: true}
+		if c.follows {
+			want = Inherited{Value: c.now, Node: 1}
+		}
+		if got := cluster.Inheritance("2")[c.name]; got != want {
+			t.Errorf("%s with %v: %+v, want %+v", c.name, c.heir, got, want)
+		}
+	}
+}
+
+// A member that loses its key makes no backups, instead of plain ones, until no node has a key.
+func TestTheNeedForTheBackupKeyStays(t *testing.T) {
+	node := func(number uint16, key string) Node {
+		return Node{ID: fmt.Sprint(number), Number: number, Roles: Data, Stated: Values{"backup-to": `"/backups"`, backupKey: key}}
+	}
+	c := Cluster{}.Join(node(1, File)).Join(node(2, File))
+	for i, want := range []string{File, ""} {
+		c = c.Restart(c.Nodes[i], node(uint16(i+1), `""`))
+		if got := c.Inheritance("1")[backupKey].Value; got != want {
+			t.Errorf("after %d restarts without the key, node 1 needs %q", i+1, got)
 		}
 	}
 }

@@ -1,12 +1,15 @@
 // Package service has the rules for the service's settings: those that say who may register, what is
-// kept and whom to call. A node states the ones that it was started with, and inherits the others from
-// its cluster. The package does no I/O.
+// kept and whom to call. A node states the ones that it was started with. It inherits others when it
+// joins, and none later. An inherited value follows the node that it came from. The limits that delete
+// are the exception (limits.go). The package does no I/O.
 package service
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -15,6 +18,8 @@ type Values map[string]string
 
 // File is the value of a setting that names a file. Only the need for it is the service's.
 const File = "true"
+
+const backupKey = "backup-key-file"
 
 // Roles is a set of a node's roles.
 type Roles uint8
@@ -29,10 +34,11 @@ const (
 type Setting struct {
 	// UsedBy are the roles whose nodes should agree on it.
 	UsedBy Roles
-	// Deletes marks a limit beyond which data is deleted. The highest stated one holds on every node.
+	// Deletes marks a limit beyond which data is deleted. The highest one holds on every node.
 	Deletes bool
 
-	safety func(value string) float64 // ranks the values of members that disagree
+	safety func(value string) float64 // ranks the values of members that disagree; "" stands for the default
+	isFile bool
 }
 
 // Settings has the service's settings. Their fields are in node.Config.ServiceField.
@@ -47,29 +53,30 @@ var Settings = func() map[string]Setting {
 	add(Setting{UsedBy: Data, Deletes: true, safety: size},
 		"time-to-live", "mailbox-entries", "mailbox-size", "history-quota", "webhook-queue-size", "backup-every", "backup-keep")
 	add(Setting{UsedBy: Data, safety: size}, "history", "replace-after", "remove-gateways-after")
-	add(Setting{UsedBy: Data, safety: smaller},
-		"erase-within", "group-deliveries", "media-quota", "push-delay", "webhook-events", "webhook-users")
+	add(Setting{UsedBy: Data, safety: smaller}, "erase-within", "group-deliveries", "media-quota", "push-delay")
+	add(Setting{UsedBy: Data, safety: narrower}, "webhook-events", "webhook-users")
+	add(Setting{UsedBy: Data, safety: given, isFile: true}, "push-apns-key-file", "push-fcm-credentials-file", backupKey)
 	add(Setting{UsedBy: Data, safety: given},
-		"webhook-url", "push-contact", "push-apns-key-file", "push-apns-url", "push-fcm-credentials-file", "push-fcm-url",
-		"push-apns-key-id", "push-apns-team-id", "push-apns-topic",
-		"backup-to", "backup-key-file", "backup-s3-endpoint", "backup-s3-region", "backup-s3-style")
+		"webhook-url", "push-contact", "push-apns-url", "push-fcm-url", "push-apns-key-id", "push-apns-team-id", "push-apns-topic",
+		"backup-to", "backup-s3-endpoint", "backup-s3-region", "backup-s3-style")
 
 	add(Setting{UsedBy: Data | Gateway, safety: smaller},
 		"group-members", "media-size", "media-document-size", "push-allow-networks", "invite-life")
 	add(Setting{UsedBy: Data | Gateway, safety: given}, "media-store", "media-s3-endpoint", "media-s3-region", "media-s3-style")
 
-	add(Setting{UsedBy: Gateway, safety: rising(`"open"`, `"webhook"`, `"invite"`, `"closed"`)}, "registration")
-	add(Setting{UsedBy: Gateway, safety: rising(`"allow"`, `"refuse"`)}, "before-send-on-failure")
+	add(Setting{UsedBy: Gateway, safety: rising(`"webhook"`, `"invite"`, `"closed"`)}, "registration")
+	add(Setting{UsedBy: Gateway, safety: rising(`"allow"`, "", `"refuse"`)}, "before-send-on-failure")
 	add(Setting{UsedBy: Gateway, safety: fewerOrigins}, "cors-origin")
 	add(Setting{UsedBy: Gateway, safety: size}, "users-cannot", "before-send-timeout")
 	add(Setting{UsedBy: Gateway, safety: smallerUnlessZero}, "strangers-per-day", "strangers-per-day-new")
 	add(Setting{UsedBy: Gateway, safety: smaller},
 		"directory", "web-app", "token-life", "issuer-keys-max-age", "turn-credential-life", "vault-size",
 		"rate-login", "rate-sends", "rate-frames", "rate-hello", "rate-typing", "rate-watch", "rate-signals", "rate-requests", "rate-server")
+	add(Setting{UsedBy: Gateway, safety: given, isFile: true}, "web-app-icon", "issuer-keys", "issuer-client-secret-file")
 	add(Setting{UsedBy: Gateway, safety: given},
-		"registration-webhook", "before-send-url", "media-public-url", "web-app-name", "web-app-icon", "ice-servers",
-		"issuer", "issuer-audience", "issuer-keys", "issuer-user-claim", "issuer-user-id", "issuer-device-claim",
-		"issuer-client-id", "issuer-client-secret-file", "issuer-login-parameters")
+		"registration-webhook", "before-send-url", "media-public-url", "web-app-name", "ice-servers",
+		"issuer", "issuer-audience", "issuer-user-claim", "issuer-user-id", "issuer-device-claim",
+		"issuer-client-id", "issuer-login-parameters")
 	return all
 }()
 
@@ -82,8 +89,17 @@ func Safer(name, a, b string) bool {
 // IsZero reports whether a value is absent, empty, false or 0.
 func IsZero(value string) bool { return size(value) == 0 }
 
+// isEmpty reports whether a value is absent, or an empty string or list. No node inherits such a value.
+func isEmpty(value string) bool {
+	return value == "" || value == `""` || value == "null" || value == "[]"
+}
+
 // size is a number itself, the length of a list or a string, a rate per second, or 1 for true.
 func size(value string) float64 {
+	if number, err := strconv.ParseInt(cmp.Or(value, "0"), 10, 64); err == nil { // each view compares every node's limits
+		return float64(number)
+	}
+
 	var decoded any
 	_ = json.Unmarshal([]byte(value), &decoded) // anything else has no size
 	switch v := decoded.(type) {
@@ -106,6 +122,14 @@ func size(value string) float64 {
 
 func smaller(value string) float64 { return -size(value) }
 
+// narrower is for the filters of a webhook. A node without the webhook has no say in them.
+func narrower(value string) float64 {
+	if value == "" {
+		return math.Inf(-1)
+	}
+	return smaller(value)
+}
+
 func fewerOrigins(value string) float64 {
 	if strings.Contains(value, `"*"`) {
 		return math.Inf(-1)
@@ -123,6 +147,7 @@ func smallerUnlessZero(value string) float64 {
 	return 1 / size(value)
 }
 
+// rising ranks any other value lowest.
 func rising(values ...string) func(string) float64 {
 	return func(value string) float64 { return float64(slices.Index(values, value)) }
 }

@@ -11,8 +11,8 @@
 //  3. Check rules that involve several settings in node.Config.Validate, and
 //     return a *node.Fault that names them.
 //  4. To let the cluster change it while nodes run, list it in node.Config.LiveField.
-//  5. Give it a Scope. One of the service also needs a rule in internal/service, and its field in
-//     node.Config.ServiceField. Read it from the configuration in force, or build a servicePart from it.
+//  5. Give it a Scope. One of the service also needs a rule in internal/service, and must be
+//     live unless it names a file. Read it from the configuration in force, or build a servicePart from it.
 //  6. Run make docs.
 //
 // Settings are printed and logged, so a value must never be a secret. Let the

@@ -37,8 +37,8 @@ Read that output before you share it.
 **Changes** to these sources need a restart; SIGTERM shuts down gracefully. A setting marked **live** can also be
 [set for the whole cluster](../operators/settings.md) while it runs, and that value wins over all three sources. Some files are reloaded while the node runs, as their rows say.
 
-**Scope.** A **machine** setting concerns one node. A node that is not given a **service** setting
-[uses the value of its cluster](../operators/settings.md#what-a-node-inherits). A **service file** stays on each machine, and the cluster knows only that it is needed.
+**Scope.** A **machine** setting concerns one node. A node that joins without a **service** setting
+[inherits it from its cluster](../operators/settings.md#what-a-node-inherits). A **service file** stays on each machine, and the cluster knows only that it is needed.
 
 **Two names.** Where a row has two names, both work, and 'rookery config' prints the second. Giving them different values in
 one source is an error.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -60,6 +61,9 @@ func (*Effective) Encode(name, text string) (string, error) {
 	if err == nil {
 		err = s.readWhole(&c, texts)
 	}
+	if err == nil {
+		err = checkShared(s, &c)
+	}
 	if err != nil {
 		problem := err.Error()
 		for _, t := range texts {
@@ -69,6 +73,17 @@ func (*Effective) Encode(name, text string) (string, error) {
 	}
 	value, err := json.Marshal(c.liveField(s.Name))
 	return string(value), err
+}
+
+// checkShared refuses a path that would mean something else on another node.
+func checkShared(s Setting, c *Config) error {
+	switch keys, to := c.Node.Issuer.Keys, c.Node.Backup.To; {
+	case s.Name == "issuer-keys" && keys != "" && !strings.Contains(keys, "://"):
+		return errors.New("a file stays on each machine; give a URL, or restart each node with its file")
+	case s.Name == "backup-to" && to != "" && !strings.Contains(to, "://") && !filepath.IsAbs(to):
+		return errors.New("each node has its own working directory; give an absolute path")
+	}
+	return nil
 }
 
 // with returns the configuration with values of the cluster that the node has applied.

@@ -66,6 +66,12 @@ func TestURLSecretsAreHidden(t *testing.T) {
 // The node's list of live settings must name the fields that the table does.
 func TestLiveFieldsMatchTheTable(t *testing.T) {
 	texts := map[string]string{"registration": "closed", "log-level": "debug", "webhook-url": "https://example.org", "webhook-events": "user.created", "users-cannot": "encrypt"}
+	for _, pair := range strings.Fields(`directory=true web-app=false issuer-user-id=hash before-send-on-failure=allow backup-to=/backups
+		media-store=s3://media media-s3-style=path backup-s3-style=path push-allow-networks=10.0.0.0/8 ice-servers=stun:example.org
+		push-contact=mailto:ops@example.org issuer-login-parameters=scope=chat`) {
+		name, text, _ := strings.Cut(pair, "=")
+		texts[name] = text
+	}
 	e := Of(Default().Node)
 	for _, s := range Settings() {
 		if strings.HasPrefix(s.Name, "rate-") && !s.Live() {
@@ -74,7 +80,7 @@ func TestLiveFieldsMatchTheTable(t *testing.T) {
 		if !s.Live() {
 			continue
 		}
-		for _, text := range []string{texts[s.Name], "7/7", "7MiB", "77", "7m", "7s"} {
+		for _, text := range []string{texts[s.Name], "7/7", "7MiB", "77", "7m", "7s", "https://example.org"} {
 			if value, err := e.Encode(s.Name, text); err == nil && text != "" {
 				texts[s.Name] = text
 				if got := e.with(map[string]string{s.Name: value}).Changed(); len(got) != 1 || got[0] != s.Name+"="+text {

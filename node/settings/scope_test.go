@@ -16,7 +16,7 @@ func TestEverySettingHasAScope(t *testing.T) {
 		hasField := new(Config).Node.ServiceField(s.Name) != nil
 		fits := map[Scope]bool{
 			Machine:     !hasRule,
-			Service:     hasField && (hasRule || s.Name == "shards"), // the view has the shards
+			Service:     hasField && (hasRule && s.Live() || s.Name == "shards"), // the view has the shards
 			ServiceFile: hasField && s.kind.path,
 		}
 		if !fits[s.Scope] {

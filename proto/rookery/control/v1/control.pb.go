@@ -556,9 +556,13 @@ type Settings struct {
 	// if an operator did. Feature level 9.
 	HistoryOfferedBy uint32 `protobuf:"varint,181,opt,name=history_offered_by,json=historyOfferedBy,proto3" json:"history_offered_by,omitempty"`
 	// remembered are the statements that have outlived their nodes, by the setting's name. Feature level 10.
+	// From level 11 on, only a new node takes them: the first after a restore, or the next gateway when none is left.
 	Remembered map[string]*Remembered `protobuf:"bytes,20,rep,name=remembered,proto3" json:"remembered,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// drill marks a test copy, which calls no other service. Feature level 10.
-	Drill         bool `protobuf:"varint,21,opt,name=drill,proto3" json:"drill,omitempty"`
+	Drill bool `protobuf:"varint,21,opt,name=drill,proto3" json:"drill,omitempty"`
+	// forget, in put_settings, names a setting whose inherited values end if no node states them. It is
+	// never stored. Feature level 11.
+	Forget        string `protobuf:"bytes,22,opt,name=forget,proto3" json:"forget,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -677,6 +681,13 @@ func (x *Settings) GetDrill() bool {
 	return false
 }
 
+func (x *Settings) GetForget() string {
+	if x != nil {
+		return x.Forget
+	}
+	return ""
+}
+
 // Remembered is what a node stated until it was removed, or its cluster was restored.
 type Remembered struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -731,6 +742,60 @@ func (x *Remembered) GetGateway() string {
 	return ""
 }
 
+// Inherited is a value that a member has taken from its cluster. Feature level 11.
+type Inherited struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Value string                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"` // as in Stated
+	// from is the id of the node whose changes it follows, if any.
+	From          string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Inherited) Reset() {
+	*x = Inherited{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Inherited) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Inherited) ProtoMessage() {}
+
+func (x *Inherited) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Inherited.ProtoReflect.Descriptor instead.
+func (*Inherited) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Inherited) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *Inherited) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
 // Stated has the service's settings that a node was started with.
 type Stated struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -742,7 +807,7 @@ type Stated struct {
 
 func (x *Stated) Reset() {
 	*x = Stated{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -754,7 +819,7 @@ func (x *Stated) String() string {
 func (*Stated) ProtoMessage() {}
 
 func (x *Stated) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -767,7 +832,7 @@ func (x *Stated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stated.ProtoReflect.Descriptor instead.
 func (*Stated) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Stated) GetValues() map[string]string {
@@ -812,14 +877,16 @@ type Member struct {
 	// stated is absent until the node has described itself at feature level 10.
 	Stated *Stated `protobuf:"bytes,40,opt,name=stated,proto3" json:"stated,omitempty"`
 	// withdrawn are the settings that a data node has stopped stating while others still stated them. Feature level 10.
-	Withdrawn     []string `protobuf:"bytes,41,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	Withdrawn []string `protobuf:"bytes,41,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	// inherited is by the setting's name. An expired gateway keeps it, and stated. Feature level 11.
+	Inherited     map[string]*Inherited `protobuf:"bytes,42,rep,name=inherited,proto3" json:"inherited,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -831,7 +898,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -844,7 +911,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Member) GetNode() string {
@@ -980,6 +1047,13 @@ func (x *Member) GetWithdrawn() []string {
 	return nil
 }
 
+func (x *Member) GetInherited() map[string]*Inherited {
+	if x != nil {
+		return x.Inherited
+	}
+	return nil
+}
+
 // Limits are the settings by which a data node deletes. Durations are in nanoseconds.
 type Limits struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -995,7 +1069,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1081,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1094,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Limits) GetTimeToLive() int64 {
@@ -1076,7 +1150,7 @@ type Placement struct {
 
 func (x *Placement) Reset() {
 	*x = Placement{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +1162,7 @@ func (x *Placement) String() string {
 func (*Placement) ProtoMessage() {}
 
 func (x *Placement) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +1175,7 @@ func (x *Placement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Placement.ProtoReflect.Descriptor instead.
 func (*Placement) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Placement) GetReplicas() []uint32 {
@@ -1121,7 +1195,7 @@ type ViewVersion struct {
 
 func (x *ViewVersion) Reset() {
 	*x = ViewVersion{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1133,7 +1207,7 @@ func (x *ViewVersion) String() string {
 func (*ViewVersion) ProtoMessage() {}
 
 func (x *ViewVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1146,7 +1220,7 @@ func (x *ViewVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewVersion.ProtoReflect.Descriptor instead.
 func (*ViewVersion) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ViewVersion) GetVersion() uint64 {
@@ -1180,7 +1254,7 @@ type View struct {
 
 func (x *View) Reset() {
 	*x = View{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1266,7 @@ func (x *View) String() string {
 func (*View) ProtoMessage() {}
 
 func (x *View) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1279,7 @@ func (x *View) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use View.ProtoReflect.Descriptor instead.
 func (*View) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *View) GetVersion() uint64 {
@@ -1301,7 +1375,7 @@ type ViewChange struct {
 
 func (x *ViewChange) Reset() {
 	*x = ViewChange{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1313,7 +1387,7 @@ func (x *ViewChange) String() string {
 func (*ViewChange) ProtoMessage() {}
 
 func (x *ViewChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1326,7 +1400,7 @@ func (x *ViewChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewChange.ProtoReflect.Descriptor instead.
 func (*ViewChange) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ViewChange) GetFrom() uint64 {
@@ -1374,7 +1448,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1386,7 +1460,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1399,7 +1473,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Message) GetBody() isMessage_Body {
@@ -1502,7 +1576,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1588,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1601,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Heartbeat) GetVersion() uint64 {
@@ -1581,7 +1655,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +1667,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +1680,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Request) GetNumber() uint64 {
@@ -2043,7 +2117,7 @@ type NodeKey struct {
 
 func (x *NodeKey) Reset() {
 	*x = NodeKey{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2055,7 +2129,7 @@ func (x *NodeKey) String() string {
 func (*NodeKey) ProtoMessage() {}
 
 func (x *NodeKey) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2068,7 +2142,7 @@ func (x *NodeKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeKey.ProtoReflect.Descriptor instead.
 func (*NodeKey) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *NodeKey) GetNode() string {
@@ -2099,7 +2173,7 @@ type PutRecord struct {
 
 func (x *PutRecord) Reset() {
 	*x = PutRecord{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2185,7 @@ func (x *PutRecord) String() string {
 func (*PutRecord) ProtoMessage() {}
 
 func (x *PutRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2198,7 @@ func (x *PutRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRecord.ProtoReflect.Descriptor instead.
 func (*PutRecord) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PutRecord) GetName() string {
@@ -2169,7 +2243,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2181,7 +2255,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2194,7 +2268,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -2226,7 +2300,7 @@ type Empty struct {
 
 func (x *Empty) Reset() {
 	*x = Empty{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2238,7 +2312,7 @@ func (x *Empty) String() string {
 func (*Empty) ProtoMessage() {}
 
 func (x *Empty) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2251,7 +2325,7 @@ func (x *Empty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Empty.ProtoReflect.Descriptor instead.
 func (*Empty) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 type NewInvite struct {
@@ -2263,7 +2337,7 @@ type NewInvite struct {
 
 func (x *NewInvite) Reset() {
 	*x = NewInvite{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2349,7 @@ func (x *NewInvite) String() string {
 func (*NewInvite) ProtoMessage() {}
 
 func (x *NewInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2362,7 @@ func (x *NewInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewInvite.ProtoReflect.Descriptor instead.
 func (*NewInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *NewInvite) GetLife() uint64 {
@@ -2308,7 +2382,7 @@ type Redemption struct {
 
 func (x *Redemption) Reset() {
 	*x = Redemption{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2394,7 @@ func (x *Redemption) String() string {
 func (*Redemption) ProtoMessage() {}
 
 func (x *Redemption) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2407,7 @@ func (x *Redemption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redemption.ProtoReflect.Descriptor instead.
 func (*Redemption) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Redemption) GetCode() string {
@@ -2381,7 +2455,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2393,7 +2467,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2406,7 +2480,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Response) GetNumber() uint64 {
@@ -2540,16 +2614,14 @@ type Report struct {
 	// warnings are hazards that the operator may have chosen. They are sent as problems are.
 	Warnings []*Problem `protobuf:"bytes,41,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// backup is absent where the node has no schedule. Like problems, it is sent at every feature level.
-	Backup *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
-	// stated is sent below feature level 10, to tell what raising the level will change. Older nodes ignore it.
-	Stated        *Stated `protobuf:"bytes,60,opt,name=stated,proto3" json:"stated,omitempty"`
+	Backup        *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2633,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2646,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Report) GetLeads() []*RaftGroup {
@@ -2654,13 +2726,6 @@ func (x *Report) GetBackup() *BackupReport {
 	return nil
 }
 
-func (x *Report) GetStated() *Stated {
-	if x != nil {
-		return x.Stated
-	}
-	return nil
-}
-
 // BackupReport describes the newest complete backup of the schedule, as far as a node knows.
 type BackupReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2674,7 +2739,7 @@ type BackupReport struct {
 
 func (x *BackupReport) Reset() {
 	*x = BackupReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +2751,7 @@ func (x *BackupReport) String() string {
 func (*BackupReport) ProtoMessage() {}
 
 func (x *BackupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +2764,7 @@ func (x *BackupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupReport.ProtoReflect.Descriptor instead.
 func (*BackupReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BackupReport) GetHolder() uint32 {
@@ -2742,7 +2807,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2754,7 +2819,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2767,7 +2832,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Link) GetTo() uint32 {
@@ -2804,7 +2869,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2816,7 +2881,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[27]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2829,7 +2894,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Problem) GetKind() string {
@@ -2879,7 +2944,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2891,7 +2956,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[28]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2904,7 +2969,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -2987,7 +3052,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2999,7 +3064,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[29]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3012,7 +3077,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -3061,7 +3126,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3073,7 +3138,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[30]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3086,7 +3151,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -3116,7 +3181,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3193,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[31]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3206,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -3191,7 +3256,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3268,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[32]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3281,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Replica) GetNode() string {
@@ -3281,7 +3346,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\x90\x05\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xa8\x05\n" +
 	"\bSettings\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12@\n" +
 	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x12\x19\n" +
@@ -3297,7 +3362,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"remembered\x18\x14 \x03(\v2,.rookery.control.v1.Settings.RememberedEntryR\n" +
 	"remembered\x12\x14\n" +
-	"\x05drill\x18\x15 \x01(\bR\x05drill\x1a9\n" +
+	"\x05drill\x18\x15 \x01(\bR\x05drill\x12\x16\n" +
+	"\x06forget\x18\x16 \x01(\tR\x06forget\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a]\n" +
@@ -3307,12 +3373,15 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"Remembered\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\tR\x05value\x12\x18\n" +
-	"\agateway\x18\x02 \x01(\tR\agateway\"\x83\x01\n" +
+	"\agateway\x18\x02 \x01(\tR\agateway\"5\n" +
+	"\tInherited\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\tR\x05value\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\"\x83\x01\n" +
 	"\x06Stated\x12>\n" +
 	"\x06values\x18\x01 \x03(\v2&.rookery.control.v1.Stated.ValuesEntryR\x06values\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbe\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe4\x05\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12 \n" +
@@ -3334,7 +3403,11 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"public_key\x18\xc8\x01 \x01(\fR\tpublicKey\x122\n" +
 	"\x06stated\x18( \x01(\v2\x1a.rookery.control.v1.StatedR\x06stated\x12\x1c\n" +
-	"\twithdrawn\x18) \x03(\tR\twithdrawn\"\xec\x01\n" +
+	"\twithdrawn\x18) \x03(\tR\twithdrawn\x12G\n" +
+	"\tinherited\x18* \x03(\v2).rookery.control.v1.Member.InheritedEntryR\tinherited\x1a[\n" +
+	"\x0eInheritedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x123\n" +
+	"\x05value\x18\x02 \x01(\v2\x1d.rookery.control.v1.InheritedR\x05value:\x028\x01\"\xec\x01\n" +
 	"\x06Limits\x12 \n" +
 	"\ftime_to_live\x18\x01 \x01(\x03R\n" +
 	"timeToLive\x12'\n" +
@@ -3449,7 +3522,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aremoved\x18F \x01(\v2\x1a.rookery.control.v1.MemberR\aremoved\x12)\n" +
 	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\x12\x15\n" +
 	"\x05clock\x18\xa0\x01 \x01(\x04R\x05clock\x12&\n" +
-	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xa2\x05\n" +
+	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xf4\x04\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
@@ -3462,11 +3535,10 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\astandby\x18$ \x01(\bR\astandby\x127\n" +
 	"\bproblems\x18( \x03(\v2\x1b.rookery.control.v1.ProblemR\bproblems\x127\n" +
 	"\bwarnings\x18) \x03(\v2\x1b.rookery.control.v1.ProblemR\bwarnings\x128\n" +
-	"\x06backup\x182 \x01(\v2 .rookery.control.v1.BackupReportR\x06backup\x122\n" +
-	"\x06stated\x18< \x01(\v2\x1a.rookery.control.v1.StatedR\x06stated\x1a;\n" +
+	"\x06backup\x182 \x01(\v2 .rookery.control.v1.BackupReportR\x06backup\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"r\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01J\x04\b<\x10=\"r\n" +
 	"\fBackupReport\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\rR\x06holder\x12\x1a\n" +
 	"\blocation\x18\x02 \x01(\tR\blocation\x12\x18\n" +
@@ -3541,7 +3613,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),     // 0: rookery.control.v1.MemberState
 	(Outcome)(0),         // 1: rookery.control.v1.Outcome
@@ -3552,92 +3624,95 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Record)(nil),       // 6: rookery.control.v1.Record
 	(*Settings)(nil),     // 7: rookery.control.v1.Settings
 	(*Remembered)(nil),   // 8: rookery.control.v1.Remembered
-	(*Stated)(nil),       // 9: rookery.control.v1.Stated
-	(*Member)(nil),       // 10: rookery.control.v1.Member
-	(*Limits)(nil),       // 11: rookery.control.v1.Limits
-	(*Placement)(nil),    // 12: rookery.control.v1.Placement
-	(*ViewVersion)(nil),  // 13: rookery.control.v1.ViewVersion
-	(*View)(nil),         // 14: rookery.control.v1.View
-	(*ViewChange)(nil),   // 15: rookery.control.v1.ViewChange
-	(*Message)(nil),      // 16: rookery.control.v1.Message
-	(*Heartbeat)(nil),    // 17: rookery.control.v1.Heartbeat
-	(*Request)(nil),      // 18: rookery.control.v1.Request
-	(*NodeKey)(nil),      // 19: rookery.control.v1.NodeKey
-	(*PutRecord)(nil),    // 20: rookery.control.v1.PutRecord
-	(*RaiseLevel)(nil),   // 21: rookery.control.v1.RaiseLevel
-	(*Empty)(nil),        // 22: rookery.control.v1.Empty
-	(*NewInvite)(nil),    // 23: rookery.control.v1.NewInvite
-	(*Redemption)(nil),   // 24: rookery.control.v1.Redemption
-	(*Response)(nil),     // 25: rookery.control.v1.Response
-	(*Report)(nil),       // 26: rookery.control.v1.Report
-	(*BackupReport)(nil), // 27: rookery.control.v1.BackupReport
-	(*Link)(nil),         // 28: rookery.control.v1.Link
-	(*Problem)(nil),      // 29: rookery.control.v1.Problem
-	(*Traffic)(nil),      // 30: rookery.control.v1.Traffic
-	(*MediaReport)(nil),  // 31: rookery.control.v1.MediaReport
-	(*Levels)(nil),       // 32: rookery.control.v1.Levels
-	(*RaftGroup)(nil),    // 33: rookery.control.v1.RaftGroup
-	(*Replica)(nil),      // 34: rookery.control.v1.Replica
-	nil,                  // 35: rookery.control.v1.Settings.ValuesEntry
-	nil,                  // 36: rookery.control.v1.Settings.RememberedEntry
-	nil,                  // 37: rookery.control.v1.Stated.ValuesEntry
-	nil,                  // 38: rookery.control.v1.Report.SettingsEntry
+	(*Inherited)(nil),    // 9: rookery.control.v1.Inherited
+	(*Stated)(nil),       // 10: rookery.control.v1.Stated
+	(*Member)(nil),       // 11: rookery.control.v1.Member
+	(*Limits)(nil),       // 12: rookery.control.v1.Limits
+	(*Placement)(nil),    // 13: rookery.control.v1.Placement
+	(*ViewVersion)(nil),  // 14: rookery.control.v1.ViewVersion
+	(*View)(nil),         // 15: rookery.control.v1.View
+	(*ViewChange)(nil),   // 16: rookery.control.v1.ViewChange
+	(*Message)(nil),      // 17: rookery.control.v1.Message
+	(*Heartbeat)(nil),    // 18: rookery.control.v1.Heartbeat
+	(*Request)(nil),      // 19: rookery.control.v1.Request
+	(*NodeKey)(nil),      // 20: rookery.control.v1.NodeKey
+	(*PutRecord)(nil),    // 21: rookery.control.v1.PutRecord
+	(*RaiseLevel)(nil),   // 22: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),        // 23: rookery.control.v1.Empty
+	(*NewInvite)(nil),    // 24: rookery.control.v1.NewInvite
+	(*Redemption)(nil),   // 25: rookery.control.v1.Redemption
+	(*Response)(nil),     // 26: rookery.control.v1.Response
+	(*Report)(nil),       // 27: rookery.control.v1.Report
+	(*BackupReport)(nil), // 28: rookery.control.v1.BackupReport
+	(*Link)(nil),         // 29: rookery.control.v1.Link
+	(*Problem)(nil),      // 30: rookery.control.v1.Problem
+	(*Traffic)(nil),      // 31: rookery.control.v1.Traffic
+	(*MediaReport)(nil),  // 32: rookery.control.v1.MediaReport
+	(*Levels)(nil),       // 33: rookery.control.v1.Levels
+	(*RaftGroup)(nil),    // 34: rookery.control.v1.RaftGroup
+	(*Replica)(nil),      // 35: rookery.control.v1.Replica
+	nil,                  // 36: rookery.control.v1.Settings.ValuesEntry
+	nil,                  // 37: rookery.control.v1.Settings.RememberedEntry
+	nil,                  // 38: rookery.control.v1.Stated.ValuesEntry
+	nil,                  // 39: rookery.control.v1.Member.InheritedEntry
+	nil,                  // 40: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
-	35, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
-	36, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
-	37, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
+	36, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
+	37, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
+	38, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
 	0,  // 3: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
-	11, // 4: rookery.control.v1.Member.limits:type_name -> rookery.control.v1.Limits
-	9,  // 5: rookery.control.v1.Member.stated:type_name -> rookery.control.v1.Stated
-	10, // 6: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
-	12, // 7: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
-	3,  // 8: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
-	7,  // 9: rookery.control.v1.View.settings:type_name -> rookery.control.v1.Settings
-	14, // 10: rookery.control.v1.ViewChange.next:type_name -> rookery.control.v1.View
-	18, // 11: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
-	25, // 12: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
-	14, // 13: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
-	17, // 14: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
-	15, // 15: rookery.control.v1.Message.change:type_name -> rookery.control.v1.ViewChange
-	10, // 16: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
-	22, // 17: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
-	22, // 18: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
-	23, // 19: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
-	24, // 20: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
-	24, // 21: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
-	22, // 22: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
-	22, // 23: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
-	21, // 24: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
-	5,  // 25: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
-	22, // 26: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
-	20, // 27: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
-	7,  // 28: rookery.control.v1.Request.put_settings:type_name -> rookery.control.v1.Settings
-	7,  // 29: rookery.control.v1.Request.check_settings:type_name -> rookery.control.v1.Settings
-	19, // 30: rookery.control.v1.Request.check_key:type_name -> rookery.control.v1.NodeKey
-	1,  // 31: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
-	14, // 32: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
-	15, // 33: rookery.control.v1.Response.change:type_name -> rookery.control.v1.ViewChange
-	26, // 34: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
-	5,  // 35: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	10, // 36: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
-	33, // 37: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	32, // 38: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	31, // 39: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	38, // 40: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	30, // 41: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	28, // 42: rookery.control.v1.Report.links:type_name -> rookery.control.v1.Link
-	29, // 43: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	29, // 44: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
-	27, // 45: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	9,  // 46: rookery.control.v1.Report.stated:type_name -> rookery.control.v1.Stated
-	34, // 47: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	12, // 4: rookery.control.v1.Member.limits:type_name -> rookery.control.v1.Limits
+	10, // 5: rookery.control.v1.Member.stated:type_name -> rookery.control.v1.Stated
+	39, // 6: rookery.control.v1.Member.inherited:type_name -> rookery.control.v1.Member.InheritedEntry
+	11, // 7: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
+	13, // 8: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
+	3,  // 9: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
+	7,  // 10: rookery.control.v1.View.settings:type_name -> rookery.control.v1.Settings
+	15, // 11: rookery.control.v1.ViewChange.next:type_name -> rookery.control.v1.View
+	19, // 12: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
+	26, // 13: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
+	15, // 14: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
+	18, // 15: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
+	16, // 16: rookery.control.v1.Message.change:type_name -> rookery.control.v1.ViewChange
+	11, // 17: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
+	23, // 18: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
+	23, // 19: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
+	24, // 20: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
+	25, // 21: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
+	25, // 22: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
+	23, // 23: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
+	23, // 24: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
+	22, // 25: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
+	5,  // 26: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
+	23, // 27: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
+	21, // 28: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
+	7,  // 29: rookery.control.v1.Request.put_settings:type_name -> rookery.control.v1.Settings
+	7,  // 30: rookery.control.v1.Request.check_settings:type_name -> rookery.control.v1.Settings
+	20, // 31: rookery.control.v1.Request.check_key:type_name -> rookery.control.v1.NodeKey
+	1,  // 32: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
+	15, // 33: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
+	16, // 34: rookery.control.v1.Response.change:type_name -> rookery.control.v1.ViewChange
+	27, // 35: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
+	5,  // 36: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
+	11, // 37: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
+	34, // 38: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	33, // 39: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	32, // 40: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	40, // 41: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	31, // 42: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	29, // 43: rookery.control.v1.Report.links:type_name -> rookery.control.v1.Link
+	30, // 44: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	30, // 45: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
+	28, // 46: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	35, // 47: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
 	8,  // 48: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
-	49, // [49:49] is the sub-list for method output_type
-	49, // [49:49] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	9,  // 49: rookery.control.v1.Member.InheritedEntry.value:type_name -> rookery.control.v1.Inherited
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -3645,14 +3720,14 @@ func file_rookery_control_v1_control_proto_init() {
 	if File_rookery_control_v1_control_proto != nil {
 		return
 	}
-	file_rookery_control_v1_control_proto_msgTypes[14].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[15].OneofWrappers = []any{
 		(*Message_Ask)(nil),
 		(*Message_Answer)(nil),
 		(*Message_View)(nil),
 		(*Message_Pulse)(nil),
 		(*Message_Change)(nil),
 	}
-	file_rookery_control_v1_control_proto_msgTypes[16].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[17].OneofWrappers = []any{
 		(*Request_Admit)(nil),
 		(*Request_Ready)(nil),
 		(*Request_View)(nil),
@@ -3685,7 +3760,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   37,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
