@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/node/restore"
+	"github.com/rookery-im/rookery/node/settings"
 )
 
 func TestStatedAndRememberedSettingsOpen(t *testing.T) {
@@ -32,4 +34,17 @@ func TestStatedAndRememberedSettingsOpen(t *testing.T) {
 	if mode := s.Registration(); mode != "closed" {
 		t.Errorf("registration is %s", mode)
 	}
+}
+
+func TestInheritedSettingsOpen(t *testing.T) {
+	t.Parallel()
+	s := start(t, unpack(t, "testdata/statements/level11.tar.gz"), func(c *node.Config) {
+		c.TimeToLive = node.DefaultConfig().TimeToLive
+		c.Settings = settings.Of(*c)
+	})
+	s.expectCtl("status", "no node states any longer: registration, time-to-live.")
+	if mode := s.Registration(); mode != "closed" {
+		t.Errorf("registration is %s", mode)
+	}
+	s.expectCtl("setting list", " 3h\n")
 }
