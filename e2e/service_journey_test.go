@@ -22,7 +22,7 @@ import (
 
 // changedSettings are the service's settings that need no server or file.
 const changedSettings = `
-	shards=3 cors-origin=https://app.example.org replace-after=7m remove-gateways-after=8m directory token-life=3h invite-life=2d
+	shards=3 cors-origin=https://app.example.org replace-after=7m remove-gateways-after=8m directory=true token-life=3h invite-life=2d
 	issuer-keys-max-age=5h issuer-user-claim=uid issuer-user-id=hash issuer-device-claim=phone issuer-client-id=web issuer-login-parameters=scope=chat
 	users-cannot=create-groups strangers-per-day=77 strangers-per-day-new=17 group-members=33 group-deliveries=444
 	rate-login=91/191 rate-sends=92/192 rate-frames=93/193 rate-hello=94/194 rate-typing=95/195 rate-watch=96/196

@@ -79,6 +79,8 @@ func (d *draft) applyInheritance(m Member) Member {
 
 	var next service.Cluster
 	switch {
+	case m.Stated == nil && was.Stated == nil && m.Limits == Limits{}: // it has described no settings yet
+		return m.withoutSettingsIfGone()
 	case wasMember && !isMember:
 		next = cluster().Remove(m.Node)
 	case !wasMember && isMember && was.Stated == nil: // it is new, or a gateway that left at an earlier level

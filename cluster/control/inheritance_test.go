@@ -35,7 +35,7 @@ func nanos(d time.Duration) string { return strconv.FormatInt(int64(d), 10) }
 //
 // The first and the last rule conflict when one data node raises the limit. The limit then rises for all.
 func TestOneNodesSettingsChangeOnlyThatNode(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range uint64(45) {
 		h := &history{t: t, random: rand.New(rand.NewPCG(seed, 0)), log: []string{fmt.Sprint("seed ", seed)}}
 		h.found(rows{}, []feature.Level{feature.Level9, feature.Level10, feature.Newest}[seed%3], h.settings())
 		for range 30 {

@@ -21,6 +21,10 @@ type Limits struct {
 
 // Values returns the limits that are not 0 as settings.
 func (l Limits) Values() service.Values {
+	if l == (Limits{}) {
+		return nil
+	}
+
 	values := service.Values{}
 	for name, limit := range map[string]int64{
 		"time-to-live": int64(l.TimeToLive), "mailbox-entries": int64(l.MailboxEntries), "mailbox-size": int64(l.MailboxBytes),

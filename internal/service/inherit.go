@@ -1,6 +1,7 @@
 package service
 
 import (
+	"iter"
 	"maps"
 	"slices"
 )
@@ -53,7 +54,7 @@ func (c Cluster) Inheritance(id string) Inheritance {
 // the safest value, or else the oldest member's. The default of a member that uses the setting counts.
 func (c Cluster) Offer() Record {
 	offer := Record{}
-	for name, rule := range Settings {
+	for name, rule := range c.inUse() {
 		if rule.Deletes {
 			if limit := c.highest(name).Value; limit != "" && limit != DefaultLimits[name] {
 				offer[name] = Source{Value: limit}
@@ -71,6 +72,26 @@ func (c Cluster) Offer() Record {
 		}
 	}
 	return offer
+}
+
+// inUse returns the limits that delete, and the other settings that the cluster has a value for.
+func (c Cluster) inUse() map[string]Setting {
+	rules := map[string]Setting{}
+	add := func(names iter.Seq[string]) {
+		for name := range names {
+			if rule, known := Settings[name]; known {
+				rules[name] = rule
+			}
+		}
+	}
+
+	add(maps.Keys(DefaultLimits))
+	add(maps.Keys(c.Remembered))
+	for i := range c.Nodes {
+		add(maps.Keys(c.Nodes[i].Stated))
+		add(maps.Keys(c.Nodes[i].Record))
+	}
+	return rules
 }
 
 // safest prefers a statement to an inherited value that is as safe, and a data node to a gateway.
