@@ -21,6 +21,10 @@ type Limits struct {
 
 // Values returns the limits that are not 0 as settings.
 func (l Limits) Values() service.Values {
+	if l == (Limits{}) {
+		return nil
+	}
+
 	values := service.Values{}
 	for name, limit := range map[string]int64{
 		"time-to-live": int64(l.TimeToLive), "mailbox-entries": int64(l.MailboxEntries), "mailbox-size": int64(l.MailboxBytes),
@@ -31,18 +35,6 @@ func (l Limits) Values() service.Values {
 		}
 	}
 	return values
-}
-
-// Max returns the larger of each limit.
-func (l Limits) Max(other Limits) Limits {
-	return Limits{
-		TimeToLive:        max(l.TimeToLive, other.TimeToLive),
-		MailboxEntries:    max(l.MailboxEntries, other.MailboxEntries),
-		MailboxBytes:      max(l.MailboxBytes, other.MailboxBytes),
-		WebhookQueueBytes: max(l.WebhookQueueBytes, other.WebhookQueueBytes),
-		BackupEvery:       max(l.BackupEvery, other.BackupEvery),
-		BackupKeep:        max(l.BackupKeep, other.BackupKeep),
-	}
 }
 
 func (l Limits) proto() *controlpb.Limits {
