@@ -7,9 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
-	"github.com/rookery-im/rookery/bench/load/latency"
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/load/wire"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
@@ -18,12 +17,8 @@ import (
 // clientName identifies this client in hello.
 const clientName = "rookery-bench/1"
 
-// Times of connections.
+// Bounds of connections.
 const (
-	redialFirst = 50 * time.Millisecond
-	redialMost  = time.Second
-	// With Connect.Backoff.
-	backoffFirst, backoffMost = 500 * time.Millisecond, 30 * time.Second
 	// perSource bounds the connections from one source address, well below a node's limit on
 	// unauthenticated connections from one address.
 	perSource = 200
@@ -35,11 +30,12 @@ const (
 
 // connState is where a connection is.
 //
-//	off → upgrading → greeting → draining → (subscribing →) live; each → off
+//	off → upgrading → greeting → draining → (subscribing →) live (→ closing); each → off
 type connState uint8
 
 const (
 	off         connState = iota
+	closing               // a close frame is sent; what still arrives is ignored
 	upgrading             // connected or about to be; 101 is awaited
 	greeting              // hello is sent
 	draining              // welcome came
@@ -47,7 +43,7 @@ const (
 	live                  // drained came
 )
 
-var connStates = [...]string{"off", "upgrading", "greeting", "draining", "subscribing", "live"}
+var connStates = [...]string{"off", "closing", "upgrading", "greeting", "draining", "subscribing", "live"}
 
 func (s connState) String() string { return connStates[s] }
 
@@ -57,144 +53,34 @@ type conn struct {
 	user    int32 // -1 of a probe
 	slot    uint8
 	number  uint32
-	token   string
 	flows   []int32 // of its user
 	channel int32   // the flow that it subscribes to, plus 1; or 0
 
+	token, refresh string
+	tokenState     tokenState
+
 	id       poll.ID
+	target   uint16 // into Setup.Targets
 	state    connState
 	want     bool
 	dirty    bool
+	pushed   bool  // it is in visits.pushed
 	retry    uint8 // tries in a row that failed
 	frames   int   // in out
 	lastSeq  uint64
 	acked    uint64
 	ackAt    int64 // step of Engine.owed, or 0
 	helloAt  int64
+	heardAt  int64   // when bytes last came
+	deadline int64   // of a greeting, or of a close that is awaited; or 0
+	returnAt int64   // what a goAway has asked for, or 0
+	visitAt  int64   // when a visit was due, until it is drained; or 0
+	leaveAt  int64   // when a visit ends, or 0
 	rereadAt int64   // see retryReads
 	usedAt   int64   // of the last entry, ack or read
 	in       []byte  // of a message that is not whole
 	out      []byte  // frames of this round
 	touched  []int32 // flows with deliveries that are not acked
-}
-
-type redial struct {
-	at   int64
-	conn int32
-}
-
-func (e *Engine) span(s Span) (from, to int) {
-	if s.To == 0 || s.To > len(e.users) {
-		s.To = len(e.users)
-	}
-	if s.From >= s.To {
-		return 0, 0
-	}
-	last := e.users[s.To-1]
-	return e.users[s.From].first, last.first + last.n
-}
-
-// bringUp lists the span's connections to be dialled.
-func (e *Engine) bringUp(c Connect) {
-	e.connect = c
-	e.firstDial, e.lastDrain = 0, 0
-	e.report.Hello = latency.New()
-	from, to := e.span(c.Span)
-	for i := from; i < to; i++ {
-		e.wish(i)
-	}
-	for _, i := range e.probes {
-		e.wish(i)
-	}
-}
-
-func (e *Engine) wish(i int) {
-	if c := &e.conns[i]; !c.want {
-		c.want, c.retry = true, 0
-		e.wanted++
-		e.queue = append(e.queue, int32(i))
-	}
-}
-
-// cut closes the span's connections at once, the probes' not.
-func (e *Engine) cut(c Cut) {
-	from, to := e.span(c.Span)
-	for i := from; i < to; i++ {
-		if c := &e.conns[i]; c.want {
-			c.want = false
-			e.wanted--
-			e.drop(i)
-		}
-	}
-}
-
-// drop closes a connection without a close frame and forgets what was in flight.
-func (e *Engine) drop(i int) {
-	c := &e.conns[i]
-	switch c.state {
-	case off:
-		return
-	case live:
-		e.live--
-	default:
-		e.handshakes--
-	}
-	e.loop.Close(c.id)
-	delete(e.tls.latest, i)
-	c.state, c.id, c.in, c.out, c.frames = off, 0, nil, nil, 0
-	c.ackAt = 0 // the next hello carries the ack
-	for _, f := range c.flows {
-		if fl := &e.flows[f]; fl.conn == int32(i) {
-			fl.inFlight, fl.stalled = 0, false
-		}
-	}
-	if c.user < 0 {
-		for k := range e.pings {
-			if p := e.pings[k]; p.at != 0 && p.probe == i {
-				e.waited(p) // its answer will never come
-				e.pings[k] = ping{}
-			}
-		}
-	}
-}
-
-// lose handles a connection that ended unexpectedly.
-func (e *Engine) lose(i int, why error) {
-	c := &e.conns[i]
-	state := c.state
-	e.drop(i)
-	if !c.want {
-		return
-	}
-	if state == live {
-		e.lost++
-		if !e.connect.Return {
-			e.problem("%s lost its connection: %v", e.name(i), why)
-			c.want = false
-			e.wanted--
-			return
-		}
-		if len(e.losses) < lossesMax {
-			e.losses = append(e.losses, fmt.Sprintf("%s: %v", e.name(i), why))
-		}
-	} else {
-		e.retries++
-		if !e.connect.Return {
-			e.problem("%s, %v: %v", e.name(i), state, why)
-		}
-	}
-	e.later = append(e.later, redial{e.now() + e.redialDelay(c.retry), int32(i)})
-	c.retry++
-}
-
-// redialDelay is random, so that connections do not all return in the same moment.
-func (e *Engine) redialDelay(failures uint8) int64 {
-	if e.connect.Backoff {
-		half := int64(min(backoffFirst<<min(failures, 8), backoffMost) / 2)
-		return half + e.rng.Int64N(half)
-	}
-	wait := int64(min(redialFirst<<min(failures, 8), redialMost))
-	return wait/2 + e.rng.Int64N(wait)
 }
 
 func (e *Engine) name(i int) string {
@@ -204,50 +90,6 @@ func (e *Engine) name(i int) string {
 	}
 	return fmt.Sprintf("%s/%d", e.users[c.user].name, c.number)
 }
-
-// dialDue opens what may be opened now.
-func (e *Engine) dialDue(now int64) {
-	kept := e.later[:0]
-	for _, r := range e.later {
-		if r.at <= now {
-			e.queue = append(e.queue, r.conn)
-		} else {
-			kept = append(kept, r)
-		}
-	}
-	e.later = kept
-	n := 0
-	for n < len(e.queue) && e.handshakes < max(e.connect.AtOnce, 1) {
-		i := int(e.queue[n])
-		n++
-		if c := &e.conns[i]; c.want && c.state == off {
-			e.dial(i)
-		}
-	}
-	e.queue = e.queue[n:] // not moved to the front: it may be a million
-}
-
-func (e *Engine) dial(i int) {
-	c := &e.conns[i]
-	e.dials++
-	if e.firstDial == 0 {
-		e.firstDial = e.now()
-	}
-	c.state = upgrading
-	e.handshakes++
-	switch {
-	case e.isVirtual(c):
-		id, err := e.openVirtual()
-		e.attached(i, id, err)
-	case e.setup.TLS:
-		e.dialTLS(i)
-	default:
-		id, err := e.attach(i)
-		e.attached(i, id, err)
-	}
-}
-
-func (e *Engine) isVirtual(c *conn) bool { return e.setup.VirtualSocket != "" && c.user >= 0 }
 
 // attached continues with a connection that the loop has taken, or has failed to take.
 func (e *Engine) attached(i int, id poll.ID, err error) {
@@ -266,15 +108,16 @@ func (e *Engine) attached(i int, id poll.ID, err error) {
 		e.greet(i, e.now())
 		return
 	}
+	to := &e.setup.Targets[c.target]
 	// RFC 6455, section 4.1. It is written once the connection is established.
-	e.packet = fmt.Appendf(e.packet[:0], "GET /v1/ws HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
-		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: %s\r\n\r\n", e.target(i), e.key(), ws.NameProtobuf)
+	e.packet = fmt.Appendf(e.packet[:0], "GET %s%s HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
+		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: %s\r\n\r\n", to.Prefix, endpoint.SocketPath, to.Host, e.key(), ws.NameProtobuf)
 	e.loop.Write(c.id, e.packet, nil)
 }
 
 // attach dials for a connection.
 func (e *Engine) attach(i int) (poll.ID, error) {
-	fd, err := dial(e.target(i), e.source(i))
+	fd, err := dial(&e.setup.Targets[e.conns[i].target], e.source(i))
 	if err != nil {
 		return 0, err
 	}
@@ -286,9 +129,6 @@ func (e *Engine) source(i int) [4]byte {
 	k := i / perSource
 	return [4]byte{127, e.setup.Subnet, byte(k / 250), byte(k%250 + 1)}
 }
-
-// target is the node that a connection is to: always the same one.
-func (e *Engine) target(i int) string { return e.setup.Targets[i%len(e.setup.Targets)] }
 
 func (e *Engine) key() string {
 	var b [16]byte
@@ -306,6 +146,7 @@ func (e *Engine) Data(id poll.ID, b []byte) {
 	if c.id != id {
 		return
 	}
+	c.heardAt = now
 	if len(c.in) > 0 {
 		c.in = append(c.in, b...)
 		b = c.in
@@ -401,23 +242,32 @@ func (e *Engine) greet(i int, now int64) {
 }
 
 func (e *Engine) message(i int, op ws.Opcode, payload []byte, now int64) error {
+	if e.conns[i].state == closing && op != ws.Close {
+		return nil // its entries are not acked, and come again
+	}
 	switch op {
 	case ws.Binary:
 		return e.receive(i, payload, now)
 	case ws.Ping:
-		e.packet = ws.AppendMasked(e.packet[:0], ws.Pong, payload, e.maskKey())
-		e.loop.Write(e.conns[i].id, e.packet, nil)
+		e.control(i, ws.Pong, payload)
 		return nil
 	case ws.Pong:
+		e.counts.heartbeats++
 		return nil
 	case ws.Close:
 		if len(payload) < 2 {
 			return errors.New("closed without a code")
 		}
-		return fmt.Errorf("closed with %d %.80q", binary.BigEndian.Uint16(payload), payload[2:])
+		return closeError{binary.BigEndian.Uint16(payload), string(payload[2:])}
 	default:
 		return fmt.Errorf("a message with opcode %d", op)
 	}
+}
+
+// control writes a WebSocket control frame.
+func (e *Engine) control(i int, op ws.Opcode, payload []byte) {
+	e.packet = ws.AppendMasked(e.packet[:0], op, payload, e.maskKey())
+	e.loop.Write(e.conns[i].id, e.packet, nil)
 }
 
 func (e *Engine) maskKey() (k [4]byte) {

@@ -1,28 +1,26 @@
 package load
 
 import (
-	"fmt"
-	"net/netip"
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 )
 
 // bindNoPort has the kernel choose the source port at connect, when the other
 // end is known, so that many connections share one (IP_BIND_ADDRESS_NO_PORT).
 const bindNoPort = 24
 
-// dial starts a connection from a source address without waiting for it. Writes are accepted once
-// it is established. The source is used only if the target is also a loopback address.
-func dial(target string, source [4]byte) (int, error) {
-	addr, err := netip.ParseAddrPort(target)
-	if err != nil {
-		return -1, fmt.Errorf("load: target: %w", err)
+// dial starts a connection without waiting for it. Writes are accepted once it is established. The
+// source is used only if the target allows many.
+func dial(target *endpoint.Endpoint, source [4]byte) (int, error) {
+	ip, port := target.IP.Addr(), int(target.IP.Port())
+	family, to := syscall.AF_INET6, syscall.Sockaddr(&syscall.SockaddrInet6{Port: port, Addr: ip.As16()})
+	if ip.Is4() {
+		family, to = syscall.AF_INET, &syscall.SockaddrInet4{Port: port, Addr: ip.As4()}
 	}
-	if !addr.Addr().Unmap().Is4() {
-		return -1, fmt.Errorf("load: target %s is not an IPv4 address", target)
-	}
-	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
+	fd, err := syscall.Socket(family, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return -1, os.NewSyscallError("socket", err)
 	}
@@ -33,7 +31,7 @@ func dial(target string, source [4]byte) (int, error) {
 	if err := syscall.SetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_NODELAY, 1); err != nil {
 		return fail("setsockopt", err)
 	}
-	if addr.Addr().IsLoopback() {
+	if target.ManySources() {
 		if err := syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, bindNoPort, 1); err != nil {
 			return fail("setsockopt", err)
 		}
@@ -41,7 +39,7 @@ func dial(target string, source [4]byte) (int, error) {
 			return fail("bind", err)
 		}
 	}
-	err = syscall.Connect(fd, &syscall.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().Unmap().As4()})
+	err = syscall.Connect(fd, to)
 	if err != nil && err != syscall.EINPROGRESS { //nolint:errorlint // a bare number of a system call
 		return fail("connect", err)
 	}

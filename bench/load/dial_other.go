@@ -5,9 +5,11 @@ package load
 import (
 	"errors"
 	"time"
+
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 )
 
-func dial(string, [4]byte) (int, error) {
+func dial(*endpoint.Endpoint, [4]byte) (int, error) {
 	return -1, errors.New("load: Linux is required")
 }
 

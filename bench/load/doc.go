@@ -3,6 +3,7 @@
 //
 // # Parts
 //
+//	endpoint  where clients reach a server
 //	wire      frame codec                                       pure
 //	ledger    the account of every message                      pure
 //	pace      when an open loop sends                           pure
@@ -17,9 +18,10 @@
 //
 // # What a device does
 //
-// A device acks with its next send, or after Setup.AckDelay, and answers pings. After a retryable
-// error, or a lost connection if it is set to reconnect, it resends its unanswered messages in
-// order, with the same ids. A message's latency counts from its scheduled time, not from when it
+// A device acks with its next send, or after Setup.AckDelay, and answers pings. It times out, backs
+// off, obeys goAway, tries the next address and renews its token, as the SDKs do. After a retryable
+// error or a lost connection, it resends its unanswered messages in order, with the same ids.
+// A message's latency counts from its scheduled time, not from when it
 // could be sent.
 //
 // # One message in the engine

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -25,6 +26,7 @@ type flow struct {
 	made     int    // by this drive
 	stalled  bool   // after an error that can be retried: nothing is sent until retryAt
 	retryAt  int64
+	tries    uint8  // such errors in a row
 	readTo   uint64 // order of the reverse flow that was sent to be read
 }
 
@@ -46,8 +48,10 @@ func (e *Engine) begin(d Drive) error {
 	switch {
 	case e.conns == nil:
 		return errors.New("load: no senders")
-	case (d.Window > 0) == (d.Rate > 0):
-		return errors.New("load: a drive needs either a window or a rate")
+	case d.Window > 0 && d.Rate > 0:
+		return errors.New("load: a drive cannot have both a window and a rate")
+	case d.Visits > 0 && e.setup.Offline.To <= e.setup.Offline.From:
+		return errors.New("load: visits need offline users")
 	}
 	if d.To == 0 || d.To > len(e.flows) {
 		d.To = len(e.flows)
@@ -58,11 +62,27 @@ func (e *Engine) begin(d Drive) error {
 	if d.Backlog == 0 {
 		d.Backlog = e.inFlight
 	}
-	e.drive, e.schedule = &d, nil
-	e.drives++
-	e.driven = e.now()
+	e.halt()
+	e.choices = nil
 	for f := d.From; f < d.To; f++ {
 		e.flows[f].made = 0
+		if d.ToOffline && e.offline(int(e.flows[f].to)) {
+			e.choices = append(e.choices, f)
+		}
+	}
+	if d.ToOffline && e.choices == nil {
+		return errors.New("load: no direct chat has an offline recipient")
+	}
+
+	e.drive = &d
+	e.drives++
+	e.driven = e.now()
+	if d.Visits > 0 {
+		e.visits.schedule = pace.New(d.Visits, 1, ^(e.setup.Seed + e.drives))
+	}
+	if d.Heartbeats > 0 {
+		connected, _ := e.span(e.setup.Offline)
+		e.heartbeats = pace.New(d.Heartbeats, cmp.Or(connected, len(e.conns)), e.setup.Seed+e.drives)
 	}
 	if d.Rate > 0 {
 		e.schedule = pace.New(d.Rate, d.To-d.From, e.setup.Seed+e.drives)
@@ -73,6 +93,8 @@ func (e *Engine) begin(d Drive) error {
 	}
 	return nil
 }
+
+func (e *Engine) halt() { e.drive, e.schedule, e.visits.schedule, e.heartbeats = nil, nil, nil, nil }
 
 // take runs the actions that are due on an open loop's schedule.
 func (e *Engine) take() {
@@ -95,6 +117,9 @@ func (e *Engine) take() {
 
 // pick returns the flow that acts at a turn of the schedule.
 func (e *Engine) pick(turn int) int {
+	if e.choices != nil {
+		return e.choices[e.rng.IntN(len(e.choices))]
+	}
 	parts := e.drive.Parts
 	if len(parts) == 0 {
 		return e.drive.From + turn
@@ -170,7 +195,7 @@ func (e *Engine) other(f int, x float64) {
 func (e *Engine) pump(f int, now int64) {
 	fl := &e.flows[f]
 	c := &e.conns[fl.conn]
-	if c.state != live || fl.stalled {
+	if c.state != live || c.returnAt != 0 || fl.stalled {
 		return
 	}
 	for last := e.book.Last(f); fl.inFlight < e.inFlight && fl.written < last; {
@@ -202,7 +227,11 @@ func (e *Engine) write(f int, number uint64, now int64) {
 	e.frames(i, 1)
 	e.idText = e.setup.Run.AppendID(e.idText[:0], e.setup.FirstFlow+uint32(f), number)
 	c := &e.conns[i]
-	c.out = wire.AppendSend(c.out, e.idText, e.users[fl.to].name, e.payload(f, number))
+	appendSend := wire.AppendSend
+	if e.drive != nil && e.drive.NoPush {
+		appendSend = wire.AppendSendWithoutPush
+	}
+	c.out = appendSend(c.out, e.idText, e.users[fl.to].name, e.payload(f, number))
 }
 
 // upkeep does the timed work: it opens connections, and resumes stalled flows once all their sends

@@ -53,7 +53,7 @@ type Engine struct {
 	dirty  []int32 // conns with output
 	owed   ackWheel
 	queue  []int32 // conns that are to be dialled
-	later  []redial
+	later  []timer // conns that wait for their next dial
 	rng    *rand.Rand
 	frame  wire.Frame
 	packet []byte // scratch of one masked message
@@ -63,7 +63,7 @@ type Engine struct {
 	reading map[int][]int // by conn: the flows that it has read
 
 	muxOpen bool // the multiplexed connection is open
-	tls     tlsDials
+	slow    slowWork
 
 	connect    Connect
 	handshakes int // under way
@@ -74,10 +74,19 @@ type Engine struct {
 	retries    int
 	firstDial  int64
 	lastDrain  int64
+	heartbeat  time.Duration // from welcome
+	swept      int           // the conn that sweep checked last
+	sweptAt    int64
+	failure    string // see Status
+	fatal      string
+
+	visits     visits
+	heartbeats *pace.Schedule
 
 	drive    *Drive
 	driven   int64 // when the drive began
 	schedule *pace.Schedule
+	choices  []int   // the flows of Drive.ToOffline
 	stalled  []int32 // flows that wait to resume after an error
 	resumeAt int64   // when upkeep next looks at them
 	inFlight int     // limit of a conversation, from welcome
@@ -91,6 +100,7 @@ type Engine struct {
 
 	mark     int64
 	report   Report
+	recent   *latency.Histogram // see Order.Recent
 	counts   counts
 	waitFrom int64 // while waiting, 0 otherwise
 	yielded  int64 // last time Go was given its processor back
@@ -108,7 +118,7 @@ type ping struct {
 	probe int   // its conn
 }
 
-type counts struct{ shed, errors, acks, actions, frames, woke uint64 }
+type counts struct{ shed, errors, acks, actions, frames, woke, visits, heartbeats, sentAway, renewals uint64 }
 
 type user struct {
 	name  string
@@ -129,7 +139,7 @@ func NewEngine() (*Engine, error) {
 	e := &Engine{
 		calls: make(chan call, 1), ended: make(chan struct{}), start: time.Now(), inFlight: 64, pings: make([]ping, pingsOpen),
 	}
-	e.report = newReport()
+	e.report, e.recent = newReport(), latency.New()
 	var err error
 	if e.loop, err = poll.New(poll.Config{}, e); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
@@ -140,7 +150,7 @@ func NewEngine() (*Engine, error) {
 func newReport() Report {
 	return Report{
 		Sent: latency.New(), Delivered: latency.New(), Receipted: latency.New(), Attempt: latency.New(), Late: latency.New(),
-		PingLate: latency.New(), Hello: latency.New(), Ping: latency.New(), Last: latency.New(), Codes: map[string]uint64{},
+		PingLate: latency.New(), Hello: latency.New(), Ping: latency.New(), Last: latency.New(), Visit: latency.New(), Codes: map[string]uint64{},
 	}
 }
 
@@ -197,7 +207,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		close(e.ended)
 		err = errors.Join(err, e.loop.Stop())
 	}()
-	defer e.allowTLS(ctx)()
+	defer e.allowSlowWork(ctx)()
 	for {
 		e.yield()
 		e.waitFrom = e.now()
@@ -217,7 +227,12 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 			c.reply <- e.obey(c.order)
 		default:
 		}
-		e.attachTLS()
+		e.finishSlowWork()
+		now := e.now()
+		e.sweep(now)
+		e.endVisits(now)
+		e.startVisits(now)
+		e.sendHeartbeats(now)
 		e.upkeep()
 		e.take()
 		e.ping()
@@ -261,8 +276,10 @@ func (e *Engine) pollTimeout() time.Duration {
 		wait = tick
 	}
 	now := e.waitFrom
-	if e.schedule != nil {
-		wait = min(wait, inGrains(time.Duration(e.driven-now)+e.schedule.Next()))
+	for _, schedule := range [...]*pace.Schedule{e.schedule, e.visits.schedule, e.heartbeats} {
+		if schedule != nil {
+			wait = min(wait, inGrains(time.Duration(e.driven-now)+schedule.Next()))
+		}
 	}
 	if e.probing() {
 		wait = min(wait, time.Duration(e.pingNext-now))
@@ -304,9 +321,15 @@ func (e *Engine) obey(o Order) Reply {
 		e.report.Hello = hello
 		e.mark = e.now()
 	case o.Halt:
-		e.drive, e.schedule = nil, nil
+		e.halt()
+	case o.Pushed != nil:
+		e.onPush(*o.Pushed)
+		return Reply{}
 	}
 	r := Reply{Status: e.status()}
+	if o.Recent {
+		r.Recent, e.recent = e.recent, latency.New()
+	}
 	if o.Report {
 		e.overdue()
 		rep := e.report
@@ -339,12 +362,18 @@ func (e *Engine) prepare(s Setup) error {
 	for u, us := range s.Users {
 		e.users = append(e.users, user{us.Name, len(e.conns), len(us.Devices)})
 		for slot, d := range us.Devices {
-			e.conns = append(e.conns, conn{user: int32(u), slot: uint8(slot), number: d.Number, token: d.Token})
+			e.conns = append(e.conns, conn{user: int32(u), slot: uint8(slot), number: d.Number, token: d.Token, refresh: d.Refresh})
 		}
 	}
-	for _, token := range s.Probes {
+	for _, d := range s.Probes {
 		e.probes = append(e.probes, len(e.conns))
-		e.conns = append(e.conns, conn{user: -1, token: token})
+		e.conns = append(e.conns, conn{user: -1, token: d.Token, refresh: d.Refresh})
+	}
+	for i := range e.conns {
+		e.conns[i].target = uint16(i % max(1, len(s.Targets)))
+	}
+	for _, to := range s.Targets {
+		e.slow.configs = append(e.slow.configs, to.TLSConfig())
 	}
 	if err := e.prepareFlows(); err != nil {
 		e.users, e.conns, e.flows, e.book, e.probes = nil, nil, nil, ledger.Ledger{}, nil
@@ -417,6 +446,7 @@ func (e *Engine) status() Status {
 		Shed: e.counts.shed, Errors: e.counts.errors, Acks: e.counts.acks, Actions: e.counts.actions, Frames: e.counts.frames, Woke: e.counts.woke,
 		Idle: time.Duration(e.idle), Run: time.Since(e.start), CPU: processCPU(), Heap: heap[0].Value.Uint64(),
 		SendsPerSecond: e.sendRate, Problems: append([]string(nil), e.problems...),
-		Losses: append([]string(nil), e.losses...),
+		Losses: append([]string(nil), e.losses...), Failure: e.failure, Fatal: e.fatal,
+		Visits: e.counts.visits, Heartbeats: e.counts.heartbeats, SentAway: e.counts.sentAway, Renewals: e.counts.renewals,
 	}
 }

@@ -3,13 +3,18 @@ package load
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/load/ledger"
+	"github.com/rookery-im/rookery/bench/load/wire"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	"github.com/rookery-im/rookery/transport/poll"
 )
@@ -33,10 +38,10 @@ func run(t *testing.T, n *fakeNode, users, each int, found func(ledger.Tally) ui
 			t.Error(err)
 		}
 	}()
-	s := Setup{Targets: []string{n.address()}, Run: ledger.Run{Start: 1 << 40, Tag: 7}, FirstFlow: 1000, Payload: 100, Subnet: 1, Probes: []string{"probe"}, ProbeEvery: time.Millisecond}
+	s := Setup{Targets: n.targets, Run: ledger.Run{Start: 1 << 40, Tag: 7}, FirstFlow: 1000, Payload: 100, Subnet: 1, Probes: []Device{{Token: "probe"}}, ProbeEvery: time.Millisecond}
 	for i := range users {
 		name := fmt.Sprintf("user%d", i)
-		s.Users = append(s.Users, User{name, []Device{{1, name}}})
+		s.Users = append(s.Users, User{name, []Device{{Number: 1, Token: name}}})
 		s.Flows = append(s.Flows, Flow{User: i, To: i ^ 1})
 	}
 	do := func(o Order) Reply {
@@ -204,6 +209,91 @@ func TestSendingAgain(t *testing.T) {
 	}
 }
 
+// Devices whose address is dead try the next, and no message counts as missing.
+func TestADeadAddress(t *testing.T) {
+	if !poll.Supported {
+		t.Skip("no epoll here")
+	}
+	n, dead := startFake(t, nil), startFake(t, nil)
+	dead.listen.Close()
+	n.targets = append(n.targets, dead.targets...)
+	tally, st, _ := run(t, n, 4, 10, nil)
+	if tally.Wrong() != 0 || tally.Delivered != 40 || st.Retries != 2 || !strings.Contains(st.Failure, dead.targets[0].Host) {
+		t.Errorf("%+v", st)
+	}
+}
+
+// A device that gets goAway returns when it was told to, which is no lost connection. One that
+// hears nothing for two heartbeats gives its connection up.
+func TestLeavingAConnection(t *testing.T) {
+	if !poll.Supported {
+		t.Skip("no epoll here")
+	}
+	e, err := NewEngine()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.loop.Stop()
+	users := []User{{"a", []Device{{Number: 1}}}, {"b", []Device{{Number: 1}}}, {"c", []Device{{Number: 1}}}}
+	if err := e.prepare(Setup{Targets: make([]endpoint.Endpoint, 4), Payload: 16, Users: users}); err != nil {
+		t.Fatal(err)
+	}
+	now, second := e.now(), int64(time.Second)
+	for i := range e.conns {
+		e.conns[i].state, e.conns[i].want, e.conns[i].heardAt = greeting, true, now
+		e.conns[i].deadline = now + int64(greetLimit)
+	}
+	for i := range 2 { // the third is never welcomed
+		e.dispatch(i, &wire.Frame{Kind: wire.Welcome, HeartbeatSeconds: 5}, now)
+		e.dispatch(i, &wire.Frame{Kind: wire.Drained}, now)
+	}
+
+	e.dispatch(0, &wire.Frame{Kind: wire.GoAway, RetryAfterMs: 7000}, now)
+	e.lose(0, closeError{code: 1012})
+	if !slices.Equal(e.later, []timer{{now + 7*second, 0}}) || e.lost != 0 || e.conns[0].target != 1 {
+		t.Errorf("after goAway: %v, %d lost, address %d", e.later, e.lost, e.conns[0].target)
+	}
+	for _, c := range []struct {
+		at            int64
+		lost, retries int
+	}{{9, 0, 0}, {11, 1, 0}, {16, 1, 1}} {
+		if e.sweep(now + c.at*second); e.lost != c.lost || e.retries != c.retries {
+			t.Errorf("after %d s: %d connections lost and %d attempts failed", c.at, e.lost, e.retries)
+		}
+	}
+}
+
+// However often a device fails, it waits between a quarter of a second and 30 s.
+func TestBackoff(t *testing.T) {
+	e := &Engine{rng: rand.New(rand.NewPCG(1, 1))}
+	var failures uint8
+	for try := range 1000 {
+		most := min(backoffFirst<<min(try, 10), backoffMost)
+		if wait := time.Duration(e.backoff(&failures)); wait < most/2 || wait > most {
+			t.Fatalf("try %d waits %v", try, wait)
+		}
+	}
+}
+
+// Phones with a notification visit first, each once, and then others that are not connected.
+func TestWhoVisits(t *testing.T) {
+	e := &Engine{}
+	users := slices.Repeat([]User{{Devices: []Device{{Number: 1}}}}, 5)
+	if err := e.prepare(Setup{Payload: 16, Users: users, Offline: Span{From: 1, To: 5}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := e.begin(Drive{Visits: 100}); err != nil {
+		t.Fatal(err)
+	}
+	for _, user := range []int{4, 0, 2, 4, 99} {
+		e.onPush(user)
+	}
+	e.startVisits(e.driven + int64(time.Second))
+	if len(e.queue) != 4 || e.queue[0] != 4 || e.queue[1] != 2 || slices.Contains(e.queue, 0) {
+		t.Errorf("the visitors are %v", e.queue)
+	}
+}
+
 // Invalid orders change nothing.
 func TestWrongOrders(t *testing.T) {
 	if !poll.Supported {
@@ -214,7 +304,7 @@ func TestWrongOrders(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	two := []User{{"a", []Device{{1, "a"}}}, {"b", []Device{{1, "b"}}}}
+	two := []User{{"a", []Device{{Number: 1, Token: "a"}}}, {"b", []Device{{Number: 1, Token: "b"}}}}
 	for name, o := range map[string]Order{
 		"no senders":       {Drive: &Drive{Window: 1}},
 		"a short payload":  {Setup: &Setup{Payload: 15, Users: two}},

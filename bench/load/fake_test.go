@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	"github.com/rookery-im/rookery/transport/ws"
 )
@@ -18,8 +19,9 @@ import (
 // fakeNode implements just enough of the protocol for pairs of users, with the generated code, and
 // can be made to violate its guarantees. A user's token is its name, and each user has one device.
 type fakeNode struct {
-	t      *testing.T
-	listen net.Listener
+	t       *testing.T
+	listen  net.Listener
+	targets []endpoint.Endpoint // of the devices; at first only its own address
 	// harm may change, drop or duplicate a frame that is about to be sent to a user.
 	harm func(user string, f *clientpb.ServerFrame) []*clientpb.ServerFrame
 	// refuse, if set, selects the sends that get a retryable error.
@@ -47,6 +49,7 @@ func startFake(t *testing.T, harm func(string, *clientpb.ServerFrame) []*clientp
 		t.Fatal(err)
 	}
 	n := &fakeNode{t: t, listen: l, harm: harm, users: map[string]*fakeUser{}}
+	n.targets = []endpoint.Endpoint{endpoint.Own(l.Addr().String(), false)}
 	n.wait.Go(func() {
 		for {
 			c, err := l.Accept()
@@ -197,5 +200,3 @@ func (n *fakeNode) write(to *fakeUser, f *clientpb.ServerFrame) {
 		_, _ = to.conn.Write(append(ws.AppendHeader(nil, ws.Binary, len(out)), out...)) // the engine may have gone
 	}
 }
-
-func (n *fakeNode) address() string { return n.listen.Addr().String() }

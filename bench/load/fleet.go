@@ -2,6 +2,7 @@ package load
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -76,6 +77,11 @@ func Sum(replies []Reply) Status {
 		t.Shed += s.Shed
 		t.Errors += s.Errors
 		t.Woke += s.Woke
+		t.Visits += s.Visits
+		t.Heartbeats += s.Heartbeats
+		t.SentAway += s.SentAway
+		t.Renewals += s.Renewals
+		t.Failure, t.Fatal = cmp.Or(t.Failure, s.Failure), cmp.Or(t.Fatal, s.Fatal)
 		t.Acks += s.Acks
 		t.Actions += s.Actions
 		t.Frames += s.Frames
@@ -113,6 +119,7 @@ func Merge(replies []Reply) Report {
 		t.Late.Add(r.Report.Late)
 		t.PingLate.Add(r.Report.PingLate)
 		t.Hello.Add(r.Report.Hello)
+		t.Visit.Add(r.Report.Visit)
 		t.Ping.Add(r.Report.Ping)
 		for code, n := range r.Report.Codes {
 			t.Codes[code] += n
@@ -129,13 +136,14 @@ type local struct {
 	done   chan error
 }
 
-// StartLocal starts an engine in this process.
+// StartLocal starts an engine in this process. It outlives ctx, so that an interrupted run can still
+// ask for its figures.
 func StartLocal(ctx context.Context) (Worker, error) {
 	e, err := NewEngine()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l := &local{e, cancel, make(chan error, 1)}
 	go func() { l.done <- e.Run(ctx) }()
 	return l, nil
@@ -171,6 +179,9 @@ func StartRemote(cmd *exec.Cmd) (Worker, error) {
 	return &remote{cmd: cmd, in: in, out: bufio.NewReaderSize(out, 1<<20)}, nil
 }
 
+// answerWithin is how long a worker may still take for an order whose context has ended.
+const answerWithin = 2 * time.Second
+
 func (r *remote) Do(ctx context.Context, o Order) (Reply, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -178,9 +189,18 @@ func (r *remote) Do(ctx context.Context, o Order) (Reply, error) {
 	if err != nil {
 		return Reply{}, fmt.Errorf("load: order: %w", err)
 	}
-	// A worker answers every order at once, or it has gone.
-	stop := context.AfterFunc(ctx, func() { _ = r.cmd.Process.Kill() })
-	defer stop()
+	if err := ctx.Err(); err != nil {
+		return Reply{}, err
+	}
+	answered := make(chan struct{})
+	defer close(answered)
+	defer context.AfterFunc(ctx, func() {
+		select {
+		case <-answered:
+		case <-time.After(answerWithin):
+			_ = r.cmd.Process.Kill()
+		}
+	})()
 	if _, err := r.in.Write(append(line, '\n')); err != nil {
 		return Reply{}, fmt.Errorf("load: worker: %w", err)
 	}
@@ -203,7 +223,9 @@ func (r *remote) Close() error {
 }
 
 // Serve runs an engine that reads orders from in and replies on out, one per line, until in ends.
+// It ignores the end of ctx, because Ctrl-C reaches every worker, and the bench still needs their figures.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
+	ctx = context.WithoutCancel(ctx)
 	w, err := StartLocal(ctx)
 	if err != nil {
 		return err

@@ -33,7 +33,7 @@ func benchmarkMessage(b *testing.B, batch int) {
 	}()
 	if err := e.prepare(Setup{
 		Run: ledger.Run{Start: 1 << 40, Tag: 7}, Payload: 100,
-		Users: []User{{"alice", []Device{{1, ""}}}, {"bob", []Device{{1, ""}}}}, Flows: []Flow{{User: 0, To: 1}},
+		Users: []User{{"alice", []Device{{Number: 1, Token: ""}}}, {"bob", []Device{{Number: 1, Token: ""}}}}, Flows: []Flow{{User: 0, To: 1}},
 	}); err != nil {
 		b.Fatal(err)
 	}

@@ -4,16 +4,15 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/load/latency"
 	"github.com/rookery-im/rookery/bench/load/ledger"
 )
 
 // Setup describes an engine's users and flows. It is sent once.
 type Setup struct {
-	// Targets are the nodes' addresses, host and port; devices take them in turn.
-	Targets []string `json:"targets"`
-	// TLS makes devices connect with TLS. They do not verify the certificate.
-	TLS bool `json:"tls,omitempty"`
+	// Targets are where devices connect. They take them in turn, and try the next after a failure.
+	Targets []endpoint.Endpoint `json:"targets"`
 	// Run and FirstFlow make ids: flow i of this engine is FirstFlow+i.
 	Run       ledger.Run `json:"run"`
 	FirstFlow uint32     `json:"firstFlow"`
@@ -35,17 +34,17 @@ type Setup struct {
 	Unread    uint64        `json:"unread,omitempty"`
 	// IdleAfter, if set, is the silence after which a delivery counts in Status.Woke.
 	IdleAfter time.Duration `json:"idleAfter,omitempty"`
-	// Offline are users who fetch their messages later; none if it is empty. What waits for them is
-	// left out of the latencies.
+	// Offline are users who fetch their messages later, or at visits; none if it is empty. They follow
+	// the connected users. What waits for them is left out of the latencies.
 	Offline Span `json:"offline,omitzero"`
-	// LeadersChange allows goAway, and a first attempt that is answered as a duplicate, because the
+	// LeadersChange allows a first attempt that is answered as a duplicate, because the
 	// server repeats sends for a new leader.
 	LeadersChange bool `json:"leadersChange,omitempty"`
 	// VirtualSocket is the node's admin socket. If set, all devices except the probes use virtual
 	// connections, which have no descriptor.
 	VirtualSocket string `json:"standIns,omitempty"`
-	// Probes are tokens of devices that only ping, in turn, one every ProbeEvery.
-	Probes     []string      `json:"probes,omitempty"`
+	// Probes are devices that only ping, in turn, one every ProbeEvery.
+	Probes     []Device      `json:"probes,omitempty"`
 	ProbeEvery time.Duration `json:"probeEvery,omitempty"`
 }
 
@@ -59,6 +58,8 @@ type User struct {
 type Device struct {
 	Number uint32 `json:"number"`
 	Token  string `json:"token"`
+	// Refresh, if set, renews the token when it has expired.
+	Refresh string `json:"refresh,omitempty"`
 }
 
 // Flow is what one device sends to one user; both are indices into Users and
@@ -90,10 +91,6 @@ type Connect struct {
 	Span
 	// AtOnce bounds the handshakes under way.
 	AtOnce int `json:"atOnce"`
-	// Return brings a connection back that is lost later.
-	Return bool `json:"return"`
-	// Backoff makes it wait as long as docs/protocol.md tells clients to.
-	Backoff bool `json:"backoff,omitempty"`
 }
 
 // Drive makes the flows send, until Halt.
@@ -115,6 +112,13 @@ type Drive struct {
 	// Mix of what is done at each time of an open loop, as shares; only sends
 	// if it is empty.
 	Mix Mix `json:"mix"`
+	// ToOffline sends only in the direct chats whose recipient is offline. NoPush asks for no notification.
+	ToOffline bool `json:"toOffline,omitempty"`
+	NoPush    bool `json:"noPush,omitempty"`
+	// Visits is how many offline phones connect each second, fetch what waits, and leave after Stay.
+	Visits float64 `json:"visits,omitempty"`
+	// Heartbeats is how many WebSocket pings the connected devices send each second.
+	Heartbeats float64 `json:"heartbeats,omitempty"`
 	// From and To bound the flows that send; all if To is 0.
 	From int `json:"from,omitempty"`
 	To   int `json:"to,omitempty"`
@@ -151,6 +155,10 @@ type Order struct {
 	Mark bool `json:"mark,omitempty"`
 	// Halt ends sending.
 	Halt bool `json:"halt,omitempty"`
+	// Pushed is a user whom a notification has reached. The reply is empty.
+	Pushed *int `json:"pushed,omitempty"`
+	// Recent asks for the latencies of the deliveries since it was last asked for.
+	Recent bool `json:"recent,omitempty"`
 	// Report asks for the histograms.
 	Report bool `json:"report,omitempty"`
 	// Status asks for nothing but the status, which every order answers with.
@@ -164,9 +172,10 @@ type Order struct {
 
 // Reply answers an order.
 type Reply struct {
-	Error  string  `json:"error,omitempty"`
-	Status Status  `json:"status"`
-	Report *Report `json:"report,omitempty"`
+	Error  string             `json:"error,omitempty"`
+	Status Status             `json:"status"`
+	Report *Report            `json:"report,omitempty"`
+	Recent *latency.Histogram `json:"recent,omitempty"`
 }
 
 func (r Reply) err() error {
@@ -194,24 +203,31 @@ type Status struct {
 	LastAnswered  int64 `json:"lastAnswered"`
 	LastDelivered int64 `json:"lastDelivered"`
 
-	Open      int           `json:"open"` // messages that still expect an event
-	LastEvent int64         `json:"lastEvent"`
-	Tally     ledger.Tally  `json:"tally"`
-	Shed      uint64        `json:"shed"`    // not sent, by Drive.Shed
-	Errors    uint64        `json:"errors"`  // error frames for sends
-	Woke      uint64        `json:"woke"`    // deliveries to a device that was idle for Setup.IdleAfter
-	Acks      uint64        `json:"acks"`    // frames sent
-	Actions   uint64        `json:"actions"` // of a mix, other than sends
-	Frames    uint64        `json:"frames"`  // received
-	Idle      time.Duration `json:"idle"`    // waited for something to do, since the start
-	Run       time.Duration `json:"run"`     // since the start
-	CPU       time.Duration `json:"cpu"`     // of the engine's process
-	Heap      uint64        `json:"heap"`    // of the engine's process, bytes
+	Open       int           `json:"open"` // messages that still expect an event
+	LastEvent  int64         `json:"lastEvent"`
+	Tally      ledger.Tally  `json:"tally"`
+	Shed       uint64        `json:"shed"`       // not sent, by Drive.Shed
+	Errors     uint64        `json:"errors"`     // error frames for sends
+	Woke       uint64        `json:"woke"`       // deliveries to a device that was idle for Setup.IdleAfter
+	Acks       uint64        `json:"acks"`       // frames sent
+	Actions    uint64        `json:"actions"`    // of a mix, other than sends
+	Frames     uint64        `json:"frames"`     // received
+	Idle       time.Duration `json:"idle"`       // waited for something to do, since the start
+	Run        time.Duration `json:"run"`        // since the start
+	CPU        time.Duration `json:"cpu"`        // of the engine's process
+	Heap       uint64        `json:"heap"`       // of the engine's process, bytes
+	Visits     uint64        `json:"visits"`     // that were drained
+	Heartbeats uint64        `json:"heartbeats"` // of Drive.Heartbeats, that were answered
+	SentAway   uint64        `json:"sentAway"`   // connections that ended after a goAway
+	Renewals   uint64        `json:"renewals"`   // of tokens
+	// Failure is why the latest attempt to connect has failed. Fatal is why a device has given up.
+	Failure string `json:"failure,omitempty"`
+	Fatal   string `json:"fatal,omitempty"`
 	// SendsPerSecond is the rate that welcome.limits states; 0 before a welcome.
 	SendsPerSecond float64 `json:"sendsPerSecond"`
 	// Problems are the first few things that went wrong, in words.
 	Problems []string `json:"problems,omitempty"`
-	// Losses are why the first few connections were lost that came back.
+	// Losses are why the first few connections were lost.
 	Losses []string `json:"losses,omitempty"`
 }
 
@@ -225,6 +241,7 @@ type Report struct {
 	Late      *latency.Histogram `json:"late"`      // intended to written: the generator's own fault
 	PingLate  *latency.Histogram `json:"pingLate"`  // the same of pings, which are there also in a closed loop
 	Hello     *latency.Histogram `json:"hello"`     // hello to drained, all connections since the last Connect
+	Visit     *latency.Histogram `json:"visit"`     // the time at which a visit was to dial, to drained
 	Ping      *latency.Histogram `json:"ping"`      // intended ping to pong
 	Codes     map[string]uint64  `json:"codes"`     // error frames by code and reason
 	Tally     ledger.Tally       `json:"tally"`     // audited

@@ -3,6 +3,7 @@ package load
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"time"
 
@@ -60,9 +61,7 @@ func (e *Engine) dispatch(i int, f *wire.Frame, now int64) {
 	case wire.Pong:
 		e.onPong(f.Ref, now)
 	case wire.GoAway:
-		if !e.setup.LeadersChange {
-			e.problem("%s got goAway: %s", e.name(i), f.Reason)
-		}
+		e.onGoAway(i, time.Duration(f.RetryAfterMs)*time.Millisecond, now)
 	case wire.Presence, wire.Typing, wire.Other:
 	}
 }
@@ -73,7 +72,8 @@ func (e *Engine) onWelcome(i int, f *wire.Frame) {
 		e.problem("%s was welcomed while %v", e.name(i), c.state)
 		return
 	}
-	c.state = draining
+	c.state, c.deadline, c.tokenState = draining, 0, tokenWorks
+	e.heartbeat = time.Duration(f.HeartbeatSeconds) * time.Second
 	if f.InFlightPerConversation > 0 {
 		e.inFlight = int(f.InFlightPerConversation)
 	}
@@ -104,6 +104,9 @@ func (e *Engine) goLive(i int, now int64) {
 	e.live++
 	e.lastDrain = now
 	e.report.Hello.Record(time.Duration(now - c.helloAt))
+	if c.visitAt != 0 {
+		e.onVisitDrained(i, now)
+	}
 	if c.user < 0 && e.probing() { // the last of them
 		e.pingNext = now
 	}
@@ -150,6 +153,7 @@ func (e *Engine) onSent(i int, f *wire.Frame, now int64) {
 	}
 	fl := &e.flows[at]
 	fl.inFlight--
+	fl.tries = 0
 	e.answered = now
 	if intended >= e.mark {
 		e.report.Sent.Record(time.Duration(now - intended))
@@ -194,6 +198,9 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 		e.counts.woke++
 	}
 	c.usedAt = now
+	if !e.offline(int(c.user)) {
+		e.recent.Record(time.Duration(now - intended))
+	}
 	if intended >= e.mark && !e.offline(int(c.user)) {
 		e.report.Delivered.Record(time.Duration(now - intended))
 		if fl.members > 0 && e.book.ReachedAll(at, number) {
@@ -264,13 +271,21 @@ func (e *Engine) onError(i int, f *wire.Frame, now int64) {
 	if len(f.Reason) > 0 {
 		code += "/" + string(f.Reason)
 	}
+	if string(f.Code) == "unauthenticated" {
+		e.lose(i, closeError{codeTokenRefused, string(f.Message)})
+		return
+	}
 	e.report.Codes[code]++
+	if e.conns[i].state == greeting {
+		e.lose(i, fmt.Errorf("hello was refused: %.60q: %.100q", code, f.Message))
+		return
+	}
 	if len(f.ID) == 0 && f.Retryable && e.setup.ReadAfter > 0 {
 		e.retryReads(i, now)
 		return
 	}
 	if len(f.ID) == 0 {
-		e.problem("%s: error %s: %.100s", e.name(i), code, f.Message)
+		e.problem("%s: error %.60q: %.100q", e.name(i), code, f.Message)
 		return
 	}
 	e.counts.errors++
@@ -283,16 +298,19 @@ func (e *Engine) onError(i int, f *wire.Frame, now int64) {
 	fl := &e.flows[at]
 	fl.inFlight--
 	if !f.Retryable {
-		e.problem("%s: message %d was refused permanently: %s: %.100s", e.name(i), number, code, f.Message)
+		e.problem("%s: message %d was refused permanently: %.60q: %.100q", e.name(i), number, code, f.Message)
 		e.book.Refuse(at, number)
 		e.pump(at, now)
 		return
 	}
 	e.book.Defer(at, number)
+	wait := int64(f.RetryAfterMs) * int64(time.Millisecond)
 	if !fl.stalled {
 		fl.stalled = true
 		e.stalled = append(e.stalled, int32(at))
+		if wait == 0 || string(f.Code) != "rate_limited" { // only a rate limit knows how long to wait
+			wait = max(wait, e.backoff(&fl.tries))
+		}
 	}
-	wait := max(time.Duration(f.RetryAfterMs)*time.Millisecond, tick)
-	fl.retryAt = max(fl.retryAt, now+int64(wait))
+	fl.retryAt = max(fl.retryAt, now+wait)
 }

@@ -65,17 +65,37 @@ func kilobytes(path, name string) int64 {
 	return n * 1024
 }
 
+// statFields returns those of /proc/PID/stat that follow the name, which may hold anything.
+func statFields(pid int) ([]string, error) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return nil, fmt.Errorf("machine: process: %w", err)
+	}
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	if len(fields) <= statStart {
+		return nil, errors.New("machine: process: /proc/PID/stat is short")
+	}
+	return fields, nil
+}
+
+// statStart is the index of starttime in statFields.
+const statStart = 19
+
+// StartTime returns when a process began, in Unix seconds, as process_start_time_seconds does.
+func StartTime(pid int) (float64, error) {
+	fields, err := statFields(pid)
+	if err != nil {
+		return 0, err
+	}
+	return files{os.DirFS("/")}.after("proc/stat", "btime") + leadingNumber(fields[statStart:])/userHz, nil
+}
+
 // ReadProcess reads what a process has used since it began.
 func ReadProcess(pid int) (Process, error) {
 	var p Process
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields, err := statFields(pid)
 	if err != nil {
-		return p, fmt.Errorf("machine: process: %w", err)
-	}
-	// The name, in parentheses, may hold anything: fields count from behind it.
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	if len(fields) < 13 {
-		return p, errors.New("machine: process: /proc/PID/stat is short")
+		return p, err
 	}
 	for _, i := range []int{11, 12} { // utime, stime; see proc_pid_stat(5)
 		ticks, err := strconv.ParseInt(fields[i], 10, 64)

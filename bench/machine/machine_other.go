@@ -18,6 +18,9 @@ func Describe() Machine {
 // ReadProcess needs /proc.
 func ReadProcess(int) (Process, error) { return Process{}, errLinux }
 
+// StartTime needs Linux.
+func StartTime(int) (float64, error) { return 0, errLinux }
+
 // ReadSystem needs /proc.
 func ReadSystem() (System, error) { return System{}, errLinux }
 

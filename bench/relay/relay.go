@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -20,8 +19,8 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// Command is the subcommand of bench that runs a relay. Its arguments are those of Serve.
-const Command = "relay"
+// Command is the subcommand of bench that runs a relay. Its arguments are those of Serve, the last as WithTLS or absent.
+const Command, WithTLS = "relay", "tls"
 
 const handshakeTimeout = 10 * time.Second
 
@@ -37,7 +36,7 @@ type relay struct {
 
 	// Shared with the HTTP handlers.
 	mu       sync.Mutex
-	upgraded []int // descriptors that the loop has yet to take
+	upgraded []socket // that the loop has yet to take
 	stopped  bool
 }
 
@@ -47,8 +46,9 @@ type conn struct {
 	assembly ws.Assembly
 }
 
-// Serve relays until ctx ends, or a client breaks the protocol. It creates the log file.
-func Serve(ctx context.Context, address, logPath string) (err error) {
+// Serve relays until ctx ends, or a client breaks the protocol. It creates the log file. With TLS, its
+// certificate is self-signed.
+func Serve(ctx context.Context, address, logPath string, withTLS bool) (err error) {
 	if !poll.Supported {
 		return errors.New("relay: it needs epoll, which only Linux has")
 	}
@@ -62,7 +62,7 @@ func Serve(ctx context.Context, address, logPath string) (err error) {
 	}
 	defer func() { err = errors.Join(err, r.stop()) }()
 
-	listener, err := net.Listen("tcp", address)
+	listener, err := listen(address, withTLS)
 	if err != nil {
 		return fmt.Errorf("relay: %w", err)
 	}
@@ -93,22 +93,24 @@ func (r *relay) routes() http.Handler {
 		if err != nil {
 			return // the client has its answer
 		}
-		defer h.Conn.Close() // the descriptor is a duplicate
-		if fd, err := poll.Detach(h.Conn); err == nil && !r.handOver(fd) {
-			poll.WriteAndClose(fd, nil)
+		s, err := detach(h.Conn)
+		if err != nil {
+			_ = h.Conn.Close() // the client tries again
+		} else if !r.handOver(s) {
+			s.close()
 		}
 	})
 	return mux
 }
 
-// handOver wakes the loop and gives it the descriptors, unless it has stopped.
-func (r *relay) handOver(fds ...int) bool {
+// handOver wakes the loop and gives it the sockets, unless it has stopped.
+func (r *relay) handOver(sockets ...socket) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.stopped {
 		return false
 	}
-	r.upgraded = append(r.upgraded, fds...)
+	r.upgraded = append(r.upgraded, sockets...)
 	r.loop.Wake()
 	return true
 }
@@ -116,8 +118,8 @@ func (r *relay) handOver(fds ...int) bool {
 func (r *relay) attachUpgraded() (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, fd := range r.upgraded {
-		id, attachErr := r.loop.Attach(fd)
+	for _, s := range r.upgraded {
+		id, attachErr := s.attach(r.loop)
 		err = errors.Join(err, attachErr)
 		for len(r.conns) <= int(id.Index()) {
 			r.conns = append(r.conns, conn{})
@@ -172,7 +174,10 @@ func (r *relay) Data(id poll.ID, b []byte) {
 			r.failed = r.message(id, c, event.Data)
 		case ws.GotFault:
 			r.failed = event.Fault
-		case ws.GotPing, ws.GotPong, ws.GotClose: // the bench's clients send none
+		case ws.GotClose: // a visit ends
+			r.Gone(id, nil)
+			return
+		case ws.GotPing, ws.GotPong: // the bench sends a relay none
 		}
 	}
 }

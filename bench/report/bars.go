@@ -62,7 +62,11 @@ func phaseBars(r *Result) []BarChart {
 		if p.DeliverMs != nil {
 			deliver = *p.DeliverMs
 		}
-		for i, v := range []float64{p.Rate, p.ServerCPUPerMillion, deliver.P50, deliver.P99, float64(p.ResidentBytes) / (1 << 20)} {
+		throughput := p.Rate
+		if p.Offered > 0 { // the bench has chosen it
+			throughput = 0
+		}
+		for i, v := range []float64{throughput, p.ServerCPUPerMillion, deliver.P50, deliver.P99, float64(p.ResidentBytes) / (1 << 20)} {
 			if v > 0 {
 				charts[i].Bars = append(charts[i].Bars, Bar{Label: p.Name, Text: Number(v), Value: v})
 			}

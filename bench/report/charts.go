@@ -50,7 +50,7 @@ func charts(r *Result) ([]chart, error) {
 		if len(lines) == 0 {
 			return nil
 		}
-		svg, err := render(p, lines)
+		svg, err := render(p, lines, chartHeight)
 		if err != nil {
 			return fmt.Errorf("report: chart %q: %w", title, err)
 		}
@@ -126,7 +126,9 @@ func overTime(r *Result, axis string, value func(Second) float64) (*plot.Plot, [
 	for _, ph := range r.Phases {
 		var xys plotter.XYs
 		for _, s := range ph.Series {
-			xys = append(xys, plotter.XY{X: s.At, Y: value(s)})
+			if ph.ServerUnknown == "" {
+				xys = append(xys, plotter.XY{X: s.At, Y: value(s)})
+			}
 		}
 		if len(xys) > 1 {
 			lines = append(lines, line{ph.Name, xys})
@@ -135,7 +137,7 @@ func overTime(r *Result, axis string, value func(Second) float64) (*plot.Plot, [
 	return p, lines
 }
 
-func render(p *plot.Plot, lines []line) (template.HTML, error) {
+func render(p *plot.Plot, lines []line, height vg.Length) (template.HTML, error) {
 	p.Add(plotter.NewGrid())
 	palette := colours()
 	for i, l := range lines {
@@ -145,9 +147,11 @@ func render(p *plot.Plot, lines []line) (template.HTML, error) {
 		}
 		drawn.Color, drawn.Width = palette[i%len(palette)], vg.Points(1.6)
 		p.Add(drawn)
-		p.Legend.Add(l.name, drawn)
+		if l.name != "" {
+			p.Legend.Add(l.name, drawn)
+		}
 	}
-	c := vgsvg.New(chartWidth, chartHeight)
+	c := vgsvg.New(chartWidth, height)
 	p.Draw(draw.New(c))
 	var b bytes.Buffer
 	if _, err := c.WriteTo(&b); err != nil {

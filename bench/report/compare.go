@@ -89,7 +89,9 @@ func unfair(a, b *Result) (out []string) {
 	differ("the command", flags(a.Command), flags(b.Command))
 	for i, r := range []*Result{a, b} {
 		name := string(rune('A' + i))
-		if !r.Valid {
+		if r.Incomplete != "" {
+			out = append(out, name+" is incomplete: "+r.Incomplete)
+		} else if !r.Valid {
 			out = append(out, name+" is not valid: "+strings.Join(r.Invalid, "; "))
 		}
 		if err := r.Failed(); err != nil {

@@ -80,6 +80,14 @@ func figures(r *Result) []place {
 	r.addHistory(add)
 	add("highestRate", &r.HighestRate, "deliveries/s", Higher)
 	add("highestRateConfirmedSeconds", &r.ConfirmedSeconds, "s", Neither)
+	add("costs.deliveryMicros", &r.Costs.DeliveryMicros, "µs", Lower)
+	add("costs.visitMicros", &r.Costs.VisitMicros, "µs", Lower)
+	add("costs.floorVisitMicros", &r.Costs.FloorVisitMicros, "µs", Neither)
+	add("costs.pushMicros", &r.Costs.PushMicros, "µs", Lower)
+	add("costs.heartbeatMicros", &r.Costs.HeartbeatMicros, "µs", Lower)
+	add("costs.restCores", &r.Costs.RestCores, "cores", Lower)
+	add("waitingBytesPerMessage", &r.WaitingBytesPerMessage, "B", Lower)
+	add("waitingFixedBytes", &r.WaitingFixedBytes, "B", Lower)
 	chat("direct", &r.Direct)
 	add("floorRatio", &r.FloorRatio, "times the floor", Lower)
 	chat("groups8", &r.Groups8)
@@ -103,6 +111,11 @@ func figures(r *Result) []place {
 	add("storeRate", &r.StoreRate, "messages/s", Higher)
 	add("drainRate", &r.DrainRate, "messages/s", Higher)
 	add("deliveriesPerSecond", &r.DeliveriesPerSecond, "/s", Higher)
+	add("visitsPerSecond", &r.VisitsPerSecond, "/s", Neither)
+	add("pushesPerSecond", &r.PushesPerSecond, "/s", Neither)
+	add("serverCores", &r.ServerCores, "cores", Lower)
+	add("residentBytes", &r.ResidentBytes, "B", Lower)
+	add("emptyAnonymousBytes", &r.EmptyAnonymousBytes, "B", Lower)
 	add("recoverSeconds", &r.RecoverSeconds, "s", Lower)
 	add("maximum", &r.Maximum, "messages/s", Higher)
 	add("acceptedShare", &r.AcceptedShare, "of the maximum", Higher)
@@ -146,6 +159,7 @@ func figures(r *Result) []place {
 	quantiles("sentMs", r.SentMs)
 	quantiles("deliverMs", r.DeliverMs)
 	quantiles("receiptMs", r.ReceiptMs)
+	quantiles("visitMs", r.VisitMs)
 	add("maxPauseMs", &r.MaxPauseMs, "ms", Lower)
 	add("maxStallMs", &r.MaxStallMs, "ms", Lower)
 	add("drainStallMs", &r.DrainStallMs, "ms", Lower)
@@ -198,6 +212,7 @@ func phaseNumbers() []phaseNumber {
 		{"sync mean ms", func(p *Phase) float64 { return p.SyncMeanMs }},
 		{"checkpoints", func(p *Phase) float64 { return p.Checkpoints }},
 		{"activations", func(p *Phase) float64 { return p.Activations }},
+		{"visits", func(p *Phase) float64 { return float64(p.Visits) }},
 		{"pushes", func(p *Phase) float64 { return float64(p.Pushes) }},
 		{"collections", func(p *Phase) float64 { return p.Collections }},
 		{"longest pause ms", func(p *Phase) float64 { return p.MaxPauseMs }},
@@ -215,6 +230,7 @@ func phaseQuantiles() []phaseQuantile {
 		{"last member", func(p *Phase) *latency.Quantiles { return p.LastMemberMs }},
 		{"receipt", func(p *Phase) *latency.Quantiles { return p.ReceiptMs }},
 		{"hello to drained", func(p *Phase) *latency.Quantiles { return p.HelloMs }},
+		{"dial to drained", func(p *Phase) *latency.Quantiles { return p.VisitMs }},
 		{"ping", func(p *Phase) *latency.Quantiles { return p.PingMs }},
 		{"generator late", func(p *Phase) *latency.Quantiles { return p.LateMs }},
 	}

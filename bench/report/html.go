@@ -19,6 +19,7 @@ type page struct {
 	Rows       []pageRow
 	AttackRows [][]string
 	Bars       []BarChart
+	OverTime   []chart
 	Charts     []chart
 	Commands   string
 	Failure    string
@@ -45,12 +46,17 @@ func HTML(w io.Writer, r *Result) error {
 	}
 	p := page{Result: r, Verdict: "ok", Figures: Figures(r), Rows: pageRows(r.Phases), AttackRows: attackRows(r.Attacks), Commands: strings.Join(r.Command, " ")}
 	p.Bars = phaseBars(r)
+	if p.OverTime, err = timelineCharts(r.Timeline); err != nil {
+		return err
+	}
 	if p.Charts, err = charts(r); err != nil {
 		return err
 	}
 	switch err := r.Failed(); {
 	case err != nil:
 		p.Verdict, p.Failure = "failed", err.Error()
+	case r.Incomplete != "":
+		p.Verdict = "incomplete"
 	case !r.Valid:
 		p.Verdict = "not valid"
 	}

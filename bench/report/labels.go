@@ -33,6 +33,20 @@ var partLabels = map[string]string{
 }
 
 var labels = map[string]string{
+	"costs.deliveryMicros":        "CPU of a delivery, without visits and pushes",
+	"costs.visitMicros":           "CPU of a visit",
+	"costs.floorVisitMicros":      "CPU of a visit to the floor",
+	"costs.pushMicros":            "CPU of a push notification",
+	"costs.heartbeatMicros":       "CPU of a heartbeat",
+	"costs.restCores":             "CPU while the connected users are silent",
+	"waitingBytesPerMessage":      "Memory for each message that waits",
+	"waitingFixedBytes":           "Memory that does not grow with them",
+	"visitsPerSecond":             "Visits",
+	"pushesPerSecond":             "Push notifications",
+	"serverCores":                 "Server CPU",
+	"residentBytes":               "Server memory, with mapped files",
+	"emptyAnonymousBytes":         "Anonymous memory without users",
+	"visitMs":                     "Time from dial to drained",
 	"highestRate":                 "Highest rate with a 99th percentile under 100 ms",
 	"highestRateConfirmedSeconds": "Highest rate confirmed by a phase of",
 	"storeRatios":                 "Last store over the first",

@@ -68,6 +68,7 @@ func clone(r Result) Result {
 	copyOf(&r.SentMs)
 	copyOf(&r.DeliverMs)
 	copyOf(&r.ReceiptMs)
+	copyOf(&r.VisitMs)
 	copyOf(&r.LastMemberMs)
 	copyOf(&r.LastSubscriberMs)
 	copyOf(&r.DiskSyncMs)

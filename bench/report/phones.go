@@ -15,7 +15,7 @@ func (r *Result) Title() string {
 }
 
 // Chat is what one kind of chat costs in the phones scenario. CPU and counts are per delivery to a
-// connected device.
+// connected device, and include what is done for the other phones meanwhile.
 type Chat struct {
 	Micros       float64 `json:"deliveryMicros"`
 	SentP99Ms    float64 `json:"sentP99Ms"` // see Phase.Accepted
@@ -41,9 +41,12 @@ func (p *Phase) Chat() Chat {
 // AddFloor relates the direct chats to a result of floor. Doubts about the floor become notes,
 // because the node's own figures do not depend on it.
 func (r *Result) AddFloor(floor *Result) {
-	r.Floor = floor.Floor
+	r.Floor, r.Costs.FloorVisitMicros = floor.Floor, floor.Costs.FloorVisitMicros
 	r.Phases = append(r.Phases, floor.Phases...)
 	r.Notes = slices.Concat(r.Notes, floor.Notes, floor.Invalid, floor.Problems)
+	if r.Direct == (Chat{}) && r.Floor == (Chat{}) { // only visits were compared
+		return
+	}
 	if r.Floor.Micros == 0 {
 		r.Note("the floor took too little CPU to measure: raise --during or --rate")
 		return

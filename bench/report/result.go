@@ -2,6 +2,8 @@ package report
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load/latency"
@@ -20,6 +22,11 @@ type Result struct {
 	Scenario string    `json:"scenario"`
 	Started  time.Time `json:"started"`
 	Seconds  float64   `json:"seconds"`
+	// Incomplete is why the run ended early.
+	Incomplete string `json:"incomplete,omitempty"`
+	// Nodes is how many the server figures are summed over, which is all. It is 0 if they are left out.
+	Nodes int  `json:"nodes,omitempty"`
+	TLS   bool `json:"tls,omitempty"` // of the devices
 
 	Rate                float64 `json:"rate,omitempty"`
 	ServerCPUPerMillion float64 `json:"serverCpuPerMillion,omitempty"`
@@ -37,6 +44,10 @@ type Result struct {
 	StoreRate           float64 `json:"storeRate,omitempty"`
 	DrainRate           float64 `json:"drainRate,omitempty"`
 	DeliveriesPerSecond float64 `json:"deliveriesPerSecond,omitempty"`
+
+	// waiting: anonymous memory of all nodes as a line through two sizes
+	WaitingBytesPerMessage float64 `json:"waitingBytesPerMessage,omitempty"`
+	WaitingFixedBytes      float64 `json:"waitingFixedBytes,omitempty"`
 
 	// offline and recover
 	WaitingAnonymousBytes float64 `json:"waitingAnonymousBytes,omitempty"` // just before the drain
@@ -73,6 +84,18 @@ type Result struct {
 	Groups8          Chat    `json:"groups8,omitzero"`
 	Groups40         Chat    `json:"groups40,omitzero"`
 	Mixed            Chat    `json:"mixed,omitzero"`
+
+	// phones and peak: of the last phase with traffic
+	ServerCores         float64 `json:"serverCores,omitempty"`
+	ResidentBytes       float64 `json:"residentBytes,omitempty"`
+	EmptyAnonymousBytes float64 `json:"emptyAnonymousBytes,omitempty"` // before the first user
+
+	// with visits, where Sessions are the users who stay connected
+	Accounts        int                `json:"accounts,omitempty"`
+	VisitsPerSecond float64            `json:"visitsPerSecond,omitempty"`
+	PushesPerSecond float64            `json:"pushesPerSecond,omitempty"`
+	VisitMs         *latency.Quantiles `json:"visitMs,omitempty"` // from the dial to drained
+	Costs           Costs              `json:"costs,omitzero"`
 
 	// floor, and phones with direct chats
 	Floor      Chat    `json:"floor,omitzero"`
@@ -130,8 +153,8 @@ type Result struct {
 	// Attacks are of hostile, whose p99Ratio is the greatest of theirs.
 	Attacks []Attack `json:"attacks,omitempty"`
 
-	// LostConnections counts connections that ended unexpectedly. If the scenario reconnects, the
-	// clients resent their unanswered messages.
+	// LostConnections counts connections that ended unexpectedly. Their devices came back, and
+	// resent their unanswered messages.
 	LostConnections int `json:"lostConnections"`
 
 	// Closes is the event that frees a slot in the windows of pairs and devices: sent or receipt.
@@ -142,6 +165,9 @@ type Result struct {
 	OpenLoop *Phase `json:"openLoop,omitempty"`
 	// Phases are all that was measured, in order.
 	Phases []Phase `json:"phases,omitempty"`
+
+	// Timeline is what the clients saw, from the first phase on.
+	Timeline []Moment `json:"timeline,omitempty"`
 
 	// Tally is the account of all messages of the run.
 	Tally ledger.Tally `json:"tally"`
@@ -228,11 +254,14 @@ type DiskSync struct {
 
 // Phase is one stretch that was measured, warm-up and settling apart.
 type Phase struct {
-	Name     string  `json:"name"`
-	Seconds  float64 `json:"seconds"`
-	Messages uint64  `json:"messages"` // accepted in it
-	Rate     float64 `json:"rate"`
-	Offered  float64 `json:"offered,omitempty"` // a second, of an open loop
+	Name          string  `json:"name"`
+	Seconds       float64 `json:"seconds"`
+	Messages      uint64  `json:"messages"` // accepted in it
+	Rate          float64 `json:"rate"`
+	Offered       float64 `json:"offered,omitempty"` // a second, of an open loop
+	OfferedVisits float64 `json:"offeredVisits,omitempty"`
+	// ServerUnknown is why the server's figures are left out, or 0.
+	ServerUnknown string `json:"serverUnknown,omitempty"`
 	// Overload marks a deliberate overload, in which a late generator is expected.
 	Overload bool `json:"overload,omitempty"`
 	// SettleSeconds is how long the open messages took after sending stopped.
@@ -250,6 +279,7 @@ type Phase struct {
 	Delivered    *latency.Histogram `json:"-"` // the histogram behind DeliverMs, for merging with other phases
 	PingMs       *latency.Quantiles `json:"pingMs,omitempty"`
 	HelloMs      *latency.Quantiles `json:"helloMs,omitempty"`
+	VisitMs      *latency.Quantiles `json:"visitMs,omitempty"`
 	// LateMs is how late the generator itself was.
 	LateMs *latency.Quantiles `json:"lateMs,omitempty"`
 
@@ -274,10 +304,12 @@ type Phase struct {
 	PauseMs                float64 `json:"pauseMs"` // all collections together
 	MaxPauseMs             float64 `json:"maxPauseMs,omitempty"`
 
-	Entries   float64 `json:"entries,omitempty"`   // proposed to Raft
-	Mutations float64 `json:"mutations,omitempty"` // in those entries
-	Woke      uint64  `json:"woke,omitempty"`      // deliveries to a user who had been idle for hibernate-after
-	Pushes    uint64  `json:"pushes,omitempty"`    // notifications that reached the push service
+	Entries    float64 `json:"entries,omitempty"`   // proposed to Raft
+	Mutations  float64 `json:"mutations,omitempty"` // in those entries
+	Woke       uint64  `json:"woke,omitempty"`      // deliveries to a user who had been idle for hibernate-after
+	Pushes     uint64  `json:"pushes,omitempty"`    // notifications that reached the push service
+	Visits     uint64  `json:"visits,omitempty"`
+	Heartbeats uint64  `json:"heartbeats,omitempty"` // pings of the clients, besides the server's own
 
 	Refused uint64            `json:"refused,omitempty"` // error frames for sends
 	Shed    uint64            `json:"shed,omitempty"`    // not sent, since the client's outbox was full
@@ -318,6 +350,21 @@ type Second struct {
 	Resident    int64   `json:"resident"`
 }
 
+// Moment is one second of a run, as the clients saw it.
+type Moment struct {
+	At         float64 `json:"at"` // its end, in seconds from the start of the first phase
+	Phase      string  `json:"phase"`
+	Rate       float64 `json:"rate"` // accepted messages a second
+	Deliveries float64 `json:"deliveries"`
+	Visits     float64 `json:"visits,omitempty"`
+	// P50Ms and P99Ms are of the deliveries to connected users that arrived in it, if there were any.
+	P50Ms float64 `json:"p50Ms,omitempty"`
+	P99Ms float64 `json:"p99Ms,omitempty"`
+	// Errors are refused sends, lost connections and failed attempts to connect.
+	Errors      int `json:"errors"`
+	Connections int `json:"connections"`
+}
+
 // New result of a scenario.
 func New(scenario string) *Result {
 	return &Result{Format: Format, Scenario: scenario, Started: time.Now().UTC().Truncate(time.Second), Valid: true}
@@ -326,12 +373,28 @@ func New(scenario string) *Result {
 // Invalidate records why the figures are unreliable.
 func (r *Result) Invalidate(format string, args ...any) {
 	r.Valid = false
-	r.Invalid = append(r.Invalid, fmt.Sprintf(format, args...))
+	r.Invalid = appendOnce(r.Invalid, fmt.Sprintf(format, args...))
 }
 
 // Note records a caveat.
 func (r *Result) Note(format string, args ...any) {
-	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+	r.Notes = appendOnce(r.Notes, fmt.Sprintf(format, args...))
+}
+
+func appendOnce(all []string, text string) []string {
+	if slices.Contains(all, text) {
+		return all
+	}
+	return append(all, text)
+}
+
+// DropUndefined leaves out the figures that were divided by one that is left out.
+func (r *Result) DropUndefined() {
+	for _, f := range figures(r) {
+		if math.IsNaN(f.Value) || math.IsInf(f.Value, 0) {
+			*f.at = 0
+		}
+	}
 }
 
 // Account takes the audited tally.

@@ -12,6 +12,7 @@ import (
 func Table(w io.Writer, r *Result) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s\n%s\n\n", strings.ToUpper(r.Title()), strings.Repeat("=", len(r.Title())))
+	fmt.Fprintf(&b, "%s\n\n", strings.TrimSpace(r.Summary()+" "+r.Coverage()))
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, f := range Figures(r) {
 		spread := ""
@@ -85,6 +86,9 @@ func ending(b *strings.Builder, r *Result) {
 	}
 	for _, n := range r.Invalid {
 		fmt.Fprintf(b, "NOT VALID: %s\n", n)
+	}
+	if r.Incomplete != "" {
+		fmt.Fprintf(b, "INCOMPLETE: %s\n", r.Incomplete)
 	}
 	if err := r.Failed(); err != nil {
 		fmt.Fprintf(b, "FAILED: %v\n", err)

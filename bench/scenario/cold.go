@@ -46,14 +46,14 @@ func (c *Cold) Validate() error {
 
 // Run measures once.
 func (c *Cold) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(c.Name())
+	r := env.newResult(c.Name())
 	n := env.sessionsWithin(r, 2*c.Users) / 2
 	w, err := env.Build(ctx, Sockets, Cohort{Users: 2 * n, Devices: 1, Pattern: OneWay})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	// A first message gives every user the rows of a conversation.

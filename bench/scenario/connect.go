@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -43,22 +44,13 @@ func (w *World) span(worker, group int, who Who) load.Span {
 // timestamps.
 const poll = 50 * time.Millisecond
 
-// Return is the policy for a connection that ends unexpectedly.
-type Return bool
-
-// The policies for a lost connection.
-const (
-	StayAway Return = false
-	ComeBack Return = true
-)
-
 // Connect connects a cohort's devices and waits until all are drained. It returns the time from the
 // first dial to the last drained frame.
-func (w *World) Connect(ctx context.Context, group int, who Who, back Return) (time.Duration, error) {
-	if err := w.begin(ctx, group, who, back); err != nil {
+func (w *World) Connect(ctx context.Context, group int, who Who) (time.Duration, error) {
+	if err := w.begin(ctx, group, who); err != nil {
 		return 0, err
 	}
-	st, err := w.wait(ctx, "connect", 2*time.Minute+time.Duration(w.devs)*connectTimeout, func(s load.Status) bool { return s.Live == s.Wanted })
+	st, err := w.wait(ctx, "connect", backlogTimeout, func(s load.Status) bool { return s.Live == s.Wanted })
 	if err != nil {
 		return 0, err
 	}
@@ -68,14 +60,11 @@ func (w *World) Connect(ctx context.Context, group int, who Who, back Return) (t
 	return took, nil
 }
 
-// connectTimeout is added to the overall timeout for each device.
-const connectTimeout = 200 * time.Microsecond
-
 // begin orders the connections without waiting for them.
-func (w *World) begin(ctx context.Context, group int, who Who, back Return) error {
+func (w *World) begin(ctx context.Context, group int, who Who) error {
 	_, err := w.fleet.Each(ctx, func(i int) load.Order {
 		return load.Order{Connect: &load.Connect{
-			Span: w.span(i, group, who), AtOnce: max(1, w.env.AtOnce/len(w.fleet)), Return: bool(back),
+			Span: w.span(i, group, who), AtOnce: max(1, w.env.AtOnce/len(w.fleet)),
 		}}
 	})
 	return err
@@ -87,31 +76,40 @@ func (w *World) Cut(ctx context.Context, group int, who Who) error {
 	return err
 }
 
+// status returns that of all workers. A device that has given up is an error.
+func (w *World) status(ctx context.Context) (load.Status, error) {
+	st, err := w.fleet.Status(ctx)
+	if err == nil && st.Fatal != "" {
+		err = errors.New(st.Fatal)
+	}
+	return st, err
+}
+
+// shutOutAfter is how long devices may try to connect while none gets in and nothing arrives.
+const shutOutAfter = load.ReturnWithin + 5*time.Second
+
 // wait polls the workers until the condition holds.
 func (w *World) wait(ctx context.Context, what string, timeout time.Duration, so func(load.Status) bool) (load.Status, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%s: not done within %v", what, timeout))
-	defer cancel()
-	var last load.Status
-	said := time.Now()
-	for {
-		st, err := w.fleet.Status(ctx)
-		if err == nil && so(st) {
-			return st, nil
-		}
-		if err == nil {
-			last = st
-		} else if ctx.Err() == nil {
+	w.env.timeline.enter(w, what, false)
+	began := time.Now()
+	for progressed := began.UnixNano(); ; {
+		st, err := w.status(ctx)
+		if err != nil || so(st) {
 			return st, err
 		}
-		if time.Since(said) >= time.Second {
-			said = time.Now()
-			w.env.Printf("  %s: %d of %d connected, %d messages open", what, st.Live, st.Wanted, st.Open)
+
+		if progressed = max(progressed, st.LastDrained, st.LastDelivered); st.Live >= st.Wanted {
+			progressed = st.Now
 		}
-		select {
-		case <-ctx.Done():
-			return last, fmt.Errorf("scenario: %w; %d of %d connected, %d messages open; %s",
-				context.Cause(ctx), last.Live, last.Wanted, last.Open, strings.Join(last.Problems, "; "))
-		case <-time.After(poll):
+		if st.Now-progressed > int64(shutOutAfter) {
+			return st, fmt.Errorf("%s: %d of %d devices cannot connect: %s", what, st.Wanted-st.Live, st.Wanted, st.Failure)
+		}
+		if time.Since(began) > timeout {
+			return st, fmt.Errorf("%s: not done within %v; %d of %d connected, %d messages open; %s",
+				what, timeout, st.Live, st.Wanted, st.Open, strings.Join(st.Problems, "; "))
+		}
+		if err := pass(ctx, poll); err != nil {
+			return st, err
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"time"
 
-	"github.com/rookery-im/rookery/bench/machine"
 	"github.com/rookery-im/rookery/bench/report"
 )
 
@@ -38,7 +37,7 @@ func (e *Empty) Validate() error {
 
 // Run measures once.
 func (e *Empty) Run(ctx context.Context, env *Env) (*report.Result, error) {
-	r := report.New(e.Name())
+	r := env.newResult(e.Name())
 	if err := pass(ctx, e.Warm); err != nil {
 		return nil, err
 	}
@@ -53,27 +52,15 @@ func (e *Empty) Run(ctx context.Context, env *Env) (*report.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	took, server := b.at.Sub(a.at).Seconds(), (b.process.CPU - a.process.CPU).Seconds()
+	env.vet(&a, &b)
+	took := b.at.Sub(a.at).Seconds()
 	r.Phases = []report.Phase{{
-		Name: "nobody there", Seconds: took, ServerCores: server / took,
-		OtherCores: max(0, ((b.system.Busy-a.system.Busy).Seconds()-server)/took), StealCores: (b.system.Steal - a.system.Steal).Seconds() / took,
+		Name: "nobody there", Seconds: took, ServerCores: (b.process.CPU - a.process.CPU).Seconds() / took, ServerUnknown: b.unknown,
+		OtherCores: otherCores(a, b), StealCores: (b.system.Steal - a.system.Steal).Seconds() / took,
 		ResidentBytes: b.process.Resident, BytesWritten: b.process.BytesWritten - a.process.BytesWritten,
 	}}
 	r.Machine = env.Machine
 	r.Seconds = time.Since(r.Started).Seconds()
 	judge(r, &r.Phases[0])
 	return r, nil
-}
-
-// look samples the node.
-func (e *Env) look(ctx context.Context) (s sample, err error) {
-	if s.metrics, err = e.Node.Metrics(ctx); err != nil {
-		return s, err
-	}
-	if s.process, err = e.Node.Process(s.metrics); err != nil {
-		return s, err
-	}
-	s.system, err = machine.ReadSystem()
-	s.at = time.Now()
-	return s, err
 }

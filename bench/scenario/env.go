@@ -13,6 +13,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/load/ledger"
 	"github.com/rookery-im/rookery/bench/machine"
+	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/target"
 )
 
@@ -40,8 +41,12 @@ type Env struct {
 	// Machine that all of this runs on.
 	Machine machine.Machine
 
-	// unobserved leaves the counters of node and machine out of samples, because the node may be down.
-	unobserved bool
+	// unobserved, if set, is why samples leave out the counters of the server.
+	unobserved string
+	// What Run keeps for the case that the scenario ends early.
+	result    *report.Result
+	timeline  *timeline
+	unaudited load.Status // of the worlds that were closed without Finish
 }
 
 // probeEvery is how often the probe pings.
@@ -84,6 +89,10 @@ type World struct {
 	total  int           // flows of all
 	devs   int
 	rate   float64 // of sends, as welcome states it
+
+	unsettled  bool // the last phase has left its messages open
+	openBefore int  // messages that were open before them
+	finished   bool
 }
 
 // ConnKind selects the kind of connections.
@@ -138,7 +147,7 @@ func (e *Env) Build(ctx context.Context, c ConnKind, groups ...Cohort) (*World, 
 	last := &setups[len(setups)-1]
 	last.ProbeEvery = probeEvery
 	for _, u := range watch {
-		last.Probes = append(last.Probes, u.Devices[0].Token)
+		last.Probes = append(last.Probes, load.Device(u.Devices[0]))
 	}
 	if err := w.startWorkers(ctx, run, setups); err != nil {
 		return nil, errors.Join(err, w.Close())
@@ -152,7 +161,8 @@ func (w *World) startWorkers(ctx context.Context, run ledger.Run, setups []load.
 	e := w.env
 	for i := range setups {
 		s := &setups[i]
-		s.Targets, s.TLS, s.Run, s.Payload = e.Node.Addresses(), e.Node.TLS, run, e.Payload
+		s.Targets, s.Run, s.Payload = e.Node.Addresses(), run, e.Payload
+		s.LeadersChange = !e.Node.Own() || len(e.Node.Others) > 0
 		s.AckDelay, s.AckEach = e.AckDelay, e.AckEach
 		s.Seed, s.Subnet = e.Seed+uint64(i), byte(1+i)
 	}
@@ -244,7 +254,7 @@ func appendUsers(dst []load.User, users []target.User) []load.User {
 	for _, u := range users {
 		user := load.User{Name: u.Name}
 		for _, d := range u.Devices {
-			user.Devices = append(user.Devices, load.Device{Number: d.Number, Token: d.Token})
+			user.Devices = append(user.Devices, load.Device(d))
 		}
 		dst = append(dst, user)
 	}
@@ -256,7 +266,10 @@ func (e *Env) start(ctx context.Context, n int) (load.Fleet, error) {
 	var f load.Fleet
 	if n == 1 {
 		worker, err := load.StartLocal(ctx)
-		return append(f, worker), err
+		if err != nil {
+			return nil, err
+		}
+		return append(f, worker), nil
 	}
 	for len(f) < n {
 		worker, err := load.StartRemote(e.Spawn())
@@ -270,4 +283,14 @@ func (e *Env) start(ctx context.Context, n int) (load.Fleet, error) {
 }
 
 // Close ends the workers.
-func (w *World) Close() error { return w.fleet.Close() }
+func (w *World) Close() error {
+	w.env.timeline.leave(w)
+	if !w.finished {
+		ctx, cancel := context.WithTimeout(context.Background(), salvageWithin)
+		defer cancel()
+		if st, err := w.fleet.Status(ctx); err == nil { // a worker may have ended
+			w.env.unaudited = load.Sum([]load.Reply{{Status: w.env.unaudited}, {Status: st}})
+		}
+	}
+	return w.fleet.Close()
+}

@@ -2,7 +2,9 @@ package scenario
 
 import (
 	"context"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,23 +28,27 @@ const (
 
 // Finish audits every message and judges the measurement.
 func (w *World) Finish(ctx context.Context, r *report.Result) error {
+	st, err := w.status(ctx)
+	if err == nil && st.Live < st.Wanted {
+		err = w.settle(ctx, "the end", 0, fetchWithin)
+	}
+	if err != nil {
+		return err
+	}
 	replies, err := w.fleet.All(ctx, load.Order{Report: true})
 	if err != nil {
 		return err
 	}
-	st := load.Sum(replies)
-	r.Machine = w.env.Machine
+
+	w.finished = true
+	r.Machine, r.Seconds = w.env.Machine, time.Since(r.Started).Seconds()
 	r.Account(load.Merge(replies).Tally)
-	r.Problems = st.Problems
-	r.Seconds = time.Since(r.Started).Seconds()
+	describeClients(r, load.Sum(replies))
 	if w.rate > 0 && w.rate < 1e5 {
-		r.Note("the node limits each device to %.0f sends a second: --self lifts that", w.rate)
+		r.Note("the server's rate-sends limits each device to %.0f sends a second", w.rate)
 	}
 	if !w.env.Node.Here {
-		r.Note("the node runs on another machine: bytes written are unknown, and kernel memory is this machine's")
-	}
-	if r.LostConnections = st.Lost; st.Lost > 0 {
-		r.Note("%d connections were lost; %s", st.Lost, strings.Join(st.Losses, "; "))
+		r.Note("the server runs on another machine or in a container: its disk writes and anonymous memory are left out")
 	}
 	for i := range r.Phases {
 		judge(r, &r.Phases[i])
@@ -50,8 +56,47 @@ func (w *World) Finish(ctx context.Context, r *report.Result) error {
 	return nil
 }
 
+// describeClients adds what has happened to the devices.
+func describeClients(r *report.Result, st load.Status) {
+	r.Problems, r.LostConnections = append(r.Problems, st.Problems...), r.LostConnections+st.Lost
+	if t := st.Tally; t.Refused > 0 {
+		r.Invalidate("the server refused %d of %d sends permanently%s", t.Refused, t.Sent, Hint(strings.Join(st.Problems, " ")))
+	}
+	if st.Lost > 0 {
+		r.Note("%d connections were lost; %s", st.Lost, strings.Join(st.Losses, "; "))
+	}
+	if st.Retries > 0 {
+		r.Note("%d attempts to connect failed; the last: %s%s", st.Retries, st.Failure, Hint(st.Failure))
+	}
+	if st.SentAway > 0 {
+		r.Note("%d devices obeyed a goAway", st.SentAway)
+	}
+	if st.Renewals > 0 {
+		r.Note("%d tokens expired, and their devices connected again: the figures include that, unless the server's token-life is longer than the run", st.Renewals)
+	}
+}
+
+// judgeServer records what the server has kept from a phase.
+func judgeServer(r *report.Result, p *report.Phase) {
+	if p.ServerUnknown != "" {
+		r.Note("server figures are left out where %s", p.ServerUnknown)
+	}
+	for _, code := range slices.Sorted(maps.Keys(p.Codes)) {
+		if hint := Hint(code); hint != "" {
+			r.Note("the server answered %q%s", code, hint)
+		}
+	}
+	if asked := p.OfferedVisits * p.Seconds; fellShort(float64(p.Visits), asked) {
+		r.Note("%s: %.0f of %.0f visits a second got in: the server is down, overloaded or at its accept-rate", p.Name, float64(p.Visits)/p.Seconds, p.OfferedVisits)
+	}
+}
+
+// fellShort reports whether fewer things were done than asked for, beyond the variance of a Poisson schedule.
+func fellShort(made, asked float64) bool { return made < offeredBound*asked-3*math.Sqrt(asked) }
+
 // judge records anything that makes a phase's figures doubtful.
 func judge(r *report.Result, p *report.Phase) {
+	judgeServer(r, p)
 	switch late := p.LateMs != nil && p.LateMs.P99 > lateBound; {
 	case late && p.Offered == 0:
 		r.Note("%s: the generator was late by %.1f ms at p99: the figures understate the node", p.Name, p.LateMs.P99)
@@ -64,7 +109,7 @@ func judge(r *report.Result, p *report.Phase) {
 	}
 	if p.Offered > 0 && p.LateMs != nil {
 		asked, made := p.Offered*p.Seconds, float64(p.LateMs.Count)
-		if made < offeredBound*asked-3*math.Sqrt(asked) { // allow for the Poisson schedule's variance
+		if fellShort(made, asked) {
 			r.Invalidate("%s: the generator made %.0f actions a second of the %.0f requested", p.Name, made/p.Seconds, p.Offered)
 		}
 	}
@@ -91,5 +136,5 @@ func worst(r *report.Result) {
 
 // publishLatencies makes the latencies of a phase those of the whole result.
 func publishLatencies(r *report.Result, p report.Phase) {
-	r.SentMs, r.DeliverMs, r.ReceiptMs = p.SentMs, p.DeliverMs, p.ReceiptMs
+	r.SentMs, r.DeliverMs, r.ReceiptMs, r.VisitMs = p.SentMs, p.DeliverMs, p.ReceiptMs, p.VisitMs
 }

@@ -7,13 +7,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/relay"
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// Floor is the direct phase of Phones against a relay, which does only what no durable server can avoid.
+// Floor is the direct phase and the visits of Phones against a relay, which does only what no durable server can avoid.
 type Floor struct{ phones Phones }
 
 // Name of the scenario.
@@ -21,12 +23,12 @@ func (*Floor) Name() string { return "floor" }
 
 // Doc of the scenario.
 func (*Floor) Doc() string {
-	return "the direct chats of phones against a relay that only reads, syncs and writes: what sockets and disk alone cost"
+	return "the direct chats and visits of phones against a relay that only reads, syncs and writes: what sockets and disk alone cost"
 }
 
 // Flags of the scenario.
 func (f *Floor) Flags(fs *flag.FlagSet) {
-	f.phones = Phones{Chats: directChats, HibernateAfter: wakingHibernateAfter}
+	f.phones = Phones{Offline: 0.1, Rate: 1500, During: 10 * time.Second, Chats: directChats, HibernateAfter: wakingHibernateAfter}
 	f.phones.loadFlags(fs)
 }
 
@@ -38,18 +40,29 @@ func (f *Floor) Validate() error { return f.phones.Validate() }
 
 // Run measures once. The node of env is a relay.
 func (f *Floor) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(f.Name())
+	r := env.newResult(f.Name())
 	w := &phoneWorld{World: &World{env: env}}
 	defer func() { err = errors.Join(err, w.close()) }()
 	if err := w.buildOnRelay(ctx, &f.phones); err != nil {
 		return nil, err
 	}
-	phase, err := f.phones.measure(ctx, w, r, PhaseSpec{Name: f.Name(), Drive: w.traffic(directChats, f.phones.Rate)})
-	if err != nil {
-		return nil, err
+	p := &f.phones
+	if p.hasChats(directChats) {
+		phase, err := p.ramp(ctx, w, r, f.Name(), directChats)
+		if err != nil {
+			return nil, err
+		}
+		r.Floor = phase.Chat()
+		publishLatencies(r, phase)
 	}
-	r.Floor = phase.Chat()
-	publishLatencies(r, phase)
+	if p.hasVisits() {
+		// A relay at rest takes no CPU.
+		phase, err := p.measure(ctx, w, r, PhaseSpec{Name: "floor, only visits", Drive: load.Drive{Visits: p.visits(p.Rate)}})
+		if err != nil {
+			return nil, err
+		}
+		r.Costs.FloorVisitMicros = 1e6 * phase.ServerCores * phase.Seconds / float64(phase.Visits)
+	}
 	return r, w.Finish(ctx, r)
 }
 
@@ -63,7 +76,7 @@ func (w *phoneWorld) buildOnRelay(ctx context.Context, p *Phones) error {
 	if err != nil {
 		return err
 	}
-	users := make([]target.User, all.All)
+	users := make([]target.User, max(all.All, p.accounts))
 	for i := range users {
 		name := fmt.Sprint(prefix, i)
 		users[i] = target.User{Name: name, Devices: []target.Device{{Number: relay.Device, Token: name}}}
@@ -73,17 +86,18 @@ func (w *phoneWorld) buildOnRelay(ctx context.Context, p *Phones) error {
 	return w.connectAll(ctx, run, s)
 }
 
+func (p *Phones) hasChats(kind string) bool {
+	return slices.Contains(strings.Split(p.Chats, ","), kind)
+}
+
 // measureFloor runs Floor with the load of p. It returns nil if no floor is wanted, or with a note
 // in r if there can be none.
 func (p *Phones) measureFloor(ctx context.Context, env *Env, r *report.Result) (_ *report.Result, err error) {
 	switch {
-	case !p.Floor || p.Restarts || !slices.Contains(strings.Split(p.Chats, ","), directChats):
+	case !p.Floor || p.Restarts || !p.hasChats(directChats) && (!p.hasVisits() || !p.Costs):
 		return nil, nil
 	case !env.Node.Own():
 		r.Note("the floor was not measured: it needs the node's machine and disk, so use --self, or run `rookery bench floor` there")
-		return nil, nil
-	case env.Node.TLS:
-		r.Note("the floor was not measured: its relay has no TLS")
 		return nil, nil
 	case len(env.Node.Others) > 0:
 		r.Note("the floor is that of one server, without replicas")
@@ -95,8 +109,9 @@ func (p *Phones) measureFloor(ctx context.Context, env *Env, r *report.Result) (
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, onRelay.Node.Close()) }()
-	f := Floor{Phones{Users: p.Users, Offline: p.Offline, Rate: p.Rate, Warm: p.Warm, During: p.During}}
-	floor, err := f.Run(ctx, &onRelay)
+	f := Floor{*p}
+	f.phones.Ramp, f.phones.History, f.phones.Profiles = []float64{p.Rate}, 0, ""
+	floor, err := onRelay.Run(ctx, &f)
 	if err != nil {
 		return nil, err
 	}

@@ -139,14 +139,14 @@ func (g *Groups) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 	if n, err := env.workers(users); err != nil || n > 1 {
 		return nil, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, or choose fewer --phases", users)
 	}
-	r := report.New(g.Name())
+	r := env.newResult(g.Name())
 	w, err := env.Build(ctx, Sockets, cohorts...)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
 	// Connect all but the offline members and the subscribers.
-	if _, err := w.Connect(ctx, offlineCohort, UpToFirst, StayAway); err != nil {
+	if _, err := w.Connect(ctx, offlineCohort, UpToFirst); err != nil {
 		return nil, err
 	}
 	if g.has("hibernating") || g.has("offline") { // being added has activated the members
@@ -221,7 +221,7 @@ func (g *Groups) offline(ctx context.Context, w *World, r *report.Result) error 
 	}
 	r.Phases = append(r.Phases, p)
 	r.OfflineMember.Micros = g.perMember(p.ServerCPUPerMillion)
-	if _, err := w.Connect(ctx, offlineCohort, Everybody, StayAway); err != nil {
+	if _, err := w.Connect(ctx, offlineCohort, Everybody); err != nil {
 		return err
 	}
 	return w.settle(ctx, p.Name, 0, 0)
@@ -229,7 +229,7 @@ func (g *Groups) offline(ctx context.Context, w *World, r *report.Result) error 
 
 // channel posts while every subscriber is connected. They leave afterwards, so that no other phase pays for them.
 func (g *Groups) channel(ctx context.Context, w *World, r *report.Result) error {
-	if _, err := w.Connect(ctx, channelCohort, Everybody, StayAway); err != nil {
+	if _, err := w.Connect(ctx, channelCohort, Everybody); err != nil {
 		return err
 	}
 	p, err := w.Measure(ctx, PhaseSpec{Name: "channel", Group: channelCohort, Drive: load.Drive{Rate: slowRate}, Warm: g.Warm, During: g.During})

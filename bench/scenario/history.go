@@ -59,7 +59,7 @@ func (h *History) Run(ctx context.Context, env *Env) (*report.Result, error) {
 	if !env.Node.Own() || len(env.Node.Others) > 0 {
 		return nil, errors.New("it empties and restarts one node of its own: use --self, without --nodes")
 	}
-	r := report.New(h.Name())
+	r := env.newResult(h.Name())
 	without, err := h.traffic(ctx, env, r, "off")
 	if err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func (h *historyRun) fill(ctx context.Context) (err error) {
 	if _, err := w.fleet.All(ctx, load.Order{Setup: s}); err != nil {
 		return err
 	}
-	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return err
 	}
 	total := 0

@@ -88,13 +88,16 @@ func (h *Hostile) attacks() []string {
 
 // Run measures once.
 func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(h.Name())
+	if to := env.Node.Endpoints[0]; to.TLS || !to.ManySources() {
+		return nil, errors.New("it needs a node on IPv4 loopback, without TLS")
+	}
+	r := env.newResult(h.Name())
 	w, err := env.Build(ctx, Sockets, Cohort{Users: h.Users, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	// The node protects only established clients from a flood of new connections, so let ours
@@ -115,7 +118,7 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 // field creates the accounts of the n-th attack. Each attack has its own accounts and addresses, so
 // that it is not penalized for the previous one.
 func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (hostile.Field, error) {
-	f := hostile.Field{Address: env.Node.Address, Subnet: byte(attackSubnet + n%attackSubnets), Conns: h.Conns}
+	f := hostile.Field{Address: env.Node.Endpoints[0].IP.String(), Subnet: byte(attackSubnet + n%attackSubnets), Conns: h.Conns}
 	if strings.HasPrefix(attack, "half-open") {
 		f.Conns = h.HalfOpen
 	}
@@ -129,7 +132,7 @@ func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (ho
 
 // newClientsOf creates the accounts that connect during the attacks.
 func newClientsOf(ctx context.Context, env *Env) (*hostile.NewClients, error) {
-	n := &hostile.NewClients{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
+	n := &hostile.NewClients{Address: env.Node.Endpoints[0].IP.String(), Subnet: attackSubnet + attackSubnets}
 	users, err := accounts(ctx, env, int(2*hostile.ConnectTimeout/hostile.ConnectEvery))
 	for _, u := range users {
 		n.Tokens = append(n.Tokens, u.Tokens...)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
@@ -85,8 +86,9 @@ type weight struct {
 // weigh reads the memory after two collections, which an idle runtime would run within minutes
 // anyway. The first drops the setup's garbage; the second empties the pools.
 func (e *Env) weigh(ctx context.Context, rest time.Duration) (weight, error) {
-	for range 2 {
-		if _, err := e.Node.Collect(ctx); err != nil {
+	nodes := append([]*target.Node{e.Node}, e.Node.Others...)
+	for _, n := range slices.Repeat(nodes, 2) {
+		if _, err := n.Collect(ctx); err != nil {
 			return weight{}, err
 		}
 	}
@@ -153,10 +155,10 @@ func (i *Idle) size(env *Env, r *report.Result) (n, sample int, c ConnKind) {
 
 // Run measures once.
 func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	if len(env.Node.Others) > 0 {
-		return nil, errors.New("idle measures one node: omit --nodes")
+	if len(env.Node.Others) > 0 && env.Node.Own() {
+		return nil, errors.New("idle starts only one node: omit --nodes")
 	}
-	r := report.New(i.Name())
+	r := env.newResult(i.Name())
 	n, sample, carriage := i.size(env, r)
 	if !env.Node.Own() {
 		r.Note("the node is not fresh: its earlier memory is the baseline")
@@ -173,7 +175,7 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	if err := env.hibernate(ctx, r, n); err != nil {
@@ -208,6 +210,12 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 	}
 	r.Phases = append(r.Phases, each)
 	r.SentMs, r.DeliverMs = each.SentMs, each.DeliverMs
+	if slices.ContainsFunc(r.Phases, func(p report.Phase) bool { return p.ServerUnknown != "" }) {
+		r.BytesPerSession, r.HeapBytesPerSession, r.OtherBytesPerSession, r.KernelBytesPerSession, r.MaxPauseMs, r.Resident = 0, 0, 0, 0, 0, nil
+	}
+	if !env.Node.Here {
+		r.KernelBytesPerSession = 0
+	}
 	return r, w.Finish(ctx, r)
 }
 
@@ -237,7 +245,7 @@ func (i *Idle) baseline(ctx context.Context, env *Env, r *report.Result) error {
 	if err != nil {
 		return err
 	}
-	if _, err = w.Connect(ctx, 0, NoUsers, StayAway); err == nil {
+	if _, err = w.Connect(ctx, 0, NoUsers); err == nil {
 		r.EmptyStallMs, err = w.while(ctx, r, Task{Name: "nobody there", Start: func(ctx context.Context) error { return pass(ctx, i.Rest) }})
 	}
 	return errors.Join(err, w.Close())

@@ -49,7 +49,7 @@ func (j *Join) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 	if !env.Node.Own() || len(env.Node.Others) < 2 {
 		return nil, errors.New("a node can only join a cluster that the bench has started: use --self --nodes 3")
 	}
-	r := report.New(j.Name())
+	r := env.newResult(j.Name())
 	w, err := j.build(ctx, env)
 	if err != nil {
 		return nil, err

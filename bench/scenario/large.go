@@ -104,7 +104,7 @@ func (l *Large) Run(ctx context.Context, env *Env) (_ *report.Result, err error)
 	if err := l.checkSpace(env.Node.About.Data); err != nil {
 		return nil, err
 	}
-	r := report.New(l.Name())
+	r := env.newResult(l.Name())
 	for i, size := range strings.Split(l.Sizes, ",") {
 		if i > 0 {
 			env.Node.SetFlag("erase-within", noErasure.String())
@@ -200,7 +200,7 @@ func (l *largeRun) reconnect(ctx context.Context, w *phoneWorld, eraseWithin tim
 	if err := l.restart(ctx, eraseWithin); err != nil {
 		return err
 	}
-	_, err := w.Connect(ctx, allPhones, Everybody, ComeBack)
+	_, err := w.Connect(ctx, allPhones, Everybody)
 	return err
 }
 
@@ -211,5 +211,8 @@ func (w *World) audit(ctx context.Context, r *report.Result) error {
 	r.Account(r.Tally.Plus(part.Tally))
 	r.Problems, r.Notes = append(r.Problems, part.Problems...), append(r.Notes, part.Notes...)
 	r.LostConnections += part.LostConnections
+	for _, why := range part.Invalid {
+		r.Invalidate("%s", why)
+	}
 	return err
 }

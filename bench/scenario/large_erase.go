@@ -105,7 +105,7 @@ func (l *largeRun) eraseAcked(ctx context.Context, w *World) error {
 		return err
 	}
 	// The receipts prove that the acks have arrived.
-	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return err
 	}
 	if err := w.settle(ctx, "returning users", 0, phonesSettle); err != nil {

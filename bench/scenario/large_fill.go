@@ -108,7 +108,7 @@ func (l *largeRun) storeWave(ctx context.Context, w *World, v fillWave) error {
 	for _, order := range []load.Order{
 		{Setup: s},
 		{Drive: &load.Drive{Window: l.Waiting, Limit: l.Waiting}},
-		{Connect: &load.Connect{Span: load.Span{To: n}, AtOnce: e.AtOnce, Return: true}},
+		{Connect: &load.Connect{Span: load.Span{To: n}, AtOnce: e.AtOnce}},
 	} {
 		if _, err := w.fleet.All(ctx, order); err != nil {
 			return err

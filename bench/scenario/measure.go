@@ -1,13 +1,14 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/load/latency"
-	"github.com/rookery-im/rookery/bench/machine"
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/target"
 )
@@ -36,61 +37,19 @@ type PhaseSpec struct {
 	Halted func(ctx context.Context) error
 	// Settle is how long open messages may take after sending has stopped.
 	Settle time.Duration
+	// Unsettled leaves the wait for open messages to a later phase.
+	Unsettled bool
 	// Overload means that the drive offers more than the node can handle.
 	Overload bool
 }
 
-// sample holds the counters of node, workers and machine at one moment.
-type sample struct {
-	at      time.Time
-	load    load.Status
-	process machine.Process
-	system  machine.System
-	metrics target.Metrics
-	series  []report.Second
-	pause   float64 // longest so far
-}
-
-func (w *World) sample(ctx context.Context) (s sample, err error) {
-	if !w.env.unobserved {
-		if s, err = w.env.look(ctx); err != nil {
-			return s, err
-		}
-	}
-	s.load, err = w.fleet.Status(ctx)
-	s.at = time.Now()
-	return s, err
-}
-
 // Measure runs a phase: warm up, measure, stop sending, and wait for open messages. Latencies cover
-// every message scheduled in the measured part, however late its answer.
-func (w *World) Measure(ctx context.Context, s PhaseSpec) (report.Phase, error) {
-	was, err := w.fleet.Status(ctx)
+// every message scheduled in the measured part, however late its answer. A phase that is cut short
+// goes into the result as far as it got.
+func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err error) {
+	before, err := w.warmUp(ctx, s)
 	if err != nil {
-		return report.Phase{}, err
-	}
-	if err := w.driveAll(ctx, s); err != nil {
-		return report.Phase{}, err
-	}
-	if _, err := w.watch(ctx, s.Name+", warm-up", s.Warm, nil); err != nil {
-		return report.Phase{}, err
-	}
-	if s.Warmed != nil {
-		if err := s.Warmed(ctx); err != nil {
-			return report.Phase{}, err
-		}
-	}
-	if _, err := w.fleet.All(ctx, load.Order{Mark: true}); err != nil {
-		return report.Phase{}, err
-	}
-	before, err := w.sample(ctx)
-	if err != nil {
-		return report.Phase{}, err
-	}
-	if s.Begin != nil {
-		if err := s.Begin(ctx); err != nil {
-			return report.Phase{}, err
-		}
+		return p, err
 	}
 	seen, err := w.watch(ctx, s.Name, s.During, func(m target.Metrics) (bool, error) {
 		if time.Since(before.at) >= s.Most {
@@ -103,35 +62,77 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (report.Phase, error) 
 		}
 		return m[metricCheckpoints]-before.metrics[metricCheckpoints] >= float64(s.Checkpoints*(1+len(w.env.Node.Others))), nil
 	})
+
+	// The figures are read even if ctx has ended.
+	reading := context.WithoutCancel(ctx)
+	after, readErr := w.sample(reading)
+	readErr = errors.Join(readErr, w.halt(reading))
+	if readErr != nil {
+		return p, cmp.Or(err, readErr)
+	}
+	w.env.vet(&before, &after)
+	p = phase(before, after, seen)
+	p.Name, p.Offered, p.OfferedVisits, p.Overload = s.Name, s.Drive.Rate, s.Drive.Visits, s.Overload
+	if err == nil {
+		halted := time.Now()
+		err = w.coolDown(ctx, s)
+		p.SettleSeconds = time.Since(halted).Seconds()
+	}
+	replies, readErr := w.fleet.All(reading, load.Order{Report: true})
+	latencies(&p, load.Merge(replies))
+
+	if err = cmp.Or(err, readErr); err != nil {
+		p.Name += ", cut short"
+		w.env.result.Phases = append(w.env.result.Phases, p)
+		return p, err
+	}
+	if p.ServerCPUPerMillion > 0 {
+		w.env.Printf("%s: %s messages/s, server %s and client %s CPU s per million", s.Name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion))
+	}
+	return p, nil
+}
+
+// warmUp starts a phase's load, and returns the sample with which its measured part begins.
+func (w *World) warmUp(ctx context.Context, s PhaseSpec) (first sample, err error) {
+	was, err := w.status(ctx)
 	if err != nil {
-		return report.Phase{}, err
+		return first, err
 	}
-	after, err := w.sample(ctx)
-	if err != nil {
-		return report.Phase{}, err
+	if !w.unsettled {
+		w.openBefore = was.Open
 	}
-	if _, err := w.fleet.All(ctx, load.Order{Halt: true}); err != nil {
-		return report.Phase{}, err
+	if err := w.driveAll(ctx, s); err != nil {
+		return first, err
 	}
-	p := phase(before, after, seen)
-	p.Name, p.Offered, p.Overload = s.Name, s.Drive.Rate, s.Overload
-	halted := time.Now()
-	if s.Halted != nil {
-		if err := s.Halted(ctx); err != nil {
-			return p, err
+	if _, err := w.watch(ctx, s.Name+", warm-up", s.Warm, nil); err != nil {
+		return first, err
+	}
+	if s.Warmed != nil {
+		if err := s.Warmed(ctx); err != nil {
+			return first, err
 		}
 	}
-	if err := w.settle(ctx, s.Name, was.Open, s.Settle); err != nil {
-		return p, err
+
+	if _, err := w.fleet.All(ctx, load.Order{Mark: true}); err != nil {
+		return first, err
 	}
-	p.SettleSeconds = time.Since(halted).Seconds()
-	replies, err := w.fleet.All(ctx, load.Order{Report: true})
-	if err != nil {
-		return p, err
+	if first, err = w.sample(ctx); err != nil || s.Begin == nil {
+		return first, err
 	}
-	latencies(&p, load.Merge(replies))
-	w.env.Printf("%s: %s/s, server %s and client %s CPU s per million", s.Name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion))
-	return p, nil
+	return first, s.Begin(ctx)
+}
+
+// coolDown waits for the messages of a phase, once sending has stopped.
+func (w *World) coolDown(ctx context.Context, s PhaseSpec) error {
+	if s.Halted != nil {
+		if err := s.Halted(ctx); err != nil {
+			return err
+		}
+	}
+	if w.unsettled = s.Unsettled; s.Unsettled {
+		return nil
+	}
+	return w.settle(ctx, s.Name, w.openBefore, s.Settle)
 }
 
 // driveAll gives every worker its share.
@@ -172,9 +173,10 @@ const (
 	metricPauses      = "go_gc_duration_seconds_count"
 )
 
-// watch prints a line each second and records the series. It returns once the time is over and
+// watch records the series of the server. It returns once the time is over and
 // enough, polled each second, returns true.
 func (w *World) watch(ctx context.Context, name string, during time.Duration, enough func(target.Metrics) (bool, error)) (seen sample, err error) {
+	w.env.timeline.enter(w, name, true)
 	begin := time.Now()
 	last, err := w.sample(ctx)
 	if err != nil {
@@ -206,11 +208,15 @@ func (w *World) watch(ctx context.Context, name string, during time.Duration, en
 		// The node's quantile covers its last 256 collections, so polling each second misses none.
 		seen.pause = max(seen.pause, now.metrics[metricPauseMax])
 		seen.process.Anonymous = max(seen.process.Anonymous, now.process.Anonymous)
-		second := between(last, now)
+		from, to := last, now
+		w.env.vet(&from, &to)
+		second := between(from, to)
 		second.At = time.Since(begin).Seconds()
 		seen.series = append(seen.series, second)
 		last = now
-		w.env.Printf("  %-20s %3.0f s  %8s/s  server %.2f, client %.2f cores  %d open", name, second.At, report.Number(second.Rate), second.ServerCores, second.ClientCores, now.load.Open)
+		if to.unknown == "" {
+			w.env.timeline.showServer(second.ServerCores)
+		}
 	}
 }
 
@@ -231,17 +237,21 @@ func phase(a, b sample, seen sample) report.Phase {
 	took := b.at.Sub(a.at).Seconds()
 	diff := func(name string) float64 { return b.metrics[name] - a.metrics[name] }
 	server, client := (b.process.CPU - a.process.CPU).Seconds(), (b.load.CPU - a.load.CPU).Seconds()
+	if b.unknown != "" {
+		seen.pause, seen.process.Anonymous = 0, 0
+	}
 	written := b.process.BytesWritten - a.process.BytesWritten
 	p := report.Phase{
 		Seconds: took, Messages: b.load.Tally.Accepted - a.load.Tally.Accepted,
 		ServerCores: server / took, ClientCores: client / took,
 		StealCores: (b.system.Steal - a.system.Steal).Seconds() / took,
-		OtherCores: max(0, ((b.system.Busy-a.system.Busy).Seconds()-server-client)/took),
+		OtherCores: otherCores(a, b), ServerUnknown: b.unknown,
 		ClientBusy: 1 - (b.load.Idle-a.load.Idle).Seconds()/(b.load.Run-a.load.Run).Seconds(),
 
 		ResidentBytes: b.process.Resident, MaxAnonymousBytes: seen.process.Anonymous, BytesWritten: written, LogBytes: diff(metricLogBytes),
 		Syncs: diff(metricSyncs) + diff(metricFileSyncs), Checkpoints: diff(metricCheckpoints), Activations: diff(metricActivations),
 		Entries: diff(metricEntries), Mutations: diff(metricMutations), Woke: b.load.Woke - a.load.Woke,
+		Visits: b.load.Visits - a.load.Visits, Heartbeats: b.load.Heartbeats - a.load.Heartbeats,
 		Collections: diff(metricPauses), PauseMs: 1000 * diff(metricPauseSum), MaxPauseMs: 1000 * seen.pause,
 
 		Refused: b.load.Errors - a.load.Errors, Shed: b.load.Shed - a.load.Shed, Series: seen.series,
@@ -270,7 +280,7 @@ func perMessage(p *report.Phase, a, b sample) {
 func latencies(p *report.Phase, r load.Report) {
 	p.SentMs, p.DeliverMs, p.ReceiptMs = r.Sent.Quantiles(), r.Delivered.Quantiles(), r.Receipted.Quantiles()
 	p.Delivered, p.LastMemberMs = r.Delivered, r.Last.Quantiles()
-	p.PingMs, p.LateMs = r.Ping.Quantiles(), r.Late.Quantiles()
+	p.PingMs, p.LateMs, p.VisitMs = r.Ping.Quantiles(), r.Late.Quantiles(), r.Visit.Quantiles()
 	if p.Offered == 0 { // a closed loop has no schedule but that of the pings
 		p.LateMs = r.PingLate.Quantiles()
 	}
@@ -288,19 +298,19 @@ func latencies(p *report.Phase, r load.Report) {
 	}
 }
 
+// fetchWithin is how long a device that has come back gets for its messages.
+const fetchWithin = 10 * time.Second
+
 // settle waits until no more messages are open than before. A timeout is not an error here; the
-// ledger reports what is missing.
+// ledger reports what is missing. Devices that cannot connect are one, because the messages that
+// wait for them are not lost.
 func (w *World) settle(ctx context.Context, name string, before int, timeout time.Duration) error {
-	if timeout == 0 {
-		timeout = 30 * time.Second
-	}
-	_, err := w.wait(ctx, name+", settling", timeout, func(s load.Status) bool {
-		// Give up after a long silence.
-		return s.Open <= before || s.LastEvent > 0 && s.Live == 0 && s.Now-s.LastEvent > int64(5*time.Second)
+	deadline := time.Now().Add(cmp.Or(timeout, 30*time.Second)).UnixNano()
+	_, err := w.wait(ctx, name+", settling", backlogTimeout, func(s load.Status) bool {
+		if s.Live < s.Wanted {
+			deadline = max(deadline, s.Now+int64(fetchWithin))
+		}
+		return s.Open <= before || s.Now > deadline
 	})
-	if err != nil && ctx.Err() == nil {
-		w.env.Printf("  %v", err)
-		return nil
-	}
 	return err
 }

@@ -59,7 +59,7 @@ func (m *Media) Validate() error {
 
 // Run measures once.
 func (m *Media) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(m.Name())
+	r := env.newResult(m.Name())
 	files, err := newMediaFiles(ctx, env, m.Transfers)
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (m *Media) Run(ctx context.Context, env *Env) (_ *report.Result, err error)
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	if _, err := m.messages(ctx, w, r, "no transfers"); err != nil {
@@ -170,7 +170,9 @@ func (m *Media) slow(ctx context.Context, w *World, r *report.Result, files *med
 	for _, second := range p.Series {
 		peak = max(peak, second.Resident)
 	}
-	r.BytesPerTransfer = float64(peak-before.process.Resident) / float64(m.Transfers)
+	if before.unknown == "" && p.ServerUnknown == "" {
+		r.BytesPerTransfer = float64(peak-before.process.Resident) / float64(m.Transfers)
+	}
 	return p, nil
 }
 

@@ -49,9 +49,12 @@ func newMediaFiles(ctx context.Context, env *Env, users int) (_ *mediaFiles, err
 	if !env.Node.Here {
 		return nil, errors.New("scenario: media needs a node on this machine, whose disk it compares with")
 	}
+	if env.Node.TLS() {
+		return nil, errors.New("scenario: media needs a node without TLS, like the file server that it compares with")
+	}
 	f := &mediaFiles{
 		http: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 256}},
-		data: make([]byte, mediaBytes), node: "http://" + env.Node.Address, owners: map[string]string{},
+		data: make([]byte, mediaBytes), node: env.Node.Endpoints[0].URL(), owners: map[string]string{},
 	}
 	_, _ = rand.Read(f.data) // it never fails
 	prefix, _, err := newRun()

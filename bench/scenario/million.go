@@ -102,7 +102,7 @@ func (m *Million) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 		return nil, errors.New("each step has one worker: omit --workers")
 	}
 	run := &millionRun{
-		Million: m, world: &World{env: env}, result: report.New(m.Name()), began: time.Now(),
+		Million: m, world: &World{env: env}, result: env.newResult(m.Name()), began: time.Now(),
 		guard: guard{root: os.DirFS("/"), share: m.Share, cores: env.Machine.Cores},
 	}
 	ctx, abort := context.WithCancelCause(ctx)
@@ -174,6 +174,7 @@ func (m *millionRun) phase(ctx context.Context, name string, work func(context.C
 	if err != nil {
 		return err
 	}
+	m.world.env.vet(&before, &after)
 	p := phase(before, after, sample{pause: after.metrics[metricPauseMax]})
 	p.Name, p.ClientBusy = name, 0 // an average over mostly idle workers would mislead
 	m.result.Phases = append(m.result.Phases, p)

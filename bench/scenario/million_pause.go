@@ -14,11 +14,11 @@ const (
 	metricResumed = "rookery_sessions_resumed_total"
 )
 
-// pause stops the first data node for a while, and waits until the cluster has recovered. Clients
-// return as real ones would: with backoff, and with no limit on how many try at once.
+// pause stops the first data node for a while, and waits until the cluster has recovered. There
+// is no limit on how many clients try to return at once.
 func (m *millionRun) pause(ctx context.Context) error {
 	w, fleet := m.world, m.world.fleet[:len(m.sizes)]
-	replies, err := fleet.All(ctx, load.Order{Connect: &load.Connect{AtOnce: stepMost, Return: true, Backoff: true}})
+	replies, err := fleet.All(ctx, load.Order{Connect: &load.Connect{AtOnce: stepMost}})
 	if err != nil {
 		return err
 	}

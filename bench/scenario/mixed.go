@@ -56,13 +56,13 @@ func (m *Mixed) Validate() error {
 
 // Run measures once.
 func (m *Mixed) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(m.Name())
+	r := env.newResult(m.Name())
 	w, err := env.Build(ctx, Sockets, Cohort{Users: m.Users, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	p, err := w.Measure(ctx, PhaseSpec{

@@ -52,13 +52,13 @@ func (o *Offline) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	if o.Kill && !env.Node.Own() {
 		return nil, errors.New("kill: only a node that the bench has started may be killed: use --self")
 	}
-	r := report.New(o.Name())
+	r := env.newResult(o.Name())
 	w, err := env.Build(ctx, Sockets, Cohort{Users: 2 * o.Users, Devices: 1, Pattern: OneWay})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Senders, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Senders); err != nil {
 		return nil, err
 	}
 	stored, err := w.store(ctx, 0, o.Users*o.Messages, load.Drive{Window: o.Window, Limit: o.Messages})
@@ -70,6 +70,9 @@ func (o *Offline) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	r.SentMs, r.BytesWrittenPerMessage = stored.SentMs, stored.BytesWrittenPerMessage
 	if o.Kill {
 		if r.RecoverSeconds, err = w.crash(ctx); err != nil {
+			return nil, err
+		}
+		if _, err := w.Connect(ctx, 0, Senders); err != nil { // or their backoff would count in the drain
 			return nil, err
 		}
 	}
@@ -112,7 +115,9 @@ func (w *World) measureDrain(ctx context.Context, r *report.Result, group, messa
 		return err
 	}
 	r.Phases, r.DrainRate = append(r.Phases, drained), drained.Rate
-	r.WaitingAnonymousBytes = float64(waiting.process.Anonymous)
+	if drained.ServerUnknown == "" {
+		r.WaitingAnonymousBytes = float64(waiting.process.Anonymous)
+	}
 	for _, p := range r.Phases {
 		r.MaxAnonymousBytes = max(r.MaxAnonymousBytes, float64(p.MaxAnonymousBytes))
 	}
@@ -143,7 +148,7 @@ func (w *World) drain(ctx context.Context, group, messages int) (report.Phase, e
 	begun := st.Tally.Delivered
 	return w.Do(ctx, Task{
 		Name: "drain", Of: Delivered, Timeout: backlogTimeout,
-		Start: func(ctx context.Context) error { return w.begin(ctx, group, Recipients, ComeBack) },
+		Start: func(ctx context.Context) error { return w.begin(ctx, group, Recipients) },
 		Done: func(s load.Status) bool {
 			if s.Live < s.Wanted {
 				return false

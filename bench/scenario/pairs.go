@@ -69,14 +69,14 @@ func (p *Pairs) Run(ctx context.Context, env *Env) (*report.Result, error) {
 }
 
 func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Result, err error) {
-	r := report.New(name)
+	r := env.newResult(name)
 	r.Closes = p.Closes
 	w, err := env.Build(ctx, Sockets, Cohort{Users: p.Users, Devices: p.Devices, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	if p.Windows == "1" || p.Windows == "both" {

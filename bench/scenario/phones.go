@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/load/pace"
+	"github.com/rookery-im/rookery/bench/load/people"
 	"github.com/rookery-im/rookery/bench/report"
 )
 
@@ -23,7 +25,10 @@ type Phones struct {
 	Offline        float64
 	History        int
 	Chats          string
-	Rate           float64
+	Rate           float64 // the last of Ramp
+	Ramp           []float64
+	Connects       float64
+	Costs          bool
 	Warm, During   time.Duration
 	HibernateAfter time.Duration
 	Resident       bool
@@ -31,6 +36,10 @@ type Phones struct {
 	Search         bool
 	Restarts       bool
 	Profiles       string
+
+	// Peak sets these.
+	accounts           int     // all users, if there are more than those with chats
+	deliveriesPerVisit float64 // gives Connects, unless that is set
 }
 
 // A phase has one kind of chat, or is mixed: each kind then makes a third of the deliveries.
@@ -46,6 +55,8 @@ const (
 	residentHibernateAfter = time.Minute
 )
 
+const liftAcceptRate = "--accept-rate=100000"
+
 // phonesSettle allows for the queue that a rate far too high leaves behind.
 const phonesSettle = 2 * time.Minute
 
@@ -54,35 +65,75 @@ func (*Phones) Name() string { return "phones" }
 
 // Doc of the scenario.
 func (*Phones) Doc() string {
-	return "a messenger's traffic, in which most messages wake their recipient: CPU for each kind of chat, and the highest rate that holds"
+	return "a messenger's traffic: CPU for each kind of chat, and a ramp or the highest rate that holds"
 }
 
 // Flags of the scenario.
 func (p *Phones) Flags(fs *flag.FlagSet) {
+	*p = Phones{Offline: 0.1, Rate: 1500, During: 10 * time.Second, Chats: phoneChats, Search: true}
+	p.flags(fs)
+}
+
+// flags takes the defaults that presets change from p.
+func (p *Phones) flags(fs *flag.FlagSet) {
 	p.loadFlags(fs)
 	fs.IntVar(&p.History, "history", 1, "earlier messages to each contact and group")
-	fs.StringVar(&p.Chats, "chats", phoneChats, "phases to run, separated by commas")
+	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas")
 	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after, which --self sets")
-	fs.BoolVar(&p.Resident, "resident", false, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
-	fs.BoolVar(&p.Floor, "floor", true, "run the scenario floor first, and give the cost of direct chats as a multiple of it; --floor=false skips that")
-	fs.BoolVar(&p.Search, "search", true, "find the highest rate at which the last of --chats holds a p99 under 100 ms for 30 s; --search=false skips that")
-	fs.BoolVar(&p.Restarts, "restarts", false, "nodes may restart during a phase: account for every message, but take no server figures and skip the search")
+	fs.BoolVar(&p.Resident, "resident", p.Resident, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
+	fs.BoolVar(&p.Floor, "floor", true, "run the scenario floor first, to compare direct chats and visits with; --floor=false skips that")
+	fs.BoolVar(&p.Costs, "costs", true, "with visits: five more phases give the CPU of a visit, a push and a heartbeat; --costs=false skips them")
+	fs.BoolVar(&p.Search, "search", p.Search, "find the highest rate at which the last of --chats holds a p99 under 100 ms for 30 s; --search=false or a ramp skips that")
+	fs.BoolVar(&p.Restarts, "restarts", false, "nodes will restart: take no server figures, skip the search, and allow a late generator")
 	fs.StringVar(&p.Profiles, "server-profiles", "", "write the first node's CPU profile of each phase into this `directory`")
 }
 
 // loadFlags are those that Floor has too.
 func (p *Phones) loadFlags(fs *flag.FlagSet) {
 	fs.IntVar(&p.Users, "users", 10_000, "connected users")
-	fs.Float64Var(&p.Offline, "offline", 0.1, "share of all users who are offline and have a push target; they come on top of --users")
-	fs.Float64Var(&p.Rate, "rate", 1500, "deliveries a second to connected devices")
+	fs.Float64Var(&p.Offline, "offline", p.Offline, "share of the users with chats who are offline and have a push target; they come on top of --users")
+	p.Ramp = []float64{p.Rate}
+	fs.Var(rampFlag{p}, "rate", "`deliveries` a second; a list such as 200,400,800 is a ramp, with one phase for each")
+	fs.Float64Var(&p.Connects, "connects", 0, "visits a second: an offline phone connects, fetches what waits, stays for 2 s and leaves")
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
-	fs.DurationVar(&p.During, "during", 10*time.Second, "duration of each phase")
+	fs.DurationVar(&p.During, "during", p.During, "duration of each phase")
 }
+
+// rampFlag is --rate.
+type rampFlag struct{ p *Phones }
+
+func (f rampFlag) String() string {
+	if f.p == nil {
+		return ""
+	}
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(f.p.Ramp), "[]"), " ", ",")
+}
+
+func (f rampFlag) Set(list string) (err error) {
+	f.p.Ramp = nil
+	for text := range strings.SplitSeq(list, ",") {
+		if f.p.Rate, err = strconv.ParseFloat(strings.TrimSpace(text), 64); err != nil {
+			return fmt.Errorf("%q is not a number", text)
+		}
+		f.p.Ramp = append(f.p.Ramp, f.p.Rate)
+	}
+	return nil
+}
+
+// visits returns how many there are in a second, at a rate of deliveries.
+func (p *Phones) visits(rate float64) float64 {
+	if p.Connects == 0 && p.deliveriesPerVisit > 0 {
+		return rate / p.deliveriesPerVisit
+	}
+	return p.Connects
+}
+
+func (p *Phones) hasVisits() bool { return p.visits(p.Rate) > 0 }
 
 // Settings make users hibernate and rows leave memory within seconds, as those of a far larger
 // population do between two messages. Resident users have the node's default timers.
 func (p *Phones) Settings() Settings {
-	flags := []string{"--accept-rate=100000", "--push-allow-networks=127.0.0.1"}
+	flags := []string{liftAcceptRate, "--push-allow-networks=127.0.0.1"}
 	if p.Resident {
 		return Settings{ServeFlags: flags}
 	}
@@ -115,6 +166,12 @@ func (p *Phones) Validate() error {
 	f.check(p.Offline >= 0 && p.Offline <= 0.5, "offline: %g must be between 0 and 0.5", p.Offline)
 	f.check(p.History >= 0, "history: %d must not be negative", p.History)
 	f.rate(p.Rate)
+	highest := p.Rate
+	for _, rate := range p.Ramp[:max(0, len(p.Ramp)-1)] {
+		f.rate(rate)
+		highest = max(highest, rate)
+	}
+	p.checkVisits(&f, p.visits(highest))
 	f.durations(p.During, p.Warm)
 	f.check(p.HibernateAfter >= time.Second, "hibernate-after: %v must be at least 1s", p.HibernateAfter)
 	f.check(!p.Resident || p.HibernateAfter == wakingHibernateAfter, "hibernate-after: cannot be combined with --resident")
@@ -122,9 +179,25 @@ func (p *Phones) Validate() error {
 	return f.err()
 }
 
+// checkVisits checks that the offline phones suffice for so many visits a second.
+func (p *Phones) checkVisits(f *faults, visits float64) {
+	f.check(p.Connects >= 0, "connects: %g must not be negative", p.Connects)
+	withChats := people.New(p.Users, p.Offline, 0).All
+	f.check(p.accounts == 0 || p.accounts >= withChats && p.accounts <= accountsMax, "accounts: %d must be between %d, the users with chats, and %d", p.accounts, withChats, accountsMax)
+	if visits > 0 {
+		offline, needed := max(withChats, p.accounts)-p.Users, 2*visits*load.Stay.Seconds()
+		f.check(withChats > p.Users, "offline: visits need offline users with chats")
+		f.check(float64(offline) >= needed, "connects: %g visits a second need %.0f offline users, and there are %d", visits, needed, offline)
+	}
+}
+
 // Run measures once.
-func (p *Phones) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(p.Name())
+func (p *Phones) Run(ctx context.Context, env *Env) (*report.Result, error) {
+	return p.run(ctx, env, p.Name())
+}
+
+func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Result, err error) {
+	r := env.newResult(name)
 	r.Population, _ = p.population()
 	if !env.Node.Own() {
 		r.Note("the users are %s only if the node has the timers for that, which only --self sets", r.Population)
@@ -132,11 +205,21 @@ func (p *Phones) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 	if p.hibernationOverridden(env.Node.Set) {
 		r.Note("the users may not be %s: --serve-flag has set the node's hibernate-after", r.Population)
 	}
+	if p.Restarts {
+		env.unobserved = "--restarts is given"
+	}
 	floor, err := p.measureFloor(ctx, env, r) // while the node is empty and idle
 	if err != nil {
 		return nil, fmt.Errorf("%w; --floor=false skips the floor", err)
 	}
-	env.unobserved = p.Restarts
+	if env.Node.Own() {
+		empty, err := env.look(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r.EmptyAnonymousBytes = float64(empty.process.Anonymous)
+	}
+
 	w := &phoneWorld{World: &World{env: env}}
 	defer func() { err = errors.Join(err, w.close()) }()
 	if err := w.build(ctx, p, r); err != nil {
@@ -145,7 +228,7 @@ func (p *Phones) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 	figures := map[string]*report.Chat{directChats: &r.Direct, "groups8": &r.Groups8, "groups40": &r.Groups40, mixedChats: &r.Mixed}
 	var last report.Phase
 	for chats := range strings.SplitSeq(p.Chats, ",") {
-		if last, err = p.measure(ctx, w, r, PhaseSpec{Name: chats, Drive: w.traffic(chats, p.Rate), Overload: p.Restarts}); err != nil {
+		if last, err = p.ramp(ctx, w, r, chats, chats); err != nil {
 			return nil, err
 		}
 		*figures[chats] = last.Chat()
@@ -153,9 +236,14 @@ func (p *Phones) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 			r.BytesWrittenPerDelivery = float64(last.BytesWritten) / n
 		}
 	}
-	r.ServerCPUPerMillion, r.BytesWrittenPerMessage = last.ServerCPUPerMillion, last.BytesWrittenPerMessage
-	publishLatencies(r, last)
-	if p.Search && !p.Restarts {
+	publishTraffic(r, last)
+
+	if p.hasVisits() && p.Costs {
+		if err := p.measureCosts(ctx, w, r, last); err != nil {
+			return nil, err
+		}
+	}
+	if p.Search && !p.Restarts && len(p.Ramp) == 1 {
 		if err := p.search(ctx, w, r, last); err != nil {
 			return nil, err
 		}
@@ -165,6 +253,28 @@ func (p *Phones) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 		r.AddFloor(floor)
 	}
 	return r, err
+}
+
+// publishTraffic makes the figures of a phase those of the whole result.
+func publishTraffic(r *report.Result, p report.Phase) {
+	r.ServerCPUPerMillion, r.BytesWrittenPerMessage = p.ServerCPUPerMillion, p.BytesWrittenPerMessage
+	r.DeliveriesPerSecond, r.VisitsPerSecond, r.PushesPerSecond = p.DeliveriesPerSecond, float64(p.Visits)/p.Seconds, float64(p.Pushes)/p.Seconds
+	r.ServerCores, r.ResidentBytes, r.MaxAnonymousBytes = p.ServerCores, float64(p.ResidentBytes), float64(p.MaxAnonymousBytes)
+	publishLatencies(r, p)
+}
+
+// ramp runs one phase for each rate, and returns the last.
+func (p *Phones) ramp(ctx context.Context, w *phoneWorld, r *report.Result, name, chats string) (last report.Phase, err error) {
+	for i, rate := range p.Ramp {
+		s := PhaseSpec{Name: name, Drive: w.traffic(chats, rate), Overload: p.Restarts, Unsettled: i < len(p.Ramp)-1}
+		if len(p.Ramp) > 1 {
+			s.Name = fmt.Sprintf("%s-%g", name, rate)
+		}
+		if last, err = p.measure(ctx, w, r, s); err != nil {
+			break
+		}
+	}
+	return last, err
 }
 
 // search repeats a phase at other rates, and confirms the highest that holds.
@@ -185,11 +295,13 @@ func (p *Phones) search(ctx context.Context, w *phoneWorld, r *report.Result, fi
 	return err
 }
 
-// measure runs one phase. The offline users fetch their messages after it, so that it ends with
-// every message accounted for.
+// measure runs one phase. Unless it is Unsettled, the offline users fetch their messages after it,
+// so that it ends with every message accounted for.
 func (p *Phones) measure(ctx context.Context, w *phoneWorld, r *report.Result, s PhaseSpec) (report.Phase, error) {
-	if err := w.Cut(ctx, offlinePhones, Everybody); err != nil {
-		return report.Phase{}, err
+	if !w.unsettled {
+		if err := w.Cut(ctx, offlinePhones, Everybody); err != nil {
+			return report.Phase{}, err
+		}
 	}
 	var pushes uint64
 	profiled := func() error { return nil }
@@ -206,11 +318,9 @@ func (p *Phones) measure(ctx context.Context, w *phoneWorld, r *report.Result, s
 	s.Halted = func(ctx context.Context) error {
 		pushes = w.pushes.Load()
 		// The connections must not delay the last measured messages.
-		_, err := w.wait(ctx, s.Name+", last deliveries", phonesSettle, func(s load.Status) bool {
-			return quiet(s, 0)
-		})
-		if err == nil {
-			_, err = w.Connect(ctx, offlinePhones, Everybody, ComeBack)
+		_, err := w.wait(ctx, s.Name+", last deliveries", backlogTimeout, lastDelivered)
+		if err == nil && !s.Unsettled {
+			_, err = w.Connect(ctx, offlinePhones, Everybody)
 		}
 		return err
 	}
@@ -218,15 +328,23 @@ func (p *Phones) measure(ctx context.Context, w *phoneWorld, r *report.Result, s
 	if err = errors.Join(err, profiled()); err != nil {
 		return phase, err
 	}
-	if phase.DeliveriesPerSecond == 0 && !s.Overload {
+	if phase.DeliveriesPerSecond == 0 && !s.Overload && s.Drive.Parts != nil {
 		r.Invalidate("%s: no delivery was measured: raise --rate or --during", s.Name)
 	}
 	phase.Pushes = pushes
 	r.Phases = append(r.Phases, phase)
-	c := phase.Chat()
-	w.env.Printf("%s: %.0f deliveries/s at %.0f µs; p99 of accepted sends %.1f ms, of deliveries %.1f ms; %d refused",
-		s.Name, phase.DeliveriesPerSecond, c.Micros, c.SentP99Ms, c.DeliverP99Ms, phase.Refused)
+	if c := phase.Chat(); c != (report.Chat{}) {
+		w.env.Printf("%s: %.0f deliveries/s; p99 of accepted sends %.1f ms, of deliveries %.1f ms; %d refused",
+			s.Name, phase.DeliveriesPerSecond, c.SentP99Ms, c.DeliverP99Ms, phase.Refused)
+	}
 	return phase, nil
+}
+
+// lastDelivered reports whether the connected devices have all that they are going to get. Those
+// that have lost their connection must be back, or the latencies would leave out the worst.
+func lastDelivered(s load.Status) bool {
+	answered := s.Tally.Accepted+s.Tally.Refused >= s.Tally.Sent
+	return s.Live >= s.Wanted && (answered && quiet(s, 0) || quiet(s, stuck))
 }
 
 func (p *Phones) profile(ctx context.Context, env *Env, name string) error {

@@ -1,13 +1,14 @@
 package scenario
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,25 +31,27 @@ const (
 	readAfter = 250 * time.Millisecond
 	// historyAtOnce is how many deliveries of earlier messages are started together.
 	historyAtOnce = 3000
-	callsAtOnce   = 32
-	callRetries   = 5
 )
 
 // phoneWorld is the users of Phones, all in one worker, and their push service.
 type phoneWorld struct {
 	*World
-	name        func(i, all int) string // of a user, if set
-	kinds       []chatKind
-	pushService http.Server
-	serving     sync.WaitGroup
-	pushes      atomic.Uint64
+	name      func(i, all int) string // of a user, if set
+	kinds     []chatKind
+	withChats int // users; further accounts only visit
+	visits    func(rate float64) float64
+
+	hasPushTargets bool
+	pushService    http.Server
+	serving        sync.WaitGroup
+	pushes         atomic.Uint64
 }
 
 type chatKind struct {
 	name  string
 	size  int // of a group, or 0
 	flows load.Span
-	reach float64 // connected recipients of a message
+	reach float64 // recipients who get a message during a phase: the connected ones, or all if there are visits
 }
 
 // build leaves all users connected, with their groups, earlier messages and push targets.
@@ -65,15 +68,20 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	if w.name == nil {
 		w.name = func(i, _ int) string { return fmt.Sprint(prefix, i) }
 	}
-	made, err := e.Node.MakeNamedUsers(ctx, func(i int) string { return w.name(i, all.All) }, all.All)
+	accounts := max(all.All, p.accounts)
+	if p.hasVisits() {
+		r.Sessions, r.Accounts = all.Connected, accounts
+	}
+	e.Printf("making %d users", accounts)
+	made, err := e.Node.MakeNamedUsers(ctx, func(i int) string { return w.name(i, accounts) }, accounts)
 	if err != nil {
 		return err
 	}
 	s := w.setup(p, all, made)
-	if err := concurrently(ctx, len(s.Flows), func(i int) error { return w.createGroup(ctx, s, &s.Flows[i]) }); err != nil {
+	if err := target.Concurrently(ctx, len(s.Flows), func(i int) error { return w.createGroup(ctx, s, &s.Flows[i]) }); err != nil {
 		return err
 	}
-	e.Printf("%d users and %d groups made in %.1f s", all.All, len(s.Users)-all.All, time.Since(began).Seconds())
+	e.Printf("%d users and %d groups made in %.1f s", accounts, len(s.Users)-accounts, time.Since(began).Seconds())
 	if err := w.connectAll(ctx, run, s); err != nil {
 		return err
 	}
@@ -82,8 +90,12 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	}
 	if !e.Node.Here {
 		r.Note("offline users have no push target: the node cannot reach this machine's loopback")
-	} else if err := w.setPushTargets(ctx, made[all.Connected:]); err != nil {
-		return fmt.Errorf("%w; the nodes need --push-allow-networks 127.0.0.1, or pass --offline 0", err)
+	} else if err := w.setPushTargets(ctx, made[:all.All], all.Connected); err == nil {
+		w.hasPushTargets = true
+	} else if strings.Contains(err.Error(), "push-allow-networks") {
+		r.Note("offline users have no push target: the server's push-allow-networks does not have 127.0.0.1")
+	} else {
+		return err
 	}
 	e.Printf("set up in %.1f s", time.Since(began).Seconds())
 	return nil
@@ -91,8 +103,13 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 
 func (w *phoneWorld) populate(p *Phones) (people.Population, error) {
 	all := people.New(p.Users, p.Offline, w.env.Seed)
-	if n, err := w.env.workers(all.All); err != nil || n > 1 {
-		return all, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, or lower --users", all.All)
+	w.withChats, w.visits = all.All, p.visits
+	visitors := 0 // at once, beyond the users with chats
+	if p.accounts > all.All {
+		visitors = int(2 * p.visits(slices.Max(p.Ramp)) * load.Stay.Seconds())
+	}
+	if n, err := w.env.workers(all.All + visitors); err != nil || n > 1 {
+		return all, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, or lower --users", all.All+visitors)
 	}
 	return all, nil
 }
@@ -102,10 +119,10 @@ func (w *phoneWorld) setup(p *Phones, all people.Population, made []target.User)
 	_, idle := p.population()
 	s := &load.Setup{
 		Users: appendUsers(nil, made), ReadAfter: readAfter, Unread: uint64(p.History), IdleAfter: idle,
-		Offline: load.Span{From: all.Connected, To: all.All}, LeadersChange: p.Restarts || len(w.env.Node.Addresses()) > 1,
+		Offline: load.Span{From: all.Connected, To: len(made)},
 	}
-	w.addChats(s, all)
-	w.devs, w.spans, w.flows = all.All, [][]load.Span{{{To: all.All}, s.Offline}}, [][]load.Span{{{To: len(s.Flows)}}}
+	w.addChats(s, all, p.hasVisits())
+	w.devs, w.spans, w.flows = all.All, [][]load.Span{{{To: all.All}, {From: all.Connected, To: all.All}}}, [][]load.Span{{{To: len(s.Flows)}}}
 	return s
 }
 
@@ -113,12 +130,12 @@ func (w *phoneWorld) connectAll(ctx context.Context, run ledger.Run, s *load.Set
 	if err := w.startWorkers(ctx, run, []load.Setup{*s}); err != nil {
 		return err
 	}
-	_, err := w.Connect(ctx, allPhones, Everybody, ComeBack)
+	_, err := w.Connect(ctx, allPhones, Everybody)
 	return err
 }
 
 // addChats adds every kind of chat whatever is measured, so that users always have the same rows.
-func (w *phoneWorld) addChats(s *load.Setup, all people.Population) {
+func (w *phoneWorld) addChats(s *load.Setup, all people.Population, visits bool) {
 	for _, k := range []chatKind{{name: directChats}, {name: "groups8", size: 8}, {name: "groups40", size: 40}} {
 		var chats []people.Chat
 		if k.size == 0 {
@@ -127,6 +144,9 @@ func (w *phoneWorld) addChats(s *load.Setup, all people.Population) {
 			chats = all.Groups(k.size)
 		}
 		k.flows, k.reach = load.Span{From: len(s.Flows), To: len(s.Flows) + len(chats)}, all.Reach(chats)
+		if visits {
+			k.reach = float64(max(1, k.size-1))
+		}
 		w.kinds = append(w.kinds, k)
 		for _, c := range chats {
 			f := load.Flow{User: c.From, To: c.To[0]}
@@ -167,34 +187,43 @@ func (w *phoneWorld) sendHistory(ctx context.Context, n int) error {
 			if _, err := w.fleet.All(ctx, load.Order{Drive: &load.Drive{Window: n, Limit: n, From: from, To: to}}); err != nil {
 				return err
 			}
-			if _, err := w.wait(ctx, "earlier messages", phonesSettle, func(s load.Status) bool {
-				return s.Tally.Sent >= uint64(to*n) && s.Tally.Accepted >= uint64(from*n) && s.Open <= 4*historyAtOnce
-			}); err != nil {
+			st, err := w.wait(ctx, "earlier messages", phonesSettle, func(s load.Status) bool {
+				return s.Tally.Refused > 0 || s.Tally.Sent >= uint64(to*n) && s.Tally.Accepted >= uint64(from*n) && s.Open <= 4*historyAtOnce
+			})
+			if err != nil {
 				return err
+			}
+			if st.Tally.Refused > 0 {
+				return fmt.Errorf("earlier messages: %s", st.Problems[len(st.Problems)-1])
 			}
 		}
 	}
 	return errors.Join(w.halt(ctx), w.settle(ctx, "earlier messages", 0, phonesSettle))
 }
 
-// setPushTargets starts a push service that accepts everything, and makes it the users' target.
-func (w *phoneWorld) setPushTargets(ctx context.Context, users []target.User) error {
+// setPushTargets starts a push service that accepts everything, and makes it the target of the
+// users from one on. A phone that it notifies is the next to visit.
+func (w *phoneWorld) setPushTargets(ctx context.Context, users []target.User, from int) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	w.pushService.Handler = http.HandlerFunc(func(response http.ResponseWriter, _ *http.Request) {
+	w.pushService.Handler = http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
 		w.pushes.Add(1)
+		if user, err := strconv.Atoi(strings.TrimPrefix(request.URL.Path, "/")); err == nil && w.visits(1) > 0 {
+			_, _ = w.fleet[0].Do(request.Context(), load.Order{Pushed: &user}) // it fails only when the run has ended
+		}
 		response.WriteHeader(http.StatusCreated)
 	})
 	w.serving.Go(func() { _ = w.pushService.Serve(l) }) // until close
-	return concurrently(ctx, len(users), func(i int) error {
-		return w.env.Node.SetPushTarget(ctx, users[i].Devices[0].Token, fmt.Sprintf("http://%s/%d", l.Addr(), i))
+	return target.Concurrently(ctx, len(users)-from, func(i int) error {
+		return w.env.Node.SetPushTarget(ctx, users[from+i].Devices[0].Token, fmt.Sprintf("http://%s/%d", l.Addr(), from+i))
 	})
 }
 
-// traffic returns the open loop that makes so many deliveries a second to connected devices.
+// traffic returns the open loop that makes so many deliveries a second, with its visits.
 func (w *phoneWorld) traffic(chats string, deliveries float64) (d load.Drive) {
+	d.Visits = w.visits(deliveries)
 	kinds := slices.DeleteFunc(slices.Clone(w.kinds), func(k chatKind) bool { return chats != mixedChats && chats != k.name })
 	for _, k := range kinds {
 		rate := deliveries / float64(len(kinds)) / k.reach
@@ -207,22 +236,4 @@ func (w *phoneWorld) traffic(chats string, deliveries float64) (d load.Drive) {
 func (w *phoneWorld) close() error {
 	defer w.serving.Wait()
 	return errors.Join(w.Close(), w.pushService.Close())
-}
-
-// concurrently makes n calls, and returns one of their errors. It repeats a call that fails, which a busy node may cause.
-func concurrently(ctx context.Context, n int, call func(i int) error) error {
-	var running sync.WaitGroup
-	errs := make([]error, callsAtOnce)
-	for k := range errs {
-		running.Go(func() {
-			for i := k; i < n && errs[k] == nil; i += callsAtOnce {
-				errs[k] = call(i)
-				for try := 0; errs[k] != nil && try < callRetries && pass(ctx, time.Second) == nil; try++ {
-					errs[k] = call(i)
-				}
-			}
-		})
-	}
-	running.Wait()
-	return cmp.Or(errs...)
 }

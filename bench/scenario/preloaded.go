@@ -46,7 +46,7 @@ func (l *preloaded) build(ctx context.Context, env *Env) (*World, error) {
 
 // fill stores the messages, and has the pairs connect.
 func (l *preloaded) fill(ctx context.Context, w *World, r *report.Result) (stored report.Phase, err error) {
-	if _, err := w.Connect(ctx, storing, Senders, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, storing, Senders); err != nil {
 		return stored, err
 	}
 	if stored, err = w.store(ctx, storing, l.each()*l.Away, load.Drive{Window: 16, Limit: l.each()}); err != nil {
@@ -56,14 +56,14 @@ func (l *preloaded) fill(ctx context.Context, w *World, r *report.Result) (store
 	if err := w.Cut(ctx, storing, Senders); err != nil {
 		return stored, err
 	}
-	_, err = w.Connect(ctx, talking, Everybody, ComeBack)
+	_, err = w.Connect(ctx, talking, Everybody)
 	return stored, err
 }
 
 // empty connects the offline users and waits until all messages are accounted for.
 func (l *preloaded) empty(ctx context.Context, w *World, r *report.Result) error {
 	// The senders must be connected to get their receipts.
-	if err := w.begin(ctx, storing, Senders, ComeBack); err != nil {
+	if err := w.begin(ctx, storing, Senders); err != nil {
 		return err
 	}
 	return w.measureDrain(ctx, r, storing, l.each()*l.Away)

@@ -44,7 +44,7 @@ func (c *Recover) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	if !env.Node.Own() {
 		return nil, errors.New("only a node that the bench has started may be killed: use --self")
 	}
-	r := report.New(c.Name())
+	r := env.newResult(c.Name())
 	w, err := c.build(ctx, env)
 	if err != nil {
 		return nil, err

@@ -61,13 +61,13 @@ func (s *Saturate) Validate() error {
 
 // Run measures once.
 func (s *Saturate) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(s.Name())
+	r := env.newResult(s.Name())
 	w, err := env.Build(ctx, Sockets, Cohort{Users: s.Users, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	maximum, err := s.maximum(ctx, w, r)

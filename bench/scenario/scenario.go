@@ -20,8 +20,8 @@ type Scenario interface {
 	Flags(fs *flag.FlagSet)
 	// Validate reports every invalid parameter, before anything is started.
 	Validate() error
-	// Run measures once. An error means that there is no result. Lost messages and invalid
-	// measurements are reported in the result.
+	// Run measures once. Lost messages and invalid measurements are reported in the result. After
+	// an error, Env.Run keeps what the result of Env.newResult has by then.
 	Run(ctx context.Context, env *Env) (*report.Result, error)
 }
 
@@ -46,6 +46,8 @@ type Settings struct {
 	ServeFlags      []string
 	// OwnCluster implies --self, and lets the scenario add gateways.
 	OwnCluster bool
+	// TLS is the default of --tls.
+	TLS bool
 	// Relay implies --self, and starts the relay of Floor instead of a node.
 	Relay bool
 }
@@ -61,9 +63,16 @@ func SettingsOf(s Scenario) Settings {
 	return Settings{CheckpointEvery: checkpointEvery}
 }
 
+// Main is how many of All are listed first: those that most users need.
+const Main = 5
+
 // All scenarios, each new, in the order they are listed.
 func All() []Scenario {
-	return []Scenario{&Empty{}, &Idle{}, &Million{}, &Phones{}, &Floor{}, &Large{}, &History{}, &Pairs{}, &Devices{}, &Offline{}, &Storm{}, &Mixed{}, &Saturate{}, &Recover{}, &Join{}, &Cold{}, &Groups{}, &Media{}, &Webhooks{}, &Hostile{}}
+	return []Scenario{
+		&Peak{}, &Phones{}, &Pairs{}, &Idle{}, &Storm{},
+		&Empty{}, &Million{}, &Floor{}, &Large{}, &History{}, &Devices{}, &Offline{}, &Waiting{}, &Mixed{}, &Saturate{},
+		&Recover{}, &Join{}, &Cold{}, &Groups{}, &Media{}, &Webhooks{}, &Hostile{},
+	}
 }
 
 // Find a scenario by its name.
@@ -89,7 +98,11 @@ func (f *faults) even(name string, n int) {
 	f.check(n >= 2 && n%2 == 0, "%s: %d must be a positive even number", name, n)
 }
 
-func (f *faults) rate(rate float64) { f.check(rate > 0, "rate: %g must be greater than 0", rate) }
+const rateMax = 1e8
+
+func (f *faults) rate(rate float64) {
+	f.check(rate > 0 && rate <= rateMax, "rate: %g must be greater than 0, and at most %g", rate, rateMax)
+}
 
 func (f *faults) durations(during, warm time.Duration) {
 	f.check(during > 0 && warm >= 0, "during (%v) must be positive and warm (%v) must not be negative", during, warm)

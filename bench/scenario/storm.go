@@ -34,14 +34,14 @@ func (s *Storm) Validate() error {
 
 // Run measures once.
 func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	r := report.New(s.Name())
+	r := env.newResult(s.Name())
 	n := env.sessionsWithin(r, s.Sessions)
 	w, err := env.Build(ctx, Sockets, Cohort{Users: n, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	// Give every user a used mailbox and acks to store.
@@ -58,7 +58,7 @@ func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error)
 			if err := w.Cut(ctx, 0, Everybody); err != nil {
 				return err
 			}
-			return w.begin(ctx, 0, Everybody, StayAway)
+			return w.begin(ctx, 0, Everybody)
 		},
 		Done: func(s load.Status) bool { return s.Live == s.Wanted },
 		Took: func(s load.Status) (int64, int64) { return s.FirstDial, s.LastDrained },

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/machine"
 	"github.com/rookery-im/rookery/bench/report"
 )
 
@@ -41,6 +42,7 @@ const stuck = 20 * time.Second
 
 // Do runs a task. Latencies cover the messages scheduled since it began.
 func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
+	w.env.timeline.enter(w, t.Name, true)
 	if _, err := w.fleet.All(ctx, load.Order{Mark: true}); err != nil {
 		return report.Phase{}, err
 	}
@@ -61,7 +63,7 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 		}
 		// If progress stops, the ledger reports what is missing.
 		moved := max(began, s.LastAnswered, s.LastDelivered, s.LastDrained)
-		return t.Done(s) || s.Now-moved > int64(stuck)
+		return t.Done(s) || s.Live >= s.Wanted && s.Now-moved > int64(stuck)
 	})
 	if err != nil {
 		return report.Phase{}, err
@@ -70,8 +72,9 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 	if err != nil {
 		return report.Phase{}, err
 	}
-	p := phase(before, after, sample{pause: after.metrics[metricPauseMax]})
-	p.Name, p.MaxAnonymousBytes = t.Name, anonymous
+	w.env.vet(&before, &after)
+	p := phase(before, after, sample{pause: after.metrics[metricPauseMax], process: machine.Process{Anonymous: anonymous}})
+	p.Name = t.Name
 	p.Messages = t.Of.of(before.load, after.load)
 	from, to := t.Took(st)
 	if p.Seconds = time.Duration(to - from).Seconds(); p.Seconds > 0 {

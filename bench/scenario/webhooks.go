@@ -57,7 +57,7 @@ func (h *Webhooks) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 	if !env.Node.Own() || len(env.Node.Others) > 0 {
 		return nil, errors.New("the scenario restarts one node with other flags: use --self, without --nodes")
 	}
-	r := report.New(h.Name())
+	r := env.newResult(h.Name())
 	receiver, err := startReceiver("--webhook-url", "", "--webhook-events=message.accepted")
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (h *Webhooks) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
+	if _, err := w.Connect(ctx, 0, Everybody); err != nil {
 		return nil, err
 	}
 	var before int64

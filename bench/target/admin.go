@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/rookery-im/rookery/internal/adminkey"
 )
@@ -23,12 +24,15 @@ type Admin struct {
 	base  string
 	token string // sent as the bearer token, if set
 	http  *http.Client
+	made  *Made // nil unless the users are to be deleted
 }
+
+const callTimeout = 2 * time.Minute
 
 // NewAdmin takes host:port, or the path of a socket file.
 func NewAdmin(address string) *Admin {
-	t := &http.Transport{DisableCompression: true} // it would cost the node that is being timed
-	a := &Admin{base: "http://" + address, http: &http.Client{Transport: t, Timeout: 2 * time.Minute}}
+	t := &http.Transport{MaxIdleConnsPerHost: callsAtOnce, DisableCompression: true} // compression would cost the node that is being timed
+	a := &Admin{base: "http://" + address, http: &http.Client{Transport: t, Timeout: callTimeout}}
 	if strings.ContainsRune(address, '/') {
 		a.base = "http://admin"
 		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -67,6 +71,27 @@ type Rate struct {
 	Burst     float64 `json:"burst"`
 }
 
+// StatusError is a response that refuses a call.
+type StatusError struct {
+	Status int
+	text   string
+}
+
+func (e *StatusError) Error() string { return "target: " + e.text }
+
+// statusOf returns the status that has refused a call, or 0.
+func statusOf(err error) int {
+	if refusal, ok := errors.AsType[*StatusError](err); ok {
+		return refusal.Status
+	}
+	return 0
+}
+
+// printable keeps a response from controlling the terminal.
+func printable(body []byte) string {
+	return strings.Join(strings.FieldsFunc(string(body), func(r rune) bool { return !unicode.IsPrint(r) }), " ")
+}
+
 func (a *Admin) do(ctx context.Context, method, path string, body, into any) error {
 	var r io.Reader
 	if body != nil {
@@ -82,8 +107,8 @@ func (a *Admin) do(ctx context.Context, method, path string, body, into any) err
 	}
 	if a.token != "" {
 		req.Header.Set("Authorization", "Bearer "+a.token)
-		req.Header.Set("Content-Type", "application/json")
 	}
+	req.Header.Set("Content-Type", "application/json")
 	resp, err := a.http.Do(req)
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
@@ -94,7 +119,7 @@ func (a *Admin) do(ctx context.Context, method, path string, body, into any) err
 		return fmt.Errorf("target: %s: %w", path, err)
 	}
 	if resp.StatusCode >= 300 {
-		return fmt.Errorf("target: %s %s: %s %.200s", method, path, resp.Status, data)
+		return &StatusError{resp.StatusCode, fmt.Sprintf("%s %s: %d %.300s", method, path, resp.StatusCode, printable(data))}
 	}
 	if raw, ok := into.(*[]byte); ok {
 		*raw = data
@@ -157,8 +182,9 @@ type User struct {
 
 // Device of it.
 type Device struct {
-	Number uint32
-	Token  string
+	Number  uint32
+	Token   string
+	Refresh string
 }
 
 // bulkMost is how many users one request creates, which is the node's limit.
@@ -282,14 +308,23 @@ func (a *Admin) askFor(ctx context.Context, names []string, devices int, proof P
 		Users []struct {
 			User    string
 			Devices []struct {
-				Device uint32
-				Token  string
+				Device       uint32
+				Token        string
+				RefreshToken string
 			}
 			Error *struct{ Code, Message string }
 		}
 	}
 	if err := a.do(ctx, http.MethodPost, "/v1/users:bulk"+string(proof), ask, &made); err != nil {
+		if !isRefusal(err) { // some may exist now
+			a.made.addUsers(names...)
+		}
 		return nil, err
+	}
+	for _, u := range made.Users {
+		if u.Error == nil || u.Error.Code == "unavailable" || len(u.Devices) > 0 {
+			a.made.addUsers(u.User)
+		}
 	}
 	if len(made.Users) != len(names) {
 		return nil, fmt.Errorf("target: %d users were asked for, and %d made", len(names), len(made.Users))
@@ -304,7 +339,7 @@ func (a *Admin) askFor(ctx context.Context, names []string, devices int, proof P
 		}
 		users[i] = &User{Name: u.User}
 		for _, d := range u.Devices {
-			users[i].Devices = append(users[i].Devices, Device{d.Device, d.Token})
+			users[i].Devices = append(users[i].Devices, Device{d.Device, d.Token, d.RefreshToken})
 		}
 	}
 	return users, nil
@@ -316,22 +351,11 @@ type Metrics map[string]float64
 
 // Metrics reads them all.
 func (a *Admin) Metrics(ctx context.Context) (Metrics, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.base+"/metrics", nil)
-	if err != nil {
-		return nil, fmt.Errorf("target: metrics: %w", err)
+	var text []byte
+	if err := a.do(ctx, http.MethodGet, "/metrics", nil, &text); err != nil {
+		return nil, err
 	}
-	if a.token != "" {
-		req.Header.Set("Authorization", "Bearer "+a.token)
-	}
-	resp, err := a.http.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("target: metrics: %w", err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("target: metrics: %s", resp.Status)
-	}
-	return ParseMetrics(resp.Body)
+	return ParseMetrics(bytes.NewReader(text))
 }
 
 // ParseMetrics reads Prometheus' text format, as far as a node writes it.

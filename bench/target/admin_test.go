@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/bench/machine"
 	"github.com/rookery-im/rookery/internal/adminkey"
 )
 
@@ -110,7 +111,7 @@ func TestMakeUsers(t *testing.T) {
 	if fmt.Sprint(asked) != "[500 1000 1000]" || made != 2500 || len(users) != 2500 {
 		t.Errorf("asked %v, made %d", asked, made)
 	}
-	if u := users[2499]; u.Name != "x2499" || len(u.Devices) != 2 || u.Devices[1] != (Device{2, "x2499/2"}) {
+	if u := users[2499]; u.Name != "x2499" || len(u.Devices) != 2 || u.Devices[1] != (Device{Number: 2, Token: "x2499/2"}) {
 		t.Errorf("got %+v", u)
 	}
 	busy = "x3"
@@ -121,34 +122,43 @@ func TestMakeUsers(t *testing.T) {
 	if u := users[3]; u.Name != "x3-1" || len(u.Devices) != 1 || users[4].Name != "x4" {
 		t.Errorf("got %+v", users)
 	}
-	taken = "x7"
+	taken, a.made = "x7", &Made{}
 	if _, err := a.MakeUsers(t.Context(), "x", 10, 1, Tokens, func(int) {}); err == nil || !strings.Contains(err.Error(), "already_exists") {
 		t.Errorf("got %v", err)
+	}
+	if slices.Contains(a.made.Users, taken) || !slices.Contains(a.made.Users, busy) || len(a.made.Users) != 9 {
+		t.Errorf("these would be deleted, although %s is somebody else's: %v", taken, a.made.Users)
 	}
 }
 
 // A node that the bench did not start is never killed.
 func TestGiven(t *testing.T) {
 	ready := http.StatusOK
+	started, _ := machine.StartTime(os.Getpid()) // 0 on other systems
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/readyz":
 			w.WriteHeader(ready)
 		case "/metrics":
-			fmt.Fprintf(w, "process_cpu_seconds_total 123456\nprocess_resident_memory_bytes 4096\n")
+			fmt.Fprintf(w, "process_cpu_seconds_total 123456\nprocess_resident_memory_bytes 4096\n%s %f\n", MetricStarted, started)
+		case "/v1/status":
+			fmt.Fprint(w, `{"members":[{"number":1},{"number":2},{"number":3}]}`)
 		default:
 			fmt.Fprintf(w, `{"pid":%d,"version":"v1"}`, os.Getpid())
 		}
 	}))
 	defer s.Close()
 	admin := strings.TrimPrefix(s.URL, "http://")
-	n, err := Given(t.Context(), "127.0.0.1:1", admin, adminkey.Files{}, 0)
+	n, err := Given(t.Context(), []string{admin}, adminkey.Files{}, 0)
 	if err != nil || n.About.PID != os.Getpid() || n.Own() {
 		t.Fatalf("%+v, %v", n, err)
 	}
-	// This process is not the one that has used so much.
+	if !strings.Contains(n.Uncovered, "3 nodes") {
+		t.Errorf("one admin address of three: %q", n.Uncovered)
+	}
+	// In two containers, the node and the bench have the same pid.
 	if n.Here {
-		t.Error("another process is mistaken for the node's")
+		t.Error("the bench is mistaken for the node")
 	}
 	m, err := n.Metrics(t.Context())
 	if err != nil {
@@ -157,7 +167,7 @@ func TestGiven(t *testing.T) {
 	if p, err := n.Process(m); err != nil || p.CPU != 123456*time.Second || p.Resident != 4096 {
 		t.Errorf("%+v, %v", p, err)
 	}
-	if told, err := Given(t.Context(), "127.0.0.1:1", admin, adminkey.Files{}, os.Getpid()); err != nil || !told.Here {
+	if told, err := Given(t.Context(), []string{admin}, adminkey.Files{}, os.Getpid()); err != nil || !told.Here {
 		t.Errorf("an explicit pid is not trusted: %v", err)
 	}
 	if err := n.Kill(); !errors.Is(err, errNotOwn) {
@@ -170,7 +180,7 @@ func TestGiven(t *testing.T) {
 		t.Error(err)
 	}
 	ready = http.StatusServiceUnavailable
-	if _, err := Given(t.Context(), "127.0.0.1:1", admin, adminkey.Files{}, 7); err == nil {
+	if _, err := Given(t.Context(), []string{admin}, adminkey.Files{}, 7); err == nil {
 		t.Error("a node that is not ready is measured")
 	}
 }

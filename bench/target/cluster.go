@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/machine"
 )
 
@@ -18,11 +19,15 @@ const replicatedTimeout = 2 * time.Minute
 
 // Placement is where a cluster's replicas are, according to its status.
 type Placement struct {
-	FullyReplicated bool `json:"fullyReplicated"`
-	Members         []struct {
-		Number uint16 `json:"number"`
-	} `json:"members"`
-	Groups []RaftGroup `json:"groups"`
+	FullyReplicated bool        `json:"fullyReplicated"`
+	Members         []Member    `json:"members"`
+	Groups          []RaftGroup `json:"groups"`
+}
+
+// Member is one node of a cluster.
+type Member struct {
+	Number uint16 `json:"number"`
+	Node   string `json:"node"`
 }
 
 // RaftGroup is one Raft group's placement, by node number. Group 0 is the meta group; the others
@@ -127,11 +132,11 @@ func (n *Node) grow(ctx context.Context, cfg SelfConfig, gossip string) error {
 	}
 }
 
-// Addresses of clients, of all nodes.
-func (n *Node) Addresses() []string {
-	all := append([]string{n.Address}, n.further...)
+// Addresses returns the endpoints of all nodes.
+func (n *Node) Addresses() []endpoint.Endpoint {
+	all := slices.Clone(n.Endpoints)
 	for _, other := range n.Others {
-		all = append(all, other.Address)
+		all = append(all, other.Endpoints...)
 	}
 	return all
 }

@@ -2,10 +2,10 @@ package target
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,19 +14,18 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/bench/machine"
-	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/internal/selfsigned"
 )
 
 // Node that is measured.
 type Node struct {
 	*Admin
-	// Address of clients.
-	Address string
-	About   About
-	// TLS is whether clients connect with TLS.
-	TLS bool
+	About About
+	// Endpoints are where clients connect. The first worked when the run began.
+	Endpoints []endpoint.Endpoint
+	// Uncovered, if set, says why Metrics and Process do not cover all nodes of the cluster.
+	Uncovered string
 	// Lifted describes the limits disabled on our own node; Set describes its other settings.
 	Lifted, Set []string
 	// VirtualSocket is the admin socket, if the node accepts virtual connections.
@@ -36,9 +35,8 @@ type Node struct {
 	// Others are the other nodes of the cluster. Metrics and Process then cover all nodes together.
 	Others []*Node
 
-	own *own
-	// further are the client addresses of the other nodes of a running cluster.
-	further []string
+	own  *own
+	rest *http.Client // of the first endpoint
 }
 
 // own is the process of a node that was started here.
@@ -52,57 +50,6 @@ type own struct {
 	process *exec.Cmd
 	ended   chan struct{}
 	next    SelfConfig // of a node that joins; none if there is no cluster
-}
-
-// Given attaches to a running node. With pid 0 it asks the node, and checks whether that process is
-// on this machine. The addresses of other nodes may follow its own, separated by commas.
-func Given(ctx context.Context, address, admin string, credentials adminkey.Files, pid int) (*Node, error) {
-	access, err := credentials.Open(admin)
-	if err != nil {
-		return nil, err
-	}
-	all := strings.Split(address, ",")
-	n := &Node{Admin: openAdmin(access), Address: all[0], further: all[1:], Here: pid != 0}
-	if n.About, err = n.Admin.About(ctx); err != nil {
-		return nil, err
-	}
-	if pid != 0 {
-		n.About.PID = pid
-		return n, n.Ready(ctx)
-	}
-	m, err := n.Metrics(ctx)
-	if err != nil {
-		return nil, err
-	}
-	n.Here = same(n.About.PID, m)
-	return n, n.Ready(ctx)
-}
-
-// same compares the usage that the node reports with that of the local process with its pid. In a
-// container or on another machine, that pid is a different process.
-func same(pid int, m Metrics) bool {
-	const apart = time.Second
-	p, err := machine.ReadProcess(pid)
-	if err != nil {
-		return false
-	}
-	d := p.CPU - time.Duration(m[metricCPU]*float64(time.Second))
-	return m[metricCPU] > 0 && d > -apart && d < apart
-}
-
-// The node's metrics about its own process.
-const (
-	metricCPU      = "process_cpu_seconds_total"
-	metricResident = "process_resident_memory_bytes"
-)
-
-// Process returns the resources that the node's process has used. For a local node it asks the
-// operating system. Otherwise it uses the node's metrics, which have no disk figures.
-func (n *Node) Process(m Metrics) (machine.Process, error) {
-	if n.Here {
-		return n.processes()
-	}
-	return machine.Process{CPU: time.Duration(m[metricCPU] * float64(time.Second)), Resident: int64(m[metricResident])}, nil
 }
 
 // SelfConfig configures a node that the bench starts.
@@ -147,7 +94,8 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 		lifted = []string{"rate of sends of a device (1000000/s, burst 1000000)", "registration (users are made over the admin address)"}
 	}
 	o.args = slices.Concat(command, cfg.Extra)
-	n := &Node{Admin: NewAdmin(admin), Address: address, Here: true, Lifted: lifted, Set: set, own: o}
+	n := &Node{Admin: NewAdmin(admin), Here: true, Lifted: lifted, Set: set, own: o}
+	n.SetEndpoints(endpoint.Own(address, cfg.TLS))
 	if len(cfg.VirtualCommand) > 0 {
 		n.VirtualSocket = admin
 		n.Lifted = append(n.Lifted,
@@ -208,17 +156,21 @@ func (n *Node) useTLS() error {
 	}
 	file := filepath.Join(n.own.dir, "tls.pem")
 	n.own.args = append(n.own.args, "--tls-cert", file, "--tls-key", file)
-	n.TLS, n.Set = true, append(n.Set, "TLS for clients")
+	n.Set = append(n.Set, "TLS for clients")
 	return os.WriteFile(file, pair, 0o600)
 }
 
-// newClient returns a REST client of the node's client address.
-func (n *Node) newClient() *Admin {
-	access := adminkey.Access{Address: n.Address}
-	if n.TLS {
-		access.TLS = &tls.Config{InsecureSkipVerify: true} // the bench's own node, with a self-signed certificate
-	}
-	return openAdmin(access)
+// SetEndpoints says where clients connect.
+func (n *Node) SetEndpoints(all ...endpoint.Endpoint) {
+	n.Endpoints, n.rest = all, &http.Client{Transport: all[0].Transport(), Timeout: callTimeout}
+}
+
+// TLS reports whether clients connect with TLS.
+func (n *Node) TLS() bool { return n.Endpoints[0].TLS }
+
+// as returns a REST client of the device with the token.
+func (n *Node) as(token string) *Admin {
+	return &Admin{base: n.Endpoints[0].URL(), token: token, http: n.rest}
 }
 
 // Own reports whether the node was started here, so that it may be killed.
@@ -333,12 +285,15 @@ const stopTimeout = 3 * time.Minute
 // has failed, the error quotes its log.
 func (n *Node) Close() error {
 	n.Admin.http.CloseIdleConnections()
-	if n.own == nil {
-		return nil
+	if n.rest != nil {
+		n.rest.CloseIdleConnections()
 	}
 	var errs []error
 	for _, other := range n.Others {
 		errs = append(errs, other.Close())
+	}
+	if n.own == nil {
+		return nil
 	}
 	if n.own.process != nil {
 		_ = n.own.process.Process.Signal(os.Interrupt) // it may have ended

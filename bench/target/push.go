@@ -15,10 +15,7 @@ func (n *Node) SetPushTarget(ctx context.Context, token, endpoint string) error 
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
-	client := n.newClient()
-	client.token = token
-	defer client.http.CloseIdleConnections()
 	encode := base64.RawURLEncoding.EncodeToString
 	keys := map[string]string{"p256dh": encode(key.PublicKey().Bytes()), "auth": encode([]byte(rand.Text()[:16]))}
-	return client.do(ctx, http.MethodPut, "/v1/push", map[string]any{"webPush": map[string]any{"endpoint": endpoint, "keys": keys}}, nil)
+	return n.as(token).do(ctx, http.MethodPut, "/v1/push", map[string]any{"webPush": map[string]any{"endpoint": endpoint, "keys": keys}}, nil)
 }

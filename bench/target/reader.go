@@ -10,7 +10,7 @@ import (
 type Reader struct{ client *Admin }
 
 // NewReader returns a Reader, which the caller closes.
-func (n *Node) NewReader() Reader { return Reader{n.newClient()} }
+func (n *Node) NewReader() Reader { return Reader{n.as("")} }
 
 // Get returns the body of a response to the user's first device, and the microseconds that it took.
 func (r Reader) Get(ctx context.Context, u User, path string) (body []byte, micros float64, err error) {

@@ -6,21 +6,24 @@ import (
 	"path/filepath"
 	"runtime"
 
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/relay"
 )
 
 // Relay starts the relay of `bench floor` in place of a node, with a directory of its own in parent.
 // Of the admin API, it has only Ready and Metrics.
-func Relay(ctx context.Context, binary, parent string) (*Node, error) {
+func Relay(ctx context.Context, binary, parent string, withTLS bool) (*Node, error) {
 	o, address, err := newOwn(binary, parent)
 	if err != nil {
 		return nil, err
 	}
 	o.args = []string{"bench", relay.Command, address, filepath.Join(o.dir, "messages")}
-	n := &Node{
-		Admin: NewAdmin(address), Address: address, Here: true, own: o,
-		About: About{Version: "relay", Go: runtime.Version(), Data: o.dir},
+	if withTLS {
+		o.args = append(o.args, relay.WithTLS)
 	}
+	n := &Node{Here: true, own: o, About: About{Version: "relay", Go: runtime.Version(), Data: o.dir}}
+	n.SetEndpoints(endpoint.Own(address, withTLS))
+	n.Admin = n.as("")
 	if err := n.Start(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}

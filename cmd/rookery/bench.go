@@ -39,7 +39,7 @@ func measure(ctx context.Context, args []string, std streams) error {
 	if errors.As(err, &wrong) {
 		return &usageError{err}
 	}
-	if err != nil && ctx.Err() != nil {
+	if errors.Is(err, context.Canceled) {
 		return fmt.Errorf("the benchmark was interrupted: %w", err)
 	}
 	return err

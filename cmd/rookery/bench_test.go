@@ -215,15 +215,15 @@ func TestBenchPhones(t *testing.T) {
 	}
 }
 
-// Resident users have the node's own timers, and the devices of phones can use TLS.
+// Resident users have the node's own timers, and the devices of phones and of its floor can use TLS.
 func TestBenchResidentPhonesWithTLS(t *testing.T) {
 	t.Parallel()
 	r, _ := benchRun(t, "phones", "--resident", "--tls", "--users", "40", "--chats", "direct", "--rate", "200", "--warm", "0s", "--during", "300ms", "--search=false")
 	if r.Population != "resident" || r.Node.CheckpointEvery != "1m0s" || strings.Contains(strings.Join(r.Node.Set, " "), "hibernate") {
 		t.Errorf("%s users on %+v", r.Population, r.Node)
 	}
-	if r.FloorRatio != 0 || !strings.Contains(strings.Join(r.Notes, " "), "floor was not measured") {
-		t.Errorf("%v times the floor, with the notes %q", r.FloorRatio, r.Notes)
+	if !r.TLS || len(r.Phases) != 2 || r.Phases[1].Name != "floor" {
+		t.Errorf("TLS %v, with the phases %+v", r.TLS, r.Phases)
 	}
 }
 
@@ -291,6 +291,12 @@ func TestBenchCalls(t *testing.T) {
 		{[]string{"floor", "--nodes", "3"}, 2, "measures no node"},
 		{[]string{"floor", "--runs", "0", "--json", filepath.Join(t.TempDir(), "absent", "result.json")}, 2, "json: the folder"},
 		{[]string{"compare", empty, empty}, 1, "names no scenario"},
+		{[]string{"pairs", "--require", "deliverMs.p98<1"}, 2, "no figure deliverMs.p98"},
+		{[]string{"pairs", "--addr", "localhost"}, 2, "HOST:PORT"},
+		{[]string{"phones", "--rate", "100,0,300"}, 2, "rate: 0"},
+		{[]string{"phones", "--connects", "1000"}, 2, "offline users"},
+		{[]string{"peak", "--accounts", "100"}, 2, "accounts: 100"},
+		{[]string{"pairs", "--self", "--delete-users"}, 2, "cannot be combined"},
 		{[]string{"relay"}, 2, "bench floor"},
 		{nil, 0, ""},
 		{[]string{"pairs", "--help"}, 0, "window"},

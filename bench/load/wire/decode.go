@@ -57,6 +57,7 @@ type Frame struct {
 	ReadTo      uint64
 	Undelivered int // ranges
 
+	HeartbeatSeconds        uint64 // welcome: rounded up
 	InFlight                uint64 // welcome: limits
 	InFlightPerConversation uint64
 	SendsPerSecond          uint64 // as float64 bits
@@ -261,9 +262,20 @@ func (f *Frame) receipt(field protowire.Number, v uint64, b []byte) error {
 }
 
 func (f *Frame) welcome(field protowire.Number, _ uint64, b []byte) error {
-	if field == 5 {
+	switch field {
+	case 4:
+		return each(b, f.heartbeat)
+	case 5:
 		return each(b, f.limits)
 	}
+	return nil
+}
+
+func (f *Frame) heartbeat(field protowire.Number, v uint64, _ []byte) error {
+	if field == 2 { // nanoseconds
+		v = min(v, 1)
+	}
+	f.HeartbeatSeconds += v
 	return nil
 }
 

@@ -28,6 +28,7 @@ const (
 	sendTo      = 2
 	sendKind    = 3
 	sendPayload = 4
+	sendPush    = 8
 
 	ackSeq = 1
 
@@ -46,8 +47,8 @@ const (
 	conversationGroup = 2
 )
 
-// kindText is Kind TEXT.
-const kindText = 1
+// Kind TEXT and Push NONE.
+const kindText, pushNone = 1, 1
 
 func sizeBytes(n int) int { return 1 + protowire.SizeBytes(n) } // with a tag of one byte
 
@@ -94,8 +95,18 @@ func AppendHello(dst []byte, token, client string, acked uint64) []byte {
 
 // AppendSend appends a send of a text to a user or group; id is a UUID as text.
 func AppendSend(dst, id []byte, to string, payload []byte) []byte {
+	return appendSend(dst, id, to, payload, 0)
+}
+
+// AppendSendWithoutPush is AppendSend for a message that causes no notification.
+func AppendSendWithoutPush(dst, id []byte, to string, payload []byte) []byte {
+	return appendVarint(appendSend(dst, id, to, payload, sizeVarint(pushNone)), sendPush, pushNone)
+}
+
+// appendSend leaves room in the frame's length for more bytes of fields, which the caller appends.
+func appendSend(dst, id []byte, to string, payload []byte, more int) []byte {
 	conv := sizeBytes(len(to))
-	n := sizeBytes(len(id)) + sizeBytes(conv) + sizeVarint(kindText) + sizeBytes(len(payload))
+	n := sizeBytes(len(id)) + sizeBytes(conv) + sizeVarint(kindText) + sizeBytes(len(payload)) + more
 	dst = appendHead(dst, frameSend, n)
 	dst = appendBytes(dst, sendID, id)
 	dst = appendTag(dst, sendTo, protowire.BytesType)

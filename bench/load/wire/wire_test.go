@@ -29,6 +29,7 @@ func TestFramesWritten(t *testing.T) {
 		{"hello", AppendHello(nil, long, "bench/1", 0), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Hello{Hello: &clientpb.Hello{Token: long, Client: "bench/1"}}}},
 		{"hello with acked", AppendHello(nil, "t", "b", 1<<40), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Hello{Hello: &clientpb.Hello{Token: "t", Client: "b", Acked: 1 << 40}}}},
 		{"send", AppendSend(nil, []byte("id"), "bob", []byte(long)), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: &clientpb.Send{Id: "id", To: user("bob"), Kind: clientpb.Kind_TEXT, Payload: []byte(long)}}}},
+		{"send without push", AppendSendWithoutPush(nil, []byte("id"), "bob", []byte("x")), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: &clientpb.Send{Id: "id", To: user("bob"), Kind: clientpb.Kind_TEXT, Payload: []byte("x"), Push: clientpb.Send_NONE}}}},
 		{"ack", AppendAck(nil, 1<<60), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ack{Ack: &clientpb.Ack{Seq: 1 << 60}}}},
 		{"read", AppendRead(nil, "bob", 7), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: user("bob"), Order: 7}}}},
 		{"typing", AppendTyping(nil, "bob"), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: user("bob"), On: true}}}},
@@ -56,7 +57,7 @@ func TestFramesRead(t *testing.T) {
 		want  Frame
 	}{
 		{&clientpb.ServerFrame{Ref: 4, Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{User: "u", Heartbeat: durationpb.New(1), Limits: limits}}},
-			Frame{Kind: Welcome, Ref: 4, InFlight: 256, InFlightPerConversation: 64, SendsPerSecond: math.Float64bits(128)}},
+			Frame{Kind: Welcome, Ref: 4, HeartbeatSeconds: 1, InFlight: 256, InFlightPerConversation: 64, SendsPerSecond: math.Float64bits(128)}},
 		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Sent{Sent: &clientpb.Sent{Id: "i", Conversation: user("bob"), Order: 3, Time: 1 << 62, Duplicate: true}}},
 			Frame{Kind: Sent, ID: []byte("i"), Conversation: []byte("bob"), Order: 3, Time: 1 << 62, Duplicate: true}},
 		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{

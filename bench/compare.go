@@ -1,0 +1,61 @@
+package bench
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+
+	"github.com/rookery-im/rookery/bench/report"
+)
+
+// compare sets two results side by side. With a requirement, both must also be sound.
+func compare(p Program, args []string) error {
+	var required []report.Requirement
+	fs := flag.NewFlagSet("rookery bench compare BEFORE.json AFTER.json", flag.ContinueOnError)
+	fs.SetOutput(p.Err)
+	requireFlag(fs, &required, "exit with 1 unless a figure, new over old, meets this `bound`, such as 'deliverMs.p99<1.2'; repeatable")
+	var paths []string
+	for ; len(args) > 0; args = fs.Args()[min(1, fs.NArg()):] { // flags may follow the files
+		if err := parseFlags(fs, args); err != nil {
+			return err
+		}
+		paths = append(paths, fs.Args()[:min(1, fs.NArg())]...)
+	}
+	if len(paths) != 2 {
+		return &UsageError{errors.New("bench compare: two files are needed: BEFORE.json AFTER.json")}
+	}
+
+	var both [2]report.Result
+	var errs []error
+	for i, path := range paths {
+		if err := readResult(path, &both[i]); err != nil {
+			return fmt.Errorf("bench compare: %w", err)
+		}
+		if err := soundness(&both[i]); err != nil && len(required) > 0 {
+			errs = append(errs, fmt.Errorf("%s: %w", path, err))
+		}
+	}
+	if err := report.Compare(p.Out, &both[0], &both[1]); err != nil {
+		return err
+	}
+	for _, q := range required {
+		errs = append(errs, missed(q.CheckRatio(&both[0], &both[1])))
+	}
+	return errors.Join(errs...)
+}
+
+func readResult(path string, into *report.Result) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, into); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	if into.Scenario == "" {
+		return fmt.Errorf("%s names no scenario; give a file that rookery bench --json has written", path)
+	}
+	return nil
+}

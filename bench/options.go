@@ -1,0 +1,211 @@
+package bench
+
+import (
+	"crypto/x509"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load/endpoint"
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/scenario"
+	"github.com/rookery-im/rookery/bench/target"
+	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/internal/plaintext"
+)
+
+// tlsScenarios have the flag --tls.
+var tlsScenarios = []string{"floor", "idle", "pairs", "peak", "phones", "storm"}
+
+// The flags of a node that the bench starts, and of one that is running.
+var (
+	ownNodeFlags   = []string{"binary", "dir", "checkpoint-every", "serve-flag", "nodes", "tls", "before-send"}
+	givenNodeFlags = []string{"addr", "ca", "delete-users", "admin", "admin-token-file", "admin-ca", "admin-tls-cert", "pid"}
+)
+
+// options are the flags that all scenarios share.
+type options struct {
+	self        bool
+	beforeSend  bool
+	tls         bool
+	nodes       int
+	binary      string
+	address, ca string
+	endpoints   []endpoint.Endpoint // from those
+	admin       string
+	credentials adminkey.Files
+	pid         int
+	dir         string
+	memory      bool
+	checkpoints time.Duration
+	serveFlags  []string
+	json, html  string
+	runs        int
+	workers     int
+	payload     int
+	ackDelay    time.Duration
+	ackEach     bool
+	atOnce      int
+	seed        uint64
+	probe       time.Duration
+	profile     string
+	atOnceGiven bool
+	required    []report.Requirement
+	deleteUsers bool
+
+	// What the runs leave for --delete-users.
+	given *target.Node
+	made  target.Made
+}
+
+// flags returns those of a scenario and those that all share.
+func (o *options) flags(p Program, s scenario.Scenario) *flag.FlagSet {
+	fs := flag.NewFlagSet("rookery bench "+s.Name(), flag.ContinueOnError)
+	fs.SetOutput(p.Err)
+	s.Flags(fs)
+	settings := scenario.SettingsOf(s)
+	fs.BoolVar(&o.self, "self", false, "start a node for the run, as a child process with an empty data directory")
+	if slices.Contains(tlsScenarios, s.Name()) {
+		fs.BoolVar(&o.tls, "tls", settings.TLS, "with --self: devices connect with TLS")
+	}
+	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server figures are summed over all nodes")
+	fs.StringVar(&o.binary, "binary", "", "with --self: the rookery binary that the nodes run (default: this one)")
+	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "where clients connect: HOST:PORT, or an http, https, ws or wss URL; several are separated by commas")
+	fs.StringVar(&o.ca, "ca", "", "file with the CA of the certificate at --addr, instead of the system's; HOST:PORT then has TLS")
+	fs.BoolVar(&o.deleteUsers, "delete-users", false, "delete the users and groups of this run at its end")
+	fs.StringVar(&o.admin, "admin", "127.0.0.1:9090", "the admin address of each node, separated by commas: host:port, https://host:port or the path of a socket file")
+	o.credentials.Flags(fs)
+	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
+	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
+	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory in memory; the report notes it")
+	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval; its usual default is longer and writes less")
+	fs.BoolVar(&o.beforeSend, "before-send", false, "with --self: the node asks a before-send hook in this process, which allows everything")
+	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
+		if name, _, _ := strings.Cut(strings.TrimLeft(s, "-"), "="); name == "listen" || name == "admin" {
+			return errors.New("--self chooses the node's addresses; start the node yourself, and give --addr and --admin")
+		}
+		o.serveFlags = append(o.serveFlags, s)
+		return nil
+	})
+	fs.StringVar(&o.json, "json", "", "write the result to this file")
+	fs.StringVar(&o.html, "html", "", "write a page with charts to this file")
+	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
+	fs.IntVar(&o.workers, "workers", 0, "processes that generate load (0: as few as descriptors allow)")
+	fs.IntVar(&o.payload, "payload", 100, "bytes of a message's payload")
+	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device delays an ack to batch it (20 times as long for receipts), as the Go SDK does")
+	fs.BoolVar(&o.ackEach, "ack-each", false, "ack every message by itself, at once")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts; 200 by default if --addr is not IPv4 loopback")
+	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
+	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of this process, which generates the load unless there are several workers, to this file")
+	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long the disk is probed before and after")
+	requireFlag(fs, &o.required, "exit with 1 unless a figure of the JSON meets this `bound`, such as 'deliverMs.p99<100'; repeatable")
+	fs.Usage = func() {
+		fmt.Fprintf(p.Err, "rookery bench %s: %s\n\n", s.Name(), s.Doc())
+		fs.PrintDefaults()
+	}
+	return fs
+}
+
+func requireFlag(fs *flag.FlagSet, into *[]report.Requirement, usage string) {
+	fs.Func("require", usage, func(text string) error {
+		q, err := report.ParseRequirement(text)
+		*into = append(*into, q)
+		return err
+	})
+}
+
+func parseFlags(fs *flag.FlagSet, args []string) error {
+	err := fs.Parse(args)
+	if err == nil || errors.Is(err, flag.ErrHelp) {
+		return err
+	}
+	return &UsageError{err}
+}
+
+func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
+	o := &options{}
+	fs := o.flags(p, s)
+	if err := parseFlags(fs, args); err != nil {
+		return nil, err
+	}
+	var errs []error
+	check := func(ok bool, format string, args ...any) {
+		if !ok {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
+	}
+	settings := scenario.SettingsOf(s) // they may depend on its flags
+	o.serveFlags = slices.Concat(settings.ServeFlags, o.serveFlags)
+	o.self = o.self || settings.OwnCluster || settings.Relay
+	check(fs.NArg() == 0, "unexpected argument %q", fs.Arg(0))
+	check(o.runs >= 1 && o.runs <= 99, "runs: %d must be between 1 and 99", o.runs)
+	check(o.payload >= 16 && o.payload <= 64<<10, "payload: %d must be between 16 and 65536", o.payload)
+	check(o.ackDelay >= 0 && o.ackDelay <= time.Second, "ack-delay: %v must be between 0 and 1s", o.ackDelay)
+	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
+	check(hasFolder(o.json), "json: the folder of %s does not exist", o.json)
+	check(hasFolder(o.html), "html: the folder of %s does not exist", o.html)
+	checkpoints := settings.CheckpointEvery
+	fs.Visit(func(f *flag.Flag) {
+		if f.Name == "checkpoint-every" {
+			checkpoints = o.checkpoints
+			check(checkpoints > 0, "checkpoint-every: %v must be greater than 0", checkpoints)
+		}
+		o.atOnceGiven = o.atOnceGiven || f.Name == "at-once"
+		own, given := slices.Contains(ownNodeFlags, f.Name), slices.Contains(givenNodeFlags, f.Name)
+		switch {
+		case settings.Relay && (own || given):
+			check(f.Name == "dir" || f.Name == "tls", "%s: %s starts its own relay, and measures no node", f.Name, s.Name())
+		case own:
+			check(o.self, "%s: requires --self", f.Name)
+		case given:
+			check(!o.self, "%s: cannot be combined with --self", f.Name)
+		}
+	})
+	o.checkpoints = checkpoints
+	check(o.nodes >= 1 && o.nodes <= 9, "nodes: %d must be between 1 and 9", o.nodes)
+	check(o.nodes == 1 || !scenario.NeedsVirtual(s), "nodes: --stand-in supports only one node")
+	check(!o.tls || !scenario.NeedsVirtual(s), "tls: the virtual connections of --stand-in have no TLS")
+	check(o.pid == 0 || !strings.Contains(o.admin, ","), "pid: cannot be combined with several admin addresses")
+	errs = append(errs, s.Validate(), o.parseEndpoints())
+	check(o.self || !scenario.NeedsVirtual(s), "stand-in: requires --self")
+	if err := errors.Join(errs...); err != nil {
+		return nil, &UsageError{err}
+	}
+	return o, nil
+}
+
+// addressesMax bounds --addr.
+const addressesMax = 1000
+
+func (o *options) parseEndpoints() (err error) {
+	var ca []byte
+	if o.ca != "" {
+		if ca, err = plaintext.ReadPEM(o.ca); err != nil {
+			return fmt.Errorf("ca: %w", err)
+		}
+		if !x509.NewCertPool().AppendCertsFromPEM(ca) {
+			return fmt.Errorf("ca: %s holds no certificate", o.ca)
+		}
+	}
+	for address := range strings.SplitSeq(o.address, ",") {
+		e, err := endpoint.Parse(strings.TrimSpace(address), ca)
+		if err != nil {
+			return fmt.Errorf("addr: %w", err)
+		}
+		if o.endpoints = append(o.endpoints, e); len(o.endpoints) > addressesMax {
+			return fmt.Errorf("addr: there are more than %d addresses", addressesMax)
+		}
+	}
+	return nil
+}
+
+// hasFolder reports whether the folder of an output file exists, so that a long run is not lost at its end.
+func hasFolder(path string) bool {
+	info, err := os.Stat(filepath.Dir(path))
+	return path == "" || err == nil && info.IsDir()
+}

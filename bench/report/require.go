@@ -1,0 +1,116 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// Requirement is a bound on one number of the JSON, such as deliverMs.p99<100.
+type Requirement struct {
+	figure, operator string
+	bound            float64
+}
+
+var requirementForm = regexp.MustCompile(`^\s*([\w.]+)\s*(<=|>=|==|<|>)\s*(\S+)\s*$`)
+
+// ParseRequirement refuses a figure that no result has.
+func ParseRequirement(text string) (Requirement, error) {
+	parts := requirementForm.FindStringSubmatch(text)
+	if parts == nil {
+		return Requirement{}, fmt.Errorf("it must be a figure, one of < <= == >= >, and a number, in quotes: %q", "deliverMs.p99<100")
+	}
+	bound, err := strconv.ParseFloat(parts[3], 64)
+	if err != nil || math.IsNaN(bound) {
+		return Requirement{}, fmt.Errorf("%q is not a number", parts[3])
+	}
+	if _, _, known := lookUp(&Result{}, parts[1]); !known {
+		return Requirement{}, fmt.Errorf("the JSON has no figure %s", parts[1])
+	}
+	return Requirement{parts[1], parts[2], bound}, nil
+}
+
+// Check returns an error if a result misses the requirement, or lacks its figure.
+func (q Requirement) Check(r *Result) error {
+	v, measured, _ := lookUp(r, q.figure)
+	if !measured {
+		return fmt.Errorf("%s was not measured", q.figure)
+	}
+	return q.test(q.figure, v)
+}
+
+// CheckRatio is Check for the figure of one result over that of an earlier one.
+func (q Requirement) CheckRatio(before, after *Result) error {
+	a, inBefore, _ := lookUp(before, q.figure)
+	b, inAfter, _ := lookUp(after, q.figure)
+	if !inBefore || !inAfter {
+		return fmt.Errorf("%s was not measured in both runs", q.figure)
+	}
+	ratio := b / a
+	if a == b { // also 0 and 0
+		ratio = 1
+	}
+	return q.test(q.figure+", new over old,", ratio)
+}
+
+func (q Requirement) test(name string, v float64) error {
+	holds := map[string]bool{"<": v < q.bound, "<=": v <= q.bound, "==": v == q.bound, ">=": v >= q.bound, ">": v > q.bound}
+	if holds[q.operator] {
+		return nil
+	}
+	return fmt.Errorf("%s is %.6g, and must be %s %g", name, v, q.operator, q.bound)
+}
+
+// lookUp follows a path of JSON names and indices. known reports whether any result can have a
+// number there. A count of 0 is measured, but any other 0 stands for a figure that is left out.
+func lookUp(r *Result, path string) (value float64, measured, known bool) {
+	v, present := reflect.ValueOf(r), true
+	for name := range strings.SplitSeq(path, ".") {
+		if v.Kind() == reflect.Pointer {
+			if v.IsNil() {
+				v, present = reflect.New(v.Type().Elem()), false
+			}
+			v = v.Elem()
+		}
+
+		switch v.Kind() {
+		case reflect.Struct:
+			v = fieldByJSONName(v, name)
+		case reflect.Slice:
+			i, err := strconv.ParseUint(name, 10, 31)
+			if err != nil {
+				return 0, false, false
+			}
+			if int(i) < v.Len() {
+				v = v.Index(int(i))
+			} else {
+				v, present = reflect.Zero(v.Type().Elem()), false
+			}
+		default:
+			return 0, false, false
+		}
+	}
+
+	switch {
+	case v.CanFloat():
+		return v.Float(), present && !v.IsZero(), true
+	case v.CanUint():
+		return float64(v.Uint()), present, true
+	case v.CanInt(): // int64 are bytes
+		return float64(v.Int()), present && (v.Kind() == reflect.Int || !v.IsZero()), true
+	}
+	return 0, false, false
+}
+
+// fieldByJSONName returns the zero Value if a struct has no such field.
+func fieldByJSONName(v reflect.Value, name string) reflect.Value {
+	for i := range v.NumField() {
+		if tag, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ","); tag == name && name != "" {
+			return v.Field(i)
+		}
+	}
+	return reflect.Value{}
+}

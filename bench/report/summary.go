@@ -1,0 +1,81 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Summary is the result in one sentence: what has become of the messages, and the main figure.
+func (r *Result) Summary() string {
+	t := r.Tally
+	var account string
+	switch {
+	case t.Wrong() > 0:
+		return fmt.Sprintf("The run failed: its %s accepted messages have %s faults, of which %d are missing, %d duplicated and %d out of order.",
+			count(t.Accepted), count(t.Wrong()), t.Missing, t.Duplicates, t.OutOfOrder)
+	case r.Incomplete != "":
+		return fmt.Sprintf("The run ended early, after %s accepted messages: %s.", count(t.Accepted), r.Incomplete)
+	case t.Refused > 0:
+		return fmt.Sprintf("The server refused %s of %s sends permanently.", count(t.Refused), count(t.Sent))
+	case t.Accepted == 0:
+		account = "No message was sent"
+	default:
+		account = fmt.Sprintf("All %s messages arrived once and in order", count(t.Accepted))
+	}
+
+	if r.LostConnections > 0 {
+		account += fmt.Sprintf(", although %s connections were lost", count(uint64(r.LostConnections)))
+		if len(r.Timeline) > 0 {
+			worst := slices.MaxFunc(r.Timeline, func(a, b Moment) int { return cmp.Compare(a.P99Ms, b.P99Ms) })
+			account += fmt.Sprintf(" (the worst p99 was %s ms, at second %.0f)", Number(worst.P99Ms), worst.At)
+		}
+	}
+	if !r.Valid {
+		return account + ", but the figures are not valid."
+	}
+	if main := r.mainFigure(); main != "" {
+		account += "; " + main
+	}
+	return account + "."
+}
+
+func count(n uint64) string { return Number(float64(n)) }
+
+// mainFigures are those of the scenarios whose first figure is not what they are run for.
+var mainFigures = map[string]string{
+	"idle": "bytesPerSession", "offline": "drainRate", "recover": "recoverSeconds", "mixed": "deliverMs.p99", "join": "moveSeconds",
+	"hostile": "p99Ratio", "media": "download.rate", "webhooks": "eventsPerSecond", "saturate": "maximum", "cold": "coldExtraMicros",
+}
+
+func (r *Result) mainFigure() string {
+	if r.HighestRate > 0 {
+		return fmt.Sprintf("up to %s deliveries a second, 99%% take less than %d ms", Number(r.HighestRate), HoldsMs)
+	}
+	if r.Population != "" && r.DeliverMs != nil {
+		text := fmt.Sprintf("at %.0f deliveries a second, 99%% took at most %s ms", r.DeliveriesPerSecond, Number(r.DeliverMs.P99))
+		if r.ServerCores > 0 {
+			text += fmt.Sprintf(", on %s cores", Number(r.ServerCores))
+		}
+		return text
+	}
+
+	all := Figures(r)
+	if len(all) == 0 {
+		return ""
+	}
+	f := all[max(0, slices.IndexFunc(all, func(f Figure) bool { return f.Name == mainFigures[r.Scenario] }))]
+	return strings.TrimSpace(fmt.Sprintf("%s: %s %s", f.Label(), Number(f.Value), f.Unit))
+}
+
+// Coverage says what the server's figures are of, or "" if there are none.
+func (r *Result) Coverage() string {
+	switch r.Nodes {
+	case 0:
+		return ""
+	case 1:
+		return "Server figures are those of one node."
+	}
+	return fmt.Sprintf("Server figures are sums over %d nodes.", r.Nodes)
+}

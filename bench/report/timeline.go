@@ -1,0 +1,124 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"image/color"
+	"math"
+	"slices"
+	"strings"
+
+	"gonum.org/v1/plot"
+	"gonum.org/v1/plot/plotter"
+	"gonum.org/v1/plot/text"
+	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
+)
+
+const (
+	timelineHeight = 5 * vg.Centimeter
+	// axisWidth is the same in all charts of a timeline, so that their seconds line up.
+	axisWidth = 1.4 * vg.Centimeter
+	// namedPhasesMost is how many names of phases fit across a chart.
+	namedPhasesMost = 12
+)
+
+// curve is one value of each second.
+type curve struct {
+	name  string
+	value func(Moment) float64
+}
+
+// timelineCharts shows what the clients saw in each second.
+func timelineCharts(all []Moment) (out []chart, err error) {
+	if len(all) < 2 {
+		return nil, nil
+	}
+	for _, c := range []struct {
+		title       string
+		logarithmic bool
+		curves      []curve
+	}{
+		{"Rate, per second", false, []curve{
+			{"deliveries", func(m Moment) float64 { return m.Deliveries }},
+			{"accepted messages", func(m Moment) float64 { return m.Rate }},
+			{"visits", func(m Moment) float64 { return m.Visits }},
+		}},
+		{"Time until delivered, ms", true, []curve{{"p50", func(m Moment) float64 { return m.P50Ms }}, {"p99", func(m Moment) float64 { return m.P99Ms }}}},
+		{"Errors: refused sends, lost connections and failed attempts to connect", false, []curve{{"", func(m Moment) float64 { return float64(m.Errors) }}}},
+		{"Connections", false, []curve{{"", func(m Moment) float64 { return float64(m.Connections) }}}},
+	} {
+		lines, highest := timelineLines(all, c.curves, c.logarithmic)
+		if len(lines) == 0 {
+			continue
+		}
+		p := timelinePlot(all, lines, highest, c.logarithmic)
+		svg, err := render(p, lines, timelineHeight)
+		if err != nil {
+			return nil, fmt.Errorf("report: chart %q: %w", c.title, err)
+		}
+		out = append(out, chart{c.title, svg})
+	}
+	return out, nil
+}
+
+// timelineLines leaves out a named curve that is always 0, and on a logarithmic scale each 0.
+func timelineLines(all []Moment, curves []curve, logarithmic bool) (lines []line, highest float64) {
+	for _, c := range curves {
+		l, most := line{name: c.name}, 0.0
+		for _, m := range all {
+			if v := c.value(m); v > 0 || !logarithmic {
+				l.points, most = append(l.points, plotter.XY{X: m.At, Y: v}), max(most, v)
+			}
+		}
+		if most > 0 || c.name == "" {
+			lines, highest = append(lines, l), max(highest, most)
+		}
+	}
+	return lines, highest
+}
+
+// timelinePlot returns axes with room for the legend and for the names of the phases.
+func timelinePlot(all []Moment, lines []line, highest float64, logarithmic bool) *plot.Plot {
+	p := plot.New()
+	p.X.Label.Text, p.X.Min, p.X.Max = "seconds", 0, all[len(all)-1].At*1.16
+	p.Y.Min, p.Y.Max = 0, max(1, highest)*1.2
+	p.Legend.Top = true
+	if logarithmic {
+		lowest := slices.MinFunc(lines[0].points, func(a, b plotter.XY) int { return cmp.Compare(a.Y, b.Y) }).Y
+		p.Y.Scale, p.Y.Tick.Marker = plot.LogScale{}, decades{}
+		p.Y.Min, p.Y.Max = math.Pow10(int(math.Floor(math.Log10(lowest)))), highest*4
+	}
+
+	widest := vg.Length(0)
+	for _, tick := range p.Y.Tick.Marker.Ticks(p.Y.Min, p.Y.Max) {
+		widest = max(widest, p.Y.Tick.Label.Width(tick.Label))
+	}
+	p.Y.Label.Text, p.Y.Label.Padding = " ", axisWidth-widest
+	markPhases(p, all)
+	return p
+}
+
+// markPhases draws a line where each phase begins, with its name.
+func markPhases(p *plot.Plot, all []Moment) {
+	var names plotter.XYLabels
+	for i, m := range all {
+		name, _, _ := strings.Cut(m.Phase, ", ")
+		if n := len(names.Labels); n == 0 || names.Labels[n-1] != name && name != "connect" {
+			names.Labels, names.XYs = append(names.Labels, name), append(names.XYs, plotter.XY{X: all[max(0, i-1)].At, Y: p.Y.Max})
+		}
+	}
+	labels, err := plotter.NewLabels(names)
+	if err != nil || len(names.Labels) > namedPhasesMost {
+		return
+	}
+
+	grey := color.Gray{Y: 0x60}
+	for i, at := range names.XYs {
+		style := &labels.TextStyle[i]
+		style.Color, style.YAlign, style.Font.Size = grey, text.YTop, vg.Points(9)
+		p.Add(&plotter.Line{XYs: plotter.XYs{{X: at.X, Y: p.Y.Min}, at}, LineStyle: draw.LineStyle{Color: grey, Width: 0.5, Dashes: []vg.Length{2, 2}}})
+	}
+	labels.Offset.X = 2
+	p.Add(labels)
+}

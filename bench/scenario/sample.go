@@ -1,0 +1,120 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/machine"
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
+)
+
+// sample holds the counters of server, workers and machine at one moment.
+type sample struct {
+	at      time.Time
+	load    load.Status
+	process machine.Process
+	system  machine.System
+	metrics target.Metrics
+	series  []report.Second
+	pause   float64 // longest so far
+	// unknown, if set, is why the server's counters give no figure.
+	unknown string
+	// elsewhere is set if the server's CPU time is not, or may not be, part of this machine's.
+	elsewhere bool
+}
+
+func (w *World) sample(ctx context.Context) (s sample, err error) {
+	if s, err = w.env.look(ctx); err != nil {
+		return s, err
+	}
+	s.load, err = w.status(ctx)
+	s.at = time.Now()
+	return s, err
+}
+
+// look samples the server and the machine. A server that does not answer is no error.
+func (e *Env) look(ctx context.Context) (s sample, err error) {
+	s.elsewhere = !e.Node.Here
+	if s.unknown = e.unobserved; s.unknown == "" {
+		s.unknown = e.Node.Uncovered
+		if err = e.readServer(ctx, &s); err != nil {
+			err = e.readServer(ctx, &s)
+		}
+	}
+	if ctx.Err() != nil {
+		return s, ctx.Err()
+	}
+	if err != nil {
+		s.unknown = "a node did not answer a read of /metrics"
+	}
+	if s.unknown != "" {
+		s.process = machine.Process{}
+	}
+
+	s.system, err = machine.ReadSystem()
+	s.at = time.Now()
+	return s, err
+}
+
+// metricsTimeout keeps a running node that hangs from holding up a phase. The bench's own may be overloaded on purpose.
+const metricsTimeout = 3 * time.Second
+
+func (e *Env) readServer(ctx context.Context, s *sample) (err error) {
+	if !e.Node.Own() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, metricsTimeout)
+		defer cancel()
+	}
+	if s.metrics, err = e.Node.Metrics(ctx); err != nil {
+		return err
+	}
+	s.process, err = e.Node.Process(s.metrics)
+	return err
+}
+
+const (
+	metricSents       = "rookery_sents_total"
+	metricConnections = "rookery_transport_connections"
+	// Other clients count if they exceed this share of the bench's load, plus a number that covers
+	// the time between reading the server's counters and the workers'.
+	foreignShare, foreignSlack = 0.1, 25
+	// startJitter is how far a process's start time moves when the clock is adjusted, in seconds.
+	startJitter = 2
+)
+
+// vet removes the server's counters from two samples, unless their difference is of all nodes and only of this run.
+func (e *Env) vet(a, b *sample) {
+	why := ""
+	switch ours := float64(Accepted.of(a.load, b.load)); {
+	case a.unknown != "":
+		why = a.unknown
+	case b.unknown != "":
+		why = b.unknown
+	case e.Node.Own():
+	case math.Abs(b.metrics[target.MetricStarted]-a.metrics[target.MetricStarted]) > startJitter:
+		why = "a node has restarted"
+	case isForeign(b.metrics[metricSents]-a.metrics[metricSents], ours):
+		why = fmt.Sprintf("other clients send too: the server has accepted %.0f messages, %.0f of them from this run", b.metrics[metricSents]-a.metrics[metricSents], ours)
+	case isForeign(b.metrics[metricConnections], float64(b.load.Wanted)):
+		why = fmt.Sprintf("other clients are connected: the server has %.0f connections, %d of them from this run", b.metrics[metricConnections], b.load.Wanted)
+	}
+	if why != "" {
+		a.process, a.metrics = machine.Process{}, nil
+		b.process, b.metrics, b.unknown = machine.Process{}, nil, why
+	}
+}
+
+func isForeign(all, ours float64) bool { return all > ours*(1+foreignShare)+foreignSlack }
+
+// otherCores is the CPU that neither the server nor the generator took on this machine, or 0 if that is not known.
+func otherCores(a, b sample) float64 {
+	if b.unknown != "" || b.elsewhere {
+		return 0
+	}
+	others := b.system.Busy - a.system.Busy - (b.process.CPU - a.process.CPU) - (b.load.CPU - a.load.CPU)
+	return max(0, others.Seconds()/b.at.Sub(a.at).Seconds())
+}

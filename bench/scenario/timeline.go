@@ -1,0 +1,133 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/load/latency"
+	"github.com/rookery-im/rookery/bench/report"
+)
+
+// timeline prints what the clients see in each second, and keeps it from the first phase on. It
+// never asks the server, so it goes on while that is down.
+type timeline struct {
+	out     io.Writer
+	stopped chan struct{}
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	world   *World // nil between two
+	last    load.Status
+	stage   string
+	began   time.Time // of the first phase
+	server  string    // for the next line
+	moments []report.Moment
+}
+
+func startTimeline(out io.Writer) *timeline {
+	t := &timeline{out: out, stopped: make(chan struct{})}
+	t.running.Go(func() {
+		ticker := time.NewTicker(time.Second)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-t.stopped:
+				return
+			case <-ticker.C:
+				t.record()
+			}
+		}
+	})
+	return t
+}
+
+func (t *timeline) stop() []report.Moment {
+	close(t.stopped)
+	t.running.Wait()
+	return t.moments
+}
+
+// enter names what a world does from now on. The setup before the first phase is only printed.
+func (t *timeline) enter(w *World, stage string, isPhase bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	first := isPhase && t.began.IsZero()
+	if first {
+		t.began = time.Now()
+	}
+	if first || t.world != w {
+		t.world = w
+		t.last, _ = t.read() // what came before belongs to no second
+	}
+	t.stage = stage
+}
+
+// leave returns once the timeline has stopped using a world's workers.
+func (t *timeline) leave(w *World) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.world == w {
+		t.world = nil
+	}
+}
+
+func (t *timeline) showServer(cores float64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.server = fmt.Sprintf("  server %.2f cores", cores)
+}
+
+// read returns the workers' status and their latencies since the last read, which are nil if one has failed.
+func (t *timeline) read() (load.Status, *latency.Histogram) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	replies, err := t.world.fleet.All(ctx, load.Order{Recent: true})
+	if err != nil { // the scenario gets the same error
+		return t.last, nil
+	}
+	recent := latency.New()
+	for _, r := range replies {
+		recent.Add(r.Recent)
+	}
+	return load.Sum(replies), recent
+}
+
+// shortestMoment keeps a rate from being taken over too few messages.
+const shortestMoment = time.Second / 4
+
+func (t *timeline) record() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.world == nil || time.Since(time.Unix(0, t.last.Now)) < shortestMoment {
+		return
+	}
+	now, recent := t.read()
+	if recent == nil {
+		return
+	}
+
+	m := momentBetween(t.last, now, recent)
+	m.Phase, t.last = t.stage, now
+	line := fmt.Sprintf("%d of %d connected, %d messages open, %d errors", now.Live, now.Wanted, now.Open, m.Errors)
+	if !t.began.IsZero() {
+		m.At = time.Since(t.began).Round(time.Millisecond).Seconds()
+		t.moments = append(t.moments, m)
+		line = fmt.Sprintf("%4.0f s %7.0f sent/s %7.0f delivered/s  p50 %5s  p99 %5s ms %4d errors %6d connected%s",
+			m.At, m.Rate, m.Deliveries, report.Number(m.P50Ms), report.Number(m.P99Ms), m.Errors, m.Connections, t.server)
+	}
+	fmt.Fprintf(t.out, "  %-26s %s\n", t.stage, line)
+	t.server = ""
+}
+
+func momentBetween(a, b load.Status, recent *latency.Histogram) report.Moment {
+	took := time.Duration(b.Now - a.Now).Seconds()
+	return report.Moment{
+		Rate: float64(Accepted.of(a, b)) / took, Deliveries: float64(Delivered.of(a, b)) / took, Visits: float64(b.Visits-a.Visits) / took,
+		P50Ms: latency.Millis(recent.Quantile(50)), P99Ms: latency.Millis(recent.Quantile(99)),
+		Errors: int(b.Errors-a.Errors) + b.Lost - a.Lost + b.Retries - a.Retries, Connections: b.Live,
+	}
+}

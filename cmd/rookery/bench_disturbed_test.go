@@ -1,0 +1,150 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
+	"github.com/rookery-im/rookery/transport/poll"
+)
+
+// watchedOutput calls a function for each write.
+type watchedOutput struct {
+	bytes.Buffer
+	seen func(text string)
+}
+
+func (w *watchedOutput) Write(b []byte) (int, error) {
+	w.seen(string(b))
+	return w.Buffer.Write(b)
+}
+
+// benchExit runs the bench, interrupts it at the first line that has stopAt unless that is empty,
+// and returns its exit code, its result and its error output.
+func benchExit(t *testing.T, stopAt string, args ...string) (code int, r report.Result, said string) {
+	t.Helper()
+	if !poll.Supported {
+		t.Skip("no epoll here: nothing can be measured")
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	progress := &watchedOutput{seen: func(text string) {
+		if stopAt != "" && strings.Contains(text, stopAt) {
+			interrupt()
+		}
+	}}
+	file := filepath.Join(t.TempDir(), "result.json")
+	args = slices.Concat([]string{"bench"}, args, []string{"--allow-tmpfs", "--disk-probe", "0", "--json", file})
+	code = run(ctx, args, streams{strings.NewReader(""), &bytes.Buffer{}, progress})
+
+	data, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(data, &r)
+	}
+	if err != nil {
+		t.Fatalf("%v\n%s", err, progress.String())
+	}
+	return code, r, progress.String()
+}
+
+// An interrupted run writes the phase that it was in, and counts no message under way as missing.
+func TestBenchInterrupted(t *testing.T) {
+	t.Parallel()
+	code, r, said := benchExit(t, " cores\n", "pairs", "--self", "--serve-flag", "--shards=4", "--users", "10", "--windows", "none", "--open", "50", "--warm", "0s", "--during", "1h")
+	if code != 1 || r.Incomplete == "" || r.Valid || r.Failed() != nil || len(r.Timeline) == 0 || len(r.Phases) != 1 || r.Phases[0].Messages == 0 || r.DeliverMs == nil {
+		t.Errorf("code %d, %+v\n%s", code, r, said)
+	}
+}
+
+// Sends that the server refuses for good end with 1, and the bench names the setting.
+func TestBenchRefusedSends(t *testing.T) {
+	t.Parallel()
+	code, r, said := benchExit(t, "", "pairs", "--self", "--serve-flag", "--shards=4", "--serve-flag", "--users-cannot=start-chats",
+		"--users", "4", "--windows", "none", "--open", "100", "--warm", "0s", "--during", "300ms", "--require", "tally.refused==0")
+	if code != 1 || r.Valid || !strings.Contains(said, "users-cannot") || !strings.Contains(said, "MISSED: tally.refused") {
+		t.Errorf("code %d, %+v\n%s", code, r.Tally, said)
+	}
+}
+
+// A run that is longer than a token's life renews the tokens, and loses nothing.
+func TestBenchRenewsTokens(t *testing.T) {
+	t.Parallel()
+	r, _ := benchRun(t, "pairs", "--serve-flag", "--token-life=2s", "--users", "4", "--windows", "none", "--open", "20", "--warm", "0s", "--during", "4s")
+	if notes := strings.Join(r.Notes, " "); !strings.Contains(notes, "token-life") || r.LostConnections != 0 {
+		t.Errorf("%d connections lost; %s", r.LostConnections, notes)
+	}
+}
+
+// A ramp of peak has a phase for each rate, in which phones visit, on a node with nothing lifted.
+func TestBenchPeak(t *testing.T) {
+	t.Parallel()
+	r, _ := benchRun(t, "peak", "--users", "40", "--accounts", "300", "--history", "0", "--rate", "30,60", "--warm", "0s", "--during", "1s", "--costs=false")
+	if len(r.Phases) != 2 || r.Phases[0].OfferedVisits != 10 || r.Phases[1].OfferedVisits != 20 || r.VisitMs == nil || len(r.Timeline) == 0 {
+		t.Fatalf("%+v", r)
+	}
+	if !r.TLS || r.Nodes != 1 || r.ResidentBytes == 0 || len(r.Node.Lifted) > 0 || strings.Contains(strings.Join(r.Node.Set, " "), "rate") {
+		t.Errorf("%+v", r)
+	}
+}
+
+// Against a running node, the bench does without push targets, and deletes its own users and no others.
+func TestBenchDeletesItsUsers(t *testing.T) {
+	t.Parallel()
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := target.Self(t.Context(), target.SelfConfig{Binary: binary, Dir: t.TempDir(), Limited: true, Extra: []string{"--shards=4"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	if _, err := n.MakeUsers(t.Context(), "bench-other-", 1, 1, target.Tokens, func(int) {}); err != nil {
+		t.Fatal(err)
+	}
+
+	admin := filepath.Join(filepath.Dir(n.About.Data), "admin.sock")
+	_, r, said := benchExit(t, "", "phones", "--addr", n.Endpoints[0].URL(), "--admin", admin, "--delete-users",
+		"--users", "40", "--history", "0", "--chats", "mixed", "--rate", "200", "--warm", "0s", "--during", "300ms", "--search=false")
+	if r.Incomplete != "" || r.Failed() != nil || r.Nodes != 1 || r.MaxAnonymousBytes == 0 || !strings.Contains(strings.Join(r.Notes, " "), "push-allow-networks") {
+		t.Errorf("%+v\n%s", r, said)
+	}
+	var users bytes.Buffer
+	if code := run(t.Context(), []string{"ctl", "--admin", admin, "user", "list"}, streams{strings.NewReader(""), &users, &users}); code != 0 ||
+		strings.Count(users.String(), "bench-") != 1 || !strings.Contains(users.String(), "bench-other-0") {
+		t.Errorf("code %d, and these users are left:\n%s\n%s", code, users.String(), said)
+	}
+}
+
+// With a requirement, compare tests new over old, and trusts no run that is not valid.
+func TestBenchCompareRequires(t *testing.T) {
+	write := func(text string) string {
+		path := filepath.Join(t.TempDir(), "result.json")
+		if err := os.WriteFile(path, []byte(`{"scenario":"pairs",`+text+`}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	old, slower, invalid := write(`"valid":true,"rate":100`), write(`"valid":true,"rate":80`), write(`"valid":false,"rate":100`)
+	for _, c := range []struct {
+		args []string
+		code int
+	}{
+		{[]string{old, slower, "--require", "rate>0.7"}, 0},
+		{[]string{"--require", "rate>0.9", old, slower}, 1},
+		{[]string{old, invalid, "--require", "rate>0.9"}, 1},
+		{[]string{old, invalid}, 0},
+	} {
+		var out bytes.Buffer
+		if code := run(t.Context(), append([]string{"bench", "compare"}, c.args...), streams{strings.NewReader(""), &out, &out}); code != c.code {
+			t.Errorf("%v: code %d\n%s", c.args, code, out.String())
+		}
+	}
+}
