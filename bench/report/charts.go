@@ -38,9 +38,12 @@ type line struct {
 
 // chart is one picture.
 type chart struct {
-	Title string
-	SVG   template.HTML
+	Title  string
+	SVG    template.HTML
+	Legend []legendEntry // unless the picture has it
 }
+
+type legendEntry struct{ Name, Colour string }
 
 // charts of a result: what there are points for.
 func charts(r *Result) ([]chart, error) {
@@ -54,7 +57,7 @@ func charts(r *Result) ([]chart, error) {
 		if err != nil {
 			return fmt.Errorf("report: chart %q: %w", title, err)
 		}
-		out = append(out, chart{title, svg})
+		out = append(out, chart{Title: title, SVG: svg})
 		return nil
 	}
 	for _, c := range []struct{ key, title string }{

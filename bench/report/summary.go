@@ -55,6 +55,9 @@ func (r *Result) mainFigure() string {
 	}
 	if r.Population != "" && r.DeliverMs != nil {
 		text := fmt.Sprintf("at %.0f deliveries a second, 99%% took at most %s ms", r.DeliveriesPerSecond, Number(r.DeliverMs.P99))
+		if len(r.Phases) > 1 {
+			text = "in the last phase of traffic, " + text
+		}
 		if r.ServerCores > 0 {
 			text += fmt.Sprintf(", on %s cores", Number(r.ServerCores))
 		}
@@ -65,7 +68,11 @@ func (r *Result) mainFigure() string {
 	if len(all) == 0 {
 		return ""
 	}
-	f := all[max(0, slices.IndexFunc(all, func(f Figure) bool { return f.Name == mainFigures[r.Scenario] }))]
+	name := mainFigures[r.Scenario]
+	if r.OpenLoop != nil && r.Window8 == nil { // the rate is the one that was offered
+		name = "deliverMs.p99"
+	}
+	f := all[max(0, slices.IndexFunc(all, func(f Figure) bool { return f.Name == name }))]
 	return strings.TrimSpace(fmt.Sprintf("%s: %s %s", f.Label(), Number(f.Value), f.Unit))
 }
 

@@ -39,7 +39,7 @@ func timelineCharts(all []Moment) (out []chart, err error) {
 		logarithmic bool
 		curves      []curve
 	}{
-		{"Rate, per second", false, []curve{
+		{"Per second", false, []curve{
 			{"deliveries", func(m Moment) float64 { return m.Deliveries }},
 			{"accepted messages", func(m Moment) float64 { return m.Rate }},
 			{"visits", func(m Moment) float64 { return m.Visits }},
@@ -52,12 +52,20 @@ func timelineCharts(all []Moment) (out []chart, err error) {
 		if len(lines) == 0 {
 			continue
 		}
+		var legend []legendEntry // in the page, because a browser's font may be wider than the plot's
+		for i := range lines {
+			if lines[i].name != "" {
+				r, g, b, _ := colours()[i].RGBA()
+				legend = append(legend, legendEntry{lines[i].name, fmt.Sprintf("#%02x%02x%02x", r>>8, g>>8, b>>8)})
+			}
+			lines[i].name = ""
+		}
 		p := timelinePlot(all, lines, highest, c.logarithmic)
 		svg, err := render(p, lines, timelineHeight)
 		if err != nil {
 			return nil, fmt.Errorf("report: chart %q: %w", c.title, err)
 		}
-		out = append(out, chart{c.title, svg})
+		out = append(out, chart{Title: c.title, SVG: svg, Legend: legend})
 	}
 	return out, nil
 }
@@ -78,12 +86,11 @@ func timelineLines(all []Moment, curves []curve, logarithmic bool) (lines []line
 	return lines, highest
 }
 
-// timelinePlot returns axes with room for the legend and for the names of the phases.
+// timelinePlot returns axes with room for the names of the phases.
 func timelinePlot(all []Moment, lines []line, highest float64, logarithmic bool) *plot.Plot {
 	p := plot.New()
-	p.X.Label.Text, p.X.Min, p.X.Max = "seconds", 0, all[len(all)-1].At*1.16
+	p.X.Label.Text, p.X.Min, p.X.Max = "seconds", 0, all[len(all)-1].At
 	p.Y.Min, p.Y.Max = 0, max(1, highest)*1.2
-	p.Legend.Top = true
 	if logarithmic {
 		lowest := slices.MinFunc(lines[0].points, func(a, b plotter.XY) int { return cmp.Compare(a.Y, b.Y) }).Y
 		p.Y.Scale, p.Y.Tick.Marker = plot.LogScale{}, decades{}

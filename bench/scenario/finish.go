@@ -66,7 +66,7 @@ func describeClients(r *report.Result, st load.Status) {
 		r.Note("%d connections were lost; %s", st.Lost, strings.Join(st.Losses, "; "))
 	}
 	if st.Retries > 0 {
-		r.Note("%d attempts to connect failed; the last: %s%s", st.Retries, st.Failure, Hint(st.Failure))
+		r.Note("failed attempts to connect: %d; the last: %s%s", st.Retries, st.Failure, Hint(st.Failure))
 	}
 	if st.SentAway > 0 {
 		r.Note("%d devices obeyed a goAway", st.SentAway)

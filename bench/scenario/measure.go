@@ -310,7 +310,8 @@ func (w *World) settle(ctx context.Context, name string, before int, timeout tim
 		if s.Live < s.Wanted {
 			deadline = max(deadline, s.Now+int64(fetchWithin))
 		}
-		return s.Open <= before || s.Now > deadline
+		backingOff := s.Errors > 0 && s.Tally.Accepted+s.Tally.Refused < s.Tally.Sent && s.Now < deadline+int64(load.ReturnWithin)
+		return s.Open <= before || s.Now > deadline && !backingOff
 	})
 	return err
 }
