@@ -207,7 +207,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		close(e.ended)
 		err = errors.Join(err, e.loop.Stop())
 	}()
-	defer e.allowSlowWork(ctx)()
+	defer e.slow.allow(ctx, e.wake)()
 	for {
 		e.yield()
 		e.waitFrom = e.now()
@@ -227,7 +227,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 			c.reply <- e.obey(c.order)
 		default:
 		}
-		e.finishSlowWork()
+		e.slow.finish()
 		now := e.now()
 		e.sweep(now)
 		e.endVisits(now)

@@ -265,11 +265,11 @@ func TestLeavingAConnection(t *testing.T) {
 
 // However often a device fails, it waits between a quarter of a second and 30 s.
 func TestBackoff(t *testing.T) {
-	e := &Engine{rng: rand.New(rand.NewPCG(1, 1))}
+	rng := rand.New(rand.NewPCG(1, 1))
 	var failures uint8
 	for try := range 1000 {
 		most := min(backoffFirst<<min(try, 10), backoffMost)
-		if wait := time.Duration(e.backoff(&failures)); wait < most/2 || wait > most {
+		if wait := time.Duration(backoff(rng, &failures)); wait < most/2 || wait > most {
 			t.Fatalf("try %d waits %v", try, wait)
 		}
 	}

@@ -309,7 +309,7 @@ func (e *Engine) onError(i int, f *wire.Frame, now int64) {
 		fl.stalled = true
 		e.stalled = append(e.stalled, int32(at))
 		if wait == 0 || string(f.Code) != "rate_limited" { // only a rate limit knows how long to wait
-			wait = max(wait, e.backoff(&fl.tries))
+			wait = max(wait, backoff(e.rng, &fl.tries))
 		}
 	}
 	fl.retryAt = max(fl.retryAt, now+wait)

@@ -3,6 +3,7 @@ package load
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load/latency"
@@ -144,7 +145,7 @@ func (e *Engine) lose(i int, why error) {
 		e.queue = append(e.queue, int32(i))
 	case closed.code == codeTokenRefused && c.refresh != "" && c.tokenState != tokenRenewed:
 		c.tokenState = tokenRefused
-		e.later = append(e.later, timer{e.now() + e.backoff(&c.retry), int32(i)})
+		e.later = append(e.later, timer{e.now() + backoff(e.rng, &c.retry), int32(i)})
 	case closed.code == codeTokenRefused, closed.code == codeMalformed, closed.code == codeUnlinked:
 		e.fatal = fmt.Sprintf("%s cannot connect: %v", e.name(i), why)
 	case returnAt != 0:
@@ -155,11 +156,11 @@ func (e *Engine) lose(i int, why error) {
 		if len(e.losses) < lossesMax {
 			e.losses = append(e.losses, fmt.Sprintf("%s: %v", e.name(i), why))
 		}
-		e.redial(i, e.now()+e.backoff(&c.retry))
+		e.redial(i, e.now()+backoff(e.rng, &c.retry))
 	default:
 		e.retries++
 		e.failure = fmt.Sprintf("%s, %v: %v", e.setup.Targets[c.target].URL(), state, why)
-		e.redial(i, e.now()+e.backoff(&c.retry))
+		e.redial(i, e.now()+backoff(e.rng, &c.retry))
 	}
 }
 
@@ -171,12 +172,12 @@ func (e *Engine) redial(i int, at int64) {
 }
 
 // backoff returns the wait that docs/protocol.md asks for after so many failures, and counts one more.
-func (e *Engine) backoff(failures *uint8) int64 {
+func backoff(rng *rand.Rand, failures *uint8) int64 {
 	half := int64(min(backoffFirst<<*failures, backoffMost) / 2)
 	if backoffFirst<<*failures < backoffMost {
 		*failures++
 	}
-	return half + e.rng.Int64N(half)
+	return half + rng.Int64N(half)
 }
 
 // onGoAway stops a device's sends. It returns when it was told to, once the server has closed.

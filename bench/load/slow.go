@@ -20,10 +20,14 @@ import (
 // Connect.AtOnce bounds them.
 type slowWork struct {
 	ctx     context.Context // ends with Engine.Run
+	wake    func()          // the loop
 	slots   poll.HandshakeSlots
 	configs []*tls.Config // by target
 	running sync.WaitGroup
-	latest  map[int]int // the number of each connection's latest dial; owned by the loop
+
+	// Owned by the loop.
+	started int
+	latest  map[int]int // the number of each connection's latest step
 
 	mu   sync.Mutex
 	done []func()
@@ -32,39 +36,41 @@ type slowWork struct {
 // finishFunc continues on the loop. current is false if the connection was dropped meanwhile.
 type finishFunc func(current bool)
 
-// allowSlowWork prepares for offLoop. The function that it returns ends all such work.
-func (e *Engine) allowSlowWork(ctx context.Context) (stop func()) {
+// allow prepares for start. The function that it returns ends all work.
+func (s *slowWork) allow(ctx context.Context, wake func()) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	e.slow.ctx, e.slow.latest, e.slow.slots = ctx, map[int]int{}, poll.NewHandshakeSlots()
+	s.ctx, s.wake, s.latest, s.slots = ctx, wake, map[int]int{}, poll.NewHandshakeSlots()
 	return func() {
 		cancel()
-		e.slow.running.Wait()
-		clear(e.slow.latest)
-		e.finishSlowWork()
+		s.running.Wait()
+		clear(s.latest)
+		s.finish()
 	}
 }
 
-// offLoop runs a step of a connection's dial in a goroutine.
-func (e *Engine) offLoop(i int, work func(context.Context) finishFunc) {
-	number := e.dials
-	e.slow.latest[i] = number
-	e.slow.running.Go(func() {
-		ctx, cancel := context.WithTimeout(e.slow.ctx, greetLimit)
+// start runs a step of a connection's dial in a goroutine.
+func (s *slowWork) start(conn int, work func(context.Context) finishFunc) {
+	s.started++
+	number := s.started
+	s.latest[conn] = number
+	s.running.Go(func() {
+		ctx, cancel := context.WithTimeout(s.ctx, greetLimit)
 		defer cancel()
 		finish := work(ctx)
 
-		e.slow.mu.Lock()
-		e.slow.done = append(e.slow.done, func() { finish(e.slow.latest[i] == number) })
-		e.slow.mu.Unlock()
-		e.wake()
+		s.mu.Lock()
+		s.done = append(s.done, func() { finish(s.latest[conn] == number) })
+		s.mu.Unlock()
+		s.wake()
 	})
 }
 
-func (e *Engine) finishSlowWork() {
-	e.slow.mu.Lock()
-	done := e.slow.done
-	e.slow.done = nil
-	e.slow.mu.Unlock()
+// finish continues, on the loop, with the steps that have ended.
+func (s *slowWork) finish() {
+	s.mu.Lock()
+	done := s.done
+	s.done = nil
+	s.mu.Unlock()
 	for _, finish := range done {
 		finish()
 	}
@@ -72,7 +78,7 @@ func (e *Engine) finishSlowWork() {
 
 func (e *Engine) dialTLS(i int) {
 	target, source := e.conns[i].target, e.source(i)
-	e.offLoop(i, func(ctx context.Context) finishFunc {
+	e.slow.start(i, func(ctx context.Context) finishFunc {
 		t, err := e.slow.handshake(ctx, &e.setup.Targets[target], e.slow.configs[target], source)
 		return func(current bool) {
 			switch {
@@ -119,7 +125,7 @@ const (
 func (e *Engine) renewToken(i int) {
 	c := &e.conns[i]
 	to, refresh := &e.setup.Targets[c.target], c.refresh
-	e.offLoop(i, func(ctx context.Context) finishFunc {
+	e.slow.start(i, func(ctx context.Context) finishFunc {
 		token, err := newToken(ctx, to, refresh)
 		return func(current bool) {
 			switch {

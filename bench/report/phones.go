@@ -44,7 +44,7 @@ func (r *Result) AddFloor(floor *Result) {
 	r.Floor, r.Costs.FloorVisitMicros = floor.Floor, floor.Costs.FloorVisitMicros
 	r.Phases = append(r.Phases, floor.Phases...)
 	r.Notes = slices.Concat(r.Notes, floor.Notes, floor.Invalid, floor.Problems)
-	if r.Direct == (Chat{}) && r.Floor == (Chat{}) { // only visits were compared
+	if floor.Costs.FloorVisitMicros > 0 { // only visits are compared
 		return
 	}
 	if r.Floor.Micros == 0 {

@@ -94,7 +94,7 @@ func (p *Phones) hasChats(kind string) bool {
 // in r if there can be none.
 func (p *Phones) measureFloor(ctx context.Context, env *Env, r *report.Result) (_ *report.Result, err error) {
 	switch {
-	case !p.Floor || p.Restarts || !p.hasChats(directChats) && (!p.hasVisits() || !p.Costs):
+	case !p.Floor || p.Restarts, p.hasVisits() && !p.Costs, !p.hasVisits() && !p.hasChats(directChats):
 		return nil, nil
 	case !env.Node.Own():
 		r.Note("the floor was not measured: it needs the node's machine and disk, so use --self, or run `rookery bench floor` there")
@@ -111,6 +111,9 @@ func (p *Phones) measureFloor(ctx context.Context, env *Env, r *report.Result) (
 	defer func() { err = errors.Join(err, onRelay.Node.Close()) }()
 	f := Floor{*p}
 	f.phones.Ramp, f.phones.History, f.phones.Profiles = []float64{p.Rate}, 0, ""
+	if p.hasVisits() { // without pushes, the relay's phones would fetch less than the node's
+		f.phones.Chats = ""
+	}
 	floor, err := onRelay.Run(ctx, &f)
 	if err != nil {
 		return nil, err

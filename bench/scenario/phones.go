@@ -81,7 +81,7 @@ func (p *Phones) flags(fs *flag.FlagSet) {
 	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas")
 	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after, which --self sets")
 	fs.BoolVar(&p.Resident, "resident", p.Resident, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
-	fs.BoolVar(&p.Floor, "floor", true, "run the scenario floor first, to compare direct chats and visits with; --floor=false skips that")
+	fs.BoolVar(&p.Floor, "floor", true, "run the scenario floor first, to compare direct chats or visits with; --floor=false skips that")
 	fs.BoolVar(&p.Costs, "costs", true, "with visits: five more phases give the CPU of a visit, a push and a heartbeat; --costs=false skips them")
 	fs.BoolVar(&p.Search, "search", p.Search, "find the highest rate at which the last of --chats holds a p99 under 100 ms for 30 s; --search=false or a ramp skips that")
 	fs.BoolVar(&p.Restarts, "restarts", false, "nodes will restart: take no server figures, skip the search, and allow a late generator")
