@@ -68,7 +68,7 @@ func TestBenchRefusedSends(t *testing.T) {
 	t.Parallel()
 	code, r, said := benchExit(t, "", "pairs", "--self", "--serve-flag", "--shards=4", "--serve-flag", "--users-cannot=start-chats",
 		"--users", "4", "--windows", "none", "--open", "100", "--warm", "0s", "--during", "300ms", "--require", "tally.refused==0")
-	if code != 1 || r.Valid || !strings.Contains(said, "users-cannot") || !strings.Contains(said, "MISSED: tally.refused") {
+	if why := strings.Join(r.Invalid, " "); code != 1 || !strings.Contains(why, "users-cannot") || !strings.Contains(said, "MISSED: tally.refused") {
 		t.Errorf("code %d, %+v\n%s", code, r.Tally, said)
 	}
 }
