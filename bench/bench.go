@@ -237,7 +237,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	m := machine.Describe()
 	r, err := scenario.Env{
 		Node: n, Out: p.Err, Descriptors: int(p.Descriptors), Workers: o.workers,
-		Spawn: p.worker, Payload: o.payload, AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.attemptsAtOnce(n), Seed: o.seed, Machine: m,
+		Spawn: p.worker, Payload: o.payload, AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.attemptsAtOnce(n, s), Seed: o.seed, Machine: m,
 		StartRelay: func(ctx context.Context) (*target.Node, error) { return target.Relay(ctx, p.Binary, o.dir, o.tls) },
 	}.Run(ctx, s)
 	if r == nil {
@@ -261,12 +261,14 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	return r, err
 }
 
-// atOnceFromOneAddress stays below a node's default handshakes-per-address.
-const atOnceFromOneAddress = 200
+// atOnceWithinLimits stays below a node's default handshakes-per-address, and is what its default
+// accept-rate admits in a second. Ten times as many would time out in its queue.
+const atOnceWithinLimits = 200
 
-func (o *options) attemptsAtOnce(n *target.Node) int {
-	if !o.atOnceGiven && !n.Endpoints[0].ManySources() {
-		return atOnceFromOneAddress
+func (o *options) attemptsAtOnce(n *target.Node, s scenario.Scenario) int {
+	_, isPeak := s.(*scenario.Peak)
+	if !o.atOnceGiven && (isPeak || !n.Endpoints[0].ManySources()) {
+		return atOnceWithinLimits
 	}
 	return o.atOnce
 }

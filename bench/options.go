@@ -99,7 +99,7 @@ func (o *options) flags(p Program, s scenario.Scenario) *flag.FlagSet {
 	fs.IntVar(&o.payload, "payload", 100, "bytes of a message's payload")
 	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device delays an ack to batch it (20 times as long for receipts), as the Go SDK does")
 	fs.BoolVar(&o.ackEach, "ack-each", false, "ack every message by itself, at once")
-	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts; 200 by default if --addr is not IPv4 loopback")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts; only 200 by default in peak, and if --addr is not IPv4 loopback")
 	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
 	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of this process, which generates the load unless there are several workers, to this file")
 	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long the disk is probed before and after")

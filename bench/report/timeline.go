@@ -90,6 +90,13 @@ func timelineLines(all []Moment, curves []curve, logarithmic bool) (lines []line
 func timelinePlot(all []Moment, lines []line, highest float64, logarithmic bool) *plot.Plot {
 	p := plot.New()
 	p.X.Label.Text, p.X.Min, p.X.Max = "seconds", 0, all[len(all)-1].At
+	p.X.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick {
+		ticks := plot.DefaultTicks{}.Ticks(low, high)
+		for i := range ticks {
+			ticks[i].Label = strings.TrimSuffix(ticks[i].Label, ".00")
+		}
+		return ticks
+	})
 	p.Y.Min, p.Y.Max = 0, max(1, highest)*1.2
 	if logarithmic {
 		lowest := slices.MinFunc(lines[0].points, func(a, b plotter.XY) int { return cmp.Compare(a.Y, b.Y) }).Y
