@@ -27,7 +27,7 @@ func (r *Result) Summary() string {
 
 	if r.LostConnections > 0 {
 		account += fmt.Sprintf(", although %s connections were lost", count(uint64(r.LostConnections)))
-		if len(r.Timeline) > 0 {
+		if len(r.Timeline) > 0 && r.DrainRate == 0 { // in a drain, latency is how long the messages were stored
 			worst := slices.MaxFunc(r.Timeline, func(a, b Moment) int { return cmp.Compare(a.P99Ms, b.P99Ms) })
 			account += fmt.Sprintf(" (the worst p99 was %s ms, at second %.0f)", Number(worst.P99Ms), worst.At)
 		}
