@@ -91,6 +91,10 @@ run: build ## start a node with its data in ./data
 cluster: build ## start three nodes on this machine, with their data in ./data/1, 2 and 3
 	@scripts/cluster bin/rookery $(DATA)
 
+.PHONY: quick
+quick: ## the tests that start no process, with fewer seeds; takes PACKAGES and TESTS too
+	$(GO_TEST) -short $(or $(PACKAGES),./...)
+
 .PHONY: test
 test: ## all tests that need only Go; PACKAGES=./actors/user TESTS=TestName chooses some
 	$(GO_TEST) $(or $(PACKAGES),./...)

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -25,6 +26,15 @@ import (
 const testTimeout = time.Minute
 
 func TestMain(m *testing.M) {
+	// Every example starts a server, and an example cannot skip itself.
+	flag.Parse()
+	if testing.Short() {
+		skip := flag.Lookup("test.skip").Value
+		if err := skip.Set(strings.TrimSuffix("^Example|"+skip.String(), "|")); err != nil {
+			panic(err)
+		}
+	}
+
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		os.RemoveAll(buildDir())
 		os.Exit(code)
@@ -80,6 +90,9 @@ type node struct {
 
 func newNode(t testing.TB, more ...string) *node {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a server")
+	}
 	path, err := binary()
 	if err != nil {
 		t.Fatal(err)

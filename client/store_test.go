@@ -100,6 +100,9 @@ func TestFileIsLocked(t *testing.T) {
 // inChild opens the store in a process of its own.
 func inChild(t *testing.T, path string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a process")
+	}
 	cmd := exec.Command(os.Args[0], "-test.run=^TestChild$")
 	cmd.Env = append(os.Environ(), "ROOKERY_TEST_STORE="+path)
 	out, err := cmd.Output()
@@ -215,6 +218,9 @@ func TestOtherFilesAreLeftAlone(t *testing.T) {
 // A process that is being started holds what it inherited until it runs its
 // own program. It must not hold the lock of a store that was closed.
 func TestLockIsNotInherited(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
 	path := filepath.Join(t.TempDir(), "store")
 	stop := make(chan struct{})
 	var starter sync.WaitGroup

@@ -32,6 +32,9 @@ func TestMain(m *testing.M) {
 // Other tests share the machine, so a late generator is not a failure.
 func benchRun(t *testing.T, args ...string) (*report.Result, string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts nodes and workers")
+	}
 	if !poll.Supported {
 		t.Skip("no epoll here: nothing can be measured")
 	}

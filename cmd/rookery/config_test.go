@@ -107,6 +107,9 @@ func TestUsageNamesEveryCommand(t *testing.T) {
 // returns the exit code and the log.
 func start(t *testing.T, args ...string) (base string, stop func() (int, string)) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("serve starts processes that hash passwords")
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	out, in := io.Pipe()
 	var logs bytes.Buffer

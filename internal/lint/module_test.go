@@ -13,6 +13,15 @@ import (
 	"golang.org/x/mod/zip"
 )
 
+// output runs a program, and returns what it printed.
+func output(t *testing.T, program string, args ...string) ([]byte, error) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a process")
+	}
+	return exec.Command(program, args...).Output()
+}
+
 // trackedFile is a zip.File, named by its path from the root of the repository.
 type trackedFile string
 
@@ -24,14 +33,14 @@ func (f trackedFile) Open() (io.ReadCloser, error) { return os.Open(filepath.Joi
 // install and go get refuse the whole module.
 func TestTrackedFilesFitInAModuleZip(t *testing.T) {
 	// Stat of the index also makes go test run this again after git add.
-	index, err := exec.Command("git", "rev-parse", "--git-path", "index").Output()
+	index, err := output(t, "git", "rev-parse", "--git-path", "index")
 	if err != nil {
 		t.Skipf("not a git checkout: %v", err)
 	}
 	if _, err := os.Stat(strings.TrimSpace(string(index))); err != nil {
 		t.Fatal(err)
 	}
-	list, err := exec.Command("git", "-C", "../..", "ls-files", "-z").Output()
+	list, err := output(t, "git", "-C", "../..", "ls-files", "-z")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +83,7 @@ func TestContainerBuildGetsEveryPackageOfTheServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	packages, err := exec.Command("go", "list", "-deps", module+"/cmd/rookery").Output()
+	packages, err := output(t, "go", "list", "-deps", module+"/cmd/rookery")
 	if err != nil {
 		t.Fatal(err)
 	}

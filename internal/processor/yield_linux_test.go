@@ -13,6 +13,9 @@ import (
 // One thread left at normal priority would still compete with the node. Yield
 // cannot be undone, so the test runs in a child process.
 func TestYieldCoversAllThreads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process")
+	}
 	const inChild = "TEST_YIELD_CHILD"
 	if os.Getenv(inChild) == "" {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")

@@ -114,6 +114,9 @@ func TestDeadChildIsReplacedInTime(t *testing.T) {
 
 // The kernel closes its input when its parent is killed.
 func TestProcessEndsWithItsInput(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process")
+	}
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /proc")
 	}
