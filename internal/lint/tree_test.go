@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -95,12 +96,25 @@ func parseSource(name string, text []byte) (*source, error) {
 // skipped are folders with no Rookery code, or none that is committed.
 var skipped = map[string]bool{"bin": true, "data": true, "zz": true, "testdata": true, "node_modules": true}
 
-// tree parses every Go file of the repository.
+// tree returns every Go file of the repository. All tests share the files, and must not change them.
 func tree(t *testing.T) []*source {
 	t.Helper()
-	root, err := filepath.Abs("../..")
+	files, err := parsedTree()
 	if err != nil {
 		t.Fatal(err)
+	}
+	if len(files) < 10 {
+		t.Fatalf("only %d Go files: the walk is broken", len(files))
+	}
+	return files
+}
+
+var parsedTree = sync.OnceValues(parseTree)
+
+func parseTree() ([]*source, error) {
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		return nil, err
 	}
 	var files []*source
 	err = filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
@@ -134,11 +148,5 @@ func tree(t *testing.T) []*source {
 		files = append(files, file)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(files) < 10 {
-		t.Fatalf("only %d Go files below %s: the walk is broken", len(files), root)
-	}
-	return files
+	return files, err
 }
