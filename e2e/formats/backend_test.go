@@ -24,11 +24,7 @@ func TestReleasedBackendsOpen(t *testing.T) {
 // eachFixture runs a node on each archive that matches.
 func eachFixture(t *testing.T, pattern string, test func(s *server, dir string)) {
 	t.Helper()
-	archives, err := filepath.Glob(pattern)
-	if err != nil || len(archives) == 0 {
-		t.Fatalf("fixtures: %v, %v", archives, err)
-	}
-	for _, archive := range archives {
+	for _, archive := range fixtures(t, pattern) {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
 			t.Parallel()
 			dir := unpack(t, archive)

@@ -1,6 +1,8 @@
 package formats
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +10,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,8 +24,28 @@ import (
 // The fixture is the directory of level 6 after `ctl upgrade finalize`, saved by `ctl backup`.
 const backupFixture, backupKey = "testdata/backup1", "the key of the fixture"
 
-func readBackup(t *testing.T, path, key string, to backup.Sink) error {
-	stream, err := backup.Open(t.Context(), backup.Directory(path), key)
+// decryptedFixture is kept, because deriving a backup's key is slow on purpose.
+var decryptedFixture = sync.OnceValues(func() ([]byte, error) {
+	stream, err := backup.Open(context.Background(), backup.Directory(backupFixture), backupKey)
+	if err != nil {
+		return nil, err
+	}
+	var plain bytes.Buffer
+	_, err = backup.Read(io.TeeReader(stream, &plain), backup.Discard{}, io.Discard)
+	return plain.Bytes(), err
+})
+
+func readBackupFixture(to backup.Sink) error {
+	stream, err := decryptedFixture()
+	if err == nil {
+		_, err = backup.Read(bytes.NewReader(stream), to, io.Discard)
+	}
+	return err
+}
+
+// readBackup reads a backup that has no key.
+func readBackup(t *testing.T, path string, to backup.Sink) error {
+	stream, err := backup.Open(t.Context(), backup.Directory(path), "")
 	if err == nil {
 		_, err = backup.Read(stream, to, io.Discard)
 	}
@@ -46,7 +69,7 @@ func TestReleasedBackupRestores(t *testing.T) {
 	check(t, err)
 	recovered := startRestored(t, survivors.CopyTo)
 	check(t, survivors.Close())
-	restored := startRestored(t, func(to backup.Sink) error { return readBackup(t, backupFixture, backupKey, to) })
+	restored := startRestored(t, readBackupFixture)
 	original := start(t, dir)
 	var vapid struct{ PublicKey string }
 	check(t, json.Unmarshal(original.expect(bob, "GET /v1/push/vapid", ""), &vapid))
@@ -140,7 +163,7 @@ func TestRestoreOfShardsFromDifferentMoments(t *testing.T) {
 
 	for _, c := range []struct{ group, rest, in, out string }{{older, newer, "leaver", "joiner"}, {newer, older, "joiner", "leaver"}} {
 		s := startRestored(t, func(to backup.Sink) error {
-			return errors.Join(readBackup(t, c.group, "", someShards{to, home, true}), readBackup(t, c.rest, "", someShards{to, home, false}))
+			return errors.Join(readBackup(t, c.group, someShards{to, home, true}), readBackup(t, c.rest, someShards{to, home, false}))
 		})
 		s.await(tokens[c.in], "/v1/groups", `"memberCount":2`) // the newcomer lacks its membership or its account
 		register(s, "sender")                                  // an account of the new era

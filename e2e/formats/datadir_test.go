@@ -31,9 +31,9 @@ const released = "testdata/format3-db1db47.tar.gz"
 // (written before the last checkpoint) and from the log (written after it).
 func TestReleasedDirectoriesOpen(t *testing.T) {
 	t.Parallel()
-	archives, err := filepath.Glob("testdata/*.tar.gz")
-	if err != nil || !slices.Contains(archives, filepath.FromSlash(released)) {
-		t.Fatalf("fixtures: %v, %v", archives, err)
+	archives := fixtures(t, "testdata/*.tar.gz")
+	if !slices.Contains(archives, filepath.FromSlash(released)) {
+		t.Fatalf("the fixtures %v lack %s", archives, released)
 	}
 	for _, archive := range archives {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
@@ -63,6 +63,19 @@ func TestReleasedDirectoriesOpen(t *testing.T) {
 			s.expectMailbox(dave)
 		})
 	}
+}
+
+// fixtures returns the archives that match, or with -short only the first, which is of the oldest format.
+func fixtures(t *testing.T, pattern string) []string {
+	t.Helper()
+	archives, err := filepath.Glob(pattern)
+	if err != nil || len(archives) == 0 {
+		t.Fatalf("fixtures: %v, %v", archives, err)
+	}
+	if testing.Short() {
+		return archives[:1]
+	}
+	return archives
 }
 
 func message(to string, n int) string {

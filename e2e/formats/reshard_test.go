@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/node/restore"
 )
 
@@ -16,8 +15,7 @@ func TestReleasedBackupRestoresIntoOtherShards(t *testing.T) {
 	now := time.Now()
 	answers := func(shards uint32) (all []string) {
 		dir := t.TempDir()
-		_, err := restore.Options{Shards: shards}.Build(t.Context(), filepath.Join(dir, "data"), func() time.Time { return now },
-			func(to backup.Sink) error { return readBackup(t, backupFixture, backupKey, to) })
+		_, err := restore.Options{Shards: shards}.Build(t.Context(), filepath.Join(dir, "data"), func() time.Time { return now }, readBackupFixture)
 		check(t, err)
 		s := start(t, dir)
 		defer s.stop()

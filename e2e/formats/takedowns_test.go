@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/apps/ctl"
-	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/internal/takedown"
 	"github.com/rookery-im/rookery/node/restore"
 )
@@ -42,7 +41,7 @@ func TestListOfTakedownsApplies(t *testing.T) {
 	var out strings.Builder
 	o := restore.Options{Out: &out}
 	check(t, o.Takedowns.ReadFile("testdata/takedowns-b99494a.json"))
-	_, err := o.Build(t.Context(), filepath.Join(t.TempDir(), "data"), time.Now, func(to backup.Sink) error { return readBackup(t, backupFixture, backupKey, to) })
+	_, err := o.Build(t.Context(), filepath.Join(t.TempDir(), "data"), time.Now, readBackupFixture)
 	if err != nil || !strings.Contains(out.String(), "Left out 1 media") {
 		t.Errorf("%v: %s", err, &out)
 	}
