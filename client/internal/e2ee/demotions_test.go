@@ -15,7 +15,7 @@ type moderated struct {
 
 func newModerated(t *testing.T) *moderated {
 	w := newWorld(t)
-	m := &moderated{world: w, alice: w.link("alice"), bob: w.link("bob"), carol: w.link("carol")}
+	m := &moderated{world: w, alice: w.linkCached("alice"), bob: w.linkCached("bob"), carol: w.linkCached("carol")}
 	w.roles = map[string]string{"alice": "ADMIN"}
 	w.setMembers("g_1", "alice", "bob", "carol")
 	m.old, m.other = m.post(), m.post()

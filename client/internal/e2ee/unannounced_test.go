@@ -8,7 +8,7 @@ import (
 
 // addAdmin has the server add Eve as an admin. Nobody announces her.
 func (m *moderated) addAdmin() *device {
-	eve := m.link("eve")
+	eve := m.linkCached("eve")
 	m.roles["eve"] = "ADMIN"
 	m.setMembers("g_1", "alice", "bob", "carol", "eve")
 	m.event(MemberChange{})

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -85,6 +86,50 @@ func (w *world) devicesChanged(user string) {
 func (w *world) link(user string) *device {
 	d := w.linkPlain(user)
 	d.offline = false
+	d.restart()
+	w.run()
+	return d
+}
+
+// deviceKeys are the records of a new device whose prekeys are in the directory, and those prekeys.
+type deviceKeys struct {
+	records []Record
+	Prekeys []prekey
+}
+
+// cachedKeys holds deviceKeys by the device's address and the time.
+var cachedKeys sync.Map
+
+func (w *world) newDeviceKeys(a Address) (keys deviceKeys) {
+	m, err := Open(a, nil, func() time.Time { return w.now })
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	m.account.publish()
+	if err := json.Unmarshal([]byte(m.env.effects.Calls[0].Body), &keys); err != nil {
+		w.t.Fatal(err)
+	}
+	m.account.olm.MarkKeysAsPublished()
+	m.account.save()
+	keys.records = m.env.store.flush()
+	return keys
+}
+
+// linkCached is link for tests with many worlds. The device has the keys that it had in earlier
+// worlds, because making and signing its prekeys takes longer than a story does.
+func (w *world) linkCached(user string) *device {
+	d := w.linkPlain(user)
+	id := fmt.Sprint(d.listed.Address, w.now.UnixNano())
+	cached, ok := cachedKeys.Load(id)
+	if !ok {
+		cached, _ = cachedKeys.LoadOrStore(id, w.newDeviceKeys(d.listed.Address))
+	}
+	keys := cached.(deviceKeys)
+	for _, r := range keys.records {
+		d.records[r.Key] = bytes.Clone(r.Value)
+	}
+
+	d.listed.Prekeys, d.offline = slices.Clone(keys.Prekeys), false
 	d.restart()
 	w.run()
 	return d
