@@ -161,8 +161,12 @@ func (u *State) soonest(expires uint64) {
 func (u *State) Check() {
 	used := usageOf(u.summary.unread)
 	for i, it := range u.index.items {
-		invariant.Check(it.seq >= u.index.head && it.seq <= u.index.lastSeq, "user: seq %d outside %d to %d", it.seq, u.index.head, u.index.lastSeq)
-		invariant.Check(i == 0 || u.index.items[i-1].seq < it.seq, "user: seq %d after %d", it.seq, u.index.items[max(0, i-1)].seq)
+		inRange := it.seq >= u.index.head && it.seq <= u.index.lastSeq
+		inOrder := i == 0 || u.index.items[i-1].seq < it.seq
+		if !inRange || !inOrder { // passing the arguments allocates, and tests call Check after every step
+			invariant.Check(inRange, "user: seq %d outside %d to %d", it.seq, u.index.head, u.index.lastSeq)
+			invariant.Check(inOrder, "user: seq %d after %d", it.seq, u.index.items[max(0, i-1)].seq)
+		}
 		used.count(it, 1)
 	}
 	invariant.Check(used == u.index.usage, "user: the index uses %+v, and %+v is counted", used, u.index.usage)

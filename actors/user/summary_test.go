@@ -26,7 +26,7 @@ type twin struct {
 }
 
 func (w *twin) take(in actor.Input) (effects []string) {
-	s, rows := w.state("bob"), &lazyRows{load: func() userRows { return w.rowsOf("bob") }}
+	s, rows := w.state("bob"), w.appliedRowsOf("bob")
 	s.summary.closed = s.summary.closed || w.plain
 	w.counter++
 	out := s.Step(actor.Context{Now: w.now, Expiry: w.now, Session: w.counter, Level: feature.Newest, OutboxFull: w.outboxFull, Rows: rows}, in)
@@ -65,8 +65,11 @@ func (w *twin) hibernate() map[string][]byte {
 
 // A user whose old entries are summarized does exactly what one does that always reads them all.
 func TestSummaryChangesNothing(t *testing.T) {
-	skipped := 0
-	for seed := range uint64(40) {
+	seeds, skipped := uint64(40), uint64(0)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 7))
 		var twins [2]*twin
 		for i := range twins {
@@ -96,7 +99,7 @@ func TestSummaryChangesNothing(t *testing.T) {
 			}
 		}
 	}
-	if skipped < 2000 {
+	if skipped < 50*seeds {
 		t.Errorf("only %d steps ran without the summarized entries", skipped)
 	}
 }

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"reflect"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -17,6 +20,11 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the heap is small, and nearly all of it is garbage
+	m.Run()
+}
 
 // world is a miniature host for the cores of several users. Rows change only when a batch commits,
 // effects wait for the commit, relayed steps arrive in order, and each connection has the state
@@ -82,22 +90,14 @@ type row struct {
 }
 
 func (w *world) rowsOf(user string, also ...*storepb.Mutation) userRows {
-	m := map[string][]byte{}
-	prefix := string(space.User(user))
-	for k, v := range w.rows {
-		if strings.HasPrefix(k, prefix) {
-			m[k] = v
-		}
+	rows := w.appliedRowsOf(user)
+	if len(also) > 0 {
+		rows.all = maps.Clone(rows.all)
 	}
 	for _, mut := range also {
-		w.expand(mut, mapWriter{m, nil, w.fail})
+		w.expand(mut, mapWriter{rows.all, nil, w.fail})
 	}
-	var out userRows
-	for k, v := range m {
-		out = append(out, row{[]byte(k[len(prefix):]), v})
-	}
-	slices.SortFunc(out, func(a, b row) int { return bytes.Compare(a.key, b.key) })
-	return out
+	return rows.sorted("")
 }
 
 func (userRows) Local(string) actor.Rows { return nil }
@@ -130,29 +130,39 @@ func (r userRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []b
 	return nil
 }
 
-// lazyRows collects a user's rows only if a step reads them.
-type lazyRows struct {
-	load func() userRows
-	rows userRows
+// appliedRows reads a user's rows in place, so that a step sorts only those that it scans.
+type appliedRows struct {
+	all    map[string][]byte
+	prefix string
 }
 
-func (r *lazyRows) get() userRows {
-	if r.load != nil {
-		r.rows, r.load = r.load(), nil
+func (w *world) appliedRowsOf(user string) appliedRows {
+	return appliedRows{w.rows, string(space.User(user))}
+}
+
+func (appliedRows) Local(string) actor.Rows { return nil }
+
+func (r appliedRows) Get(kind byte, suffix []byte) ([]byte, bool, error) {
+	value, ok := r.all[r.prefix+string([]byte{kind})+string(suffix)]
+	return value, ok, nil
+}
+
+func (r appliedRows) Any() (bool, error) { return r.sorted("").Any() }
+
+func (r appliedRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
+	return r.sorted(string([]byte{kind})+string(prefix)).Scan(kind, prefix, from, fn)
+}
+
+// sorted returns the user's rows whose keys begin with start.
+func (r appliedRows) sorted(start string) (out userRows) {
+	start = r.prefix + start
+	for k, v := range r.all {
+		if strings.HasPrefix(k, start) {
+			out = append(out, row{[]byte(k[len(r.prefix):]), v})
+		}
 	}
-	return r.rows
-}
-
-func (*lazyRows) Local(string) actor.Rows { return nil }
-
-func (r *lazyRows) Get(kind byte, suffix []byte) ([]byte, bool, error) {
-	return r.get().Get(kind, suffix)
-}
-
-func (r *lazyRows) Any() (bool, error) { return r.get().Any() }
-
-func (r *lazyRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
-	return r.get().Scan(kind, prefix, from, fn)
+	slices.SortFunc(out, func(a, b row) int { return bytes.Compare(a.key, b.key) })
+	return out
 }
 
 func fillWith(b []byte, x byte) {
@@ -217,7 +227,7 @@ func (w *world) step(user string, in actor.Input) {
 func (w *world) step1(user string, s *State, in actor.Input) {
 	// From the applied rows: the open batch is not in the store yet.
 	// There is no Prepare, because no step may depend on it.
-	rows := &lazyRows{load: func() userRows { return w.rowsOf(user) }}
+	rows := w.appliedRowsOf(user)
 	w.counter++
 	out := s.Step(actor.Context{Now: w.now, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}, in)
 	if out.Err != nil {
@@ -453,7 +463,7 @@ func (w *world) clock(d time.Duration) {
 func difference(a, b *State) string {
 	var d []string
 	diff := func(what string, x, y any) {
-		if fmt.Sprint(x) != fmt.Sprint(y) {
+		if !reflect.DeepEqual(x, y) && fmt.Sprint(x) != fmt.Sprint(y) { // printing is slower
 			d = append(d, fmt.Sprintf("%s %v, rows say %v", what, x, y))
 		}
 	}
