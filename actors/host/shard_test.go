@@ -2,6 +2,7 @@ package host
 
 import (
 	"errors"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -10,7 +11,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the heap is small, and nearly all of it is garbage
+	goleak.VerifyTestMain(m)
+}
 
 // An actor's effects are not released before its batch commits. While one batch is in flight, the
 // next one collects.

@@ -408,8 +408,10 @@ func (m *memory) Scan(prefix, from []byte, fn func(key, value []byte) bool) erro
 	if m.broken != nil {
 		return m.broken
 	}
-	for _, k := range slices.Sorted(maps.Keys(m.rows)) {
-		if strings.HasPrefix(k, string(prefix)) && k >= string(from) && !fn([]byte(k), m.rows[k]) {
+	keys := slices.DeleteFunc(slices.Collect(maps.Keys(m.rows)), func(k string) bool { return !strings.HasPrefix(k, string(prefix)) })
+	slices.Sort(keys)
+	for _, k := range keys {
+		if k >= string(from) && !fn([]byte(k), m.rows[k]) {
 			break
 		}
 	}
