@@ -16,6 +16,11 @@ import (
 	"github.com/rookery-im/rookery/internal/tally"
 )
 
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // most of a run is young
+	m.Run()
+}
+
 // number from the environment.
 func number(t *testing.T, name string, otherwise uint64) uint64 {
 	t.Helper()
@@ -128,12 +133,15 @@ func (w *world) standing() (text string) {
 // rarest mutant to show. .ci/simulate and .ci/mutants run at least that many.
 const enough = 40
 
-// seedCount returns SIM_SEEDS, or else the default: a few for make test, and
-// many with ROOKERY_TORTURE=1.
+// seedCount returns SIM_SEEDS, or else the default: one for make quick, a few for make test,
+// and many with ROOKERY_TORTURE=1.
 func seedCount(t *testing.T) uint64 {
 	t.Helper()
 	if os.Getenv("ROOKERY_TORTURE") == "1" {
 		return number(t, "SIM_SEEDS", 5*enough)
+	}
+	if testing.Short() {
+		return number(t, "SIM_SEEDS", 1)
 	}
 	return number(t, "SIM_SEEDS", 3)
 }
@@ -157,7 +165,6 @@ func TestSeeds(t *testing.T) {
 	if seed := number(t, "SIM_SEED", 0); seed != 0 {
 		from, count = seed, 1
 	}
-	debug.SetGCPercent(400) // most of a run is young
 	var all stats
 	counts := tally.Counts{}
 	began := time.Now()

@@ -15,8 +15,8 @@ type event struct {
 	args   []any
 }
 
-// trace keeps what happened: a sum of all of it, and the last events of each
-// node. Events that nobody will read are never made into text.
+// trace keeps what happened: the last events of each node, or else all events
+// and their sum. Events that nobody will read are never made into text.
 type trace struct {
 	sum   uint64
 	count int
@@ -32,11 +32,11 @@ func newTrace(all bool) *trace { return &trace{last: map[int][]event{}, all: all
 func (t *trace) add(at int64, node int, format string, args ...any) {
 	e := event{at, node, format, args}
 	t.count++
-	h := fnv.New64a()
-	fmt.Fprint(h, t.sum, at, node, format)
-	fmt.Fprintln(h, args...)
-	t.sum = h.Sum64()
 	if t.all {
+		h := fnv.New64a()
+		fmt.Fprint(h, t.sum, at, node, format)
+		fmt.Fprintln(h, args...)
+		t.sum = h.Sum64()
 		t.every = append(t.every, e)
 		return
 	}
