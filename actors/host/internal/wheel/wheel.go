@@ -1,7 +1,11 @@
 // Package wheel is a hierarchical timer wheel. Times are in milliseconds.
 package wheel
 
-import "github.com/rookery-im/rookery/internal/slab"
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/slab"
+)
 
 // A Wheel holds the timers of a shard: one per record at most, 24 bytes
 // without pointers each, armed and cancelled in constant time. Level n has 64
@@ -118,9 +122,19 @@ func (w *Wheel) Advance(now uint64, budget int, fire func(key uint32)) {
 			w.tick = target
 			return
 		}
+		if clockLeaped := target-w.tick > slots; clockLeaped {
+			w.tick = min(w.lastIdleTick(), target-1)
+		}
 		w.tick++
 		w.cascade()
 	}
+}
+
+// lastIdleTick returns the tick before the next slot of the lowest level that has timers.
+// Up to that tick, no timer fires or moves down. The wheel must have a timer.
+func (w *Wheel) lastIdleTick() uint64 {
+	lowestLevel := slices.IndexFunc(w.heads[:], func(id uint32) bool { return id != 0 }) / slots
+	return w.tick | (1<<(lowestLevel*slotBits) - 1)
 }
 
 // Behind reports whether Advance has left timers that are due.
