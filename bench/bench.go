@@ -280,7 +280,7 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (n *
 		return n, nil, err
 	}
 
-	if n, err = target.Given(ctx, strings.Split(o.admin, ","), o.credentials, o.pid); err != nil {
+	if n, err = target.Given(ctx, splitList(o.admin), o.credentials, o.pid); err != nil {
 		return nil, nil, err
 	}
 	working, down, err := endpoint.Reach(ctx, o.endpoints)

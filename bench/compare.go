@@ -5,9 +5,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 
 	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // compare sets two results side by side. With a requirement, both must also be sound.
@@ -46,8 +46,11 @@ func compare(p Program, args []string) error {
 	return errors.Join(errs...)
 }
 
+// resultMax bounds the bytes of a result.
+const resultMax = 1 << 30
+
 func readResult(path string, into *report.Result) error {
-	data, err := os.ReadFile(path)
+	data, err := plaintext.ReadFile(path, resultMax)
 	if err != nil {
 		return err
 	}

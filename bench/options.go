@@ -147,13 +147,18 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	check(o.payload >= 16 && o.payload <= 64<<10, "payload: %d must be between 16 and 65536", o.payload)
 	check(o.ackDelay >= 0 && o.ackDelay <= time.Second, "ack-delay: %v must be between 0 and 1s", o.ackDelay)
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
-	check(hasFolder(o.json), "json: the folder of %s does not exist", o.json)
-	check(hasFolder(o.html), "html: the folder of %s does not exist", o.html)
+	errs = append(errs, checkOutput("json", o.json), checkOutput("html", o.html))
+	check(o.json == "" || o.html == "" || filepath.Clean(o.json) != filepath.Clean(o.html), "html: --json names the same file")
+	check(len(splitList(o.admin)) > 0, "admin: names no address")
+	check(len(splitList(o.address)) > 0, "addr: names no address")
 	checkpoints := settings.CheckpointEvery
 	fs.Visit(func(f *flag.Flag) {
 		if f.Name == "checkpoint-every" {
 			checkpoints = o.checkpoints
 			check(checkpoints > 0, "checkpoint-every: %v must be greater than 0", checkpoints)
+		}
+		if f.Name == "connects" && s.Name() == "peak" {
+			check(f.Value.String() != "0", "connects: peak needs visits; the scenario phones runs without them")
 		}
 		o.atOnceGiven = o.atOnceGiven || f.Name == "at-once"
 		own, given := slices.Contains(ownNodeFlags, f.Name), slices.Contains(givenNodeFlags, f.Name)
@@ -170,7 +175,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	check(o.nodes >= 1 && o.nodes <= 9, "nodes: %d must be between 1 and 9", o.nodes)
 	check(o.nodes == 1 || !scenario.NeedsVirtual(s), "nodes: --stand-in supports only one node")
 	check(!o.tls || !scenario.NeedsVirtual(s), "tls: the virtual connections of --stand-in have no TLS")
-	check(o.pid == 0 || !strings.Contains(o.admin, ","), "pid: cannot be combined with several admin addresses")
+	check(o.pid == 0 || len(splitList(o.admin)) <= 1, "pid: cannot be combined with several admin addresses")
 	errs = append(errs, s.Validate(), o.parseEndpoints())
 	check(o.self || !scenario.NeedsVirtual(s), "stand-in: requires --self")
 	if err := errors.Join(errs...); err != nil {
@@ -192,8 +197,8 @@ func (o *options) parseEndpoints() (err error) {
 			return fmt.Errorf("ca: %s holds no certificate", o.ca)
 		}
 	}
-	for address := range strings.SplitSeq(o.address, ",") {
-		e, err := endpoint.Parse(strings.TrimSpace(address), ca)
+	for _, address := range splitList(o.address) {
+		e, err := endpoint.Parse(address, ca)
 		if err != nil {
 			return fmt.Errorf("addr: %w", err)
 		}
@@ -204,8 +209,40 @@ func (o *options) parseEndpoints() (err error) {
 	return nil
 }
 
-// hasFolder reports whether the folder of an output file exists, so that a long run is not lost at its end.
-func hasFolder(path string) bool {
-	info, err := os.Stat(filepath.Dir(path))
-	return path == "" || err == nil && info.IsDir()
+// splitList splits at commas, and ignores empty items and the space around an item.
+func splitList(list string) (items []string) {
+	for item := range strings.SplitSeq(list, ",") {
+		if item = plaintext.Trim(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// checkOutput checks that a flag's file can be written, so that a long run is not lost at its end.
+// It leaves the file as it is.
+func checkOutput(name, path string) error {
+	if path == "" {
+		return nil
+	}
+	info, err := os.Stat(path)
+	var file *os.File
+	switch {
+	case err != nil:
+		if file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err == nil {
+			err = errors.Join(file.Close(), os.Remove(path))
+		}
+	case info.Mode().IsRegular(), info.IsDir(): // the reader of a pipe would take the close for the end
+		if file, err = os.OpenFile(path, os.O_WRONLY, 0); err == nil {
+			err = file.Close()
+		}
+	}
+
+	switch {
+	case err == nil, errors.Is(err, os.ErrExist): // a link to a file that does not exist yet
+		return nil
+	case errors.Is(err, os.ErrNotExist):
+		return fmt.Errorf("%s: the folder of %s does not exist", name, path)
+	}
+	return fmt.Errorf("%s: %w", name, err)
 }

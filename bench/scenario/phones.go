@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -109,7 +110,13 @@ func (f rampFlag) String() string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint(f.p.Ramp), "[]"), " ", ",")
 }
 
+// withThousands is far more likely one rate than a ramp from under 10 to 100 or more.
+var withThousands = regexp.MustCompile(`^\d,\d{3}$`)
+
 func (f rampFlag) Set(list string) (err error) {
+	if withThousands.MatchString(list) {
+		return fmt.Errorf("write %s for one rate, or %q for a ramp", strings.Replace(list, ",", "", 1), strings.Replace(list, ",", ", ", 1))
+	}
 	f.p.Ramp = nil
 	for text := range strings.SplitSeq(list, ",") {
 		if f.p.Rate, err = strconv.ParseFloat(strings.TrimSpace(text), 64); err != nil {
