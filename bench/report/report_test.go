@@ -154,7 +154,11 @@ func TestMedian(t *testing.T) {
 	}
 	b.Invalidate("late")
 	b.Account(ledger.Tally{Sent: 10, Duplicates: 2})
+	a.LostConnections, b.LostConnections = 1, 4
 	m = Median([]Result{*a, *b, *c})
+	if m.LostConnections != 5 {
+		t.Errorf("%d lost connections: a requirement would overlook those of the other runs", m.LostConnections)
+	}
 	if m.Valid || m.Duplicates != 2 || m.Failed() == nil {
 		t.Errorf("valid %v, %d duplicates, failed: %v", m.Valid, m.Duplicates, m.Failed())
 	}
