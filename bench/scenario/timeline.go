@@ -117,10 +117,18 @@ func (t *timeline) record() {
 		m.At = time.Since(t.began).Round(time.Millisecond).Seconds()
 		t.moments = append(t.moments, m)
 		line = fmt.Sprintf("%4.0f s %7.0f sent/s %7.0f delivered/s  p50 %5s  p99 %5s ms %4d errors %6d connected%s",
-			m.At, m.Rate, m.Deliveries, report.Number(m.P50Ms), report.Number(m.P99Ms), m.Errors, m.Connections, t.server)
+			m.At, m.Rate, m.Deliveries, latencyText(m.P50Ms), latencyText(m.P99Ms), m.Errors, m.Connections, t.server)
 	}
 	fmt.Fprintf(t.out, "  %-26s %s\n", t.stage, line)
 	t.server = ""
+}
+
+// latencyText does not let a second without deliveries look fast.
+func latencyText(ms float64) string {
+	if ms == 0 {
+		return "-"
+	}
+	return report.Number(ms)
 }
 
 func momentBetween(a, b load.Status, recent *latency.Histogram) report.Moment {
