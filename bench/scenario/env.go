@@ -204,7 +204,7 @@ func newRun() (string, ledger.Run, error) {
 // workers is how many are needed.
 func (e *Env) workers(devices int) (int, error) {
 	n := max(e.Workers, 1)
-	if room := e.Descriptors - reserved; e.Descriptors > 0 {
+	if room := max(e.Descriptors-reserved, e.Descriptors/2); room > 0 {
 		n = max(n, (devices+probes+room-1)/room)
 	}
 	if n > 1 && e.Spawn == nil {

@@ -175,3 +175,13 @@ func TestParameters(t *testing.T) {
 		t.Errorf("%d scenarios: %v", len(names), names)
 	}
 }
+
+// A descriptor limit within the reserve of a worker still gives each worker some devices.
+func TestWorkersAtALowDescriptorLimit(t *testing.T) {
+	for _, limit := range []int{100, reserved} {
+		env := Env{Descriptors: limit, Spawn: func() *exec.Cmd { return nil }}
+		if n, err := env.workers(300); err != nil || n*limit < 300 {
+			t.Errorf("a limit of %d: %d workers, %v", limit, n, err)
+		}
+	}
+}
