@@ -110,23 +110,38 @@ func TestOnlyAnOperatorShortensHistory(t *testing.T) {
 	bob.expectKept("alice")
 }
 
-// A gateway's flag turns history on for everybody, and stays in force when the gateway has gone.
-func TestClusterNamesTheNodeThatTurnedHistoryOn(t *testing.T) {
+// The nodes' own history holds only as far as all data nodes agree. It outlasts their flags, with a warning.
+func TestClusterKeepsOnlyTheHistoryOfAllDataNodes(t *testing.T) {
 	c := &cluster{t: t}
 	first := c.add("--shards", "2")
-	gateway := c.add("--roles", "gateway", "--history", "forever")
-	const warning = "because node 2 once started with that value"
-	first.awaitStatus(warning)
+	second := c.add("--history", "90d")
+	gateway := c.add("--roles", "gateway", "--history", "forever", "--history-quota", "2GiB")
+	gateway.register("alice") // this would wait for history to start
+	first.expectSetting("history", "off", "default")
+	second.expectSetting("history", "off", "cluster")
+	first.awaitStatus("Give every data node that value")
+
+	first.stop()
+	first.extra = []string{"--history", "30d"}
+	first.restart()
+	gateway.awaitStatus(`"history": "30d"`)
 	eventually(t, "the audit log has the change", func() error {
 		if audit := first.ctlOutput("audit"); !strings.Contains(audit, "setting.raised") {
 			return errors.New(audit)
 		}
 		return nil
 	})
+	for _, s := range c.nodes {
+		s.expectSetting("history", "30d", "cluster")
+	}
+	first.expectSetting("history-quota", "1GiB", "cluster")
 
-	gateway.stop()
+	const warning = "once started with that value"
+	first.stop()
+	first.extra = nil
+	first.restart()
 	first.awaitStatus(warning)
-	first.set("history", "forever")
+	first.set("history", "30d")
 	if status := first.ctlOutput("status"); strings.Contains(status, warning) {
 		t.Errorf("the operator has confirmed it, and the status says: %s", status)
 	}

@@ -178,9 +178,8 @@ func TestClusterSettingsReachEveryNode(t *testing.T) {
 	hooks := newEventReceiver(t, 1000)
 	c := startCluster(t, 3, "--shards", "2", "--registration", "open", "--webhook-secret-file", hooks.flags[5])
 	first, down := c.nodes[0], c.nodes[2]
-	gateway := c.add("--roles", "gateway", "--registration", "invite", "--history", "90d")
-	gateway.register("first") // no client is served before the other nodes keep history
-	first.expectSetting("history", "90d", "cluster")
+	gateway := c.add("--roles", "gateway", "--registration", "invite")
+	gateway.set("history", "90d")
 	expectDifference := func(want bool) {
 		t.Helper()
 		if _, text, _ := first.status(); strings.Contains(text, `"setting": "registration"`) != want {

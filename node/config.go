@@ -86,7 +86,7 @@ type Config struct {
 	// EraseWithin is how long deleted data may stay on disk. 0 means the default.
 	EraseWithin time.Duration
 	// History is how long delivered messages are kept: 0, at least a second, or HistoryForever.
-	// It can turn on or lengthen the history of the cluster, and never shortens it.
+	// It turns on or lengthens the history of the cluster once every data node has it, and never shortens it.
 	History time.Duration
 	// DiskReserve is how many bytes checkpoints leave free on the disk.
 	DiskReserve int64

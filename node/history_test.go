@@ -7,6 +7,8 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/retention"
+	"github.com/rookery-im/rookery/internal/service"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // A start with a smaller quota deletes no history until an operator confirms it.
@@ -26,6 +28,18 @@ func TestARestartDeletesNoHistory(t *testing.T) {
 		}
 		if quota := n.live.Load().users.HistoryBytes; (quota < 8<<30) != confirmed {
 			t.Errorf("confirmed %v: quota %d", confirmed, quota)
+		}
+	}
+}
+
+// An inherited history is no surprise while a member states it.
+func TestStatusWarnsOfAHistoryThatNoNodeStates(t *testing.T) {
+	own, stored := DefaultConfig(), &controlpb.Settings{History: int64(time.Hour), HistoryOfferedBy: 1}
+	for _, from := range []service.Inherited{{Node: 1}, {Unstated: true}} {
+		from.Value = "3600000000000"
+		c := overlay(own, sources{inherited: service.Inheritance{"history": from}, stored: stored, number: 2})
+		if warnings := c.offeredHistory(&own); (len(warnings) > 0) != from.Unstated {
+			t.Errorf("%+v gives the warnings %v", from, warnings)
 		}
 	}
 }

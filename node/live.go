@@ -41,7 +41,8 @@ func (n *Node) Registration() string { return n.live.Load().Registration }
 // outdated reports whether a view has other settings or statements than those in force.
 func (v *live) outdated(view *control.View) bool {
 	c := v.Load()
-	return !c.hasView || view.Settings().GetVersion() != c.stored.GetVersion() || !maps.Equal(view.Inheritance(v.self, view.Settings()), c.inherited)
+	return !c.hasView || view.Settings().GetVersion() != c.stored.GetVersion() ||
+		!maps.Equal(view.Inheritance(v.self, view.Settings()), c.inherited) || view.AgreedHistory(v.self, v.own.History) != c.agreedHistory
 }
 
 // configuration returns the one that a view with these settings gives. The view may be nil.
@@ -49,6 +50,7 @@ func (v *live) configuration(view *control.View, stored *controlpb.Settings) *li
 	row, _ := view.Node(v.self.Node)
 	return overlay(*v.own, sources{
 		stated: v.self.Stated, inherited: view.Inheritance(v.self, stored), stored: stored, hasView: view != nil, number: row.Number,
+		agreedHistory: view.AgreedHistory(v.self, v.own.History),
 	})
 }
 

@@ -68,6 +68,8 @@ type sources struct {
 	stored    *controlpb.Settings
 	hasView   bool
 	number    uint16 // of the node in that view
+
+	agreedHistory time.Duration // see control.View.AgreedHistory
 }
 
 // liveConfig is a node's own configuration, with the inherited values and then the stored ones over it. It is immutable.
@@ -122,8 +124,8 @@ func overlay(own Config, from sources) *liveConfig {
 	if c.problems["registration"] != "" && c.Issuer.Name == "" { // the node's own mode may admit more than the cluster's
 		c.Registration, c.applied["registration"] = "closed", `"closed"`
 	}
-	c.History = retention.HistoryOf(stored, own.History)
-	if stored.GetHistory() > 0 && c.History == time.Duration(stored.GetHistory()) {
+	c.History = retention.HistoryOf(stored, from.agreedHistory)
+	if max(c.History, own.History) > 0 && c.History == time.Duration(stored.GetHistory()) {
 		c.applied[retention.HistorySetting] = strconv.FormatInt(stored.GetHistory(), 10)
 	}
 	if quota := retention.QuotaOf(stored, own.HistoryQuota); quota > 0 && quota == stored.GetHistoryQuota() {

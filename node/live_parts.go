@@ -69,7 +69,7 @@ func (n *Node) becameReady() {
 // applySettings puts a view's settings and statements in force. The view may be nil.
 func (n *Node) applySettings(v *control.View) {
 	was, now := n.live.replace(v)
-	n.history.Apply(now.stored, now.applied[retention.HistorySetting] != "")
+	n.history.Apply(now.stored, now.agreedHistory, now.applied[retention.HistorySetting] != "")
 	if now.Conns.AcceptRate != was.Conns.AcceptRate {
 		n.first.conns.Gate.SetAcceptRate(max(1, now.Conns.AcceptRate))
 	}

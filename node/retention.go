@@ -13,7 +13,7 @@ const HistoryForever time.Duration = retention.Forever
 
 func (n *Node) openHistory() {
 	n.history = retention.NewHistory(retention.HistoryConfig{
-		Own: n.cfg.History, OwnQuota: func() int64 { return n.live.Load().ownQuota },
+		OwnQuota: func() int64 { return n.live.Load().ownQuota },
 		DataNode: n.cfg.Place.isDataNode(), Number: n.dir.Number,
 		Cluster: n.cluster, Clock: n.clock, Confirmed: n.live.confirmed, Raised: n.auditRaised, Log: n.cfg.Log,
 	})

@@ -93,6 +93,9 @@ func (c *liveConfig) hiddenSettings(own *Config) (found []settingWarning) {
 		if given.Name == retention.HistorySetting || given.Name == retention.QuotaSetting { // these outlive an unset
 			next = fmt.Sprintf("Remove the node's value, or run `rookery ctl setting set %s %s`, which asks before it deletes anything.", name, given.Value)
 		}
+		if given.Name == retention.HistorySetting && own.History > c.History && c.stored.GetValues()[given.Name] == "" {
+			next = fmt.Sprintf("Give every data node that value, or run `rookery ctl setting set history %s`.", given.Value)
+		}
 		found = append(found, settingWarning{given.Name, status.Problem{
 			Kind:  "hidden-setting",
 			Cause: fmt.Sprintf("the cluster setting %s=%q is in force, and hides %q from its %s", name, value, given.Value, given.Source),
@@ -109,7 +112,8 @@ func (c *liveConfig) offeredHistory(own *Config) []settingWarning {
 	if by == 0 || own.History > 0 || c.History == 0 || !own.Place.isDataNode() { // hiddenSettings has a shorter own value
 		return nil
 	}
-	if _, stated := c.inherited[retention.HistorySetting]; stated && c.joinedAfter(by) {
+	from, inherited := c.inherited[retention.HistorySetting]
+	if joinedLater := uint32(c.number) > by; inherited && joinedLater && !from.Unstated {
 		return nil
 	}
 	value := retention.Text(c.History)
@@ -118,11 +122,6 @@ func (c *liveConfig) offeredHistory(own *Config) []settingWarning {
 		Cause: fmt.Sprintf("it keeps history (%s) that its own settings do not ask for, because node %d once started with that value", value, by),
 		Next:  fmt.Sprintf("Run `rookery ctl setting set history %s` to confirm that, or set it to off.", value),
 	}}}
-}
-
-// joinedAfter reports whether the node found another's value in force, as far as their numbers tell.
-func (c *liveConfig) joinedAfter(number uint32) bool {
-	return uint32(c.number) > number || c.inherited[retention.HistorySetting].Node == 0
 }
 
 // shortRetentions finds the settings that delete data within an hour.

@@ -101,7 +101,7 @@ func (c *call) changeSetting(ctx context.Context, method, name string, body any)
 	case s.Origin == admin.OriginRemembered:
 		fmt.Fprintf(c.out, "%s is %q again, which the cluster remembers from a former node. Unset it once more to end that too.\n", name, s.Value)
 	case s.Source == "cluster" && s.Origin == "":
-		fmt.Fprintf(c.out, "%s stays %q, and nothing is deleted. A node's own value can now lengthen it.\n", name, s.Value)
+		fmt.Fprintf(c.out, "%s stays %q, and nothing is deleted. The data nodes' own values can now raise it.\n", name, s.Value)
 	case s.Origin != "":
 		fmt.Fprintf(c.out, "Here %s is %q, from the %s.\n", name, s.Value, source(s.Setting))
 	default:

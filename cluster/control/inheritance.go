@@ -1,8 +1,11 @@
 package control
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strconv"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -20,6 +23,25 @@ func (v *View) Inheritance(self Member, settings *controlpb.Settings) service.In
 		return nil
 	}
 	return inheritance(v.Members, settings, v.Level, self)
+}
+
+// AgreedHistory returns the part of a node's own history that may hold for the whole cluster: the shortest
+// that a data node states or has inherited. A gateway has no say. The view may be nil.
+func (v *View) AgreedHistory(self Member, own time.Duration) time.Duration {
+	if v == nil || v.Level < feature.InheritedSettings {
+		return own
+	}
+	if !self.Has(RoleData) {
+		return 0
+	}
+
+	for _, m := range v.Members {
+		if m.Has(RoleData) && m.Node != self.Node {
+			other, _ := strconv.ParseInt(cmp.Or(m.Stated["history"], m.inherited["history"].Value), 10, 64) // none is off
+			own = min(own, time.Duration(other))
+		}
+	}
+	return own
 }
 
 func inheritance(members []Member, settings *controlpb.Settings, level feature.Level, self Member) service.Inheritance {

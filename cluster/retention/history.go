@@ -22,8 +22,7 @@ const holdMax, holdPoll = 5 * time.Second, 10 * time.Millisecond
 
 // HistoryConfig configures a History. Every field is required.
 type HistoryConfig struct {
-	// Own and OwnQuota are the node's own values of history and history-quota.
-	Own      time.Duration
+	// OwnQuota returns the node's own value of history-quota.
 	OwnQuota func() int64 // it may be inherited, and so change
 	DataNode bool
 	// Number returns the node's number in the cluster.
@@ -53,6 +52,7 @@ type History struct {
 // inForce is what the node obeys. It is immutable.
 type inForce struct {
 	stored *controlpb.Settings
+	own    time.Duration // see control.View.AgreedHistory
 	keep   time.Duration
 	chosen bool // the cluster has a value, which may be off
 }
@@ -60,18 +60,18 @@ type inForce struct {
 // ages reports whether messages grow too old.
 func (c *inForce) ages() bool { return c.keep > 0 && c.keep != Forever }
 
-// NewHistory returns a History that obeys the node's own value until Apply.
+// NewHistory returns a History that is off until Apply.
 func NewHistory(cfg HistoryConfig) *History {
 	h := &History{cfg: cfg, changed: make(chan struct{}, 1)}
-	h.current.Store(&inForce{keep: cfg.Own})
+	h.current.Store(&inForce{})
 	return h
 }
 
-// Apply puts the cluster's settings in force, which may be nil. If chosen is set, they have a value
-// for history. Only one goroutine may call Apply at a time.
-func (h *History) Apply(stored *controlpb.Settings, chosen bool) {
+// Apply puts the cluster's settings in force, which may be nil, and the value that the node offers.
+// If chosen is set, they have a value for history. Only one goroutine may call Apply at a time.
+func (h *History) Apply(stored *controlpb.Settings, own time.Duration, chosen bool) {
 	was := h.current.Load()
-	now := &inForce{stored: stored, keep: HistoryOf(stored, h.cfg.Own), chosen: chosen}
+	now := &inForce{stored: stored, own: own, keep: HistoryOf(stored, own), chosen: chosen}
 	h.current.Store(now)
 
 	if was.keep > 0 && now.keep == 0 && h.cfg.DataNode {
@@ -226,8 +226,8 @@ func (h *History) store(ctx context.Context) bool {
 	var raised []string
 	done := h.change(ctx, func(next *controlpb.Settings) bool {
 		history, quota := next.GetHistory(), next.GetHistoryQuota()
-		changed := offerHistory(next, h.cfg.Own, stopped, now)
-		changed = offerQuota(next, h.cfg.OwnQuota()) || changed
+		changed := offerHistory(next, h.current.Load().own, stopped, now)
+		changed = h.cfg.DataNode && offerQuota(next, h.cfg.OwnQuota()) || changed
 
 		raised = nil
 		if next.GetHistory() > history {
@@ -285,7 +285,7 @@ func (h *History) Set(ctx context.Context, value string, confirmed bool) (pendin
 
 	defer h.announce(ctx) // or else Run does it later
 	return h.cfg.Cluster.ChangeSettings(ctx, func(next *controlpb.Settings) error {
-		was, now := HistoryOf(next, h.cfg.Own), h.cfg.Clock.LatestMillis()
+		was, now := HistoryOf(next, h.current.Load().own), h.cfg.Clock.LatestMillis()
 		// The same value again deletes the history that is overdue after a gap.
 		deletes := keep < was || keep == was && h.behind() > 0
 		switch {
@@ -308,7 +308,7 @@ func (h *History) Set(ctx context.Context, value string, confirmed bool) (pendin
 
 // WhyOff explains why the node's own value has no effect yet, or returns "".
 func (h *History) WhyOff() string {
-	if h.cfg.Own == 0 || h.cfg.Cluster.Level() >= feature.History {
+	if h.current.Load().own == 0 || h.cfg.Cluster.Level() >= feature.History {
 		return ""
 	}
 	return "off until the cluster's feature level is raised; run `rookery ctl upgrade finalize`"

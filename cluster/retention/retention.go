@@ -1,6 +1,6 @@
 // Package retention decides when a node may delete by age.
 //
-// [History] keeps the cluster's setting history. A node's own value can only lengthen it, and only an
+// [History] keeps the cluster's setting history. The data nodes' own values can only lengthen it, and only an
 // operator who confirms the loss can shorten it. [Time] keeps the cluster's stored time, by which all data ages, and tells the
 // operator of a gap or of clocks that disagree. While the settings or the clock are in doubt, nothing grows too old.
 // The settings are in doubt until a majority of the meta group's replicas, which a node asks every 10 s, has no newer ones.

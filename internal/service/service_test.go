@@ -15,6 +15,8 @@ func TestWhatANewNodeInherits(t *testing.T) {
 		{"time-to-live", "5", "1", "10", "10"},
 		{"time-to-live", "20", "1", "10", "20"},
 		{"time-to-live", "5", "1", "", DefaultLimits["time-to-live"]},
+		{"history", "", "9", "10", "9"},
+		{"history", "", "9", "", ""},
 		{"token-life", "", "9", "10", "9"},
 		{"strangers-per-day", "", "0", "50", "50"},
 		{"strangers-per-day", "", "5", "50", "5"},

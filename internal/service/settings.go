@@ -52,8 +52,8 @@ var Settings = func() map[string]Setting {
 
 	add(Setting{UsedBy: Data, Deletes: true, safety: size},
 		"time-to-live", "mailbox-entries", "mailbox-size", "history-quota", "webhook-queue-size", "backup-every", "backup-keep")
-	add(Setting{UsedBy: Data, safety: size}, "history", "replace-after", "remove-gateways-after")
-	add(Setting{UsedBy: Data, safety: smaller}, "erase-within", "group-deliveries", "media-quota", "push-delay")
+	add(Setting{UsedBy: Data, safety: size}, "replace-after", "remove-gateways-after")
+	add(Setting{UsedBy: Data, safety: smaller}, "history", "erase-within", "group-deliveries", "media-quota", "push-delay")
 	add(Setting{UsedBy: Data, safety: narrower}, "webhook-events", "webhook-users")
 	add(Setting{UsedBy: Data, safety: given, isFile: true}, "push-apns-key-file", "push-fcm-credentials-file", backupKey)
 	add(Setting{UsedBy: Data, safety: given},

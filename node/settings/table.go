@@ -393,7 +393,7 @@ func storage() []Setting {
 		Name: "time-to-live", Scope: Service, Doc: "How long a message waits for delivery, and how long a device may stay offline",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.TimeToLive }, least(duration(), time.Millisecond)),
 	}, {
-		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores it: a node can turn it on or lengthen it, and only rookery ctl setting set shortens it",
+		Name: "history", Scope: Service, Doc: "How long delivered messages are kept. The cluster stores it: it starts or grows once every data node has the value, and only rookery ctl setting set shortens it",
 		kind: quoted(scalar(func(c *Config) *time.Duration { return &c.Node.History }, retention())),
 	}, {
 		Name: "erase-within", Scope: Service, Doc: "How long acked messages and deleted accounts may stay on disk. A node that is in use erases them twice in this time",
