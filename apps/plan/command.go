@@ -59,7 +59,7 @@ func Run(args []string, out io.Writer) error {
 	number(&l.disk, sizes, "server-disk", "2TB", "disk space of one server")
 	number(&l.diskWrites, sizes, "server-disk-writes", "200MB/s", "write rate of one server's disk")
 	number(&l.network, bits, "server-network", "10Gb/s", "outgoing bandwidth of one server")
-	flags.Func("bench", "take costs from this `file` of rookery bench phones, pairs or idle with --json; may be repeated, and the last of phones and pairs counts", c.read)
+	flags.Func("bench", "take costs from this `file` of rookery bench peak, phones, pairs, idle or waiting with --json; may be repeated, and the last of peak, phones and pairs counts", c.read)
 	asJSON := flags.Bool("json", false, "print JSON")
 
 	switch err := flags.Parse(args); {
@@ -76,6 +76,8 @@ func Run(args []string, out io.Writer) error {
 		return fmt.Errorf("--online: a user has at most %d devices; for a share of the users, write %g%%", limits.Devices, l.online)
 	case l.waiting > 1:
 		return errors.New("--waiting: must be at most 100%")
+	case l.memory*headroom <= c.nodeBytes:
+		return fmt.Errorf("--server-memory: must be more than %s, for the node itself and its headroom", short(c.nodeBytes/headroom, "B"))
 	}
 	if l.messagesPerDay == 0 { // the flag takes no 0
 		l.messagesPerDay = messagesPerUser * l.users
@@ -94,28 +96,32 @@ func Run(args []string, out io.Writer) error {
 
 func printResult(out io.Writer, l load, r Result) error {
 	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	fmt.Fprintf(w, "By the textbook: one copy of every payload, and every user connected\n")
+	m := r.Measured
+	fmt.Fprintf(w, "By measured costs, with %d replicas: %d servers, limited by %s\n", replicas, m.Servers, m.LimitedBy)
+	fmt.Fprintf(w, "  resource\tneed\tservers\n")
+	for _, resource := range m.Resources {
+		fmt.Fprintf(w, "  %s\t%s\t%d\n", resource.Name, short(resource.Need, resource.Unit), resource.Servers)
+	}
+	fmt.Fprintf(w, "Each need is that of all servers together. A server has %s and %s of memory, and uses %.0f%% of each resource.\n",
+		short(l.cores, "cores"), short(l.memory, "B"), 100*headroom)
+	if m.HistoryBytes > 0 {
+		fmt.Fprintf(w, "History takes %s of the disk space.\n", short(m.HistoryBytes, "B"))
+	}
+
+	fmt.Fprintln(w)
+	for _, source := range m.Sources {
+		fmt.Fprintf(w, "Costs: %s\n", source)
+	}
+	for _, assumption := range m.Assumptions {
+		fmt.Fprintln(w, assumption)
+	}
+	fmt.Fprintln(w, "This extrapolates from one machine, and counts a group message once for each recipient; see docs/operators/capacity.md.")
+
+	fmt.Fprintf(w, "\nFor comparison, by the textbook: one copy of every payload, every user connected, and no other cost\n")
 	fmt.Fprintf(w, "  storage per day\t%s\n", short(r.StoragePerDayBytes, "B"))
 	fmt.Fprintf(w, "  storage\t%s\n", short(r.StorageBytes, "B"))
 	fmt.Fprintf(w, "  bandwidth\t%s\n", short(r.BandwidthBitsPerSecond, "b/s"))
 	fmt.Fprintf(w, "  servers\t%d\n", r.Servers)
 	fmt.Fprintf(w, "  servers from the peak\t%d, for %s a second at %v each\n", r.PeakServers, short(l.peak, "messages"), l.latency)
-
-	m := r.Measured
-	fmt.Fprintf(w, "\nBy measured costs, with %d replicas: %d servers, limited by %s\n", replicas, m.Servers, m.LimitedBy)
-	fmt.Fprintf(w, "  resource\tneed\tservers\n")
-	for _, resource := range m.Resources {
-		fmt.Fprintf(w, "  %s\t%s\t%d\n", resource.Name, short(resource.Need, resource.Unit), resource.Servers)
-	}
-	fmt.Fprintln(w, "Each need is that of all servers together. Double the memory for the garbage collector.")
-	if m.HistoryBytes > 0 {
-		fmt.Fprintf(w, "History takes %s of the disk space.\n", short(m.HistoryBytes, "B"))
-	}
-	fmt.Fprintln(w)
-	for _, source := range m.Sources {
-		fmt.Fprintf(w, "Costs: %s\n", source)
-	}
-	fmt.Fprintf(w, "Every core counts: %g for each server (--server-cores). %s\n", m.ServerCores, coresAssumption)
-	fmt.Fprintln(w, "This extrapolates from one machine, and counts a group message once for each recipient; see docs/operators/capacity.md.")
 	return w.Flush()
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,108 +14,154 @@ import (
 // All built-in costs come first in this file. A test compares them with bench/results.
 
 // measured has each scenario's costs on one node and on three. Their ratio scales the result of a
-// one-node benchmark. Those of phones are for waking users in mixed chats, near the highest rate that holds.
+// one-node benchmark.
 var measured = map[string]struct{ one, three delivery }{
 	"phones": {one: delivery{676, 3847}, three: delivery{2521, 25559}},
 	"pairs":  {one: delivery{37, 882}, three: delivery{72, 1412}},
 }
 
 const (
-	// Memory of a session, from `rookery bench idle`.
-	processSessionBytes, kernelSessionBytes = 1784, 2909
-	// What a waiting message takes on one replica, from `rookery bench offline`. Its bytes in the log stand for its row.
-	waitingRowBytes, waitingMemoryBytes = 214, 207
+	// A delivery with its share of the visits and pushes, from `rookery bench peak` on three nodes.
+	peakMicros, peakWrittenBytes = 4212, 31867
+	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
+	emptyNodeBytes, trafficMemoryBytes = 54501376, 2235062
+	// Assumed, unless a result has them: the CPU of a visit with TLS, and of a heartbeat.
+	visitMicros, heartbeatMicros = 2000, 20
+	// Memory of a session, from `rookery bench idle --tls`.
+	processSessionBytes, kernelSessionBytes = 5831, 2863
+	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
+	waitingRowBytes, waitingMemoryBytes = 250, 115
 	// The targets of `rookery bench history`: bytes besides the payload, and the factor on CPU.
 	historyRowBytes, historyCPU = 200, 1.3
 )
 
 // costs are those of one delivery or session, summed over its three replicas.
 type costs struct {
-	cpuSeconds, writtenBytes float64
-	sessionBytes             float64 // in the process and the kernel
-	rowBytes                 float64 // what one replica stores besides the payload
-	waitingBytes             float64 // memory of one replica for a message that waits
-	sources                  []string
-	deliverySource           string // the one of sources that gave the cost of a delivery, unless that is built in
+	delivery                // with its share of the visits
+	heartbeatMicros float64 // of a ping and its pong; 0 if it is not measured
+	nodeBytes       float64 // memory of an empty node
+	trafficBytes    float64 // memory for each delivery a second, with garbage: active users, recent rows and the log
+	sessionBytes    float64 // in the process, without garbage
+	socketBytes     float64 // in the kernel
+	waitingBytes    float64 // memory of one replica for a message that waits, without garbage
+	sources         []string
+	deliverySource  string // the one of sources that gave the cost of a delivery, unless that is built in
 }
 
 // delivery is what a benchmark measured for one delivery.
 type delivery struct{ cpuMicros, writtenBytes float64 }
 
+func builtIn() costs {
+	return costs{
+		delivery: delivery{peakMicros, peakWrittenBytes}, nodeBytes: emptyNodeBytes, trafficBytes: trafficMemoryBytes,
+		sessionBytes: processSessionBytes, socketBytes: kernelSessionBytes, waitingBytes: waitingMemoryBytes,
+		sources: []string{"built in: `rookery bench` peak, idle and waiting, on two virtual cores"},
+	}
+}
+
+// benchResult is the part of `rookery bench --json` that has costs. Its figures are sums over all nodes.
+type benchResult struct {
+	Scenario, Population string
+	Valid, TLS           bool
+	Nodes                int
+	Node                 struct{ Set []string }
+
+	ServerCPUPerMillion, BytesWrittenPerMessage                   float64
+	BytesWrittenPerDelivery, DeliveriesPerSecond, VisitsPerSecond float64
+	Mixed                                                         struct{ DeliveryMicros float64 }
+	Costs                                                         struct{ VisitMicros, HeartbeatMicros float64 }
+
+	BytesPerSession, KernelBytesPerSession, WaitingBytesPerMessage float64
+	Sessions, EmptyAnonymousBytes, MaxAnonymousBytes               float64
+}
+
 const maxResultBytes = 16 << 20
 
-func builtIn() costs {
-	d := measured["phones"].three
-	return costs{
-		cpuSeconds: d.cpuMicros / 1e6, writtenBytes: d.writtenBytes,
-		sessionBytes: processSessionBytes + kernelSessionBytes, rowBytes: waitingRowBytes, waitingBytes: waitingMemoryBytes,
-		sources: []string{"built in: `rookery bench` phones, idle and offline, on two virtual cores"},
+func readResult(path string) (r benchResult, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return r, err
 	}
+	defer f.Close()
+	if err := json.NewDecoder(io.LimitReader(f, maxResultBytes)).Decode(&r); err != nil {
+		return r, fmt.Errorf("%s is not what `rookery bench --json` writes: %w", path, err)
+	}
+
+	// Up to release 0.5, only a cluster that the bench had started gave its size.
+	for _, set := range r.Node.Set {
+		var n int
+		if _, err := fmt.Sscanf(set, "%d nodes", &n); err == nil {
+			r.Nodes = n
+		}
+	}
+	r.Nodes = max(r.Nodes, 1)
+	return r, nil
+}
+
+// trafficBytes returns the memory that the empty nodes and the sessions do not explain, for each delivery a second.
+func (r benchResult) trafficBytes() float64 {
+	return (r.MaxAnonymousBytes - r.EmptyAnonymousBytes - r.Sessions*processSessionBytes*garbage) / max(r.DeliveriesPerSecond, 1)
 }
 
 // read replaces the costs that the result of a benchmark has.
 func (c *costs) read(path string) error {
-	f, err := os.Open(path)
+	r, err := readResult(path)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	var r struct {
-		Scenario, Population                        string
-		Valid                                       bool
-		ServerCPUPerMillion, BytesWrittenPerMessage float64
-		BytesPerSession, KernelBytesPerSession      float64
-		BytesWrittenPerDelivery                     float64
-		Mixed                                       struct{ DeliveryMicros float64 }
-		Node                                        struct{ Set []string }
-	}
-	if err := json.NewDecoder(io.LimitReader(f, maxResultBytes)).Decode(&r); err != nil {
-		return fmt.Errorf("%s is not what `rookery bench --json` writes: %w", path, err)
-	}
-	nodes := 1
-	for _, set := range r.Node.Set {
-		var n int
-		if _, err := fmt.Sscanf(set, "%d nodes", &n); err == nil {
-			nodes = n
-		}
-	}
-	switch {
-	case r.Scenario == "phones" && r.Mixed.DeliveryMicros > 0:
-		c.setDelivery(r.Scenario, nodes, delivery{r.Mixed.DeliveryMicros, r.BytesWrittenPerDelivery})
-	case r.Scenario == "pairs" && r.ServerCPUPerMillion > 0:
-		c.setDelivery(r.Scenario, nodes, delivery{r.ServerCPUPerMillion, r.BytesWrittenPerMessage})
-	case r.Scenario == "idle" && r.BytesPerSession > 0:
-		c.sessionBytes = r.BytesPerSession + max(r.KernelBytesPerSession, 0)
-	default:
-		return errors.New(path + " has no costs: give the result of `rookery bench` phones with its mixed phase, pairs or idle")
-	}
-	source := fmt.Sprintf("%s: %s, nodes: %d", filepath.Base(path), r.Scenario, nodes)
-	ofDelivery := r.Scenario != "idle"
+
+	source := fmt.Sprintf("%s: %s, nodes: %d", filepath.Base(path), r.Scenario, r.Nodes)
 	if r.Population != "" {
 		source += ", " + r.Population + " users"
-	}
-	if ofDelivery && nodes < replicas {
-		source += ", scaled to three replicas"
 	}
 	if !r.Valid {
 		source += " (the benchmark marked it as not valid)"
 	}
 
-	if ofDelivery {
-		c.sources = slices.DeleteFunc(c.sources, func(s string) bool { return s == c.deliverySource })
-		c.deliverySource = source
+	switch {
+	case (r.Scenario == "peak" || r.Scenario == "phones") && r.Mixed.DeliveryMicros > 0:
+		source = c.setTraffic(r, delivery{r.Mixed.DeliveryMicros, r.BytesWrittenPerDelivery}, source)
+	case r.Scenario == "pairs" && r.ServerCPUPerMillion > 0:
+		source = c.setTraffic(r, delivery{r.ServerCPUPerMillion, r.BytesWrittenPerMessage}, source)
+	case r.Scenario == "idle" && r.BytesPerSession > 0:
+		c.sessionBytes, c.socketBytes = r.BytesPerSession, max(r.KernelBytesPerSession, 0)
+	case r.Scenario == "waiting" && r.WaitingBytesPerMessage > 0:
+		c.waitingBytes = r.WaitingBytesPerMessage / float64(min(r.Nodes, replicas))
+	default:
+		return errors.New(path + " has no costs: give a result with server figures, of `rookery bench` peak or phones with the mixed phase, pairs, idle or waiting")
 	}
 	c.sources = append(c.sources, source)
 	return nil
 }
 
-func (c *costs) setDelivery(scenario string, nodes int, d delivery) {
-	if m := measured[scenario]; nodes < replicas {
+// setTraffic takes the costs of a run in which a delivery took d. It returns source with what it has changed in them.
+func (c *costs) setTraffic(r benchResult, d delivery, source string) string {
+	if m, known := measured[r.Scenario]; r.Nodes < replicas && known {
 		d.cpuMicros *= m.three.cpuMicros / m.one.cpuMicros
 		d.writtenBytes *= m.three.writtenBytes / m.one.writtenBytes
+		source += ", scaled to three replicas"
+	} else if r.Nodes < replicas {
+		d = delivery{d.cpuMicros * replicas, d.writtenBytes * replicas}
+		source += ", assumed to cost three times as much with three replicas"
 	}
-	c.cpuSeconds = d.cpuMicros / 1e6
-	if d.writtenBytes > 0 {
-		c.writtenBytes = d.writtenBytes
+
+	// A run of peak misses the ratio by chance, so only a clear shortfall counts.
+	if made := r.VisitsPerSecond / max(r.DeliveriesPerSecond, 1); made < 0.9*visitsPerDelivery {
+		d.cpuMicros += (visitsPerDelivery - made) * cmp.Or(r.Costs.VisitMicros, visitMicros)
+		source += ", with further visits assumed"
 	}
+	if r.VisitsPerSecond > 0 && !r.TLS {
+		source += ", without TLS"
+	}
+
+	c.delivery = delivery{d.cpuMicros, cmp.Or(d.writtenBytes, c.writtenBytes)}
+	c.heartbeatMicros = cmp.Or(r.Costs.HeartbeatMicros, c.heartbeatMicros)
+	// Only --self sees the empty nodes, and only on three does each node hold one replica of everything.
+	if r.Scenario == "peak" && r.Nodes == replicas && r.EmptyAnonymousBytes > 0 {
+		c.nodeBytes, c.trafficBytes = r.EmptyAnonymousBytes/replicas, max(r.trafficBytes(), 0)
+	}
+
+	c.sources = slices.DeleteFunc(c.sources, func(s string) bool { return s == c.deliverySource })
+	c.deliverySource = source
+	return source
 }

@@ -8,10 +8,7 @@ import (
 )
 
 type publishedResult struct {
-	ServerCPUPerMillion, BytesWrittenPerMessage, BytesWrittenPerDelivery float64
-	BytesPerSession, KernelBytesPerSession, WaitingAnonymousBytes        float64
-
-	Mixed  struct{ DeliveryMicros float64 }
+	benchResult
 	Phases []struct{ Messages, LogBytes float64 }
 }
 
@@ -35,7 +32,7 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 		}
 	}
 
-	for name, d := range map[string]delivery{"phones": measured["phones"].one, "phones-3-nodes": measured["phones"].three} {
+	for name, d := range map[string]delivery{"peak-3-nodes": builtIn().delivery, "phones": measured["phones"].one, "phones-3-nodes": measured["phones"].three} {
 		r := published(t, name)
 		expect("CPU of "+name, d.cpuMicros, r.Mixed.DeliveryMicros)
 		expect("writes of "+name, d.writtenBytes, r.BytesWrittenPerDelivery)
@@ -46,7 +43,11 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 		expect("writes of "+name, d.writtenBytes, r.BytesWrittenPerMessage)
 	}
 
-	idle := published(t, "idle")
+	peak := published(t, "peak-3-nodes")
+	expect("emptyNodeBytes", emptyNodeBytes, peak.EmptyAnonymousBytes/replicas)
+	expect("trafficMemoryBytes", trafficMemoryBytes, peak.trafficBytes())
+
+	idle := published(t, "idle-tls")
 	expect("processSessionBytes", processSessionBytes, idle.BytesPerSession)
 	expect("kernelSessionBytes", kernelSessionBytes, idle.KernelBytesPerSession)
 
@@ -54,5 +55,5 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 	waiting := published(t, "waiting")
 	stored := waiting.Phases[0]
 	expect("waitingRowBytes", waitingRowBytes, stored.LogBytes/stored.Messages-payloadBytes)
-	expect("waitingMemoryBytes", waitingMemoryBytes, waiting.WaitingAnonymousBytes/stored.Messages)
+	expect("waitingMemoryBytes", waitingMemoryBytes, waiting.WaitingBytesPerMessage)
 }

@@ -3,13 +3,13 @@
 // user. The measured estimate gives the servers that each resource alone would take, and the
 // largest counts.
 //
-// The mixed phase of `rookery bench phones` gives the CPU and the disk writes of a delivery, and
-// `bench idle` the memory of a session. `bench pairs` gives the best case, in which no user
-// hibernates. The costs of a one-node run are scaled by the built-in ratio of three nodes to one.
+// The mixed phase of `rookery bench peak` gives the CPU and the disk writes of a delivery, together
+// with its share of the visits and pushes. The bench also splits that CPU, but the parts are less
+// exact than their sum. `bench idle` and `bench waiting` give the memory of a session and of a
+// waiting message. The costs of a one-node run are scaled to three replicas.
 //
-// The estimate is high for disk writes, because phones checkpoints every 2 s, and for the history
-// of groups, which store each message once. It is low for the memory of waiting messages just
-// after a burst, which is about twice as much. Those were measured up to 2 million.
+// The estimate is high for a busy cluster, in which more deliveries share a sync than in the
+// benchmark, and for the history of groups, which store each message once.
 package plan
 
 import (
@@ -25,9 +25,19 @@ const (
 	headroom  = 0.7
 	replicas  = 3
 	histories = 2 // that a direct message is in
+	// garbage is the factor on live memory: by default, Go collects when the heap has doubled.
+	garbage = 2
+	// visitsPerDelivery is the ratio of `rookery bench peak`. In a visit, a phone connects, fetches and leaves.
+	visitsPerDelivery = 1.0 / 3
+	heartbeat         = 30 * time.Second // a node's default
 )
 
-const coresAssumption = "The speed-up beyond two cores is assumed, not measured."
+const (
+	coresAssumption     = "The speed-up beyond two cores is assumed, not measured."
+	trafficAssumption   = "The load is assumed to have one connect for every three messages, and a heartbeat every 30 s on each connection."
+	heartbeatAssumption = "The CPU of a heartbeat is assumed, not measured."
+	historyAssumption   = "The costs of history are assumed, not measured."
+)
 
 // load is what the deployment must carry, and what one server has.
 type load struct {
@@ -76,32 +86,58 @@ func servers(need, each float64) int64 {
 	return int64(min(max(1, math.Ceil(need/each*(1-1e-12))), 1e18))
 }
 
+func (l load) sessions() float64      { return l.users * l.online }
+func (l load) retentionDays() float64 { return float64(l.retention) / float64(day) }
+
+// waitingCopies counts a waiting message once for each replica.
+func (l load) waitingCopies() float64 {
+	return l.messagesPerDay * l.waiting * l.retentionDays() * replicas
+}
+
+// cores returns those that all servers together keep busy at the peak.
+func (c costs) cores(l load) float64 {
+	heartbeats := l.sessions() / heartbeat.Seconds()
+	return (l.peak*c.cpuMicros + heartbeats*cmp.Or(c.heartbeatMicros, heartbeatMicros)) / 1e6
+}
+
+// memory returns the bytes of all servers together, with the fixed memory of as many as they fill.
+func (c costs) memory(l load) float64 {
+	live := l.sessions()*c.sessionBytes + l.waitingCopies()*c.waitingBytes
+	ofLoad := live*garbage + l.sessions()*c.socketBytes + l.peak*c.trafficBytes
+	nodes := max(replicas, servers(ofLoad, l.memory*headroom-c.nodeBytes))
+	return ofLoad + float64(nodes)*c.nodeBytes
+}
+
 func compute(l load, c costs) Result {
 	perDay := l.messagesPerDay * l.messageBytes
-	days := float64(l.retention) / float64(day)
 	r := Result{
-		StoragePerDayBytes: perDay, StorageBytes: perDay * days, BandwidthBitsPerSecond: math.Round(perDay * 8 / day.Seconds()),
+		StoragePerDayBytes: perDay, StorageBytes: perDay * l.retentionDays(), BandwidthBitsPerSecond: math.Round(perDay * 8 / day.Seconds()),
 		Servers:               servers(l.users, l.connectionsPerServer),
 		PeakMessagesPerSecond: math.Ceil(l.peak),
 		PeakServers:           servers(l.peak*l.latency.Seconds(), l.connectionsPerServer),
 	}
 
-	sessions, stored := l.users*l.online, l.messageBytes+c.rowBytes
-	waiting := l.messagesPerDay * l.waiting * days * replicas
+	stored := l.messageBytes + waitingRowBytes
 	kept := (l.messageBytes + historyRowBytes) * histories * replicas
 	history := math.Ceil(l.messagesPerDay * kept * (float64(l.history) / float64(day)))
-	if l.history > 0 {
-		c.cpuSeconds *= historyCPU
-		c.writtenBytes += 2 * kept // to the log and to the store
+	assumptions := []string{coresAssumption, trafficAssumption}
+	if c.heartbeatMicros == 0 {
+		assumptions = append(assumptions, heartbeatAssumption)
 	}
+	if l.history > 0 {
+		c.cpuMicros *= historyCPU
+		c.writtenBytes += 2 * kept // to the log and to the store
+		assumptions = append(assumptions, historyAssumption)
+	}
+
 	resource := func(name, unit string, need, each float64) Resource {
 		return Resource{Name: name, Unit: unit, Need: math.Ceil(need), Servers: servers(need, each)}
 	}
 	resources := []Resource{
-		resource("CPU", "cores", l.peak*c.cpuSeconds, l.cores*headroom),
-		resource("connections", "sessions", sessions, l.connectionsPerServer),
-		resource("memory", "B", sessions*c.sessionBytes+waiting*c.waitingBytes, l.memory*headroom),
-		resource("disk space", "B", waiting*stored+history, l.disk*headroom),
+		resource("CPU", "cores", c.cores(l), l.cores*headroom),
+		resource("connections", "sessions", l.sessions(), l.connectionsPerServer),
+		resource("memory", "B", c.memory(l), l.memory*headroom),
+		resource("disk space", "B", l.waitingCopies()*stored+history, l.disk*headroom),
 		resource("disk writes", "B/s", l.peak*(c.writtenBytes+l.messageBytes*replicas), l.diskWrites*headroom),
 		// A message is sent to its leader, to each follower, to its recipient's node, and to the client.
 		resource("network", "b/s", l.peak*stored*(replicas+2)*8, l.network*headroom),
@@ -109,7 +145,7 @@ func compute(l load, c costs) Result {
 	limit := slices.MaxFunc(resources, func(a, b Resource) int { return cmp.Compare(a.Servers, b.Servers) })
 	r.Measured = Measured{
 		Servers: limit.Servers, LimitedBy: limit.Name, Resources: resources, Sources: c.sources,
-		ServerCores: l.cores, Assumptions: []string{coresAssumption}, HistoryBytes: history,
+		ServerCores: l.cores, Assumptions: assumptions, HistoryBytes: history,
 	}
 	if limit.Servers < replicas {
 		r.Measured.Servers, r.Measured.LimitedBy = replicas, "replication"

@@ -29,7 +29,7 @@ func TestTheTextbookCase(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(out.String()), " ")
-	for _, want := range []string{"per day 10 TB", "storage 300 TB", "bandwidth 926 Mb/s", "servers 200 ", "servers, limited by ", "`rookery bench` phones", "two cores is assumed, not measured"} {
+	for _, want := range []string{"per day 10 TB", "storage 300 TB", "bandwidth 926 Mb/s", "servers 200 ", "servers, limited by ", "`rookery bench` peak", "two cores is assumed", "heartbeat is assumed"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing from:\n%s", want, &out)
 		}
@@ -53,7 +53,7 @@ func TestNumbersAsPeopleWriteThem(t *testing.T) {
 	for _, args := range [][]string{
 		{"--users", "0"}, {"--users", "-5"}, {"--users", "1,5"}, {"--users", "NaN"}, {"--users", "1e400"}, {"--users", "5GiB"},
 		{"--retention", "-1h"}, {"--retention", "1000y"}, {"--latency", "20"}, {"--waiting", "5"}, {"--online", "20"}, {"--bench", "missing.json"},
-		{"--server-cores", "0"}, {"--server-cores", "many"},
+		{"--server-cores", "0"}, {"--server-cores", "many"}, {"--server-memory", "50MB"},
 	} {
 		if err := Run(args, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), args[0][1:]) {
 			t.Errorf("%q: %v", args, err)
@@ -88,49 +88,76 @@ func TestEveryCoreCounts(t *testing.T) {
 	}
 }
 
-// A one-node benchmark has no replication in its costs, so they are scaled.
-// The report names the result whose costs it uses, and how.
+// resultFile returns the path of a file with the result of a benchmark.
+func resultFile(t *testing.T, name, result string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name+".json")
+	if err := os.WriteFile(path, []byte(result), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// The report names the result whose costs it uses, and how it has changed them.
 func TestSourceOfTheCosts(t *testing.T) {
 	var args []string
 	for _, population := range []string{"waking", "resident"} {
-		path := filepath.Join(t.TempDir(), population+".json")
 		result := fmt.Sprintf(`{"scenario":"phones","valid":true,"population":%q,"mixed":{"deliveryMicros":300}}`, population)
-		if err := os.WriteFile(path, []byte(result), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		args = append(args, "--bench", path)
+		args = append(args, "--bench", resultFile(t, population, result))
 	}
-	const want = "resident.json: phones, nodes: 1, resident users, scaled to three replicas"
+	const want = "resident.json: phones, nodes: 1, resident users, scaled to three replicas, with further visits assumed"
 	if sources := run(t, args...).Measured.Sources; len(sources) != 2 || sources[1] != want {
 		t.Errorf("the sources are %q, want the built-in one and %q", sources, want)
 	}
 }
 
+// A one-node benchmark has no replication in its costs, and one without visits has no connects.
 func TestCostsOfABenchmark(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "result.json")
+	const visits, atPeak = visitMicros / 3.0, `"deliveriesPerSecond":300,"visitsPerSecond":100`
 	phones, pairs := measured["phones"], measured["pairs"]
-	for result, want := range map[string]float64{
-		fmt.Sprintf(`{"scenario":"phones","mixed":{"deliveryMicros":%g}}`, 2*phones.one.cpuMicros): math.Ceil(2 * phones.three.cpuMicros),
-		fmt.Sprintf(`{"scenario":"pairs","serverCpuPerMillion":%g}`, 2*pairs.one.cpuMicros):        math.Ceil(2 * pairs.three.cpuMicros),
+	for result, wantMicros := range map[string]float64{
+		`{"scenario":"peak","mixed":{"deliveryMicros":300},` + atPeak + `}`:                        900,
+		fmt.Sprintf(`{"scenario":"phones","mixed":{"deliveryMicros":%g}}`, 2*phones.one.cpuMicros): 2*phones.three.cpuMicros + visits,
+		fmt.Sprintf(`{"scenario":"pairs","serverCpuPerMillion":%g}`, 2*pairs.one.cpuMicros):        2*pairs.three.cpuMicros + visits,
 
-		`{"scenario":"phones","mixed":{"deliveryMicros":300},"node":{"set":["3 nodes"]}}`: 300,
-		`{"scenario":"pairs","serverCpuPerMillion":20,"node":{"set":["3 nodes"]}}`:        20,
+		// A running cluster, and two that release 0.5 has started.
+		`{"scenario":"peak","nodes":5,"mixed":{"deliveryMicros":300},` + atPeak + `}`:     300,
+		`{"scenario":"phones","mixed":{"deliveryMicros":300},"node":{"set":["3 nodes"]}}`: 300 + visits,
+		`{"scenario":"pairs","serverCpuPerMillion":20,"node":{"set":["3 nodes"]}}`:        20 + visits,
+
+		// Half of the visits are missing.
+		`{"scenario":"phones","nodes":3,"mixed":{"deliveryMicros":300},"deliveriesPerSecond":600,"visitsPerSecond":100,"costs":{"visitMicros":60}}`: 310,
 	} {
-		if err := os.WriteFile(path, []byte(result), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if m := run(t, "--bench", path, "--peak", "999999").Measured; m.Resources[0].Need != want || len(m.Sources) != 2 {
-			t.Errorf("%s: %+v", result, m)
+		m := run(t, "--bench", resultFile(t, "result", result), "--users", "1", "--peak", "999999").Measured
+		if m.Resources[0].Need != math.Ceil(wantMicros) || len(m.Sources) != 2 {
+			t.Errorf("%s: %+v, want %g cores", result, m, wantMicros)
 		}
 	}
 }
 
-// Every replica needs memory for the messages that wait.
-func TestMemoryOfWaitingMessages(t *testing.T) {
-	c := builtIn()
-	got := run(t, "--users", "1000", "--messages-per-day", "1M", "--waiting", "50%", "--retention", "2d").Measured.Resources[2]
-	if want := 1000*c.sessionBytes + 3e6*c.waitingBytes; got.Need != want {
-		t.Errorf("got %+v, want %v", got, want)
+func TestSilentConnectionsCostHeartbeats(t *testing.T) {
+	path := resultFile(t, "peak", `{"scenario":"peak","mixed":{"deliveryMicros":300},"costs":{"heartbeatMicros":9.5}}`)
+	if cpu := run(t, "--bench", path, "--users", "30M", "--peak", "1").Measured.Resources[0]; cpu.Need != 10 {
+		t.Errorf("a million heartbeats a second need %+v", cpu)
+	}
+}
+
+// The memory includes garbage and each node's own, so that the reader has nothing to add.
+func TestMemoryIsComplete(t *testing.T) {
+	peak := fmt.Sprintf(`{"scenario":"peak","nodes":3,"mixed":{"deliveryMicros":300},"sessions":1000,"deliveriesPerSecond":100,
+		"emptyAnonymousBytes":3e9,"maxAnonymousBytes":%d}`, 3_100_000_000+2000*processSessionBytes)
+	args := []string{
+		"--bench", resultFile(t, "peak", peak),
+		"--bench", resultFile(t, "idle", `{"scenario":"idle","bytesPerSession":400,"kernelBytesPerSession":200}`),
+		"--bench", resultFile(t, "waiting", `{"scenario":"waiting","nodes":3,"waitingBytesPerMessage":1500}`),
+		"--users", "1M", "--messages-per-day", "1M", "--waiting", "50%", "--retention", "2d", "--peak", "400",
+	}
+
+	// The sessions take 1 GB, three replicas of a million messages 3 GB, the traffic 0.4 GB, and each node 1 GB.
+	for memory, want := range map[string]Resource{"100GB": {"memory", 7.4e9, "B", 1}, "2GB": {"memory", 15.4e9, "B", 11}} {
+		if got := run(t, append(args, "--server-memory", memory)...).Measured.Resources[2]; got != want {
+			t.Errorf("with %s: got %+v, want %+v", memory, got, want)
+		}
 	}
 }
 
@@ -138,7 +165,7 @@ func TestDefaultsFollowTheUsers(t *testing.T) {
 	if r := run(t, "--users", "1000"); r.Measured.Servers != 3 || r.StoragePerDayBytes != 5e6 || r.PeakMessagesPerSecond != 2 {
 		t.Errorf("%+v", r)
 	}
-	if r := run(t, "--messages-per-day", "100B", "--users", "1000"); r.Measured.Resources[0] != run(t).Measured.Resources[0] {
+	if r := run(t, "--messages-per-day", "100B", "--users", "1000"); r.PeakMessagesPerSecond != run(t).PeakMessagesPerSecond {
 		t.Errorf("%+v", r)
 	}
 }
