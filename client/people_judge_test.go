@@ -126,6 +126,7 @@ func (s *simulation) judgeSender(counts tally.Counts, m *simMessage, u *simUser)
 			tally.If(!confirmed, readerInterrupted),
 			tally.If(d.forgot(told, told), "a restore took the warning"),
 			tally.If(m.confirmationUndone(u, told), "a restore took the confirmation"),
+			tally.If(m.repairUndone(u), "a restore took the repair's session"),
 			tally.If(m.confirmationUntrusted(u, d), "the reader was unlinked, with a key that the sender never saw"),
 		) {
 			faults = append(faults, fmt.Sprintf("%s has read it, and %s still shows it as unreadable", u.name, d))
@@ -148,6 +149,18 @@ func (m *simMessage) failedAt(c *simCopy) moment {
 func (m *simMessage) confirmationUndone(u *simUser, warned moment) bool {
 	for d, c := range m.copies {
 		if d.user == u && c.read != 0 && c.read < warned && m.from.forgot(c.read, warned) {
+			return true
+		}
+	}
+	return false
+}
+
+// repairUndone reports whether the sending device was restored while a user's device waited for its repair.
+// That device then confirms in a session which the sender has lost (docs/limits.md).
+func (m *simMessage) repairUndone(u *simUser) bool {
+	for d, c := range m.copies {
+		repaired := d.user == u && c.read != 0 && m.failedAt(c) != 0
+		if repaired && m.from.forgot(m.failedAt(c), c.read) {
 			return true
 		}
 	}

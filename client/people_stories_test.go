@@ -160,3 +160,40 @@ func TestPeopleRepairAMessageWhoseReportARestoreTook(t *testing.T) {
 	s.recover(laptop)
 	s.await(func() []string { return unless(m.copyOn(laptop).read != 0, "%s has not read %s", laptop, m) })
 }
+
+// Anna's device repairs a message for Ben's new device, and is then restored from before that. Ben reads the
+// message, but Anna cannot decrypt his confirmation, so the judge must excuse her warning.
+func TestPeopleReadARepairWhoseSenderWasRestored(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, phone, club := s.devices[0], s.devices[1], s.groups[0]
+	ben := phone.user
+	s.makeKey(phone)
+	phone.rest()
+	s.unlink(phone, phone)
+	m := s.say(anna, nil, club)
+	anna.rest()
+	s.copyStore(anna)
+	anna.close()
+
+	laptop := s.link(ben, true)
+	s.recover(laptop)
+	s.await(func() []string {
+		return unless(m.copyOn(laptop).placeholder != 0, "%s shows no placeholder for %s", laptop, m)
+	})
+	laptop.close()
+	laptop.rest()
+	laptop.disconnect()
+
+	anna.connect()
+	s.await(func() []string {
+		return unless(anna.reports[readerOf{m.id, ben.name}] != 0, "%s has stored no report on %s", anna, m)
+	})
+	anna.rest()
+	s.restoreStore(anna)
+	s.say(anna, nil, club)
+
+	laptop.connect()
+	s.await(func() []string { return unless(m.copyOn(laptop).read != 0, "%s has not read %s", laptop, m) })
+	s.judge()
+}
