@@ -25,8 +25,8 @@ const (
 	peakMicros, peakWrittenBytes = 4212, 31867
 	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
 	emptyNodeBytes, trafficMemoryBytes = 54501376, 2235062
-	// Assumed, unless a result has them: the CPU of a visit with TLS, and of a heartbeat.
-	visitMicros, heartbeatMicros = 2000, 20
+	// The CPU of a visit with TLS and of a heartbeat, from the cost phases of a smaller run.
+	visitMicros, heartbeatMicros = 8862, 104
 	// Memory of a session, from `rookery bench idle --tls`.
 	processSessionBytes, kernelSessionBytes = 5831, 2863
 	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
@@ -38,7 +38,7 @@ const (
 // costs are those of one delivery or session, summed over its three replicas.
 type costs struct {
 	delivery                // with its share of the visits
-	heartbeatMicros float64 // of a ping and its pong; 0 if it is not measured
+	heartbeatMicros float64 // of a ping and its pong
 	nodeBytes       float64 // memory of an empty node
 	trafficBytes    float64 // memory for each delivery a second, with garbage: active users, recent rows and the log
 	sessionBytes    float64 // in the process, without garbage
@@ -53,7 +53,7 @@ type delivery struct{ cpuMicros, writtenBytes float64 }
 
 func builtIn() costs {
 	return costs{
-		delivery: delivery{peakMicros, peakWrittenBytes}, nodeBytes: emptyNodeBytes, trafficBytes: trafficMemoryBytes,
+		delivery: delivery{peakMicros, peakWrittenBytes}, nodeBytes: emptyNodeBytes, trafficBytes: trafficMemoryBytes, heartbeatMicros: heartbeatMicros,
 		sessionBytes: processSessionBytes, socketBytes: kernelSessionBytes, waitingBytes: waitingMemoryBytes,
 		sources: []string{"built in: `rookery bench` peak, idle and waiting, on two virtual cores"},
 	}

@@ -47,6 +47,10 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 	expect("emptyNodeBytes", emptyNodeBytes, peak.EmptyAnonymousBytes/replicas)
 	expect("trafficMemoryBytes", trafficMemoryBytes, peak.trafficBytes())
 
+	smaller := published(t, "peak-3-nodes-half").Costs
+	expect("visitMicros", visitMicros, smaller.VisitMicros)
+	expect("heartbeatMicros", heartbeatMicros, smaller.HeartbeatMicros)
+
 	idle := published(t, "idle-tls")
 	expect("processSessionBytes", processSessionBytes, idle.BytesPerSession)
 	expect("kernelSessionBytes", kernelSessionBytes, idle.KernelBytesPerSession)
@@ -56,4 +60,19 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 	stored := waiting.Phases[0]
 	expect("waitingRowBytes", waitingRowBytes, stored.LogBytes/stored.Messages-payloadBytes)
 	expect("waitingMemoryBytes", waitingMemoryBytes, waiting.WaitingBytesPerMessage)
+}
+
+// The costs of a delivery and its memory come from the larger run alone.
+func TestBuiltInCostsPredictARunOfHalfTheSize(t *testing.T) {
+	half, c := published(t, "peak-3-nodes-half"), builtIn()
+	l := load{users: half.Sessions, online: 1, peak: half.DeliveriesPerSecond, memory: 1 << 40}
+	for name, ratio := range map[string]float64{
+		"CPU":    c.cores(l) / (half.Mixed.DeliveryMicros * half.DeliveriesPerSecond / 1e6),
+		"memory": c.memory(l) / half.MaxAnonymousBytes,
+	} {
+		t.Logf("%s: the prediction is %.2f times the measurement", name, ratio)
+		if math.Abs(ratio-1) > 1.0/3 {
+			t.Errorf("the prediction of %s is off by more than a third", name)
+		}
+	}
 }

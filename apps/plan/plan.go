@@ -33,10 +33,9 @@ const (
 )
 
 const (
-	coresAssumption     = "The speed-up beyond two cores is assumed, not measured."
-	trafficAssumption   = "The load is assumed to have one connect for every three messages, and a heartbeat every 30 s on each connection."
-	heartbeatAssumption = "The CPU of a heartbeat is assumed, not measured."
-	historyAssumption   = "The costs of history are assumed, not measured."
+	coresAssumption   = "The speed-up beyond two cores is assumed, not measured."
+	trafficAssumption = "The load is assumed to have one connect for every three messages, and a heartbeat every 30 s on each connection."
+	historyAssumption = "The costs of history are assumed, not measured."
 )
 
 // load is what the deployment must carry, and what one server has.
@@ -97,7 +96,7 @@ func (l load) waitingCopies() float64 {
 // cores returns those that all servers together keep busy at the peak.
 func (c costs) cores(l load) float64 {
 	heartbeats := l.sessions() / heartbeat.Seconds()
-	return (l.peak*c.cpuMicros + heartbeats*cmp.Or(c.heartbeatMicros, heartbeatMicros)) / 1e6
+	return (l.peak*c.cpuMicros + heartbeats*c.heartbeatMicros) / 1e6
 }
 
 // memory returns the bytes of all servers together, with the fixed memory of as many as they fill.
@@ -121,9 +120,6 @@ func compute(l load, c costs) Result {
 	kept := (l.messageBytes + historyRowBytes) * histories * replicas
 	history := math.Ceil(l.messagesPerDay * kept * (float64(l.history) / float64(day)))
 	assumptions := []string{coresAssumption, trafficAssumption}
-	if c.heartbeatMicros == 0 {
-		assumptions = append(assumptions, heartbeatAssumption)
-	}
 	if l.history > 0 {
 		c.cpuMicros *= historyCPU
 		c.writtenBytes += 2 * kept // to the log and to the store

@@ -29,7 +29,7 @@ func TestTheTextbookCase(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(out.String()), " ")
-	for _, want := range []string{"per day 10 TB", "storage 300 TB", "bandwidth 926 Mb/s", "servers 200 ", "servers, limited by ", "`rookery bench` peak", "two cores is assumed", "heartbeat is assumed"} {
+	for _, want := range []string{"per day 10 TB", "storage 300 TB", "bandwidth 926 Mb/s", "servers 200 ", "servers, limited by ", "`rookery bench` peak", "two cores is assumed"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing from:\n%s", want, &out)
 		}
