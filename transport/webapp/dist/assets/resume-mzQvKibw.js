@@ -1,1 +1,0 @@
-import{t}from"./account-a09kK0Iy.js";import{Bn as e,Br as r}from"./main-n7dM3l4M.js";import{n,t as i}from"./provider-B1Zhow_U.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

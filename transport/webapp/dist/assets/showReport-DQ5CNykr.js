@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-DMjR93_C.js","./main-n7dM3l4M.js","./index-uTdBmmBx.js","./main-uFxCXqjD.css","./parts-ldqvjFvJ.js","./parts-BcjeL2JL.css"])))=>i.map(i=>d[i]);
-import{Bn as e,Br as t,Ln as i,nn as r}from"./main-n7dM3l4M.js";import{n}from"./index-uTdBmmBx.js";var a=r(()=>n(()=>import(`./Report-DMjR93_C.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5]),import.meta.url),i);function o(i,r,n){e(t(a,{user:i,chat:r,message:n}))}export{o as t};
