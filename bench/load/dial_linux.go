@@ -40,7 +40,7 @@ func dial(target *endpoint.Endpoint, source [4]byte) (int, error) {
 		}
 	}
 	err = syscall.Connect(fd, to)
-	if err != nil && err != syscall.EINPROGRESS { //nolint:errorlint // a bare number of a system call
+	if err != nil && err != syscall.EINPROGRESS {
 		return fail("connect", err)
 	}
 	return fd, nil

@@ -233,7 +233,7 @@ func TestLeavingAConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer e.loop.Stop()
+	defer func() { _ = e.loop.Stop() }()
 	users := []User{{"a", []Device{{Number: 1}}}, {"b", []Device{{Number: 1}}}, {"c", []Device{{Number: 1}}}}
 	if err := e.prepare(Setup{Targets: make([]endpoint.Endpoint, 4), Payload: 16, Users: users}); err != nil {
 		t.Fatal(err)
