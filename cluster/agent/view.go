@@ -26,7 +26,7 @@ func (a *Agent) Committed(v *control.View) {
 	}
 	old := a.View()
 	a.adopt(v)
-	a.broadcaster.Remember(v)
+	a.broadcaster.Remember(a.View())
 	if a.meta.leads() {
 		a.broadcaster.Broadcast(old, v)
 	}

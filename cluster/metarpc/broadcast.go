@@ -51,8 +51,11 @@ func NewBroadcaster(config BroadcasterConfig) *Broadcaster { return &Broadcaster
 
 // Remember keeps a committed view for ServeView. Every replica of the meta group calls it: if the
 // leader fails before it has sent a change, all nodes ask its successor.
+//
+// v must be the node's current view, which may be nil, and not an older one from a replay. After a power cut the store
+// can be partly ahead of the log, so a replayed view can have rows of a later version, which a change from it would omit.
 func (h *Broadcaster) Remember(v *control.View) {
-	if n := len(h.recent); n == 0 || v.Newer(h.recent[n-1]) {
+	if n := len(h.recent); v != nil && (n == 0 || v.Newer(h.recent[n-1])) {
 		h.recent = append(slices.Delete(h.recent, 0, max(0, n+1-recentViews)), v)
 	}
 }

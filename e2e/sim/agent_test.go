@@ -156,7 +156,7 @@ func (s *agent) committed(v *control.View) {
 	}
 	was := s.view
 	s.take(v)
-	s.broadcaster.Remember(v)
+	s.broadcaster.Remember(s.view)
 	if s.leads() {
 		s.broadcaster.Broadcast(was, v)
 	}
