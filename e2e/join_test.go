@@ -56,7 +56,7 @@ func TestClusterSecret(t *testing.T) {
 	if st, text, err := first.status(); err != nil || len(st.Members) != 3 {
 		t.Errorf("%v: %s", err, text)
 	}
-	if status := first.ctlOutput("status"); !regexp.MustCompile(`NODES\nregistration +open +1\nregistration +invite +2 3\n\n`).MatchString(status) {
+	if status := first.ctlOutput("status"); !regexp.MustCompile(`NODES\nregistration +open +1 2\nregistration +invite +3\n\n`).MatchString(status) {
 		t.Errorf("with one different setting:\n%s", status)
 	}
 }
