@@ -6,16 +6,18 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
 
-// post repeats a request whose password a busy machine has not hashed in time, as a client would.
+// post repeats a login whose password a busy machine has not checked in time, as a client would.
 func post(t *testing.T, url, token, body string) (status int, answer []byte) {
 	t.Helper()
+	isLogin := strings.HasSuffix(url, "/v1/devices")
 	for range 10 {
 		status, answer = postOnce(t, url, token, body)
-		if status != http.StatusServiceUnavailable || !bytes.Contains(answer, []byte("password checks are waiting")) {
+		if !isLogin || status != http.StatusServiceUnavailable {
 			break
 		}
 	}
