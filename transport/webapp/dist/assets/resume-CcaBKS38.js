@@ -1,1 +1,0 @@
-import{t}from"./account-BHCdyjAW.js";import{Bn as e,Br as r}from"./main-Dv-hOzTV.js";import{n,t as i}from"./provider-HG4gPviN.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
