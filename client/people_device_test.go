@@ -41,6 +41,7 @@ type simDevice struct {
 	certified   moment            // when the server got its certificate
 	key         string            // the account key that signed its last certificate
 	drained     bool              // on its current connection
+	ownReadUpTo uint64            // the order that this read has named
 	seq, acked  uint64            // the highest on the wire; seq leaves out ownReceipt
 	ownReceipt  uint64            // the seq of the last read of another own device, on its current connection
 	holds       map[string]moment // the sender keys that it has stored, by session

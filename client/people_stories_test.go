@@ -86,20 +86,20 @@ func TestPeopleNeverAckAReceiptThatTheirReadReplaced(t *testing.T) {
 	read := func(d *simDevice, m *simMessage, other *simDevice) {
 		chat := client.Conversation{User: anna.user.name}
 		s.must("read", func(ctx context.Context) error { return d.Read(ctx, chat, m.order) })
-		s.await(func() []string { return unless(other.ownReceipt > 0, "%s has not heard that %s has read", other, d) })
+		s.await(func() []string {
+			return unless(other.ownReadUpTo == m.order, "%s has not heard that %s has read %s", other, d, m)
+		})
 	}
 
 	first, second := s.say(anna, s.bot, nil), s.say(anna, s.bot, nil)
 	read(laptop, first, phone)
 	read(phone, second, laptop)
-	var replaced uint64
-	s.locked(func() { replaced = phone.ownReceipt })
 
 	phone.close()
 	phone.rest()
 	s.locked(func() {
-		if phone.acked >= replaced {
-			t.Errorf("%s has acked %d, so entry %d was not replaced", phone, phone.acked, replaced)
+		if phone.ownReceipt != 0 {
+			t.Errorf("%s got entry %d again, so its own read has not replaced it", phone, phone.ownReceipt)
 		}
 	})
 }

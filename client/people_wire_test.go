@@ -218,7 +218,7 @@ func (d *simDevice) wrote(f *clientpb.ClientFrame, plaintext bool) {
 func (d *simDevice) got(f *clientpb.ServerFrame) {
 	s, deliver, event := d.s, f.GetDeliver(), f.GetGroupEvent()
 	if receipt := f.GetReceipt(); receipt.GetBy() == d.user.name {
-		d.ownReceipt = receipt.GetSeq()
+		d.ownReceipt, d.ownReadUpTo = receipt.GetSeq(), receipt.GetReadUpTo()
 	} else {
 		d.seq = max(d.seq, deliver.GetSeq(), event.GetSeq(), receipt.GetSeq(), f.GetDeviceEvent().GetSeq())
 	}
