@@ -117,7 +117,7 @@ func (d *director) status(path string) int {
 	return response.StatusCode
 }
 
-// When each sync takes 300 ms, and then 2 s, sends are only delayed, and pings are answered
+// When each sync takes 300 ms, and then 1.2 s, sends are only delayed, and pings are answered
 // throughout. When a sync takes 12 s, as on a dying disk, the sender learns within 5 s that the
 // outcome is unknown.
 func TestSlowDisk(t *testing.T) {
@@ -135,7 +135,7 @@ func TestSlowDisk(t *testing.T) {
 	})
 	worst := pingsWhile(t, d.server, func() {
 		d.life(0)
-		slow.Store(int64(2 * time.Second)) // a send waits for two syncs at most, and times out after 5 s
+		slow.Store(int64(1200 * time.Millisecond)) // a hello or a send can wait for three syncs, and times out after 4 s
 		sents := d.count.sents.Load()
 		for _, p := range d.phones {
 			p.more(2)
