@@ -133,7 +133,7 @@ const (
 	Bodies                = 64 << 20  // request bodies, complete or not, all requests together; the oldest are evicted
 	Handshakes            = 256       // opening handshakes of one address at once
 	FailedAttempts        = 256       // failure score that throttles an address; it decays by 8 a second; a failed connection adds 1, a protocol violation 4, a refused request 1/16
-	AcceptRate            = 200       // new connections a second under load; a quarter more for subnets with no queue
+	AcceptRate            = 200       // new connections a second under load, besides those that are refunded; a quarter more for subnets with no queue
 	LoadedRate            = 40        // messages a second from established sessions that count as load
 	PenalizedAddresses    = 65_536    // addresses whose failure score is remembered
 	Tarpitted             = 512       // handshakes and requests that are being delayed, see TarpitDelay

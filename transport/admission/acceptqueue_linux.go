@@ -23,6 +23,8 @@ const (
 	// slowInterval, together with the other slow ones.
 	fastPeeks    = 4
 	slowInterval = 20 * time.Millisecond
+	// lostAfter is the wait from which the end of a ready connection is due to the queue.
+	lostAfter = time.Second
 )
 
 // acceptQueue replaces the kernel's first-come-first-served queue, in which every
@@ -31,10 +33,11 @@ const (
 //
 //	accepted → incomplete ──request head or TLS record──→ ready ──its turn──→ net/http
 //	               │                                        │
-//	               └───────────────→ closed ←───────────────┘ reset, timeout or eviction
+//	               └───────────────→ closed ←───────────────┘ reset, close, timeout or eviction
 //
 // Subnets take turns, and an incomplete connection takes none. So a flood delays
 // only its own subnets, unless it keeps using new ones or overflows the queue.
+// A client that has left takes no turn either, or a backlog would never end.
 // The caller of Accept does all the work.
 type acceptQueue struct {
 	// Immutable.
@@ -97,7 +100,9 @@ func (q *acceptQueue) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		failed := errors.Join(q.sweep(), q.acceptSome())
-		if c := q.queue.next(q.cfg.allow); c != nil {
+		now := q.cfg.clock()
+		q.expire(now)
+		if c := q.queue.next(now, q.cfg.allow); c != nil {
 			if conn, err := q.toConn(c); !errors.Is(err, errReset) {
 				return conn, err // the error in failed will recur
 			}
@@ -182,6 +187,9 @@ func (q *acceptQueue) onEvent(fd int, events uint32) {
 	// HTTP has no urgent data, and the kernel does not report how many bytes follow it.
 	case events&(unix.EPOLLERR|unix.EPOLLHUP|unix.EPOLLPRI) != 0, c.subnet == nil && !q.peek(c, events):
 		q.drop(c)
+	case events&unix.EPOLLRDHUP != 0 && q.hasLeft(c):
+		q.cfg.abandoned()
+		q.drop(c)
 	case !q.account(c):
 		q.evict(c)
 	}
@@ -194,10 +202,26 @@ func (q *acceptQueue) peek(c *queuedConn, events uint32) bool {
 		return errors.Is(err, unix.EAGAIN)
 	}
 	if client, received := q.cfg.client(c.peer, q.received[:n]); n == len(q.received) || headComplete(received) {
+		c.readyAt, c.isTLS = q.cfg.clock(), startsTLS(received)
 		q.queue.markReady(c, client)
 		return true
 	}
 	return events&unix.EPOLLRDHUP == 0
+}
+
+// hasLeft judges a ready connection whose client has closed its side. No TLS handshake can follow.
+// A plain request may still want its response, if the FIN came right after it. The kernel knows
+// the time between the two, also if both arrived while this process was stalled.
+func (q *acceptQueue) hasLeft(c *queuedConn) bool {
+	if c.isTLS {
+		return true
+	}
+	info, err := unix.GetsockoptTCPInfo(c.fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return false
+	}
+	sinceRequest, sinceFIN := int64(info.Last_data_recv), int64(info.Last_ack_recv)
+	return sinceRequest-sinceFIN >= q.cfg.halfClose.Milliseconds()
 }
 
 // account records that a connection has new data. It returns false if that is too much.
@@ -231,12 +255,25 @@ func (q *acceptQueue) sweep() error {
 	return err
 }
 
+// expire evicts all connections that have waited too long, so that none of them is served.
+func (q *acceptQueue) expire(now time.Time) {
+	for n := 1; q.queue.expired(now) != nil; n++ {
+		q.evict(q.queue.expired(now))
+		if n%batchSize == 0 {
+			yield()
+		}
+	}
+}
+
 func (q *acceptQueue) evict(c *queuedConn) {
 	q.cfg.evicted()
 	q.drop(c)
 }
 
 func (q *acceptQueue) drop(c *queuedConn) {
+	if c.subnet != nil && q.cfg.clock().Sub(c.readyAt) >= lostAfter {
+		q.cfg.lost(c.subnet.network, c.subnet.fresh == nil)
+	}
 	q.queue.remove(c)
 	_, _, err := unix.Recvfrom(c.fd, q.received[:], unix.MSG_DONTWAIT) // closing with unread data would send a reset
 	_ = errors.Join(err, q.unwatch(c), unix.Close(c.fd))               // nothing depends on the result

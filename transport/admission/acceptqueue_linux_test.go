@@ -41,6 +41,7 @@ func newQueueFixture(t *testing.T, limit int) *queueFixture {
 	h.Listener, err = newAcceptQueue(tcp, queueConfig{
 		limit: func() int { return limit }, timeout: 2 * grace, grace: grace, allow: func(lane) bool { return true },
 		client: func(a netip.Addr, received []byte) (netip.Addr, []byte) { h.peeked <- struct{}{}; return a, received },
+		lost:   func(netip.Prefix, bool) {},
 		clock:  func() time.Time { return time.Now().Add(time.Duration(h.forward.Load())) }, evicted: func() { h.evicted.Add(1) },
 	})
 	if err != nil {
@@ -177,7 +178,7 @@ func TestResetAtTheLastMoment(t *testing.T) {
 	h := &queueFixture{t: t, Listener: tcp}
 	gone, stays := h.dial(), h.dial()
 	p, err := newAcceptQueue(tcp, queueConfig{
-		limit: func() int { return 2 }, timeout: grace, clock: time.Now,
+		limit: func() int { return 2 }, timeout: grace, clock: time.Now, lost: func(netip.Prefix, bool) {},
 		client: func(a netip.Addr, received []byte) (netip.Addr, []byte) { return a, received },
 		allow: func(lane) bool {
 			_, _ = gone.SetLinger(0), gone.Close()

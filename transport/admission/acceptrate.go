@@ -26,6 +26,7 @@ const (
 // Many clients may also reconnect to a busy node, after a network or another
 // node has failed. Unlike an attacker they authenticate, once each. So every
 // returning device earns credit, and the rate multiplies with each round of hellos.
+// While the node has capacity to spare, other useful connections earn credit too: see Gate.refund.
 type acceptLimiter struct {
 	// Immutable.
 	now func() time.Time
@@ -52,7 +53,7 @@ func (a *acceptLimiter) allow() bool {
 	now := a.now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	burst := a.perSecond / burstDivisor
+	burst := max(1, a.perSecond/burstDivisor)
 	if refill := max(0, now.Sub(a.at).Seconds()) * a.perSecond; a.used > 0 {
 		a.used = max(0, a.used-refill)
 	} else {
@@ -89,11 +90,13 @@ func (g *Gate) SetAcceptRate(perSecond int) {
 
 // Returned raises the accept rate for a moment. The caller reports each device
 // that authenticates and had not connected just before.
-func (g *Gate) Returned() {
-	a := g.rate
+func (g *Gate) Returned() { g.rate.credit(reconnectCredit) }
+
+// credit lets further connections in.
+func (a *acceptLimiter) credit(conns float64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.used = max(a.used-reconnectCredit, -creditSeconds*a.perSecond)
+	a.used = max(a.used-conns, -creditSeconds*a.perSecond)
 }
 
 // CountMessages reports n messages from established sessions, which decide

@@ -137,7 +137,20 @@ func TestLoadIsJudgedOncePerWindow(t *testing.T) {
 func loadedServer(t *testing.T) (*server, *clock) {
 	g, c := newGate(1, burstDivisor)
 	g.rate.loaded.Store(true)
-	return serveBehind(t, g, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "yes") }), c
+	return serveBehind(t, g, sayYes), c
+}
+
+func sayYes(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "yes") }
+
+// A quarter of a second's connections may be less than one.
+func TestLowestRateAdmits(t *testing.T) {
+	g, c := newGate(1, 1)
+	g.rate.loaded.Store(true)
+	for second := range 3 {
+		if c.advance(time.Second); !g.rate.allow() || g.rate.allow() {
+			t.Errorf("second %d: not exactly one connection is accepted", second)
+		}
+	}
 }
 
 func TestConnectionWaitsForTheAcceptRate(t *testing.T) {

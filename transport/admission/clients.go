@@ -112,6 +112,13 @@ func (ct *clientTable) settle(t Ticket, conn uint64) {
 	}
 }
 
+// addrOf returns the address of a ticket's client. It is invalid for one that is counted as a device.
+func (ct *clientTable) addrOf(t Ticket) netip.Addr {
+	ct.mu.Lock()
+	defer ct.mu.Unlock()
+	return ct.entries[t-1].id.addr
+}
+
 func (ct *clientTable) isThrottled(id clientID) bool {
 	ct.mu.Lock()
 	defer ct.mu.Unlock()

@@ -14,6 +14,9 @@
 // [Gate.Admit] the last two. A client address is one IPv4 address or one IPv6
 // /64. Behind a proxy it comes from the PROXY protocol header or from X-Forwarded-For.
 //
+// The accept rate does not count connections that prove useful, while the node has capacity to
+// spare (refund.go). [Gate.ShutOut] tells clients that cannot get in from a flood (outcomes.go).
+//
 // Many honest clients may share an address with a faulty one. So when an address is
 // over a limit, a request with a valid token is counted for its device instead.
 //

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"container/list"
 	"net/netip"
 	"time"
@@ -23,6 +22,8 @@ type queuedConn struct {
 	fd       int
 	peer     netip.Addr
 	accepted time.Time
+	readyAt  time.Time // when its request head was complete
+	isTLS    bool
 	peeks    int // times that it has had new data
 	bytes    int // unread bytes beyond limits.AcceptHead, counted once it is ready
 
@@ -99,8 +100,12 @@ func (q *fairQueue) remove(c *queuedConn) {
 	}
 }
 
+// newestAfter is the wait from which a subnet's newest connection is served first. In a queue that
+// does not drain, the oldest belongs to the client that is about to give up.
+const newestAfter = 2 * time.Second
+
 // next removes and returns the connection to serve now, or nil.
-func (q *fairQueue) next(admit func(lane) bool) *queuedConn {
+func (q *fairQueue) next(now time.Time, admit func(lane) bool) *queuedConn {
 	var l *subnet
 	switch {
 	case q.ready.Len() > 0 && admit(normalLane):
@@ -114,7 +119,11 @@ func (q *fairQueue) next(admit func(lane) bool) *queuedConn {
 	}
 	q.unfresh(l)
 	q.rotation.MoveToBack(l.inRotation)
+
 	c := front[queuedConn](&l.conns)
+	if now.Sub(c.readyAt) >= newestAfter {
+		c = l.conns.Back().Value.(*queuedConn)
+	}
 	q.remove(c)
 	return c
 }
@@ -135,10 +144,18 @@ func (q *fairQueue) removeSubnet(l *subnet) {
 	}
 }
 
-// overdue returns a connection that has been incomplete for the timeout, or queued for twice
-// that.
+// overdue returns a connection that has been incomplete for the timeout, or nil.
 func (q *fairQueue) overdue(now time.Time, timeout time.Duration) *queuedConn {
-	return cmp.Or(oldestBefore(&q.incomplete, now.Add(-timeout)), oldestBefore(&q.ready, now.Add(-2*timeout)))
+	return oldestBefore(&q.incomplete, now.Add(-timeout))
+}
+
+// expired returns a connection that has been ready for limits.AcceptWait, or nil. Its client may
+// have left without a FIN, or would leave before its welcome.
+func (q *fairQueue) expired(now time.Time) *queuedConn {
+	if c := front[queuedConn](&q.ready); c != nil && now.Sub(c.readyAt) >= limits.AcceptWait {
+		return c
+	}
+	return nil
 }
 
 // Ready connections are evicted only in a flood: there are more than the kernel's queue holds

@@ -26,7 +26,7 @@ func (q *fairQueue) addReady(fd int, from ...string) {
 // drain serves connections through one lane until it returns none.
 func (q *fairQueue) drain(by lane) (fds []int) {
 	admit := func(t lane) bool { return t == by }
-	for c := q.next(admit); c != nil; c = q.next(admit) {
+	for c := q.next(time.Time{}, admit); c != nil; c = q.next(time.Time{}, admit) {
 		fds = append(fds, c.fd)
 	}
 	return fds
@@ -49,6 +49,17 @@ func TestFirstOfASubnetHasPriority(t *testing.T) {
 	q.addReady(4, "198.51.100.1")
 	if got := q.drain(priorityLane); got != nil {
 		t.Errorf("connecting one at a time jumps the queue: %v", got)
+	}
+}
+
+// In a queue that does not drain, the oldest connection's client is about to give up.
+func TestBacklogIsServedNewestFirst(t *testing.T) {
+	for waited, want := range map[time.Duration]int{newestAfter - 1: 1, newestAfter: 3} {
+		q := newFairQueue()
+		q.addReady(1, "192.0.2.1", "192.0.2.2", "192.0.2.3")
+		if c := q.next(time.Time{}.Add(waited), func(lane) bool { return true }); c.fd != want {
+			t.Errorf("after %v: connection %d is served, want %d", waited, c.fd, want)
+		}
 	}
 }
 
@@ -85,7 +96,7 @@ func TestQueueIsBoundedInBytesAndTime(t *testing.T) {
 	if !slices.Equal(got, []bool{true, true, false, true, false}) {
 		t.Errorf("room for them: %v", got)
 	}
-	if later := (time.Time{}).Add(2 * time.Second); q.overdue(later, time.Second) == nil || q.overdue(later, time.Second+1) != nil {
+	if later := (time.Time{}).Add(limits.AcceptWait); q.expired(later) == nil || q.expired(later.Add(-1)) != nil {
 		t.Error("the queue's timeout is too long or too short")
 	}
 	if q.drain(normalLane); q.bytes != 0 {
@@ -115,7 +126,7 @@ func TestEveryReadyConnectionIsServedOnce(t *testing.T) {
 			},
 			"next": func(t *rapid.T) {
 				by := rapid.SampledFrom([]lane{normalLane, priorityLane}).Draw(t, "by")
-				out(q.next(func(t lane) bool { return t == by }))
+				out(q.next(time.Time{}, func(t lane) bool { return t == by }))
 			},
 		})
 		if n, accepted := q.len(), len(q.drain(normalLane)); n != len(here) || accepted != n {

@@ -46,6 +46,7 @@ type Config struct {
 // Reasons in Config.Drops. The values are released metric labels.
 const (
 	dropAcceptQueue = "porch"             // a queued connection timed out or was evicted
+	dropAbandoned   = "abandoned"         // the client of a queued connection left
 	dropPendingHTTP = "lobby"             // a pending HTTP connection was evicted
 	dropFull        = "connections_full"  // the node is at Config.MaxConns
 	dropDraining    = "draining"          // StopAccepting was called
@@ -63,17 +64,19 @@ var (
 // Gate holds the admission state of one node.
 type Gate struct {
 	// Immutable.
-	cfg     Config
-	rate    *acceptLimiter
-	pending *pendingHTTP
-	clients *clientTable
+	cfg      Config
+	rate     *acceptLimiter
+	pending  *pendingHTTP
+	clients  *clientTable
+	outcomes *outcomes
 
 	isAPIKey func(token string) bool // set by ExemptBackends, or nil
 
 	slots     atomic.Int64
 	tarpitted atomic.Int64
-	congested atomic.Uint32 // a bit for each loop
-	draining  atomic.Bool   // set with mu held
+	congested loopFlags
+	noRefunds loopFlags
+	draining  atomic.Bool // set with mu held
 
 	discardMu sync.Mutex
 	discarded cost.Budget
@@ -85,10 +88,11 @@ type Gate struct {
 // New returns a Gate.
 func New(cfg Config) *Gate {
 	g := &Gate{
-		cfg:     cfg,
-		rate:    newAcceptLimiter(cfg.AcceptRate, cfg.Clock),
-		pending: newPendingHTTP(limits.PendingHTTP, limits.PendingHTTPPerAddress, limits.Bodies, cfg.Drops.WithLabelValues(dropPendingHTTP)),
-		clients: newClientTable(cfg),
+		cfg:      cfg,
+		rate:     newAcceptLimiter(cfg.AcceptRate, cfg.Clock),
+		pending:  newPendingHTTP(limits.PendingHTTP, limits.PendingHTTPPerAddress, limits.Bodies, cfg.Drops.WithLabelValues(dropPendingHTTP)),
+		clients:  newClientTable(cfg),
+		outcomes: &outcomes{now: cfg.Clock},
 	}
 	if cfg.MaxConns > 0 {
 		g.pending.freeSlots = func() int { return cfg.MaxConns - g.Slots() }
@@ -129,7 +133,7 @@ type Ticket uint32
 
 // Admit counts a WebSocket handshake for its client and acquires a slot. If it
 // returns false it has written the refusal. Otherwise the caller must call either
-// Abort, or Opened and later Settle and ReleaseSlot.
+// Abort, or Opened and later Authenticated or Settle, and ReleaseSlot.
 func (g *Gate) Admit(w http.ResponseWriter, r *http.Request) (Ticket, bool) {
 	t, ok := g.begin(r)
 	if !ok {
@@ -142,6 +146,9 @@ func (g *Gate) Admit(w http.ResponseWriter, r *http.Request) (Ticket, bool) {
 	}
 	if err := g.AcquireSlot(); err != nil {
 		g.clients.update(t, -1, 0)
+		if errors.Is(err, ErrFull) {
+			g.outcomes.turnedAway()
+		}
 		ws.Refuse(w, 0, fault.Unavailable, err.Error())
 		return 0, false
 	}
@@ -202,7 +209,15 @@ func (g *Gate) Opened(t Ticket, conn uint64) { g.clients.opened(t, conn) }
 // Fail adds to the client's score when a connection closes without authenticating.
 func (g *Gate) Fail(t Ticket, failures float64) { g.clients.update(t, 0, failures) }
 
-// Settle ends the ticket of a connection that has authenticated or is gone.
+// Authenticated ends the ticket of a connection that has shown a valid token.
+func (g *Gate) Authenticated(t Ticket, conn uint64) {
+	if t != 0 {
+		g.outcomes.authenticated(g.clients.addrOf(t))
+		g.Settle(t, conn)
+	}
+}
+
+// Settle ends the ticket of a connection that is gone.
 func (g *Gate) Settle(t Ticket, conn uint64) { g.clients.settle(t, conn) }
 
 func (g *Gate) refuse(w http.ResponseWriter, reason, detail string) {

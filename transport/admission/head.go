@@ -11,10 +11,12 @@ const (
 	tlsHeader    = 5
 )
 
+func startsTLS(received []byte) bool { return len(received) > 0 && received[0] == tlsHandshake }
+
 // headComplete reports whether a server can answer the first bytes of a connection: they hold
 // a request head (RFC 9112, 2.1 and 2.2), a line that is not HTTP, or a TLS record.
 func headComplete(received []byte) bool {
-	if len(received) > 0 && received[0] == tlsHandshake {
+	if startsTLS(received) {
 		return len(received) >= tlsHeader && len(received)-tlsHeader >= int(binary.BigEndian.Uint16(received[3:]))
 	}
 	subnet, _, ended := bytes.Cut(received, []byte("\n"))

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -14,6 +15,10 @@ const (
 	// retryInterval is how often waiting connections are offered to the accept limiter.
 	retryInterval = 5 * time.Millisecond
 
+	// halfCloseWithin is how soon after its request a client closes its side, if it still wants the
+	// response. That allows for one retransmission.
+	halfCloseWithin = 500 * time.Millisecond
+
 	// The back-off after a failed accept.
 	acceptPauseMin = 5 * time.Millisecond
 	acceptPauseMax = time.Second
@@ -21,15 +26,19 @@ const (
 
 // queueConfig configures an accept queue. Accept calls its functions.
 type queueConfig struct {
-	limit   func() int    // connections that may be queued now; further ones wait in the kernel
-	timeout time.Duration // for a request head to arrive; a connection is queued for at most twice this
-	grace   time.Duration // for which a connection is safe from eviction
-	allow   func(lane) bool
+	limit     func() int    // connections that may be queued now; further ones wait in the kernel
+	timeout   time.Duration // for a request head to arrive
+	grace     time.Duration // for which a connection is safe from eviction
+	halfClose time.Duration // see halfCloseWithin
+	allow     func(lane) bool
 	// client returns the client's address and its part of the bytes received so
 	// far. That part is empty while a PROXY header is incomplete.
-	client  func(peer netip.Addr, received []byte) (netip.Addr, []byte)
-	evicted func() // counts an eviction or a timeout
-	clock   func() time.Time
+	client    func(peer netip.Addr, received []byte) (netip.Addr, []byte)
+	evicted   func() // counts an eviction or a timeout
+	abandoned func() // counts a ready connection that its client has closed
+	// lost reports a connection that has waited for its turn in vain, and whether its subnet had any.
+	lost  func(subnet netip.Prefix, hadTurn bool)
+	clock func() time.Time
 }
 
 // listener applies the accept rate and survives errors.
@@ -51,8 +60,9 @@ func (g *Gate) Listen(inner net.Listener) net.Listener {
 		return l.Listener.Close()
 	})
 	switch q, err := newAcceptQueue(inner, queueConfig{
-		limit: g.pending.acceptQueueLimit, timeout: limits.HandshakeTimeout, grace: evictionGrace, allow: g.allow,
-		client: g.clientOf, evicted: g.cfg.Drops.WithLabelValues(dropAcceptQueue).Inc, clock: g.cfg.Clock,
+		limit: g.pending.acceptQueueLimit, timeout: limits.HandshakeTimeout, grace: evictionGrace, halfClose: halfCloseWithin,
+		allow: g.allow, client: g.clientOf, lost: g.lost, clock: g.cfg.Clock,
+		evicted: g.cfg.Drops.WithLabelValues(dropAcceptQueue).Inc, abandoned: g.cfg.Drops.WithLabelValues(dropAbandoned).Inc,
 	}); {
 	case err == nil:
 		l.Listener, l.queued = q, true
@@ -89,16 +99,23 @@ func (g *Gate) allow(by lane) bool {
 	case by == priorityLane:
 		return g.rate.allowPriority()
 	}
-	return g.congested.Load() == 0 && g.rate.allow()
+	return !g.congested.any() && g.rate.allow()
 }
 
-// SetCongested reports whether a loop has hellos that wait for their turn. While any has, new
+// SetCongested reports whether further hellos would have to wait on a loop. While they would on any, new
 // connections stay in the accept queue, where they cost least. Only the priority lane goes on.
-func (g *Gate) SetCongested(loop int, congested bool) {
-	if bit := uint32(1) << loop; congested {
-		g.congested.Or(bit)
+func (g *Gate) SetCongested(loop int, congested bool) { g.congested.set(loop, congested) }
+
+// loopFlags has a flag for each loop.
+type loopFlags struct{ bits atomic.Uint32 }
+
+func (f *loopFlags) any() bool { return f.bits.Load() != 0 }
+
+func (f *loopFlags) set(loop int, on bool) {
+	if bit := uint32(1) << loop; on {
+		f.bits.Or(bit)
 	} else {
-		g.congested.And(^bit)
+		f.bits.And(^bit)
 	}
 }
 

@@ -49,6 +49,10 @@ type httpConn struct {
 	conn net.Conn
 	addr netip.Addr // invalid for a proxy or a Unix socket
 
+	// Owned by the connection's goroutine; see Gate.refund.
+	refunded     float64
+	tokenChecked bool
+
 	// Guarded by pendingHTTP.mu.
 	inQueue, inAddr *list.Element // nil while a request is being served
 	since           time.Time     // when it joined the queue

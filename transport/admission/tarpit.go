@@ -23,10 +23,16 @@ const (
 // A backend is not scored: refusals such as 404 are part of its normal work.
 func (g *Gate) tarpit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if g.cfg.IsHandshake(r) || g.isAPIKey != nil && g.isAPIKey(ws.Bearer(r.Header)) {
+		if g.cfg.IsHandshake(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
+		if g.isAPIKey != nil && g.isAPIKey(ws.Bearer(r.Header)) {
+			g.refund(r, fullRefund)
+			next.ServeHTTP(w, r)
+			return
+		}
+
 		id := byAddress(RemoteAddr(r).Addr())
 		slow := g.clients.isThrottled(id) && !isProbe(r)
 		if slow {
@@ -44,6 +50,8 @@ func (g *Gate) tarpit(next http.Handler) http.Handler {
 		next.ServeHTTP(rec, r)
 		if rec.status >= http.StatusBadRequest {
 			g.clients.penalize(id, requestFailure+float64(min(max(0, r.ContentLength), limits.Body))/bytesPerFailure)
+		} else {
+			g.succeeded(r)
 		}
 	})
 }

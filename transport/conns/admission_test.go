@@ -101,7 +101,7 @@ func TestProxyHeaderFromElsewhere(t *testing.T) {
 
 // Messages of an established connection turn the accept rate on, also just after a ping.
 func TestLoadLimitsTheAcceptRate(t *testing.T) {
-	n := start(t, Config{Heartbeat: establishedAfter, AcceptRate: 1}, &recorder{}) // a burst below one
+	n := start(t, Config{Heartbeat: establishedAfter, AcceptRate: 1}, &recorder{})
 	c, id := n.open()
 	n.on(func() { n.conns.Authenticated(id) })
 	n.pass(establishedAfter)
@@ -111,6 +111,7 @@ func TestLoadLimitsTheAcceptRate(t *testing.T) {
 		n.next("message")
 	}
 	n.pass(time.Second)
+	n.open() // takes the burst of one
 	late := n.dialRaw()
 	late.raw([]byte(request(Path)))
 	_ = late.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))

@@ -154,7 +154,7 @@ func (c *Conns) release(id ID, r *record, code uint16, err error) {
 func (c *Conns) Authenticated(id ID) {
 	if r := c.table.findOpen(id); r != nil {
 		r.flags |= isAuthenticated
-		c.Gate.Settle(r.ticket, c.gateID(id))
+		c.Gate.Authenticated(r.ticket, c.gateID(id))
 		r.ticket = 0
 	}
 }

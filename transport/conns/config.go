@@ -50,7 +50,7 @@ type Config struct {
 	Unauthenticated int // of one address (of one /64 in IPv6)
 	Handshakes      int // of one address, at once
 	FailedAttempts  int // failure score that throttles an address; it decays in 32 s, and a refused request adds 1/16
-	AcceptRate      int // new connections a second while the node is under load
+	AcceptRate      int // new connections a second while the node is under load; the default rises with spare capacity
 	Inbox           int // calls posted and not yet run
 
 	Sweep   time.Duration // how often each connection's timers are checked; 250 ms

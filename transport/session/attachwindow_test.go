@@ -53,13 +53,23 @@ func TestHelloGivesUpOnTheWindow(t *testing.T) {
 	s.g.Closed(7)
 	s.expect("close 1013 the cluster is overloaded; back off")
 	paused := s.g.Congested()
-	s.now = s.now.Add(limits.OverloadPause)
+	s.now = s.now.Add(s.g.cfg.Answer)
 	if s.g.Sweep(); !paused || s.g.Congested() {
 		t.Errorf("congested: %v at first, %v later", paused, s.g.Congested())
 	}
 	s.open()
 	s.write(`{"hello":{"token":"good"}}`)
 	s.expect("admit …", "alice: attach 1 acked 0")
+}
+
+// New connections wait only while the window is full. A pause beyond that would add to their backlog.
+func TestCongestionEndsWithTheFirstAnswer(t *testing.T) {
+	s := congested(t)
+	s.retryAfter(limits.HelloWait)
+	s.g.Deliver(100, &nodepb.Attached{}) // to a client that has left
+	if s.g.Congested() {
+		t.Error("no connection is accepted, although a hello would be passed on")
+	}
 }
 
 // A silent leader gets one window of reattachments at a time, and the loop may sleep meanwhile.

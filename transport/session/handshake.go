@@ -20,11 +20,10 @@ import (
 // handshake takes a session from hello to welcome.
 type handshake struct {
 	part
-	limiter     *connectLimiter
-	rejected    []rejection // not closed yet
-	window      attachWindow
-	queue       []uint64 // connections whose hello waits for the window
-	pausedUntil int64    // see Congested and env.clock
+	limiter  *connectLimiter
+	rejected []rejection // not closed yet
+	window   attachWindow
+	queue    []uint64 // connections whose hello waits for the window
 }
 
 // Opened starts a session for a new connection. The caller limits the time until Conns.Admit.
@@ -140,7 +139,6 @@ func (h *handshake) admitQueued() {
 		case s == nil || s.state != attaching:
 		case h.clock()-s.helloAt >= limits.HelloWait.Microseconds():
 			h.metrics.Overdue.Inc()
-			h.pausedUntil = h.clock() + limits.OverloadPause.Microseconds()
 			h.g.close(s, CloseUnavailable, "the cluster is overloaded; back off")
 		case h.window.full():
 			return
@@ -151,10 +149,9 @@ func (h *handshake) admitQueued() {
 	}
 }
 
-// Congested reports whether hellos wait because the cluster answers them too slowly. After a queued
-// hello times out, it stays true for limits.OverloadPause, or until a hello succeeds.
+// Congested reports whether another hello would have to wait, because the cluster answers too slowly.
 func (g *Gateway) Congested() bool {
-	return len(g.handshake.queue) > 0 || g.clock() < g.handshake.pausedUntil
+	return len(g.handshake.queue) > 0 || g.handshake.window.full()
 }
 
 // pendingHello is a hello that awaits its response.
@@ -214,7 +211,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		h.g.reattach.detach(s)
 		return
 	}
-	s.hello, h.pausedUntil = nil, 0
+	s.hello = nil
 	s.state, s.number, s.account, s.generation = attached, m.GetSession(), m.GetAccount(), m.GetGeneration()
 	s.secret = review.SecretOf(m.GetSecret())
 	// Nothing delivered to an earlier session of the device is later than this. Sends must be
