@@ -88,6 +88,8 @@ type liveConfig struct {
 	ownQuota int64    // the history-quota that the node offers
 	warnings []settingWarning
 
+	acceptRateStated bool
+
 	users  user.Settings
 	groups group.Settings
 	filter *hook.Filter // nil without a webhook
@@ -132,6 +134,7 @@ func overlay(own Config, from sources) *liveConfig {
 		c.HistoryQuota, c.applied[retention.QuotaSetting] = quota, strconv.FormatInt(quota, 10)
 	}
 
+	c.acceptRateStated = c.statesAcceptRate()
 	c.Events.QueueBytes, c.Backup = cmp.Or(c.Events.QueueBytes, limits.WebhookQueue), c.Backup.withDefaults()
 	c.Media, c.users = c.Media.withDefaults(), c.Config.users()
 	c.groups = group.Settings{Members: cmp.Or(c.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(c.GroupDeliveries, limits.GroupDeliveries)}

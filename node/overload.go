@@ -45,11 +45,14 @@ func (l *loop) sampleQueues() {
 	}
 	signal := l.detector.Observe(l.due.now, overload.Queues{Unread: l.conns.Backlog(), FanOut: fanOut, Other: other})
 	l.signal.Store(&signal)
+	own := signal // a copy, because other goroutines now read it
 	if l == n.first {
 		worst := n.loops.overload()
 		n.routing.hub.With(func(x *route.Router) { worst = worst.Worst(x.LeadersOverload()) })
 		n.limiter.Adjust(l.due.now, worst)
+		own.Limit = worst.Limit // more clients would also burden an overloaded leader
 	}
+	l.paceAccepts(own)
 }
 
 // overload is the worst signal of the loops. Any goroutine may call it.

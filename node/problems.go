@@ -27,7 +27,8 @@ type reporter struct {
 // A part adds its own check to n.checks.
 func (n *Node) openReports() {
 	overloaded := func() *status.Problem { return overloadProblem(&n.limiter) }
-	n.checks.Add(n.disk.problem, n.loops.storageProblem, n.serviceProblem, n.credentials.problem, overloaded)
+	shutOut := func() *status.Problem { return admissionProblem(n.first.conns.Gate) }
+	n.checks.Add(n.disk.problem, n.loops.storageProblem, n.serviceProblem, n.credentials.problem, overloaded, shutOut)
 	n.checks.AddList(func() []status.Problem {
 		quarantined := n.loops.health().quarantined
 		return quarantined.problems(n.agent.Level())

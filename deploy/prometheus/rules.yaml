@@ -77,6 +77,15 @@ groups:
           summary: The cluster is past its capacity, and refuses {{ $value | humanize }} sends a second.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryoverloaded
 
+      # The average spans the gaps between the clients' attempts, and spares a backlog that ends by itself.
+      - alert: RookeryClientsShutOut
+        expr: avg_over_time(rookery_transport_clients_shut_out[5m]) > 0.5
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Many new clients cannot get in at {{ $labels.instance }}.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryclientsshutout
+
   - name: rookery-cluster
     rules:
       - alert: RookeryMailboxesUnavailable

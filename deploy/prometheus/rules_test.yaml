@@ -164,6 +164,22 @@ tests:
           - {labels: '{alertname="RookeryBackupOld",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryBackupOld",severity="critical"}', value: 1}
 
+  - name: a flood and a short backlog page nobody, but clients that stay shut out do
+    interval: 1m
+    input_series:
+      - *up
+      - *member
+      - {series: 'rookery_transport_dropped_total{reason="porch"}', values: 0+60000x40}
+      - {series: 'rookery_transport_clients_shut_out', values: 0+0x9 1 1 0+0x7 1 1 1 0 1 1 1 0 1 1 0+0x10}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing, exp_samples: []}
+      - {eval_time: 13m, expr: *firing, exp_samples: []}
+      - eval_time: 27m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="RookeryClientsShutOut",severity="critical"}', value: 1}
+      - {eval_time: 35m, expr: *firing, exp_samples: []}
+
   - name: the other faults of a node, absent for the first ten minutes
     interval: 1m
     input_series:

@@ -163,9 +163,11 @@ func each(err error) []error {
 // Switch reports whether a command's own flag was given.
 func (e *Effective) Switch(name string) bool { return e.switches[name] }
 
-// repeatsDefault reports whether the file has one of the service's settings only because `rookery config` prints them all.
+// repeatsDefault reports whether the file has a setting only because `rookery config` prints them all. That matters
+// for the service's settings, which nodes inherit, and for accept-rate, which follows the load unless it is stated.
 func (e *Effective) repeatsDefault(s Setting) bool {
-	return e.from[s.Name].printedDefault && s.Scope != Machine && lines(s, &e.Config) == s.Default()
+	matters := s.Scope != Machine || s.Name == "newcomers"
+	return e.from[s.Name].printedDefault && matters && lines(s, &e.Config) == s.Default()
 }
 
 // origin describes the source of a value.

@@ -280,7 +280,7 @@ func connections() []Setting {
 		Name: "fruitless-per-address", Alias: "failures-per-address", Scope: Machine, Doc: "Failed connections per IP address before each new one without a valid token in its header is delayed by 1s. A protocol violation counts as 4, a rejected request as 1/16. The count drains in 30s",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.FailedAttempts }, least(number[int](), 1)),
 	}, {
-		Name: "newcomers", Alias: "accept-rate", Scope: Machine, Doc: "New connections accepted per second while established clients are sending. The rest queue by subnet; subnets without a queue share an extra 25%",
+		Name: "newcomers", Alias: "accept-rate", Scope: Machine, Doc: "New connections accepted per second while established clients are sending. The rest queue by subnet; subnets without a queue share an extra 25%. Unless you set it, the rate rises for clients with a valid token while the node has spare capacity",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.AcceptRate }, least(number[int](), 1)),
 	}, {
 		Name: "handshake-timeout", Scope: Machine, Doc: "Time for a client to receive the handshake response",

@@ -1,0 +1,69 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/overload"
+	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/admission"
+)
+
+// busyDelay is the wait from which a saturated loop has no capacity for more connections. It is
+// well below the wait at which sends are refused.
+const busyDelay = 50 * time.Millisecond
+
+// hasSpareCapacity judges a loop by its utilization and its signal. Neither is enough alone: a loop
+// that batches is busy long before it is full, and a slow disk or network delays an idle one.
+func hasSpareCapacity(utilization float64, signal overload.Signal) bool {
+	return signal.Limit == overload.None && (utilization <= saturated || signal.Wait() < busyDelay)
+}
+
+// paceAccepts lets the accept rate rise while the loop has spare capacity, unless the operator has stated it.
+func (l *loop) paceAccepts(signal overload.Signal) {
+	signal.Delay = max(signal.Delay, l.worked) // the signal leaves out the wait of short queues
+	mayRise := !l.settings.Load().acceptRateStated && hasSpareCapacity(l.utilization, signal)
+	l.conns.Gate.WithholdRefunds(l.index, !mayRise)
+}
+
+// statesAcceptRate reports whether the node or its cluster was given accept-rate, even with its default value.
+func (c *liveConfig) statesAcceptRate() bool {
+	const name = "newcomers"
+	if c.applied[name] != "" || c.Conns.AcceptRate != 0 && c.Conns.AcceptRate != limits.AcceptRate {
+		return true
+	}
+	if old := c.Conns.Newcomers; old != 0 && old != limits.AcceptRate { //nolint:staticcheck // programs still set it
+		return true
+	}
+	return c.Settings != nil && slices.ContainsFunc(c.Settings.List(nil), func(s admin.Setting) bool {
+		return s.Name == name && s.Source != "default"
+	})
+}
+
+// admissionProblem does not affect the probes. A backlog often meets all nodes at once, and a load
+// balancer that removed one would only add its clients to the backlog of the others.
+func admissionProblem(gate *admission.Gate) *status.Problem {
+	if !gate.ShutOut() {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "admission", Cause: "many new clients cannot get in",
+		Next: "Clients try again, so do not restart it. If this lasts, check its accept-rate and max-connections, or add nodes; " +
+			"rookery_transport_dropped_total shows the reason.",
+	}
+}
+
+func registerAdmissionMetrics(r prometheus.Registerer, gate *admission.Gate) {
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "rookery_transport_clients_shut_out", Help: "1 while many new clients cannot get in. A flood that clients get past does not count.",
+	}, func() float64 {
+		if gate.ShutOut() {
+			return 1
+		}
+		return 0
+	}))
+}

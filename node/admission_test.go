@@ -1,0 +1,42 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/overload"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// More connections are accepted until they would delay the established ones.
+func TestSpareCapacity(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		utilization float64
+		signal      overload.Signal
+		want        bool
+	}{
+		{"busy, but nothing waits", 0.9, overload.Signal{Delay: 10 * time.Millisecond}, true},
+		{"idle, with a distant majority", 0.2, overload.Signal{Delay: 150 * time.Millisecond}, true},
+		{"busy, and sockets wait", 0.9, overload.Signal{Unread: busyDelay}, false},
+		{"idle, but a leader refuses sends", 0.2, overload.Signal{Limit: overload.Frequent}, false},
+	} {
+		if got := hasSpareCapacity(c.utilization, c.signal); got != c.want {
+			t.Errorf("%s: spare capacity is %v", c.name, got)
+		}
+	}
+}
+
+// A rate that a program or the cluster has chosen does not follow the load.
+func TestAcceptRateIsStated(t *testing.T) {
+	own := DefaultConfig()
+	if overlay(own, sources{}).acceptRateStated {
+		t.Error("the default counts as stated")
+	}
+	if !overlay(own, sources{stored: &controlpb.Settings{Values: map[string]string{"newcomers": "200"}}}).acceptRateStated {
+		t.Error("the cluster's value does not count")
+	}
+	if own.Conns.AcceptRate = 5; !overlay(own, sources{}).acceptRateStated {
+		t.Error("the program's value does not count")
+	}
+}
