@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -48,6 +50,19 @@ func (s *stalledQueue) send(request string) *net.TCPConn {
 	return c
 }
 
+// sinceSent reads the kernel's clock, by which the queue judges a FIN.
+func (s *stalledQueue) sinceSent(c *net.TCPConn) time.Duration {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var info *unix.TCPInfo
+	if closed := raw.Control(func(fd uintptr) { info, err = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) }); closed != nil || err != nil {
+		s.t.Fatal(closed, err)
+	}
+	return time.Duration(info.Last_data_sent) * time.Millisecond
+}
+
 func (s *stalledQueue) expectNext(want net.Conn) {
 	s.t.Helper()
 	c, err := s.Accept()
@@ -68,7 +83,7 @@ func TestClientsThatLeftTakeNoTurn(t *testing.T) {
 	for range each {
 		left = append(left, s.send(head), s.send(clientHello))
 	}
-	time.Sleep(patience) // the kernel measures it, on its own clock
+	(&server{t: t}).eventually("the clients have waited", func() bool { return s.sinceSent(left[len(left)-1]) >= patience })
 	for _, c := range left {
 		if err := c.Close(); err != nil {
 			t.Fatal(err)
