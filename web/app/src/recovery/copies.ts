@@ -44,16 +44,14 @@ export async function filesInVault(ids: string[]): Promise<Set<string>> {
   return new Set(ids.filter((id) => listed.has(id) && onServer.get(id)));
 }
 
-/** Only a device's own confirmation shows that it has what was sent. */
+/** Only a device's own confirmation counts. Having been linked proves nothing: it may have been away or unapproved, and fetches no large file by itself. */
 function confirmedBy(others: LinkedDevice[]): IsKept {
   const transfers = others.flatMap(({ device }) => sendings.get(device) ?? []);
   return (stage, message) => transfers.some((sending) => hasReached(sending, confirmedParts(sending), stage, message));
 }
 
 export function missingOnDevices(others: LinkedDevice[]): Promise<Leftover[]> {
-  const isConfirmed = confirmedBy(others);
-  const firstLinked = Math.min(...others.map(({ linkedAt }) => linkedAt));
-  return findLeftovers((stage, message) => message.time > firstLinked || isConfirmed(stage, message));
+  return findLeftovers(confirmedBy(others));
 }
 
 /** Also reports whether the backup alone has everything up to the time of its flush. */
@@ -66,7 +64,7 @@ export async function missingBesideBackup(status: VaultStatus, time: number, oth
   const isSaved = ({ body }: Message) => isFile(body) && files.has(body.media.id);
   let [lines, unconfirmed, unsavedFiles] = [0, 0, 0];
   const leftovers = await findLeftovers((stage, message) => {
-    if (message.time > time) return true; // the check before the logout saves it
+    if (message.time > time) return true; // the logout saves it last
     if (stage === "files") {
       if (!isSaved(message)) unsavedFiles++;
       return isSaved(message) || isConfirmed(stage, message);

@@ -7,6 +7,7 @@ import { isGroup, recordMarks, restoreUnread, type Message } from "../history/mo
 import { chatOf, everyChat, isChannel, refreshGroup } from "../state/chats";
 import { patiently } from "../state/past";
 import { client, me } from "../state/session";
+import { sendings } from "./state";
 
 export type History = ReturnType<typeof decodeHistory>;
 
@@ -29,6 +30,9 @@ export function otherTimers(messages: Message[]): Accepted[] {
 
 /** Adds the messages that this device lacks. It reports the fraction that is done. */
 export async function importMessages({ messages, marks }: History, onProgress: (fraction: number) => void): Promise<void> {
+  // What other devices have confirmed does not cover the older messages that come now.
+  for (const { device, finished } of sendings.all()) if (finished) sendings.set(device, undefined);
+
   if (marks) await write((writer) => recordMarks(writer, JSON.stringify(marks)));
   for (let i = 0; i < messages.length; i += batchSize) {
     onProgress(i / messages.length);

@@ -43,6 +43,8 @@ export interface Sending extends Transfer {
   ends: string[];
   /** The places of what could not be sent. */
   missed: string[];
+  /** The places of the files and unreadable messages that this device lacked at the start. Absent if they were too many, and in release 0.5. */
+  lacked?: string[];
 }
 
 export interface Receiving extends Transfer {
@@ -79,8 +81,10 @@ export function receiptMark(transfer: number): string {
 export function hasReached(sending: Sending, confirmed: number, stage: Stage, message: Message): boolean {
   const end = sending.ends[confirmed - 1];
   const place = placeOf(stage, message);
-  if (end === undefined || sending.missed.includes(place)) return false;
-  return place <= end || message.time > sending.id; // it gets later messages itself
+  // A later message, or its file, can expire on the server before the other device fetches it.
+  if (end === undefined || place > end || message.time > sending.id) return false;
+  const wasHere = sending.lacked ? !sending.lacked.includes(place) : stage === "messages";
+  return wasHere && !sending.missed.includes(place);
 }
 
 /** A part may come twice. One that is missing or damaged ends the confirmations, so that the sender keeps warning. */

@@ -4,7 +4,7 @@ import { hasCode } from "../../../client/src/errors";
 import { historyLine } from "../../../client/src/history";
 import { serverTime } from "../history/clock";
 import { model, storage } from "../history/database";
-import { isFile, markEntries, tickEntries, type Message } from "../history/model";
+import { isFile, isPlaceholder, markEntries, tickEntries, type Message } from "../history/model";
 import { everyChat } from "../state/chats";
 import { coalesce } from "../state/keyed";
 import { client, online } from "../state/session";
@@ -19,6 +19,8 @@ import { eachMessage, findLeftovers, keepOnServer } from "./stored";
 /** A part ends at either limit, and an interruption repeats one part. For files, the bytes are those of the files. */
 const partLimits = { messages: { count: 2000, bytes: 1 << 20 }, files: { count: 50, bytes: 16 << 20 } };
 const retryMs = 60_000;
+/** The list of what this device lacks must fit into localStorage. */
+const mostLacked = 5000;
 
 interface Item {
   chat: string;
@@ -30,6 +32,8 @@ interface Item {
 interface Plan extends Record<Stage, Item[]> {
   /** Each part has them all. A reader that knew only the start of a timer would delete later messages. */
   timers: Accepted[];
+  /** The places that the parts pass over, and that this device may fill later. */
+  lacked: string[];
 }
 
 interface Batch {
@@ -93,18 +97,22 @@ async function resume(sending: Sending): Promise<void> {
 async function makePlan(): Promise<Plan> {
   const items: Record<Stage, Item[]> = { messages: [], files: [] };
   const timers: Message[] = [];
+  const lacked: string[] = [];
   await eachMessage((message, hasFile) => {
+    if (isPlaceholder(message)) lacked.push(placeOf("messages", message), placeOf("files", message));
     if (exported([message]).length === 0) return;
     const add = (stage: Stage) => items[stage].push({ chat: message.chat, id: message.id, place: placeOf(stage, message) });
     if (message.body.type === "timer") timers.push(message);
     else add("messages");
     if (hasFile) add("files");
+    else if (isFile(message.body)) lacked.push(placeOf("files", message));
   });
   for (const list of Object.values(items)) list.sort((a, b) => (a.place < b.place ? -1 : 1));
-  return { ...items, timers: [...otherTimers(timers), ...exported(timers)] };
+  return { ...items, lacked, timers: [...otherTimers(timers), ...exported(timers)] };
 }
 
 async function sendPart(sending: Sending, plan: Plan): Promise<void> {
+  if (sending.ends.length === 0) save(sending, { lacked: plan.lacked.length <= mostLacked ? plan.lacked : undefined });
   const sent = sending.ends.at(-1) ?? "";
   const isDue = ({ place }: Item) => place > sent;
   const stage = !sent || plan.messages.some(isDue) ? "messages" : "files";
