@@ -59,7 +59,7 @@ type IssuerKeys interface {
 
 // Issuer describes an external identity provider whose tokens are accepted.
 type Issuer struct {
-	// Name is the required iss claim.
+	// Name is the required iss claim, apart from trailing slashes.
 	Name string
 	// Audience is the required aud claim. If it is empty, a token that the issuer made for another
 	// service is accepted too.
@@ -173,13 +173,13 @@ func issuerOf(token string) string {
 	return claims.Issuer
 }
 
-// otherIssuer is the error for a token whose iss is not the configured one.
-func (o *external) otherIssuer(iss string) error {
-	if strings.TrimSuffix(iss, "/") == strings.TrimSuffix(o.Name, "/") {
-		return fmt.Errorf("%w: its iss and the server's setting issuer differ by a trailing slash", ErrTokenInvalid)
-	}
-	return fmt.Errorf("%w: its iss is not the server's setting issuer", ErrTokenInvalid)
+// isNamed reports whether iss names this issuer. Names that differ only in trailing slashes have
+// one discovery document, so they cannot belong to two providers.
+func (i Issuer) isNamed(iss string) bool {
+	return strings.TrimRight(iss, "/") == strings.TrimRight(i.Name, "/")
 }
+
+var errOtherIssuer = fmt.Errorf("%w: its iss is not the server's setting issuer", ErrTokenInvalid)
 
 // verify checks a token's signature and claims.
 func (o *external) verify(token string) (verified, error) {
@@ -359,6 +359,9 @@ func (c *externalClaims) read(m strictjson.Member) error {
 	case "iss":
 		if json.Unmarshal(m.Value, &c.issuer) != nil {
 			return errClaims
+		}
+		if c.from.isNamed(c.issuer) {
+			c.issuer = c.from.Name // the parser compares exactly
 		}
 	case "aud":
 		if json.Unmarshal(m.Value, &c.audience) != nil {

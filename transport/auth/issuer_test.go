@@ -258,7 +258,7 @@ func TestForgedExternalTokens(t *testing.T) {
 		"claims deep":                       raw(ed, good, goodClaims(`,"x":`+strings.Repeat("[", 99)+strings.Repeat("]", 99))),
 		"not UTF-8":                         raw(ed, good, goodClaims(",\"x\":\"\xff\"")),
 		"another issuer":                    edToken(header(), claims("iss", "https://issuer.example/realms/q")),
-		"issuer with more":                  edToken(header(), claims("iss", issuerName+"/")),
+		"issuer with more":                  edToken(header(), claims("iss", issuerName+"/x")),
 		"no issuer":                         edToken(header(), claims("iss", nil)),
 		"issuers":                           edToken(header(), claims("iss", []string{issuerName})),
 		"this cluster, by the issuer's key": edToken(header(), claims("iss", "c1")),

@@ -34,6 +34,22 @@ const (
 	later = `"exp":1900000000`
 )
 
+// Operators copy the issuer with or without its last slash, and providers have both.
+func TestIssuerWithOtherSlashes(t *testing.T) {
+	tokens, sign := provider(t, "")
+	token := sign(edDSA, later+`,"sub":"alice"`)
+	issuer := tokens.external.Load().Issuer
+	for suffix, accepted := range map[string]bool{"/": true, "//": true, "/x": false} {
+		issuer.Name = issuerName + suffix
+		if err := tokens.Update(&issuer, time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := tokens.Prove(token); (err == nil) != accepted {
+			t.Errorf("the issuer %s: %v", issuer.Name, err)
+		}
+	}
+}
+
 // The derived ids are stored, so they must never change.
 func TestUserIDs(t *testing.T) {
 	for _, c := range []struct{ mode, claim, want string }{
@@ -71,7 +87,7 @@ func TestTokensAsProvidersWriteThem(t *testing.T) {
 		{"the device as a float", sign(edDSA, later+`,"sub":"alice","device":3.0`), ""},
 		{"milliseconds", sign(edDSA, `"exp":1900000000000,"sub":"alice"`), "not milliseconds"},
 		{"Okta's org server", sign(edDSA+`,"typ":"application/okta-internal-at+jwt"`, alice), "its typ"},
-		{"a slash", "e30." + b64([]byte(`{"iss":"`+issuerName+`/"}`)) + ".", "differ by a trailing slash"},
+		{"a slash, and no signature", "e30." + b64([]byte(`{"iss":"`+issuerName+`/"}`)) + ".", "malformed"},
 		{"another issuer", "e30." + b64([]byte(`{"iss":"https://sts.example/"}`)) + ".", "its iss is not"},
 		{"opaque", "2YotnFZFEjr1zCsicMWpAA", "opaque"},
 		{"str(bytes)", "b'" + good + "'", "Python"},

@@ -330,12 +330,12 @@ func (t *Tokens) stillValid(v verified) bool {
 
 func (t *Tokens) verifyUncached(token string) (verified, error) {
 	if issuer := t.external.Load(); issuer != nil {
-		switch iss := issuerOf(token); iss {
-		case issuer.Name:
+		switch iss := issuerOf(token); {
+		case iss == t.cfg.Cluster, iss == "":
+		case issuer.isNamed(iss):
 			return issuer.verify(token)
-		case t.cfg.Cluster, "":
 		default:
-			return verified{}, issuer.otherIssuer(iss)
+			return verified{}, errOtherIssuer
 		}
 	}
 	if len(token) > tokenMax {

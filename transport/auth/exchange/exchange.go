@@ -66,7 +66,7 @@ type Client struct {
 
 // New returns a Client, or an error if the issuer is not a URL that may be called.
 func New(cfg Config) (*Client, error) {
-	discovery, err := callout.Parse(strings.TrimSuffix(cfg.Issuer, "/") + "/.well-known/openid-configuration")
+	discovery, err := callout.Parse(strings.TrimRight(cfg.Issuer, "/") + "/.well-known/openid-configuration")
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (c *Client) readDiscovery(body []byte) (endpoint, error) {
 	switch {
 	case json.Unmarshal(body, &document) != nil:
 		return endpoint{}, errors.New("it is not a discovery document")
-	case document.Issuer != c.cfg.Issuer:
+	case strings.TrimRight(document.Issuer, "/") != strings.TrimRight(c.cfg.Issuer, "/"):
 		return endpoint{}, fmt.Errorf("its issuer is %.200q; the setting issuer must be the same", document.Issuer)
 	}
 
