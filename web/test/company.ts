@@ -22,6 +22,10 @@ export interface Quirks {
   audience?: (parameters: Record<string, string>) => string | undefined;
   /** The parameter that the logout insists on, or false if there is no logout. */
   logout?: string | false;
+  /** It continues its session whatever the request says, and dates its logins an hour back. */
+  neverAsksAgain?: boolean;
+  /** The path whose responses allow no other origin. */
+  withoutCors?: string;
 }
 
 export interface TestProvider {
@@ -41,13 +45,13 @@ interface Context {
 
 /** Starts a provider with the client `web`. Its login page takes any user. */
 export async function startProvider(apps: string[], names: Record<string, string>, quirks: Quirks = {}): Promise<TestProvider> {
-  const { path = "", twoOrigins, secret, audience, logout } = quirks;
+  const { path = "", twoOrigins, secret, audience, logout, neverAsksAgain, withoutCors } = quirks;
   const url = `http://${await freeAddress()}${path}`;
   const origin = twoOrigins ? `http://${await freeAddress()}` : new URL(url).origin;
   const provider = new Provider(url, {
     clients: [{
       client_id: "web", client_secret: secret, token_endpoint_auth_method: secret ? "client_secret_basic" : "none",
-      redirect_uris: apps, post_logout_redirect_uris: apps,
+      redirect_uris: apps, post_logout_redirect_uris: apps, require_auth_time: neverAsksAgain,
     }],
     pkce: { required: () => true },
     clientBasedCORS: () => !twoOrigins,
@@ -81,7 +85,8 @@ export async function startProvider(apps: string[], names: Record<string, string
     const grant = new provider.Grant({ accountId, clientId: "web" });
     grant.addOIDCScope("openid profile");
     grant.addResourceScope(audience?.(params) ?? api, "chat");
-    return provider.interactionFinished(request, response, { login: { accountId }, consent: { grantId: await grant.save() } });
+    const ts = neverAsksAgain ? Math.floor(Date.now() / 1000) - 3600 : undefined;
+    return provider.interactionFinished(request, response, { login: { accountId, ts }, consent: { grantId: await grant.save() } });
   };
 
   const logins: URLSearchParams[] = [];
@@ -91,6 +96,8 @@ export async function startProvider(apps: string[], names: Record<string, string
     if (pathname.startsWith("/interaction/")) return logIn(request, response, searchParams.get("user"));
     if (pathname === "/session/end" && logout && !searchParams.has(logout)) return response.writeHead(400).end(`${logout} is missing`);
     if (pathname === "/auth") logins.push(searchParams);
+    if (pathname === "/auth" && neverAsksAgain) request.url = request.url?.replace(/&(prompt|max_age)=\w+/g, "");
+    if (pathname === withoutCors) return response.end("{}");
     if (pathname === path.replace(/\/$/, "") + discovery) {
       request.url = discovery;
       request.headers.host = new URL(origin).host; // the document's endpoints follow it

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import type { Browser } from "playwright-core";
-import { AppPage } from "./app-page.js";
+import { AppPage, viewports } from "./app-page.js";
 import { accessibilityFaults, startBrowser } from "./browser.js";
 import { startProvider, type Quirks } from "./company.js";
 import { freeAddress, startNode } from "./node.js";
@@ -24,10 +24,17 @@ let browser: Browser;
 before(async () => void (browser = await startBrowser()));
 after(() => browser.close());
 
+interface Deviations {
+  nodeSecret?: string;
+  /** What the operator has typed after the right value of `issuer`. */
+  afterIssuer?: string;
+  quirks?: Quirks;
+}
+
 /** Starts a provider and a node with the manual's settings, in which only addresses and the client's id are replaced. */
-async function setUp(t: TestContext, name: string, nodeSecret = secret) {
+async function setUp(t: TestContext, name: string, { nodeSecret = secret, afterIssuer = "", quirks = {} }: Deviations = {}) {
   const address = await freeAddress();
-  const provider = await startProvider([`http://${address}/`], { marta: "Marta Núñez" }, providers[name]);
+  const provider = await startProvider([`http://${address}/`], { marta: "Marta Núñez" }, { ...providers[name], ...quirks });
   t.after(provider.stop);
 
   const folder = await mkdtemp(join(tmpdir(), "rookery-provider-"));
@@ -36,6 +43,7 @@ async function setUp(t: TestContext, name: string, nodeSecret = secret) {
   const settings = (manual.split(`### ${name}\n`)[1]?.split("```")[1] ?? "")
     .replace("yaml", "")
     .replace(/^issuer: https:\/\/[^/\s]+/m, `issuer: ${new URL(provider.url).origin}`)
+    .replace(/^issuer: \S+/m, `$&${afterIssuer}`)
     .replace(/^issuer-keys: .*/m, `issuer-keys: ${provider.origin}/jwks`)
     .replace("CLIENT_ID", "web")
     .replace("/etc/rookery", folder);
@@ -63,14 +71,14 @@ async function logIn(app: AppPage): Promise<void> {
   await app.page.getByText("No chats yet").waitFor();
 }
 
+/** Stops at the provider's question. */
 async function logOutAtProviderToo(app: AppPage): Promise<void> {
   await app.askToLogOut();
   await app.page.getByLabel(offer).check();
   assert.deepEqual(await accessibilityFaults(app.page), []);
   if (process.env.SCREENSHOTS) await app.screenshot("company logout");
   await app.button("Log out").click();
-  await app.button("End the session").click();
-  await app.button("Log in").waitFor();
+  await app.button("End the session").waitFor();
 }
 
 async function deleteAccount(app: AppPage): Promise<void> {
@@ -85,22 +93,67 @@ async function deleteAccount(app: AppPage): Promise<void> {
 const storedTokens = (app: AppPage) => app.page.evaluate(() => Object.values({ ...localStorage, ...sessionStorage }).filter((value) => /eyJ/.test(value)));
 
 for (const name of ["Auth0", "Okta", "Amazon Cognito"]) {
-  test(`${name}: after the provider's logout, a login needs no prompt`, async (t) => {
+  test(`${name}: a logout can end the provider's session too`, async (t) => {
     const { app, provider, problems } = await setUp(t, name);
     await logIn(app);
     // Here the ID token would link a browser.
     if (name === "Amazon Cognito") assert.deepEqual(await storedTokens(app), []);
 
     await logOutAtProviderToo(app);
+    await app.button("End the session").click();
+    await app.button("Log in").waitFor();
     assert.deepEqual(await storedTokens(app), []);
     await logIn(app);
     await deleteAccount(app);
-    assert.deepEqual(provider.logins.map((login) => login.get("prompt")), [null, null, "login"]);
+    assert.deepEqual(provider.logins.map((login) => login.get("prompt")), [null, "login", "login"]);
     assert.deepEqual(problems(), []);
   });
 }
 
-test("Google: the node keeps the secret, and one login after a logout is a fresh one", async (t) => {
+test("the next person needs a password, although the user has left the provider's question unanswered", async (t) => {
+  const { app, node } = await setUp(t, "Auth0");
+  await logIn(app);
+  await logOutAtProviderToo(app);
+  await app.page.goto(node.url);
+  await app.button("Log in").click();
+  await app.page.getByLabel("Employee").waitFor();
+});
+
+test("after a logout, the app refuses a login for which the provider has not asked", async (t) => {
+  const { app } = await setUp(t, "Auth0", { quirks: { neverAsksAgain: true } });
+  await logIn(app);
+  await app.askToLogOut();
+  await app.confirmLogOut();
+  await app.button("Log in").click();
+  await app.page.getByRole("alert").getByText("did not ask for a password").waitFor();
+});
+
+test("a slash too many in the issuer does no harm, and another difference is named", async (t) => {
+  // The browser redeems the code of the first, and the node that of the second.
+  for (const name of ["Okta", "Amazon Cognito"]) await logIn((await setUp(t, name, { afterIssuer: "/" })).app);
+
+  const { app, provider } = await setUp(t, "Okta");
+  await app.page.context().route(/openid-configuration/, (route) => route.fulfill({ json: { issuer: "https://login.example.org" } }));
+  await app.button("Log in").click();
+  await app.page.getByRole("alert").filter({ hasText: "https://login.example.org" }).filter({ hasText: provider.url }).waitFor();
+});
+
+test("a provider without CORS is told from one that is down", async (t) => {
+  const first = await setUp(t, "Auth0", { quirks: { withoutCors: "/.well-known/openid-configuration" } });
+  await first.app.page.setViewportSize(viewports.phone);
+  await first.app.button("Log in").click();
+  await first.app.page.getByRole("alert").filter({ hasText: "CORS" }).filter({ hasText: first.node.url }).waitFor();
+  await first.app.screenshot("company without CORS");
+  first.provider.stop();
+  await first.app.button("Log in").click();
+  await first.app.page.getByRole("alert").getByText("cannot be reached").waitFor();
+
+  const { app } = await setUp(t, "Auth0", { quirks: { withoutCors: "/token" } });
+  await visitProvider(app);
+  await app.page.getByRole("alert").getByText(/\/token.*CORS/).waitFor();
+});
+
+test("Google: the node keeps the secret, and only a browser's first login continues the provider's session", async (t) => {
   const { app, node, provider, problems } = await setUp(t, "Google");
   const named = app.page.waitForRequest((request) => request.method() === "PATCH" && !!request.postData()?.includes("Marta Núñez"));
   await Promise.all([named, logIn(app)]);
@@ -113,14 +166,13 @@ test("Google: the node keeps the secret, and one login after a logout is a fresh
   await app.confirmLogOut();
   await logIn(app);
 
-  // A browser that has lost its data was not logged out, so the provider's session lets it in.
+  // A logout that is interrupted can leave this state too.
   await app.leave();
   const devTools = await app.page.context().newCDPSession(app.page);
   await devTools.send("Storage.clearDataForOrigin", { origin: node.url, storageTypes: "indexeddb" });
   await app.page.goto(node.url);
-  await app.button("Log in").click();
-  await app.page.getByText("No chats yet").waitFor();
-  assert.deepEqual(provider.logins.map((login) => login.get("prompt")), [null, "login", null]);
+  await logIn(app);
+  assert.deepEqual(provider.logins.map((login) => login.get("prompt")), [null, "login", "login"]);
 
   for (const path of ["/", "/sw.js"]) assert.doesNotMatch(await (await fetch(node.url + path)).text(), /hush/);
   assert.doesNotMatch(node.log(), /hush|eyJ/);
@@ -128,7 +180,7 @@ test("Google: the node keeps the secret, and one login after a logout is a fresh
 });
 
 test("a wrong secret is named on the page and in the log", async (t) => {
-  const { app, node } = await setUp(t, "Google", "another-hush");
+  const { app, node } = await setUp(t, "Google", { nodeSecret: "another-hush" });
   await visitProvider(app);
   await app.page.getByRole("alert").getByText(/invalid_client.*issuer-client-secret-file/).waitFor();
   if (process.env.SCREENSHOTS) await app.screenshot("company wrong secret");

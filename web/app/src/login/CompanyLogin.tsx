@@ -2,7 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { logo, site, type Provider } from "../site";
 import { route } from "../state/navigation";
 import { refreshProfile } from "../state/people";
-import { askAgainKey, client, me, noticeKey } from "../state/session";
+import { client, me, noticeKey } from "../state/session";
 import { describeError } from "../text/errors";
 import { language, languages, t } from "../text/language";
 import { chooseLanguage } from "../ui/chooseLanguage";
@@ -32,7 +32,6 @@ export function CompanyLogin({ provider, enter }: { provider: Provider; enter: E
     if (!answer || answer.attempt?.purpose === "delete") return;
     run(redeem(provider, answer).then(async ({ issuerToken, idToken, findName }) => {
       if (!(await linkDevice(enter, { issuerToken }))) return;
-      localStorage.removeItem(askAgainKey);
       keepLogoutHint(provider, idToken);
       const name = await findName().catch(() => undefined);
       if (name) await adoptName(name).catch(() => undefined); // the operator may forbid it

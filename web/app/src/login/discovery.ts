@@ -1,6 +1,7 @@
 // Reads from the provider. The page's Content-Security-Policy allows only the issuer's origin.
 import type { Provider } from "../site";
 import { t } from "../text/language";
+import { withoutSlash } from "./prompt";
 
 export const notSetUp = () => new Error(t("The company login is not set up for this app. Ask the server's operator."));
 export const unreachable = (cause: unknown) =>
@@ -9,11 +10,16 @@ export const unreachable = (cause: unknown) =>
 export type Fields = Record<string, string | undefined>;
 
 export async function ask(url: string, init?: RequestInit): Promise<Fields> {
+  const options: RequestInit = { credentials: "omit", signal: AbortSignal.timeout(20_000) };
   try {
-    const response = await fetch(url, { ...init, credentials: "omit", signal: AbortSignal.timeout(20_000) });
-    return (await response.json()) as Fields;
+    return (await (await fetch(url, { ...init, ...options })).json()) as Fields;
   } catch (cause) {
-    throw unreachable(cause);
+    // A browser reports missing CORS headers as a network failure. A request whose response it hides needs none.
+    const mayBeCors = cause instanceof TypeError && new URL(url).origin !== location.origin;
+    const answers = mayBeCors && (await fetch(url, { mode: "no-cors", ...options }).then(() => true, () => false));
+    if (!answers) throw unreachable(cause);
+    const values = { url, origin: location.origin };
+    throw new Error(t("This app may not read {url}. The server's operator must check that address, and allow {origin} for CORS at your company's login service.", values), { cause });
   }
 }
 
@@ -30,12 +36,16 @@ interface Endpoints {
 
 export async function discover({ issuer, clientId }: Provider): Promise<Endpoints> {
   if (!clientId || !/^https?:\/\//.test(issuer)) throw notSetUp();
-  const found = await ask(`${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
+  const found = await ask(`${withoutSlash(issuer)}/.well-known/openid-configuration`);
+  const named = found["issuer"];
+  if (named && withoutSlash(named) !== withoutSlash(issuer)) {
+    throw new Error(t("Your company's login service calls itself {named}, but the server's setting issuer is {issuer}. Ask the server's operator.", { named, issuer }));
+  }
 
   // The browser goes to these pages, so they must not be scripts, or less secure than the issuer.
   const page = (name: string) => (found[name]?.startsWith(new URL(issuer).protocol) ? found[name] : undefined);
   const [authorization, token] = [page("authorization_endpoint"), found["token_endpoint"]];
-  if (found["issuer"] !== issuer || !authorization || !token) throw notSetUp();
+  if (!named || !authorization || !token) throw notSetUp();
   return { authorization, token, userInfo: found["userinfo_endpoint"], endSession: page("end_session_endpoint") };
 }
 

@@ -1,7 +1,25 @@
+/** Allows for rounding, and for the clocks of a provider's machines. */
+const leewaySeconds = 10;
+
+/** Issuers that differ only in trailing slashes have one discovery document, so the app and the server take them for the same. */
+export function withoutSlash(issuer: string): string {
+  return issuer.replace(/\/+$/, "");
+}
+
+/** Google cannot be made to ask for a password, and has no prompt=login. */
+export function asksForPassword(issuer: string): boolean {
+  return withoutSlash(issuer) !== "https://accounts.google.com";
+}
+
 /** What the authorization request needs so that the provider does not just continue its session. */
 export function freshLogin(issuer: string): Record<string, string> {
-  // Google cannot be made to ask for a password, and has no prompt=login. It can ask which account to use.
-  if (issuer === "https://accounts.google.com") return { prompt: "select_account" };
+  if (!asksForPassword(issuer)) return { prompt: "select_account" };
   // With max_age the ID token must have auth_time. Some providers repeat the login endlessly at 0.
   return { prompt: "login", max_age: "60" };
+}
+
+/** Whether an ID token shows a login from before the visit to the provider. It compares durations, because the two clocks may differ. */
+export function isEarlierLogin(claims: { iat?: unknown; auth_time?: unknown }, visitMs: number): boolean {
+  if (!claims.auth_time) return false;
+  return Number(claims.iat) - Number(claims.auth_time) > visitMs / 1000 + leewaySeconds;
 }

@@ -4,7 +4,7 @@ import { navigate, route } from "../state/navigation";
 import { askAgainKey } from "../state/session";
 import { t } from "../text/language";
 import { ask, discover, isAtIssuer, notSetUp, unreachable, withQuery, type Fields } from "./discovery";
-import { freshLogin } from "./prompt";
+import { asksForPassword, freshLogin, isEarlierLogin, withoutSlash } from "./prompt";
 
 const attemptKey = scoped("rookery.attempt");
 
@@ -18,6 +18,8 @@ interface Attempt {
   userInfoEndpoint?: string;
   /** It may hold an invitation, which the provider must not see. */
   route: string;
+  /** When the tab left, if it told the provider to ask again. */
+  askedAt?: number;
 }
 
 interface Answer {
@@ -27,6 +29,7 @@ interface Answer {
 
 const encode = (bytes: Uint8Array) => btoa(String.fromCharCode(...bytes)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 const random = () => encode(crypto.getRandomValues(new Uint8Array(32)));
+const wasUsed = () => localStorage.getItem(askAgainKey) !== null;
 const stale = () => new Error(t("This login was not started in this tab, or was used already. Try again."));
 const refused = (reason: string) => new Error(t("Your company's login service has refused: {reason}", { reason }));
 
@@ -34,16 +37,16 @@ const refused = (reason: string) => new Error(t("Your company's login service ha
 export async function visit(provider: Provider, purpose: Attempt["purpose"]): Promise<void> {
   if (!isSecureContext) throw new Error(t("The company login needs HTTPS. Ask the operator of this server to turn it on."));
   const endpoints = await discover(provider);
+  const asksAgain = purpose === "delete" || wasUsed();
   const attempt: Attempt = {
     purpose, state: random(), nonce: random(), verifier: random(), route: route.value,
-    tokenEndpoint: endpoints.token, userInfoEndpoint: endpoints.userInfo,
+    tokenEndpoint: endpoints.token, userInfoEndpoint: endpoints.userInfo, askedAt: asksAgain ? Date.now() : undefined,
   };
 
-  const mustAskAgain = purpose === "delete" || localStorage.getItem(askAgainKey) !== null;
   const query = {
     scope: "openid profile",
     ...Object.fromEntries(new URLSearchParams(provider.parameters)),
-    ...(mustAskAgain && freshLogin(provider.issuer)),
+    ...(asksAgain && freshLogin(provider.issuer)),
     response_type: "code",
     client_id: provider.clientId,
     redirect_uri: `${appUrl}/`,
@@ -112,7 +115,9 @@ interface Login {
 
 /** Exchanges the answer's code for a token, which the server verifies. */
 export async function redeem(provider: Provider, { attempt, query }: Answer): Promise<Login> {
-  if (!attempt || (query.get("iss") ?? provider.issuer) !== provider.issuer) throw stale();
+  if (!attempt || withoutSlash(query.get("iss") ?? provider.issuer) !== withoutSlash(provider.issuer)) throw stale();
+  // This tab has waited at the provider while someone logged in and out in another.
+  if (wasUsed() && !attempt.askedAt) throw stale();
   const code = query.get("code");
   if (!code) throw refused(query.get("error_description") ?? query.get("error") ?? "");
 
@@ -124,8 +129,11 @@ export async function redeem(provider: Provider, { attempt, query }: Answer): Pr
   if (!issuerToken || !idToken || !payload) throw notSetUp();
 
   const bytes = Uint8Array.from(atob(payload.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
-  const { nonce, sub, name } = JSON.parse(new TextDecoder().decode(bytes)) as Fields;
+  const { nonce, sub, name, iat, auth_time } = JSON.parse(new TextDecoder().decode(bytes)) as Fields;
   if (nonce !== attempt.nonce) throw stale();
+  if (attempt.askedAt && asksForPassword(provider.issuer) && isEarlierLogin({ iat, auth_time }, Date.now() - attempt.askedAt)) {
+    throw new Error(t("Your company's login service did not ask for a password. Log out there, and try again."));
+  }
 
   // A provider may keep the profile out of the ID token (OpenID Connect Core, 5.4).
   const findName = async () => {

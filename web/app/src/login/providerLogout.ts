@@ -1,6 +1,6 @@
 // Ends the session at the provider (OpenID Connect RP-Initiated Logout), if the user asks for that.
 import { appUrl, scoped, type Provider } from "../site";
-import { accountPrefix, askAgainKey } from "../state/session";
+import { accountPrefix } from "../state/session";
 import { withQuery } from "./discovery";
 
 /** Holds an ID token that the server does not accept. Okta logs nobody out without one. */
@@ -35,6 +35,5 @@ export function continueLogout(): void {
   const next = sessionStorage.getItem(nextKey);
   if (!next) return;
   sessionStorage.removeItem(nextKey);
-  localStorage.removeItem(askAgainKey);
   location.assign(next);
 }

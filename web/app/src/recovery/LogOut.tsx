@@ -6,6 +6,7 @@ import { serverTime } from "../history/clock";
 import { onChange } from "../history/database";
 import { hasMessagesWorthKeeping } from "../history/queries";
 import { discover } from "../login/discovery";
+import { asksForPassword } from "../login/prompt";
 import { withProviderLogout } from "../login/providerLogout";
 import { useLoad } from "../panels/parts";
 import { plugins } from "../plugins";
@@ -56,7 +57,13 @@ function isCurrent({ active, pending, offline }: VaultStatus): boolean {
 
 function isWorse(now: Findings, shown: Findings): boolean {
   const lostDevice = (now.others?.length ?? 0) < (shown.others?.length ?? 0);
-  return lostDevice || (isSafe(shown.outcome) && !isSafe(now.outcome));
+  return lostDevice || (isSafe(shown.outcome) && !isSafe(now.outcome)) || (now.leftovers ?? []).some((leftover) => isNews(leftover, shown));
+}
+
+/** Only the files are counted, or a busy chat would prevent the logout. */
+function isNews({ kind, count }: Leftover, { leftovers = [] }: Findings): boolean {
+  const shown = leftovers.find((leftover) => leftover.kind === kind);
+  return !shown || (kind === "files" && count > shown.count);
 }
 
 function isSafe(outcome: Outcome): boolean {
@@ -85,11 +92,12 @@ async function handOver(): Promise<Findings> {
     if (!status.problem) return { outcome: "vault" };
   }
 
-  if (chatList.peek().length === 0) return { outcome: "empty" };
+  const leftovers = await missingOnDevices(others);
+  if (chatList.peek().length === 0 && leftovers.length === 0) return { outcome: "empty" };
   // A login that was never approved lists the user's groups, and may have nothing in them.
   if (deviceStatus.peek()?.approved === false && !(await hasMessagesWorthKeeping())) return { outcome: "empty" };
-  if (!status || status.offline || !own || !devices) return { outcome: "unknown" };
-  return { outcome: withoutBackup(status, others), leftovers: await missingOnDevices(others), others };
+  if (!status || status.offline || !own || !devices) return { outcome: "unknown", leftovers };
+  return { outcome: withoutBackup(status, others), leftovers, others };
 }
 
 /** A failed check must not prevent a logout. */
@@ -158,6 +166,8 @@ export function LogOut() {
     const unsentNow = await describeUnsent();
     if (unsentNow && !unsent) return recount();
     await plugins.beforeLogout();
+    // The check can take long, and leaves out what arrives meanwhile.
+    if (vault.peek()?.active) await bounded((options) => client().recovery.flush(options));
     if (site.login && endSession && alsoAtProvider.current?.checked) await withProviderLogout(site.login, endSession, logout);
     else await logout();
   };
@@ -179,6 +189,9 @@ export function LogOut() {
       {findings && <OnlyHere findings={findings} />}
       {outcome && !isSafe(outcome) && serverHistory.value && <p class="hint">{t("This concerns your encrypted chats. The server keeps the history of the others.")}</p>}
       {offered && <MakeKey exists={exists} />}
+      {site.login && !asksForPassword(site.login.issuer) && (
+        <p class="caution" role="alert">{t("Your company's login service lets the next person in without a password. On a shared computer, log out there too.")}</p>
+      )}
       {endSession && (
         <label class="choice">
           <input ref={alsoAtProvider} type="checkbox" disabled={leaving} />

@@ -17,7 +17,7 @@ const ownerKey = scoped("rookery.owner");
 export const accountPrefix = scoped("rookery.account.");
 /** Holds, in sessionStorage, what the login page should say after a reload. */
 export const noticeKey = scoped("rookery.notice");
-/** Set from a logout to the next login. The identity provider's session must not let the next person in unasked. */
+/** Set for good by the first login, so that however that ends, the identity provider's session does not let the next person in. */
 export const askAgainKey = scoped("rookery.providerUsed");
 const rulesKey = `${accountPrefix}cannot`;
 /** Set once the history notes what the user deletes. */
@@ -103,6 +103,7 @@ export async function openSession(credentials?: Credentials): Promise<void> {
     localStorage.setItem(tabsVersionKey, String(tabsVersion)); // first, or the reloaded tabs would reload this one
     await reloadOtherTabs();
   }
+  if (site.login && (credentials || localStorage.getItem(ownerKey))) localStorage.setItem(askAgainKey, "yes");
   const replaceDevice = credentials && lostDevice();
   const opened = await Client.open({ url: appUrl, store, failover: false, backlog: true, encrypt: true, reportLost: true, logger: false, replaceDevice, ...credentials }).catch(async (error: unknown) => {
     if (replaceDevice && isUnlinked(error)) return eraseAccount();
@@ -219,7 +220,6 @@ export async function logout(): Promise<void> {
 /** Erases the account from this browser, and returns to the login. */
 export async function forgetAccount(): Promise<void> {
   leaving = true;
-  if (site.login && !host) localStorage.setItem(askAgainKey, "yes");
   await current?.close();
   await eraseAccount();
   if (host) return;
