@@ -17,6 +17,10 @@ class FakeConnection {
   connectionState = "new";
   onconnectionstatechange?: () => void;
   addTrack = () => undefined;
+  restarts: string[] = [];
+  getConfiguration = () => ({});
+  setConfiguration = () => this.restarts.push("new servers");
+  restartIce = () => this.restarts.push("restart");
   close = () => (this.connectionState = "closed");
   onicecandidate?: (event: object) => void;
   candidate?: object;
@@ -69,7 +73,8 @@ function network(t: TestContext) {
         return hasMicrophone ? Promise.resolve({ getTracks: () => [track] } as unknown as MediaStream) : Promise.reject(new Error("denied"));
       },
       camera: () => Promise.reject(new Error("no camera")),
-      connection: (): Promise<RTCPeerConnection> => (device.online ? Promise.resolve(new FakeConnection(connections) as unknown as RTCPeerConnection) : Promise.reject(new Error("offline"))),
+      servers: (): Promise<RTCConfiguration> => (device.online ? Promise.resolve({ iceServers: [] }) : Promise.reject(new Error("offline"))),
+      connection: () => new FakeConnection(connections) as unknown as RTCPeerConnection,
       missed: (callee) => missed.push(callee),
       newId: () => `id${++ids}`,
     });
@@ -88,7 +93,7 @@ function network(t: TestContext) {
       await settle(seconds - 1);
     }
   };
-  return { add, settle, missed };
+  return { add, settle, missed, connections };
 }
 
 void test("of two devices that answer at once, one gets the call, and hanging up frees the microphones", async (t) => {
@@ -106,6 +111,26 @@ void test("of two devices that answer at once, one gets the call, and hanging up
   await settle();
   assert.equal(alice.state(), "hangup");
   assert.deepEqual([all.filter((d) => d.track.live), missed], [[], []]);
+});
+
+void test("a caller who has lost the network restarts once it has a new TURN credential", async (t) => {
+  const { add, settle, connections } = network(t);
+  const [alice, bob] = [add("alice"), add("bob")];
+  alice.phone.dial("bob", false);
+  await settle();
+  bob.phone.call.value?.accept();
+  await settle();
+
+  const [pc] = connections;
+  assert.ok(pc);
+  alice.online = false;
+  pc.connectionState = "disconnected";
+  pc.onconnectionstatechange?.();
+  await settle(10);
+  assert.deepEqual([alice.state(), pc.restarts], ["connecting", []]);
+  alice.online = true;
+  await settle(2);
+  assert.deepEqual(pc.restarts, ["new servers", "restart"]);
 });
 
 void test("declining on one device silences the others", async (t) => {

@@ -31,7 +31,9 @@ export interface Line {
   send(user: string, signal: CallSignal): void;
   media(video: boolean): Promise<MediaStream>;
   camera(facing: Facing): Promise<MediaStreamTrack | undefined>;
-  connection(): Promise<RTCPeerConnection>;
+  /** The ICE servers, with a new TURN credential. */
+  servers(): Promise<RTCConfiguration>;
+  connection(servers: RTCConfiguration): RTCPeerConnection;
   /** Tells a user who was rung and did not answer. */
   missed(user: string, video: boolean): void;
   newId(): string;
@@ -188,16 +190,26 @@ export class Call {
   }
 
   /** The list of ICE servers comes from the server, which may be away for a moment. */
-  private async openConnection(): Promise<RTCPeerConnection | undefined> {
+  private async fetchServers(patienceMs: number): Promise<RTCConfiguration | undefined> {
     for (let waited = 0; !this.outcome; waited += REPEAT_MS) {
       try {
-        return await this.line.connection();
+        return await this.line.servers();
       } catch (error) {
-        if (waited >= CONNECT_WITHIN_MS) throw error;
+        if (waited >= patienceMs) throw error;
         await new Promise((resolve) => setTimeout(resolve, REPEAT_MS));
       }
     }
     return undefined;
+  }
+
+  /** An ICE restart needs a new relay, and the TURN credential may have expired. Only the call's deadline ends the wait, because the old path may recover. */
+  private async renewServers(): Promise<void> {
+    const servers = await this.fetchServers(Infinity);
+    try {
+      this.pc?.setConfiguration({ ...this.pc.getConfiguration(), ...servers });
+    } catch {
+      // A browser that refuses the change can still try with the servers that it has.
+    }
   }
 
   /** Returns false if the call has ended meanwhile. */
@@ -208,7 +220,8 @@ export class Call {
       return false;
     }
     this.local.value = stream;
-    const pc = await this.openConnection();
+    const servers = await this.fetchServers(CONNECT_WITHIN_MS);
+    const pc = servers && this.line.connection(servers);
     this.pc = pc;
     if (!pc || this.outcome) {
       this.release();
@@ -238,8 +251,11 @@ export class Call {
     } else if (pc.connectionState === "disconnected" || pc.connectionState === "failed") {
       if (this.phase.value === "active") this.connecting();
       if (!this.caller) return;
-      pc.restartIce(); // one side may have moved to another network
-      this.step(() => this.describe());
+      this.step(async () => {
+        await this.renewServers();
+        pc.restartIce(); // one side may have moved to another network
+        await this.describe();
+      });
     }
   }
 
@@ -256,6 +272,7 @@ export class Call {
       this.lastStep = this.lastStep.filter(({ type }) => type !== "sdp");
       await this.pc.setRemoteDescription({ type: "answer", sdp });
     } else if (sdp !== this.lastOffer) {
+      if (this.lastOffer) await this.renewServers();
       this.lastOffer = sdp;
       this.round = round;
       this.lastStep = [];

@@ -11,6 +11,9 @@ import { type Call, Phone } from "./call";
 import { logCall } from "./log";
 import type { CallSignal } from "./signals";
 
+/** A request on a network that is gone must leave time for another before the call's deadline. */
+const serversMs = 8000;
+
 async function media(video: boolean): Promise<MediaStream> {
   const audio = { echoCancellation: true, noiseSuppression: true };
   const voice = () => navigator.mediaDevices.getUserMedia({ audio });
@@ -30,7 +33,8 @@ export const phone = new Phone({
   send,
   media,
   camera: async (facing) => (await navigator.mediaDevices.getUserMedia({ video: { facingMode: { exact: facing } } })).getVideoTracks()[0],
-  connection: async () => new RTCPeerConnection(await client().request<RTCConfiguration>("GET", "/v1/ice")),
+  servers: () => client().request<RTCConfiguration>("GET", "/v1/ice", undefined, { signal: AbortSignal.timeout(serversMs) }),
+  connection: (servers) => new RTCPeerConnection(servers),
   missed: (user, video) => void client().queue(user, `📞 Missed ${video ? "video" : "voice"} call`).catch(() => undefined),
   newId,
 });
