@@ -68,8 +68,8 @@ type handler struct {
 	next   http.Handler
 }
 
-// New returns a handler that answers GET and HEAD for the app's files, and passes
-// every other request to next.
+// New returns a handler that answers GET and HEAD for the app's files, and the manifest's
+// share target. It passes every other request to next.
 func New(cfg Config, next http.Handler) (http.Handler, error) {
 	files := cfg.Files
 	var err error
@@ -151,6 +151,10 @@ func load(site Site, files fs.FS, name string, t fileType) (content, error) {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if _, hasWorker := h.files["/sw.js"]; hasWorker && r.Method == http.MethodPost && r.URL.EscapedPath() == "/share" {
+		refuseShare(w)
+		return
+	}
 	f, ok := h.files[r.URL.EscapedPath()]
 	if !ok || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		h.next.ServeHTTP(w, r)
@@ -186,6 +190,14 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodGet {
 		_, _ = w.Write(body) // a client that has gone needs no answer
 	}
+}
+
+// refuseShare answers a share that the service worker should have taken. It opens the app, which
+// installs the worker and asks the user to share again. It is no redirect, because the body stays
+// unread, and a browser whose upload is cut off accepts only an error.
+func refuseShare(w http.ResponseWriter) {
+	w.Header().Set("Refresh", "0; url=./#/share/lost")
+	http.Error(w, "Nothing has arrived. Open the app, and share it again.", http.StatusConflict)
 }
 
 // hasTag reports whether If-None-Match names the tag, by weak comparison.

@@ -75,6 +75,18 @@ func TestOtherRequestsArePassedOn(t *testing.T) {
 	}
 }
 
+// A share that no service worker has taken must lead to the app, also under a proxy's path.
+func TestShareWithoutWorker(t *testing.T) {
+	files := testFiles()
+	if w := do(newHandler(t, Config{Files: files}), "POST", "/share"); w.Header().Get("Refresh") != "0; url=./#/share/lost" {
+		t.Errorf("%d with %v", w.Code, w.Header())
+	}
+	delete(files, "sw.js")
+	if w := do(newHandler(t, Config{Files: files}), "POST", "/share"); w.Code != http.StatusTeapot {
+		t.Errorf("a page that takes no shares answers with %d", w.Code)
+	}
+}
+
 func TestGzip(t *testing.T) {
 	h := newHandler(t, Config{Files: testFiles()})
 	for accept, want := range map[string]bool{"gzip, deflate, br, zstd": true, "br;q=1.0, GZIP; q=0.5": true, "gzip;q=0": false, "identity": false, "": false} {
