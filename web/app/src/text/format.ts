@@ -107,9 +107,12 @@ export function isOnlyEmoji(text: string): boolean {
   return text.length < 50 && /^(?:\p{RI}{2}|\p{Extended_Pictographic}(?:\ufe0f|\p{Emoji_Modifier}|\u200d\p{Extended_Pictographic})*){1,3}$/u.test(text);
 }
 
+/** What may be the start of a web address, of a domain or e-mail address, of a phone number, or of a surrogate pair. */
+const unfinished = /(?:(?:https?:\/\/|www\.)\S*|(?<![!-~])[!-~]{1,254}\.[!-~]*|[+(\d][\d ().-]{0,30}|[\ud800-\udbff])$/i;
+
 /** The start of a long text: up to 25 lines and 1,500 characters. It does not end inside a link, which would then lead elsewhere. */
 export function opening(text: string): string {
   const limit = 1500;
   const lines = text.slice(0, limit).split("\n").slice(0, 25).join("\n");
-  return lines.length === limit && text.length > limit ? lines.replace(/(?:https?:\/\/|www\.)\S*$|[\ud800-\udbff]$/i, "") : lines;
+  return lines.length === limit && text.length > limit ? lines.replace(unfinished, "") : lines;
 }

@@ -1,27 +1,86 @@
+import { LinkifyIt } from "linkify-it";
+import { splitMentions } from "../../../client/src/chats/rules/mentions";
+
 export interface Span {
   text: string;
-  /** An http or https address, if the span is a link. */
+  /** An http, https, mailto or tel address, if the span is a link. */
   href?: string;
 }
+
+/** A part of a text that no later finder may take. Without an address it stays plain. */
+export interface Found {
+  start: number;
+  end: number;
+  href?: string;
+}
+
+export type Finder = (text: string) => Found[];
 
 // Control and formatting characters end a link, so that they cannot disguise its target.
 const candidate = /\b(?:https?:\/\/|www\.)[^\s<>"\p{Cc}\p{Cf}，。、！？（）「」『』【】]{1,2000}/giu;
 const brackets = [["(", ")"], ["[", "]"], ["{", "}"]] as const;
+/** An address without a scheme also ends at the scripts that put no space around it. */
+const separators = /[\p{Cf}\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}]/gu;
+
+// The library knows the countries' and the oldest top-level domains. A full list would make links of file names such as a.zip.
+const linkify = new LinkifyIt({ fuzzyLink: true, maxLength: 2000 })
+  .tlds(["app", "blog", "cloud", "dev", "online", "site", "store", "tech", "xyz"], true)
+  .add("ftp:", null)
+  .add("//", null);
+
+const blank = (text: string) => "\n".repeat(text.length);
 
 /** Splits a text into plain spans and links. The spans' texts add up to the input. */
-export function findLinks(text: string): Span[] {
+export function findLinks(text: string, findPhones: Finder = () => []): Span[] {
+  const links: Found[] = [];
+  let rest = text;
+  for (const find of [findWebAddresses, findMentions, findBareAddresses, findPhones]) {
+    const found = find(rest);
+    links.push(...found.filter(({ href }) => href));
+    rest = cut(rest, found).map((span, i) => (i % 2 === 0 ? span.text : blank(span.text))).join("");
+  }
+  return cut(text, links.sort((a, b) => a.start - b.start)).filter((span) => span.text);
+}
+
+/** Every second span is one of the parts, which must be in order. */
+function cut(text: string, parts: Found[]): Span[] {
   const spans: Span[] = [];
   let done = 0;
-  for (const match of text.matchAll(candidate)) {
-    const link = trimPunctuation(match[0]);
-    const href = addressOf(link);
-    if (!href) continue;
-    if (match.index > done) spans.push({ text: text.slice(done, match.index) });
-    spans.push({ text: link, href });
-    done = match.index + link.length;
+  for (const { start, end, href } of parts) {
+    spans.push({ text: text.slice(done, start) }, { text: text.slice(start, end), href });
+    done = end;
   }
-  if (done < text.length) spans.push({ text: text.slice(done) });
-  return spans;
+  return [...spans, { text: text.slice(done) }];
+}
+
+function findWebAddresses(text: string): Found[] {
+  return [...text.matchAll(candidate)].map(({ 0: match, index: start }) => {
+    const link = trimPunctuation(match);
+    return { start, end: start + link.length, href: addressOf(/^www\./i.test(link) ? `https://${link}` : link) };
+  });
+}
+
+/** A username can look like a domain, an e-mail address or a phone number. */
+function findMentions(text: string): Found[] {
+  let end = 0;
+  return splitMentions(text).flatMap((part, i) => {
+    const [start, isMention] = [end, i % 2 === 1];
+    end += isMention ? `@${part}`.length : part.length;
+    return isMention ? { start, end } : [];
+  });
+}
+
+/** E-mail addresses, and domains without a scheme. */
+function findBareAddresses(text: string): Found[] {
+  return (linkify.match(text.replace(separators, blank)) ?? []).map(({ schema, raw, index: start, lastIndex: end }) => {
+    if (schema === "mailto:") return { start, end, href: mailAddressOf(raw) };
+    return { start, end, href: addressOf(schema ? raw : `https://${raw}`) };
+  });
+}
+
+/** Unescaped, a name with "?" could add recipients or a text. */
+function mailAddressOf(link: string): string {
+  return `mailto:${link.replace(/^mailto:/i, "").replace(/^[^@]*/, encodeURIComponent)}`;
 }
 
 /** Drops the sentence's punctuation from the end of a link. A bracket stays if the link opened it. */
@@ -40,7 +99,7 @@ function trimPunctuation(link: string): string {
 
 function addressOf(link: string): string | undefined {
   try {
-    const url = new URL(/^www\./i.test(link) ? `https://${link}` : link);
+    const url = new URL(link);
     // https://bank.example@evil.example reads as one site and leads to another.
     return url.username || url.password ? undefined : url.href;
   } catch {

@@ -7,6 +7,7 @@ import { formatDuration, formatPeriod, formatSize, initials, isOnlyEmoji, openin
 import { findLinks } from "./links";
 import { findMentions } from "../history/model";
 import { nameMentions } from "./mentions";
+import { findPhones } from "./phones";
 import { excerpt, matches, searchWords } from "./search";
 
 await test("links end where the sentence goes on, and only web addresses become links", () => {
@@ -25,6 +26,25 @@ await test("links end where the sentence goes on, and only web addresses become 
   ];
   for (const [text, links] of cases) {
     const spans = findLinks(text);
+    assert.deepEqual(spans.flatMap((span) => span.href ?? []), links, text);
+    assert.equal(spans.map((span) => span.text).join(""), text);
+  }
+});
+
+await test("e-mail addresses, bare domains and phone numbers become links, but no mention, date or amount", () => {
+  const cases: [string, string[]][] = [
+    ["(Ann.Lee+x@example.org), mailto:b@example.org.", ["mailto:Ann.Lee%2Bx@example.org", "mailto:b@example.org"]],
+    ["a?bcc=eve&x@example.org", ["mailto:a%3Fbcc%3Deve%26x@example.org"]],
+    ["example.org, example.app/a?b=1! 见example.com。", ["https://example.org/", "https://example.app/a?b=1", "https://example.com/"]],
+    ["example.org/\u202egpj.exe", ["https://example.org/"]],
+    ["https://bank.com@evil.com/ ftp://example.org //example.org report.pdf v1.2.3 e.g.", []],
+    ["@ann.de @b.c@d.org @+4930901820", []],
+    ["030 9018200, +1 (213) 373-4253 or ٠٣٠ ٩٠١٨٢٠٠.", ["tel:0309018200", "tel:+12133734253", "tel:0309018200"]],
+    ["example.org/0309018200 0309018200@example.org", ["https://example.org/0309018200", "mailto:0309018200@example.org"]],
+    ["12.03.2027, 2027-03-12 10:30, 1.250.000 €, 4711, 192.168.178.1", []],
+  ];
+  for (const [text, links] of cases) {
+    const spans = findLinks(text, (rest) => findPhones(rest, "DE"));
     assert.deepEqual(spans.flatMap((span) => span.href ?? []), links, text);
     assert.equal(spans.map((span) => span.text).join(""), text);
   }
@@ -84,6 +104,7 @@ await test("a long text is cut by lines or characters, but not inside a link or 
   assert.equal(opening("short\ntext"), "short\ntext");
   assert.equal(opening("a\n".repeat(100)).split("\n").length, 25);
   assert.equal(opening(`${filler} https://example.org.example.net`), `${filler} `);
+  for (const link of ["someone@example.co.uk.org", "my-long-example.co.uk.org", "+49 (0) 30 90 18 20 - 123"]) assert.equal(opening(`${filler} ${link}`), `${filler} `);
   assert.equal(opening(filler + "👍".repeat(20)), filler + "👍".repeat(10));
 });
 

@@ -1,12 +1,31 @@
+import { signal } from "@preact/signals";
+import { useMemo } from "preact/hooks";
 import { mentionedUser, mentionName } from "../state/people";
-import { findLinks } from "../text/links";
+import { locale } from "../text/language";
+import { findLinks, type Finder } from "../text/links";
 import { isMentioned, splitMentions } from "../history/model";
 
-/** A user's text, with its web addresses as links and its mentions marked. */
+const mayHavePhone = /(?:\p{Nd}[^\p{L}\p{Nd}]{0,3}){7}/u;
+const phoneFinder = signal<Finder | undefined>(undefined);
+let phonesLoading: Promise<void> | undefined;
+
+/** Numbers stay plain text until their finder has loaded, or if it cannot. */
+function phoneFinderFor(text: string): Finder | undefined {
+  if (!mayHavePhone.test(text)) return undefined;
+  phonesLoading ??= import("../text/phones").then(({ findPhones }) => {
+    const { region } = new Intl.Locale(locale).maximize();
+    phoneFinder.value = (rest) => findPhones(rest, region);
+  }, () => undefined);
+  return phoneFinder.value;
+}
+
+/** A user's text, with its addresses and phone numbers as links and its mentions marked. */
 export function RichText({ text, mentions }: { text: string; mentions?: string[] }) {
+  const findPhones = phoneFinderFor(text);
+  const spans = useMemo(() => findLinks(text, findPhones), [text, findPhones]);
   return (
     <>
-      {findLinks(text).map(({ text, href }, i) => {
+      {spans.map(({ text, href }, i) => {
         if (!href && mentions) return splitMentions(text).map((part, j) => (j % 2 === 0 ? part : <Mention key={j} typed={part} mentions={mentions} />));
         if (!href) return text;
         // A link into this app, such as an invitation, opens in this tab.

@@ -70,7 +70,8 @@ export function Starred({ chat }: { chat?: string }) {
 
 function linksIn({ body }: Message): string[] {
   const text = textOf(body);
-  return /:\/\/|www\./i.test(text) ? [...new Set(findLinks(withoutMarks(text, " ")).flatMap((span) => (span.href ? span.text : [])))] : [];
+  if (!/:\/\/|\.\S/.test(text)) return [];
+  return [...new Set(findLinks(withoutMarks(text, " ")).flatMap((span) => (span.href?.startsWith("http") ? span.text : [])))];
 }
 
 const shelves = [
