@@ -8,6 +8,11 @@ import { Action } from "../ui/banner";
 import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 
 const warnedKey = `${accountPrefix}warnedOfErasure`;
+/** All browsers on an iPhone have Safari's engine, and none of them says "Chrome" there. */
+const isSafari = navigator.userAgent.includes("AppleWebKit") && !navigator.userAgent.includes("Chrome");
+const warning = isSafari
+  ? t("This browser may erase your chats. Safari can do so after a week without a visit.")
+  : t("This browser may erase your chats when the device runs out of space.");
 
 function Remedies() {
   const showBackup = () => {
@@ -41,7 +46,7 @@ export function ErasureWarning() {
   };
   return (
     <div class="prompt wrapping">
-      <span>{t("This browser may erase your chats. Safari can do so after a week without a visit.")}</span>
+      <span>{warning}</span>
       <Action label={t("Keep my chats")} run={help} />
       <Action label={t("Got it")} run={close} />
     </div>

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { plugins } from "../plugins";
-import { RecoveryPrompt } from "../recovery/banners";
+import { RecoveryOffer, RecoveryWarning } from "../recovery/banners";
 import { host } from "../site";
 import { chatList, isStranger } from "../state/chats";
 import { connection, may, mayFindPeople, me } from "../state/session";
@@ -41,9 +41,11 @@ export function Sidebar() {
       <div class="panel-body" onKeyDown={(event) => moveFocus(event, ".row")}>
         {query.trim() ? <SearchResults query={query} onOpenChat={() => setQuery("")} /> : <ChatList />}
       </div>
-      {!host && <ErasureWarning />}
+      {/* The styles show only the first of these prompts. */}
+      <RecoveryWarning />
       <NotificationOffer />
-      <RecoveryPrompt />
+      <RecoveryOffer />
+      {!host && <ErasureWarning />}
     </nav>
   );
 }

@@ -1,4 +1,5 @@
 // The offers and warnings about the recovery key in the shell. Their dialogs load on first use.
+import type { VaultStatus } from "@rookery/client";
 import { deviceStatus } from "../encryption/state";
 import { chatList, chatOf } from "../state/chats";
 import { me } from "../state/session";
@@ -48,14 +49,27 @@ export function RecoveryBanner() {
   );
 }
 
-/** A line below the list of chats, while the vault does not protect them. */
-export function RecoveryPrompt() {
+/** The vault's status, if the user can act on it here. */
+function statusForPrompts(): VaultStatus | undefined {
   const status = vault.value;
-  if (!status || status.unsupported || status.offline || restoreUnfinished.value || !deviceStatus.value?.approved) return null;
-  const prompt = (name: string, text: string, label = t("Show backup"), about = name) => (
-    <Dismissible key={name} name={name} cases={[about]} text={text} class="prompt"><Action label={label} run={showRecovery} /></Dismissible>
-  );
-  if (!status.exists) return chatList.value.length > 0 ? prompt("offer", t("Get your chats back if you lose this device."), t("Set up recovery")) : null;
+  const isKnown = status && !status.unsupported && !status.offline;
+  return isKnown && !restoreUnfinished.value && deviceStatus.value?.approved ? status : undefined;
+}
+
+function prompt(name: string, text: string, label = t("Show backup"), about = name) {
+  return <Dismissible key={name} name={name} cases={[about]} text={text} class="prompt"><Action label={label} run={showRecovery} /></Dismissible>;
+}
+
+/** A line below the list of chats, while there is no vault. */
+export function RecoveryOffer() {
+  if (statusForPrompts()?.exists !== false || chatList.value.length === 0) return null;
+  return prompt("offer", t("Get your chats back if you lose this device."), t("Set up recovery"));
+}
+
+/** A line below the list of chats, while the vault does not protect them. */
+export function RecoveryWarning() {
+  const status = statusForPrompts();
+  if (!status?.exists) return null;
   if (!status.active) return prompt("locked", t("This device does not save its chats in your backup."));
   return status.problem ? prompt("problem", t("Your backup has a problem."), undefined, status.problem) : null;
 }
