@@ -221,6 +221,7 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   await ben.photo("The flag");
   const number = await safetyNumber(ben);
   await ben.showList();
+  await ben.button("No, thanks").click();
   await ben.button("Set up recovery").waitFor();
   await inspect(ben, "prompt");
   await ben.button("Set up recovery").click();
@@ -402,6 +403,34 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await fresh.askToLogOut();
   await fresh.confirmLogOut();
   await ben.page.getByText("ended early. Not copied:Files: 2").waitFor();
+});
+
+story("a logout names the messages and files that the other device has not confirmed", async ({ anna, ben, benId }) => {
+  const sendLarge = (from: AppPage, name: string) => from.sendFile("Document", { name, mimeType: "application/zip", buffer: Buffer.alloc(17 << 20) }, name);
+  await sendLarge(anna, "plans.zip");
+  await ben.message("plans.zip").waitFor();
+  const laptop = await open("desktop");
+  await laptop.logIn(benId);
+  await ben.button("Review").click();
+  await ben.button("The codes match").click();
+  await ben.page.getByText("Your other device has your chats.").waitFor();
+
+  // No device fetches a file of this size by itself, and the server deletes it after a while.
+  await ben.message("plans.zip").getByTitle("Save").click();
+  await until("the download", () => ben.countStored("files"));
+  await sendLarge(ben, "taxes.zip");
+  await laptop.chatRow("Anna").getByText("taxes.zip").waitFor();
+  await ben.askToLogOut();
+  const onlyHere = dialog(ben, "Log out?").getByRole("alert").getByRole("listitem");
+  await onlyHere.filter({ hasText: "plans.zip" }).filter({ hasText: "taxes.zip" }).waitFor();
+  await onlyHere.getByText("Messages: 1 (Anna)").waitFor();
+  await inspect(ben, "unconfirmed");
+
+  // A file that arrives while the dialog is open is named before it is erased.
+  await anna.sendFile("Photos and videos", await anna.drawPhoto("late.png", 40, 20), "late");
+  await until("the photo", async () => (await ben.countStored("files")) === 3);
+  await ben.button("Log out").click();
+  await onlyHere.getByText(/^Files: 3 /).waitFor();
 });
 
 story("a key that is made at the logout works until it is replaced, and can be deleted", async ({ ben, benId }) => {
