@@ -61,6 +61,7 @@ type conn struct {
 
 	id       poll.ID
 	target   uint16 // into Setup.Targets
+	returnTo uint16 // the target after a goAway
 	state    connState
 	want     bool
 	dirty    bool

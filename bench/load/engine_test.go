@@ -223,7 +223,7 @@ func TestADeadAddress(t *testing.T) {
 	}
 }
 
-// A device that gets goAway returns when it was told to, which is no lost connection. One that
+// A device that gets goAway returns when and where it was told to, which is no lost connection. One that
 // hears nothing for two heartbeats gives its connection up.
 func TestLeavingAConnection(t *testing.T) {
 	if !poll.Supported {
@@ -235,7 +235,8 @@ func TestLeavingAConnection(t *testing.T) {
 	}
 	defer func() { _ = e.loop.Stop() }()
 	users := []User{{"a", []Device{{Number: 1}}}, {"b", []Device{{Number: 1}}}, {"c", []Device{{Number: 1}}}}
-	if err := e.prepare(Setup{Targets: make([]endpoint.Endpoint, 4), Payload: 16, Users: users}); err != nil {
+	targets := append(make([]endpoint.Endpoint, 3), endpoint.Own("127.0.0.1:3", false))
+	if err := e.prepare(Setup{Targets: targets, Payload: 16, Users: users}); err != nil {
 		t.Fatal(err)
 	}
 	now, second := e.now(), int64(time.Second)
@@ -248,9 +249,10 @@ func TestLeavingAConnection(t *testing.T) {
 		e.dispatch(i, &wire.Frame{Kind: wire.Drained}, now)
 	}
 
-	e.dispatch(0, &wire.Frame{Kind: wire.GoAway, RetryAfterMs: 7000}, now)
+	alternates := [][]byte{[]byte("ws://127.0.0.1:9/v1/ws"), []byte("ws://127.0.0.1:3/v1/ws")} // the first is no target
+	e.dispatch(0, &wire.Frame{Kind: wire.GoAway, RetryAfterMs: 7000, Alternates: alternates}, now)
 	e.lose(0, closeError{code: 1012})
-	if !slices.Equal(e.later, []timer{{now + 7*second, 0}}) || e.lost != 0 || e.conns[0].target != 1 {
+	if !slices.Equal(e.later, []timer{{now + 7*second, 0}}) || e.lost != 0 || e.conns[0].target != 3 {
 		t.Errorf("after goAway: %v, %d lost, address %d", e.later, e.lost, e.conns[0].target)
 	}
 	for _, c := range []struct {

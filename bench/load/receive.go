@@ -61,7 +61,7 @@ func (e *Engine) dispatch(i int, f *wire.Frame, now int64) {
 	case wire.Pong:
 		e.onPong(f.Ref, now)
 	case wire.GoAway:
-		e.onGoAway(i, time.Duration(f.RetryAfterMs)*time.Millisecond, now)
+		e.onGoAway(i, time.Duration(f.RetryAfterMs)*time.Millisecond, f.Alternates, now)
 	case wire.Presence, wire.Typing, wire.Other:
 	}
 }

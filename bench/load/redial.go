@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/rookery-im/rookery/bench/load/endpoint"
 	"github.com/rookery-im/rookery/bench/load/latency"
 )
 
@@ -150,7 +151,8 @@ func (e *Engine) lose(i int, why error) {
 		e.fatal = fmt.Sprintf("%s cannot connect: %v", e.name(i), why)
 	case returnAt != 0:
 		e.counts.sentAway++
-		e.redial(i, returnAt)
+		c.target = c.returnTo
+		e.later = append(e.later, timer{returnAt, int32(i)})
 	case state == live:
 		e.lost++
 		if len(e.losses) < lossesMax {
@@ -167,9 +169,11 @@ func (e *Engine) lose(i int, why error) {
 // redial makes a device try the next address at a time.
 func (e *Engine) redial(i int, at int64) {
 	c := &e.conns[i]
-	c.target = (c.target + 1) % uint16(len(e.setup.Targets))
+	c.target = e.nextTarget(c)
 	e.later = append(e.later, timer{at, int32(i)})
 }
+
+func (e *Engine) nextTarget(c *conn) uint16 { return (c.target + 1) % uint16(len(e.setup.Targets)) }
 
 // backoff returns the wait that docs/protocol.md asks for after so many failures, and counts one more.
 func backoff(rng *rand.Rand, failures *uint8) int64 {
@@ -180,10 +184,19 @@ func backoff(rng *rand.Rand, failures *uint8) int64 {
 	return half + rng.Int64N(half)
 }
 
-// onGoAway stops a device's sends. It returns when it was told to, once the server has closed.
-func (e *Engine) onGoAway(i int, after time.Duration, now int64) {
+// onGoAway stops a device's sends. It returns when and where it was told to, once the server has closed.
+// It ignores alternates that are not among the targets, so that load goes only where it was asked for.
+func (e *Engine) onGoAway(i int, after time.Duration, alternates [][]byte, now int64) {
 	c := &e.conns[i]
 	c.returnAt, c.deadline = now+int64(after), now+int64(closeLimit)
+
+	c.returnTo = e.nextTarget(c)
+	for _, url := range alternates {
+		if k := endpoint.Find(e.setup.Targets, string(url)); k >= 0 {
+			c.returnTo = uint16(k)
+			return
+		}
+	}
 }
 
 // sweep checks some connections for a timeout, so that none waits much longer than sweepEvery and no round is long.

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -64,6 +65,18 @@ func Parse(address string, ca []byte) (Endpoint, error) {
 		return Endpoint{}, fmt.Errorf("%q is not %s", address, forms)
 	}
 	return e, nil
+}
+
+// Find returns the index of the endpoint that a server's URL names, by its host or its IP address, or -1.
+func Find(list []Endpoint, address string) int {
+	named, err := Parse(address, nil)
+	if err != nil {
+		return -1
+	}
+	host := net.JoinHostPort(named.nameAndPort())
+	return slices.IndexFunc(list, func(e Endpoint) bool {
+		return e.Prefix == named.Prefix && (net.JoinHostPort(e.nameAndPort()) == host || e.IP.String() == host)
+	})
 }
 
 // URL returns the base of REST calls.

@@ -66,6 +66,8 @@ type Frame struct {
 	Message      []byte
 	Retryable    bool
 	RetryAfterMs uint64 // error; goAway: when to reconnect
+
+	Alternates [][]byte // goAway
 }
 
 // errFrame means that the bytes are not a server frame.
@@ -320,6 +322,8 @@ func (f *Frame) goAway(field protowire.Number, v uint64, b []byte) error {
 		f.Reason = b
 	case 2:
 		f.RetryAfterMs = v
+	case 3:
+		f.Alternates = append(f.Alternates, b)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -79,7 +80,8 @@ func TestFramesRead(t *testing.T) {
 		{&clientpb.ServerFrame{Ref: 8, Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}}, Frame{Kind: Pong, Ref: 8}},
 		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{Id: "i", Code: "c", Reason: "r", Message: "m", Retryable: &yes, RetryAfterMs: 3}}},
 			Frame{Kind: Error, ID: []byte("i"), Code: []byte("c"), Reason: []byte("r"), Message: []byte("m"), Retryable: true, RetryAfterMs: 3}},
-		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_GoAway{GoAway: &clientpb.GoAway{Reason: "r", ReconnectAfterMs: 5}}}, Frame{Kind: GoAway, Reason: []byte("r"), RetryAfterMs: 5}},
+		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_GoAway{GoAway: &clientpb.GoAway{Reason: "r", ReconnectAfterMs: 5, Alternates: []string{"a", "b"}}}},
+			Frame{Kind: GoAway, Reason: []byte("r"), RetryAfterMs: 5, Alternates: [][]byte{[]byte("a"), []byte("b")}}},
 	} {
 		body, err := proto.Marshal(c.frame)
 		if err != nil {
@@ -107,7 +109,7 @@ func same(a, b Frame) bool {
 	return a.Kind == b.Kind && a.Ref == b.Ref && a.Seq == b.Seq && a.Order == b.Order && a.Time == b.Time && a.Duplicate == b.Duplicate &&
 		a.FromDevice == b.FromDevice && a.DeliveredTo == b.DeliveredTo && a.ReadTo == b.ReadTo && a.Undelivered == b.Undelivered &&
 		a.InFlight == b.InFlight && a.InFlightPerConversation == b.InFlightPerConversation && a.SendsPerSecond == b.SendsPerSecond &&
-		a.Retryable == b.Retryable && a.RetryAfterMs == b.RetryAfterMs
+		a.Retryable == b.Retryable && a.RetryAfterMs == b.RetryAfterMs && slices.EqualFunc(a.Alternates, b.Alternates, bytes.Equal)
 }
 
 // A stream cut anywhere gives the same frames; what no server sends is refused.
