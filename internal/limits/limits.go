@@ -82,6 +82,7 @@ const (
 	BlockedBytes   = 256 << 10 // those messages together
 	PageEntries    = 256
 	PageBytes      = 256 << 10
+	JoinedBytes    = 8 << 10 // of the frames that share a WebSocket message; small clients cannot take much more
 
 	PulledEntries    = 8192 // requested at once by the sessions of one loop; further pages wait
 	ShortPageEntries = 8    // in a session's first page, while PulledEntries are requested
@@ -184,7 +185,8 @@ const (
 	TimeToLive       = 30 * 24 * time.Hour
 	SeenWithin       = 24 * time.Hour // how stale a connected device's stored last-seen time may be
 	TokenLife        = 24 * time.Hour
-	DrainTimeout     = 15 * time.Second
+	DrainTimeout     = 15 * time.Second // for a node with few clients
+	DrainLongest     = 30 * time.Minute // for one with many; the files in deploy/ allow a minute more
 )
 
 // Replicas.

@@ -177,7 +177,7 @@ func (fs *feeds) write(f *feed, subs []*subscription) {
 			fs.g.subscriptions.write(sub, m.GetEntries(), f.order, f.order)
 		default:
 			if len(s.out) == 0 {
-				fs.conns.Send(s.conn, f.encoded[s.enc])
+				fs.g.output.send(s, f.encoded[s.enc])
 			} else {
 				s.out = frames.AppendEncoded(s.out, s.enc, f.encoded[s.enc])
 				fs.g.output.sendNow(s)

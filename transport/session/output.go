@@ -7,7 +7,7 @@ import (
 )
 
 // output collects the frames for each session during a round of the loop, and
-// sends them as one WebSocket message.
+// sends them in few WebSocket messages.
 type output struct {
 	part
 	dirty []*session
@@ -46,11 +46,21 @@ func (o *output) commit(s *session, out []byte, err error) {
 	}
 }
 
-// sendNow sends the frames written so far as one message.
+// sendNow sends the frames written so far.
 func (o *output) sendNow(s *session) {
 	if len(s.out) > 0 {
 		o.g.pacer.send(s)
 		s.out = s.out[:0]
+	}
+}
+
+// send queues frames in messages of up to limits.JoinedBytes, or of one larger frame. The connection
+// writes all messages of a round together.
+func (o *output) send(s *session, joined []byte) {
+	for len(joined) > 0 {
+		var message []byte
+		message, joined = frames.Cut(joined, s.enc, limits.JoinedBytes)
+		o.conns.Send(s.conn, message)
 	}
 }
 

@@ -48,7 +48,7 @@ func (p *pacer) send(s *session) {
 	if due && s.pace.pinged == 0 {
 		p.ping(s) // shows that the client answers pings, however long the message takes
 	}
-	p.conns.Send(s.conn, s.out)
+	p.g.output.send(s, s.out)
 	s.pace.sent += size
 	if due {
 		p.ping(s)
