@@ -105,6 +105,7 @@ func TestClusterOperatorLooksAtActors(t *testing.T) {
 	socket.write(`{"send":` + message(lost, "nobody") + `}`)
 	socket.write(`{"send":` + message(invalid, "a secret") + `}`)
 	trace.prints("discarded "+blocked+".*blocked", "refused "+byREST, "refused "+lost+".*not_found", "refused "+invalid+".*invalid_argument")
+	trace.prints("connected device=bob/1", "closed device=bob/1 code=4102 reason=\\w")
 	if regexp.MustCompile("secret|" + content + "|" + private).MatchString(trace.printed()) {
 		t.Errorf("the trace shows content, or the message of others:\n%s", trace.printed())
 	}

@@ -117,7 +117,7 @@ func (h handler) Overhead(id conns.ID, frames int) {
 	h.sessions.Overhead(h.idPrefix().Connection(uint64(id)), frames)
 }
 
-func (h handler) Closed(id conns.ID, _ uint16, err error) {
+func (h handler) Closed(id conns.ID, code uint16, err error) {
 	select {
 	case <-h.done: // the loop has ended, and the sessions with it
 		return
@@ -127,6 +127,7 @@ func (h handler) Closed(id conns.ID, _ uint16, err error) {
 	if errors.Is(err, conns.ErrUnfinished) {
 		h.sessions.Unfinished(conn)
 	}
+	h.sessions.TraceClose(conn, code, conns.Cause(err))
 	h.sessions.Closed(conn)
 }
 
@@ -143,4 +144,8 @@ func (l streamHandler) Opened(id uint64, h events.Hello) {
 
 func (l streamHandler) Drained(id uint64) { l.sessions.Drained(l.idPrefix().Stream(id)) }
 
-func (l streamHandler) Closed(id uint64) { l.sessions.Closed(l.idPrefix().Stream(id)) }
+func (l streamHandler) Closed(id uint64, code uint16, reason string) {
+	conn := l.idPrefix().Stream(id)
+	l.sessions.TraceClose(conn, code, reason)
+	l.sessions.Closed(conn)
+}

@@ -79,11 +79,21 @@ func (c *call) printEvent(e observe.Event, missing []uint16) error {
 		for _, node := range missing {
 			line += fmt.Sprintf(" It lacks events of node %d.", node)
 		}
+	case observe.Connected, observe.Closed:
+		line = shown(connectionLine(e))
 	default:
 		line = shown(messageLine(e))
 	}
 	_, err := fmt.Fprintln(c.out, line)
 	return err
+}
+
+func connectionLine(e observe.Event) string {
+	line := fmt.Sprintf("%s  node %d  %-10s  device=%s/%d", e.Time.Format("15:04:05.000"), e.Node, e.What, e.User, e.Device)
+	if e.What == observe.Closed {
+		line += fmt.Sprintf("  code=%d  reason=%s", e.Code, e.Reason)
+	}
+	return line
 }
 
 func messageLine(e observe.Event) string {

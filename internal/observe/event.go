@@ -27,6 +27,12 @@ const (
 	NotPushed What = "not-pushed"
 )
 
+// What happens to a device's connection.
+const (
+	Connected What = "connected"
+	Closed    What = "closed"
+)
+
 // What happens to a trace.
 const (
 	Started    What = "started"
@@ -52,6 +58,7 @@ type Event struct {
 	Device uint32 `json:"device,omitempty"`
 	Seq    uint64 `json:"seq,omitempty,string"`
 
+	Code   uint16 `json:"code,omitempty"` // with which a connection was closed
 	Reason string `json:"reason,omitempty"`
 	Lines  int    `json:"lines,omitempty"` // that were dropped
 }

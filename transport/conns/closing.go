@@ -20,6 +20,29 @@ var (
 	ErrUnfinished = errors.New("conns: the last message was incomplete")
 )
 
+// Cause says in words of the server why Handler.Closed got this error. It does not know the reason
+// of a call of Close.
+func Cause(err error) string {
+	if v, ok := errors.AsType[*ws.Violation](err); ok {
+		return v.Reason
+	}
+	switch {
+	case errors.Is(err, ErrSilent):
+		return "heartbeat missed"
+	case errors.Is(err, ErrPartial):
+		return "a message took too long to arrive"
+	case errors.Is(err, ErrSlow):
+		return "slow consumer"
+	case errors.Is(err, ErrDeadline):
+		return "the token has expired"
+	case errors.Is(err, ErrEvicted):
+		return "unfinished messages use too much memory"
+	case errors.Is(err, ErrLost):
+		return "the connection ended without a close frame"
+	}
+	return "the client closed the connection"
+}
+
 // initiator is the side that ended a connection, for the metrics.
 type initiator uint8
 

@@ -16,8 +16,8 @@ type Sessions interface {
 	Opened(id uint64, hello Hello)
 	// Drained reports that queued output has fallen back to Config.PendingLow.
 	Drained(id uint64)
-	// Closed is called once for everything Opened.
-	Closed(id uint64)
+	// Closed is called once for everything Opened, with the close code that a WebSocket would have.
+	Closed(id uint64, code uint16, reason string)
 }
 
 // Hello is an authenticated request for a stream.

@@ -169,7 +169,9 @@ func (w *world) Opened(id uint64, h Hello) {
 	w.answer(id, h)
 }
 func (w *world) Drained(id uint64) { w.trace = append(w.trace, fmt.Sprintf("drained %d", id)) }
-func (w *world) Closed(id uint64)  { w.trace = append(w.trace, fmt.Sprintf("closed %d", id)) }
+func (w *world) Closed(id uint64, _ uint16, _ string) {
+	w.trace = append(w.trace, fmt.Sprintf("closed %d", id))
+}
 
 func (w *world) expect(want ...string) {
 	w.t.Helper()

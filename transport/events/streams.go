@@ -13,6 +13,7 @@ import (
 
 // Close codes, as docs/protocol.md lists them.
 const (
+	closeLost            = 1006
 	closeTryLater        = 1013
 	closeSlow            = 4001
 	closeMalformed       = 4100
@@ -28,7 +29,7 @@ type Streams struct {
 
 	// Owned by the loop.
 	byID   map[uint64]*stream
-	closed []uint64 // streams for which Closed is due
+	closed []closedStream // streams for which Closed is due
 
 	// Shared.
 	ids     atomic.Uint64
@@ -36,6 +37,11 @@ type Streams struct {
 	reports []report
 	open    int
 	from    map[netip.Addr]int
+}
+
+type closedStream struct {
+	id uint64
+	ending
 }
 
 // report is what the goroutine of a stream tells the loop.
@@ -95,7 +101,7 @@ func (s *Streams) Close(id uint64, code uint16, reason string) {
 	}
 	st.end(&ending{code, reason}, time.Now().Add(s.cfg.Linger))
 	delete(s.byID, id)
-	s.closed = append(s.closed, id)
+	s.closed = append(s.closed, closedStream{id, ending{code, reason}})
 	s.cfg.Post(func() {}) // wakes the loop; if its inbox is full it is awake already
 }
 
@@ -123,14 +129,14 @@ func (s *Streams) Round() {
 			s.Close(r.st.id, closeUnauthenticated, "the token has expired")
 		case gone:
 			delete(s.byID, r.st.id)
-			s.closed = append(s.closed, r.st.id)
+			s.closed = append(s.closed, closedStream{r.st.id, ending{closeLost, "the event stream ended"}})
 		}
 	}
 	for len(s.closed) > 0 {
 		closed := s.closed
 		s.closed = nil
-		for _, id := range closed {
-			s.cfg.Sessions.Closed(id)
+		for _, c := range closed {
+			s.cfg.Sessions.Closed(c.id, c.code, c.reason)
 		}
 	}
 }

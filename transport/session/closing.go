@@ -56,6 +56,7 @@ func (g *Gateway) close(s *session, code uint16, reason string) {
 	if code == CloseUnavailable && s.active != nil {
 		g.metrics.FailedSends.Add(float64(len(s.active.pending)))
 	}
+	g.traceClosed(s.user, s.device, code, reason)
 	g.output.sendNow(s)
 	g.markClosing(s)
 	g.conns.Close(s.conn, code, reason)
@@ -80,6 +81,7 @@ func (g *Gateway) kicked(s *session, m *nodepb.Kick) {
 	}
 	g.readClock()
 	if s.state != closing {
+		g.traceClosed(s.user, s.device, uint16(m.GetCode()), m.GetReason())
 		g.output.sendNow(s)
 		g.markClosing(s)
 	} else if s.kick() == nil { // the connection is closing already, and the client may be slow to finish that
@@ -136,6 +138,12 @@ func (g *Gateway) closeUnsure(s *session) {
 		return
 	}
 	g.close(s, CloseUnavailable, "the outcome of a send is not known; send it again")
+}
+
+// Serves reports whether a connection has a session that GoAway would end.
+func (g *Gateway) Serves(conn uint64) bool {
+	s := g.table.find(conn)
+	return s != nil && s.state != closing && !s.leaving
 }
 
 // GoAway writes goAway with the nodes to use instead, stops reading, and closes the connection

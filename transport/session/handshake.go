@@ -52,7 +52,8 @@ func (g *Gateway) Stream(conn uint64, who Identity, after uint64, heartbeat time
 	arrival, wait := g.handshake.limiter.take(deviceKey{who.User, who.Device}, g.clock())
 	if wait > 0 {
 		g.metrics.RejectedHellos.Inc()
-		g.close(s, CloseUnavailable, "this device connected too often; back off")
+		g.traceClosed(who.User, who.Device, CloseUnavailable, tooOften)
+		g.close(s, CloseUnavailable, tooOften)
 		return
 	}
 	g.handshake.attach(s, who, arrival, durationpb.New(heartbeat), &nodepb.Attach{After: after})
@@ -104,6 +105,7 @@ func (h *handshake) hello(s *session, ref uint32, m *clientpb.Hello) {
 	s.ref = ref
 	arrival, wait := h.limiter.take(deviceKey{who.User, who.Device}, h.clock())
 	if wait > 0 {
+		h.traceClosed(who.User, who.Device, CloseUnavailable, tooOften)
 		h.reject(s, wait)
 		return
 	}
@@ -219,6 +221,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 	s.after = max(s.after, m.GetTime())
 	s.written, s.cursor, s.backlog, s.others = max(s.written, m.GetCursor()), m.GetCursor(), m.GetLastSeq(), m.GetOthers()
 	s.copiesFull = m.GetFull()
+	h.traceConnected(s)
 	h.g.output.write(s, &clientpb.ServerFrame{Ref: s.ref, Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{
 		User: s.user, Device: s.device, Session: strconv.FormatUint(s.number, 10), Heartbeat: durationpb.New(s.heartbeat),
 		Limits: h.cfg.Limits.proto(), Time: m.GetTime(), Node: h.cfg.Node, History: h.g.history(), Cannot: h.g.rules.checker.Cannot(),
@@ -241,6 +244,9 @@ func closeOf(f *nodepb.Fault) uint16 {
 		return CloseUnavailable
 	}
 }
+
+// tooOften is why a connection above the connect rate is closed.
+const tooOften = "this device connected too often; back off"
 
 // rejection is a session that exceeded the connect rate, and the time to close it.
 type rejection struct {
@@ -270,7 +276,7 @@ func (h *handshake) closeRejected() {
 		switch {
 		case s == nil || s.state == closing:
 		case p.at <= now:
-			h.g.close(s, CloseUnavailable, "this device connected too often; back off")
+			h.g.close(s, CloseUnavailable, tooOften)
 		default:
 			kept = append(kept, p)
 		}
