@@ -4,7 +4,9 @@ name: rookery
 x-node: &node
   build: {context: .., dockerfile: deploy/Containerfile}
   restart: unless-stopped
-  stop_grace_period: 30s
+  # A node with very many clients takes up to 30 minutes to move them.
+  stop_grace_period: 31m
+  # There are no ulimits, because a container does not start if they exceed what its host allows.
   cap_drop: [ALL]
   secrets: [cluster-secret]
   environment:

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"net/netip"
@@ -10,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // firstNode is the number of the node that creates a cluster.
@@ -41,7 +43,8 @@ func (n *Node) openCluster() error {
 
 	n.cluster = n.agent.Client()
 	n.drain = drainer{
-		loops: n.loops, timeout: n.cfg.DrainTimeout, view: n.agent.View, endpoints: n.routing.endpoints, spawn: n.running.Go,
+		loops: n.loops, view: n.agent.View, destinations: n.destinations, spawn: n.running.Go,
+		limit: cmp.Or(n.cfg.DrainTimeout, limits.DrainLongest), timeout: cmp.Or(n.cfg.DrainTimeout, limits.DrainTimeout),
 	}
 	n.openSettings()
 	n.warnings.Add(func() *status.Problem { return upgradeWarning(n.agent.View()) })

@@ -73,9 +73,11 @@ type Config struct {
 	// Loops is the number of event loops. 0 chooses it from the number of cores.
 	Loops int
 	// Shards is the shard count of a new cluster.
-	Shards       uint32
-	TokenLife    time.Duration
-	TimeToLive   time.Duration
+	Shards     uint32
+	TokenLife  time.Duration
+	TimeToLive time.Duration
+	// DrainTimeout bounds Drain. With 0, a node takes up to 15 seconds, and up to 30 minutes if its
+	// clients need that long to move to other nodes.
 	DrainTimeout time.Duration
 	// CheckpointEvery is the time between checkpoints. A shorter one means less to
 	// replay at start, and more writes.
@@ -151,7 +153,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Registration: "open", Issuer: defaultIssuer(), Place: defaultClusterConfig(), Bootstrap: defaultBootstrapConfig(), Shards: 64,
-		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive, DrainTimeout: limits.DrainTimeout,
+		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
 		DiskReserve: store.DefaultReserve, RowCache: store.DefaultCacheBytes, EraseWithin: erasure.DefaultWithin,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay, HistoryQuota: limits.HistoryQuota,
@@ -220,7 +222,7 @@ func (c Config) validate() error {
 	check(c.Loops >= 0 && c.Loops <= limits.Loops, "loops", "%d is not from 0 to %d", c.Loops, limits.Loops)
 	check(c.TokenLife > 0, "token-life", "%v is not above 0", c.TokenLife)
 	check(c.TimeToLive > 0, "time-to-live", "%v is not above 0", c.TimeToLive)
-	check(c.DrainTimeout > 0, "drain-timeout", "%v is not above 0", c.DrainTimeout)
+	check(c.DrainTimeout >= 0, "drain-timeout", "%v is negative", c.DrainTimeout)
 	check(c.CheckpointEvery > 0, "checkpoint-every", "%v is not above 0", c.CheckpointEvery)
 	check(c.CheckpointBytes > 0, "checkpoint-memory", "%d is not above 0", c.CheckpointBytes)
 	check(c.CheckpointLog > 0, "checkpoint-log", "%d is not above 0", c.CheckpointLog)

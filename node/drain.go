@@ -11,45 +11,101 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
-	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
 // announceTimeout is how long a stopping gateway waits for the meta group, which may be stopping too.
 const announceTimeout = 2 * time.Second
 
+// Bounds of a shutdown.
+const (
+	// quickMove is the longest move of clients for which the node does not stay open.
+	quickMove = 5 * time.Second
+	// stalledChecks is for how many seconds a shutdown waits for a stalled loop. A supervisor must
+	// allow the time of a long drain, so it would not end a hung node soon.
+	stalledChecks = 30
+)
+
 // drainer moves the node's clients and leaderships to other nodes.
 type drainer struct {
-	loops     loopSet
-	timeout   time.Duration
-	view      func() *control.View
-	endpoints func() []api.Place
-	spawn     func(func()) // starts a goroutine that the node waits for
+	loops        loopSet
+	limit        time.Duration // for a whole drain
+	timeout      time.Duration // for a drain with few clients
+	view         func() *control.View
+	destinations func() destinations
+	spawn        func(func()) // starts a goroutine that the node waits for
 
 	stopping atomic.Bool // by Node.Drain
+	closing  atomic.Bool // by Node.Drain, once the node accepts no connection
 	drained  atomic.Bool // by `rookery ctl drain`
-	mu       sync.Mutex  // orders drain and undrain
+	moving   sync.Mutex  // held during a long move of clients, because two would double the rate
 }
 
-// Drain stops accepting connections, hands leadership to other nodes, disconnects
-// the clients gradually, and stops the node within the drain timeout.
+// Drain hands leadership to other nodes, moves the clients at a rate that those can take, and stops
+// the node. See Config.DrainTimeout for how long that takes. If an event loop hangs, Drain returns
+// an error and leaves the data open, so the process must exit.
 func (n *Node) Drain() error {
 	n.drain.stopping.Store(true)
+	result := make(chan error, 1)
+	go func() { result <- n.shutDown(n.moveManyClients()) }()
+
+	check := time.NewTicker(time.Second)
+	defer check.Stop()
+	for stalled := 0; stalled < stalledChecks; {
+		select {
+		case err := <-result:
+			return err
+		case <-n.done:
+			return <-result
+		case <-check.C:
+		}
+		if stalled++; time.Since(n.loops.health().at) < stallTimeout {
+			stalled = 0
+		}
+	}
+	return wrap("shut down", errStalled)
+}
+
+// moveManyClients empties a node whose clients need long to move. The node stays open meanwhile,
+// because those that are still here make REST calls. It returns the time for the rest of the shutdown.
+func (n *Node) moveManyClients() time.Duration {
+	d := &n.drain
+	to, clients := d.destinations(), n.first.conns.Len()
+	if len(to.urls) == 0 || float64(clients) <= to.rate*quickMove.Seconds() {
+		return d.timeout
+	}
+
+	n.cfg.Log.Info("moving the clients to other nodes; `rookery ctl drain` shows the progress",
+		"clients", clients, "nodes", len(to.urls), "perSecond", to.rate, "within", d.limit)
+	until := time.Now().Add(d.limit)
+	d.moving.Lock()
+	defer d.moving.Unlock()
+	d.handOver()
+	d.redirectClients(until.Add(-d.reserve()), always)
+	return min(max(time.Until(until), d.reserve()), d.timeout)
+}
+
+// reserve is the part of the limit that is kept for what follows a long move of clients.
+func (d *drainer) reserve() time.Duration { return min(d.limit, limits.DrainTimeout) / 2 }
+
+// shutDown stops accepting connections, sends the remaining clients away, and closes the node.
+func (n *Node) shutDown(timeout time.Duration) error {
+	n.drain.closing.Store(true)
 	n.api.Drain()
-	until := time.Now().Add(n.cfg.DrainTimeout * 9 / 10) // the rest is for closing the data
+	until := time.Now().Add(timeout * 9 / 10) // the rest is for closing the data
 	if err := n.first.conns.StopAccepting(); err != nil {
 		n.cfg.Log.Warn("cannot stop accepting connections", "err", err)
 	}
 	n.drain.handOver() // first, so that the clients find their shards in place
-	n.drain.redirectClients(until.Add(-n.cfg.DrainTimeout / 3))
-	n.loops.await(until.Add(-n.cfg.DrainTimeout/4), func(l *loop) bool { return l.sessions.Leaving() == 0 })
+	n.drain.redirectClients(until.Add(-timeout/3), always)
+	n.loops.await(until.Add(-timeout/4), func(l *loop) bool { return l.sessions.Leaving() == 0 })
 	// Also close connections without a session, such as those of the echo endpoint.
 	for _, l := range n.loops {
 		l.conns.Post(func() { l.conns.CloseSome(math.MaxInt, session.CloseRestart, errDraining.Error()) })
 	}
 	n.first.conns.Post(func() { n.streams.CloseAll(session.CloseRestart, errDraining.Error()) })
 	n.observer.Stop()
-	n.servers.endRequests(until.Add(-n.cfg.DrainTimeout / 5))
+	n.servers.endRequests(until.Add(-timeout / 5))
 	n.drain.awaitIdle(until)
 	n.announceStop(until)
 	n.end()
@@ -63,58 +119,12 @@ func (n *Node) announceStop(until time.Time) {
 		return
 	}
 
-	wait := max(min(time.Until(until), announceTimeout), n.cfg.DrainTimeout/20)
+	wait := max(min(time.Until(until), announceTimeout), n.drain.timeout/20)
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 	request := &controlpb.Request{Body: &controlpb.Request_Stopping{Stopping: n.dir.Incarnation()}}
 	if _, err := n.cluster.Call(ctx, request); err != nil {
 		n.cfg.Log.Warn("cannot tell the cluster that this gateway stops; the status will show it as unreachable", "err", err)
-	}
-}
-
-// redirectClients closes the connections in batches, and tells each client when and
-// where to reconnect.
-func (d *drainer) redirectClients(until time.Time) {
-	var loops sync.WaitGroup
-	for _, l := range d.loops {
-		loops.Go(func() { l.redirectClients(until, d.endpoints) })
-	}
-	loops.Wait()
-}
-
-func (l *loop) redirectClients(until time.Time, endpoints func() []api.Place) {
-	const batches = 20
-	list := make(chan []uint64, 1)
-	if !l.conns.Post(func() { list <- l.sessions.Connections() }) {
-		return
-	}
-	var open []uint64
-	select {
-	case open = <-list:
-	case <-l.done:
-		return
-	}
-	pause := time.Until(until) / batches
-	if len(open) <= batches {
-		pause = 0
-	}
-	size := (len(open) + batches - 1) / batches
-	for i := 0; len(open) > 0 && l.conns.Len() > 0; i++ { // the clients may all have left already
-		batch := open[:min(size, len(open))]
-		open = open[len(batch):]
-		l.conns.Post(func() {
-			alternates := alternates(endpoints(), i)
-			for j, c := range batch {
-				l.sessions.GoAway(c, time.Second+time.Duration(j%50)*100*time.Millisecond, alternates)
-			}
-		})
-		if len(open) > 0 {
-			select {
-			case <-time.After(pause):
-			case <-l.done:
-				return
-			}
-		}
 	}
 }
 
@@ -134,9 +144,4 @@ func (l *loop) idle() bool {
 		}
 	}
 	return l.replicas.Idle() && !l.shards.Relay().Pending() && !l.port.Pending()
-}
-
-// disconnectClients starts to send all clients away, as a drain does.
-func (d *drainer) disconnectClients() {
-	d.spawn(func() { d.redirectClients(time.Now().Add(d.timeout)) })
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -70,8 +72,7 @@ func openWebSocket(t *testing.T, n *Node, path string) (net.Conn, *bufio.Reader)
 	return c, r
 }
 
-// Drain spreads the disconnects over time, but ends as soon as the last client has
-// left.
+// Drain ends as soon as the last client has left.
 func TestDrainEndsWithTheLast(t *testing.T) {
 	const timeout = 40 * time.Second
 	n := start(t, func(c *Config) { c.DrainTimeout = timeout })
@@ -144,6 +145,34 @@ func TestWrongMethodOnWebSocketPath(t *testing.T) {
 	http.DefaultClient.CloseIdleConnections()
 	if r.StatusCode != http.StatusMethodNotAllowed || r.Header.Get("Allow") == "" || r.Header.Get("Content-Type") != "application/problem+json" {
 		t.Errorf("got %s, headers %v", r.Status, r.Header)
+	}
+}
+
+// The author of a raw client learns from the first failure what is missing.
+func TestFirstMistakesAreExplained(t *testing.T) {
+	n := start(t, func(c *Config) { c.HelloTimeout = time.Millisecond })
+	defer func() {
+		if err := n.Drain(); err != nil {
+			t.Error(err)
+		}
+	}()
+
+	request, recorded := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+	request.Header.Set("Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA==")
+	n.site.withApp.ServeHTTP(recorded, request)
+	if recorded.Code != http.StatusNotFound || !strings.Contains(recorded.Body.String(), "connect to /v1/ws") {
+		t.Errorf("an upgrade at / got %d %.100q", recorded.Code, recorded.Body)
+	}
+
+	c, r := openWebSocket(t, n, "/v1/ws")
+	defer func() { _ = c.Close() }()
+	head := make([]byte, 2)
+	if _, err := io.ReadFull(r, head); err != nil {
+		t.Fatal(err)
+	}
+	reason := make([]byte, head[1])
+	if _, err := io.ReadFull(r, reason); err != nil || !strings.Contains(string(reason), "no hello") {
+		t.Errorf("a silent client was closed with %q, %v", reason, err)
 	}
 }
 

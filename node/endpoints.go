@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/transport/api"
 )
 
@@ -53,13 +55,43 @@ func endpointsOf(live []uint16, v *control.View, self string) []api.Place {
 	return list
 }
 
-// alternates returns the URLs for one batch of redirected clients. Each batch starts
-// at a different node, to spread the load.
-func alternates(endpoints []api.Place, batch int) (urls []string) {
-	for i := range endpoints {
-		if p := endpoints[(i+batch)%len(endpoints)]; p.URL != "" && len(urls) < maxAlternates {
-			urls = append(urls, p.URL)
+// destinations are the other nodes to which a drain sends clients.
+type destinations struct {
+	urls []string // one for each node, sorted; nodes behind one proxy have the same
+	rate float64  // clients a second that the cluster takes back; above 0
+}
+
+// destinations returns where this node's clients can go now. Any goroutine may call it.
+func (n *Node) destinations() destinations {
+	return destinationsOf(n.routing.endpoints(), n.agent.View(), cmp.Or(n.live.Load().Conns.AcceptRate, limits.AcceptRate))
+}
+
+// destinationsOf counts on the rate at which a node admits even under load. Each hello also takes
+// work on a data node, so gateways beyond the number of those add nothing.
+func destinationsOf(endpoints []api.Place, v *control.View, acceptRate int) (to destinations) {
+	for _, p := range endpoints {
+		if p.URL != "" { // this node has none
+			to.urls = append(to.urls, p.URL)
 		}
+	}
+	slices.Sort(to.urls)
+
+	dataNodes := 0
+	if len(to.urls) > 0 { // so there is a view
+		for _, m := range v.Members {
+			if m.Has(control.RoleData) {
+				dataNodes++
+			}
+		}
+	}
+	to.rate = float64(acceptRate) * float64(max(1, min(len(to.urls), dataNodes)))
+	return to
+}
+
+// alternates returns the URLs for one client. SDKs dial the first, so each turn starts at the next node.
+func (to destinations) alternates(turn int) (urls []string) {
+	for i := range min(len(to.urls), maxAlternates) {
+		urls = append(urls, to.urls[(turn+i)%len(to.urls)])
 	}
 	return urls
 }

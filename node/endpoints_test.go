@@ -35,10 +35,14 @@ func TestEndpoints(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
-	endpoints := []api.Place{f, me, b}
-	for batch, want := range [][]string{{"ws://f", "ws://b"}, {"ws://b", "ws://f"}, {"ws://b", "ws://f"}, {"ws://f", "ws://b"}} {
-		if got := alternates(endpoints, batch); !slices.Equal(got, want) {
-			t.Errorf("batch %d is named %v, want %v", batch, got, want)
+
+	to := destinationsOf([]api.Place{f, me, b}, v, 200)
+	for turn, want := range [][]string{{"ws://b", "ws://f"}, {"ws://f", "ws://b"}, {"ws://b", "ws://f"}} {
+		if got := to.alternates(turn); !slices.Equal(got, want) || to.rate != 400 {
+			t.Errorf("client %d is sent to %v at %v a second, want %v", turn, got, to.rate, want)
 		}
+	}
+	if to := destinationsOf([]api.Place{f, me, b}, &control.View{Members: v.Members[:1]}, 200); to.rate != 200 {
+		t.Errorf("one data node gets %v hellos a second", to.rate)
 	}
 }

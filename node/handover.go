@@ -8,7 +8,10 @@ import (
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
-var errDrained = errors.New("the node is drained; `rookery ctl undrain` or a restart ends that")
+var (
+	errDrained   = errors.New("the node is drained; `rookery ctl undrain` or a restart ends that")
+	errUndrained = errors.New("`rookery ctl undrain` has ended the drain, and the node keeps its remaining clients")
+)
 
 // reason returns why the node sends its clients away, or nil.
 func (d *drainer) reason() error {
@@ -37,22 +40,32 @@ type drainResult struct {
 
 // handle adds the routes that empty a node without stopping it.
 func (d *drainer) handle(a *admin.API) {
-	a.Handle("POST /v1/drain", http.StatusOK, func(*http.Request) (any, error) {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		until := time.Now().Add(d.timeout)
-		d.drained.Store(true)
-		d.handOver()
-		d.redirectClients(until.Add(-d.timeout / 3))
-		d.loops.await(until, func(l *loop) bool { return l.sessions.Len()+l.sessions.PendingFinalAcks() == 0 })
-		return d.left()
-	})
+	a.Handle("GET /v1/drain", http.StatusOK, func(*http.Request) (any, error) { return d.left() })
+	a.Handle("POST /v1/drain", http.StatusOK, func(*http.Request) (any, error) { return d.empty() })
 	a.Handle("DELETE /v1/drain", http.StatusNoContent, func(*http.Request) (any, error) {
-		d.mu.Lock()
-		defer d.mu.Unlock()
 		d.drained.Store(false)
 		return nil, nil
 	})
+}
+
+// empty drains the node and leaves it running. It goes on if its caller leaves, and gives way to a shutdown.
+func (d *drainer) empty() (drainResult, error) {
+	d.drained.Store(true)
+	wanted := func() bool { return errors.Is(d.reason(), errDrained) }
+	d.moving.Lock()
+	defer d.moving.Unlock()
+
+	until := time.Now().Add(d.limit)
+	d.handOver()
+	d.redirectClients(until.Add(-d.reserve()), wanted)
+	d.loops.await(time.Now().Add(min(time.Until(until), d.timeout)), func(l *loop) bool {
+		return !wanted() || l.sessions.Len()+l.sessions.PendingFinalAcks() == 0
+	})
+
+	if d.reason() == nil {
+		return drainResult{}, admin.WithStatus(http.StatusConflict, errUndrained)
+	}
+	return d.left()
 }
 
 func (d *drainer) left() (drainResult, error) {

@@ -115,7 +115,7 @@ func (h *clientHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if isClientPath(r.URL.Path) {
 		// The client's next call could cross the close of the connection. A probe keeps its
 		// connection, because the node accepts no new one on which to answer 503.
-		if h.drain.stopping.Load() {
+		if h.drain.closing.Load() {
 			w.Header().Set("Connection", "close")
 		}
 		h.settings.hold(r.Context())
@@ -150,6 +150,18 @@ func (h *clientHandler) upgrade(w http.ResponseWriter, r *http.Request) {
 	}
 	next := h.upgrades.Add(1) % uint64(len(h.loops))
 	h.loops[next].conns.Upgrade(w, r)
+}
+
+// refuseMisplacedUpgrades tells a WebSocket client that was given only the server's address where to
+// connect. It would otherwise get the web app. Some proxies set Upgrade on every request, so the key decides.
+func refuseMisplacedUpgrades(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Sec-WebSocket-Key") != "" && !strings.HasPrefix(r.URL.Path, "/v1/") {
+			ws.Refuse(w, 0, fault.NotFound, "this path has no WebSocket; connect to "+conns.Path)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // onlyGet allows GET and HEAD, as a ServeMux does.

@@ -81,7 +81,7 @@ func (s *site) buildApp(c *liveConfig) error {
 	if appErr != nil {
 		handler = s.api
 	}
-	s.withApp.set(handler)
+	s.withApp.set(refuseMisplacedUpgrades(handler))
 
 	var loginErr error
 	s.codes, loginErr = c.codeExchange()

@@ -49,9 +49,9 @@ Commands:
        [--force]             remove it at once; data that only it holds is lost
        [--yes]               do not ask, and remove it even if that endangers a majority
        [--cancel]            end a removal that has not finished
-  drain [--json]             move this node's clients and leadership to other nodes
+  drain [--json]             move this node's clients and leadership to other nodes, and show the progress
        [--when-safe]         first wait, up to --wait, until every majority can do without it
-  undrain                    let a drained node serve again
+  undrain                    end a drain, and let the node serve again
   clock accept               confirm this node's clock, and delete what is overdue by it
        [--yes]               do not ask; a script needs it
   upgrade status [--json]    show the cluster's feature level and what each node supports
@@ -78,7 +78,7 @@ Commands:
        [--for 5s]            how long to measure, 20s at most
        [--limit 10]          how many of each, 100 at most
   actor show ID [--json]     show where a user or group lives, what waits for it, and its last fault
-  trace USER [--json]        print what happens to a user's messages, without their content
+  trace USER [--json]        print what happens to a user's connections and messages, without content
        [--for 1m]            for how long, 1h at most
   group delete ID [--yes]    delete a group or channel and its history permanently
   media delete ID            take a file down permanently, with every id of the same bytes
@@ -139,6 +139,7 @@ type call struct {
 
 	period  time.Duration // --for; 0 without the flag
 	limited bool          // --limit is given
+	waits   bool          // --wait is given
 
 	passwordFile string
 	backup       backupFlags
@@ -242,9 +243,8 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.BoolVar(&c.allowAbsent, "allow-absent", false, "")
 	c.credentials.Flags(f)
 	f.Func("for", "", c.setPeriod)
-	waits := false
 	f.Func("wait", "", func(text string) (err error) {
-		waits = true
+		c.waits = true
 		c.wait, err = settings.Duration(text)
 		return err
 	})
@@ -254,8 +254,8 @@ func (c *call) parse(args []string) (words []string, err error) {
 		}
 		if f.NArg() == 0 {
 			f.Visit(func(given *flag.Flag) { c.limited = c.limited || given.Name == "limit" })
-			c.check = c.check || waits && slices.Equal(words, []string{"status"}) // a script must not go on unchecked
-			if !waits && !c.check {
+			c.check = c.check || c.waits && slices.Equal(words, []string{"status"}) // a script must not go on unchecked
+			if !c.waits && !c.check {
 				c.wait = 10 * time.Minute
 			}
 			return words, cmp.Or(c.checkFlags(strings.Join(words, " ")), c.readAccess())

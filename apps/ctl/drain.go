@@ -5,8 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
+	"sync"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // awaitSafeStop waits until no Raft group needs this node for its majority. It soon gives up on a
@@ -38,20 +42,71 @@ func (c *call) awaitSafeStop(ctx context.Context) error {
 	}
 }
 
+// drainLeft is what a node that drains still has.
+type drainLeft struct {
+	Sessions int `json:"sessions"`
+	Leads    int `json:"leads"`
+}
+
+// reportDrain prints the progress of a drain until stop is called.
+func (c *call) reportDrain(ctx context.Context) (stop func()) {
+	if c.json {
+		return func() {}
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	var reporting sync.WaitGroup
+	reporting.Go(func() {
+		var last drainLeft
+		lastAt := time.Now()
+		for pause := c.pause; ; pause = 5 * c.pause {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pause):
+			}
+			var left drainLeft
+			if err := c.ask(ctx, http.MethodGet, "/v1/drain", &left); err != nil || left.Sessions == 0 {
+				continue // an older node lacks this call, and the drain reports its own failure
+			}
+			fmt.Fprintln(c.out, drainProgress(left.Sessions, last.Sessions-left.Sessions, time.Since(lastAt)))
+			last, lastAt = left, time.Now()
+		}
+	})
+	return func() {
+		cancel()
+		reporting.Wait()
+	}
+}
+
+func drainProgress(left, moved int, took time.Duration) string {
+	line := fmt.Sprintf("%d sessions are left.", left)
+	if moved <= 0 {
+		return line
+	}
+	rate := float64(moved) / took.Seconds()
+	return fmt.Sprintf("%s At %.0f a second, they need %v.", line, rate, time.Duration(math.Ceil(float64(left)/rate))*time.Second)
+}
+
 func (c *call) drain(ctx context.Context) error {
 	if c.whenSafe {
 		if err := c.awaitSafeStop(ctx); err != nil {
 			return err
 		}
 	}
-	var left struct {
-		Sessions int `json:"sessions"`
-		Leads    int `json:"leads"`
+	if !c.waits {
+		c.wait = limits.DrainLongest + time.Minute
 	}
-	c.http.Timeout = cmp.Or(max(0, c.wait), c.http.Timeout) // the node takes up to its drain-timeout
-	if err := c.ask(ctx, http.MethodPost, "/v1/drain", &left); err != nil {
+	c.http.Timeout = cmp.Or(max(0, c.wait), c.http.Timeout)
+
+	var left drainLeft
+	stopReporting := c.reportDrain(ctx)
+	err := c.ask(ctx, http.MethodPost, "/v1/drain", &left)
+	stopReporting()
+	if err != nil {
 		return err
 	}
+
 	if c.json {
 		return c.print(left)
 	}

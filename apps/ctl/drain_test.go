@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rookery-im/rookery/cluster/status"
 )
@@ -47,6 +49,7 @@ func TestDrainWhenSafe(t *testing.T) {
 			switch {
 			case r.Method == http.MethodPost:
 				drainedAfter.Store(looks.Load())
+			case r.URL.Path == "/v1/drain":
 			case c.statuses == nil:
 				w.WriteHeader(http.StatusServiceUnavailable)
 			default:
@@ -58,5 +61,32 @@ func TestDrainWhenSafe(t *testing.T) {
 		if node.Close(); drainedAfter.Load() != c.drainsAfter || (err != nil) != (c.drainsAfter == never) {
 			t.Errorf("%s: drained after %d looks: %v", c.name, drainedAfter.Load(), err)
 		}
+	}
+}
+
+// A drain can take half an hour, so the operator sees that it moves. JSON stays one value.
+func TestDrainShowsProgress(t *testing.T) {
+	var looks atomic.Int64
+	looked := make(chan struct{})
+	node := &fake{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var left drainLeft
+		if r.Method == http.MethodPost {
+			<-looked
+		} else if left.Sessions = 1000 - 100*int(looks.Add(1)); left.Sessions == 700 {
+			close(looked)
+		}
+		_ = json.NewEncoder(w).Encode(left)
+	}))}
+	defer node.Close()
+
+	out, err := node.call(t, "drain")
+	if err != nil || !strings.HasPrefix(out, "900 sessions are left.\n800 sessions are left. At ") || !strings.Contains(out, "no sessions") {
+		t.Errorf("got %q, %v", out, err)
+	}
+	if out, err := node.call(t, "drain", "--json"); err != nil || !json.Valid([]byte(out)) {
+		t.Errorf("got %q, %v", out, err)
+	}
+	if got := drainProgress(24_000, 2000, 5*time.Second); got != "24000 sessions are left. At 400 a second, they need 1m0s." {
+		t.Error(got)
 	}
 }

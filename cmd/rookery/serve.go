@@ -115,7 +115,7 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 			joined = nil
 			greet(std.out, n, allowed, cfg, !isService)
 		case <-running.Done():
-			cfg.Log.Info("shutting down", "timeout", cfg.DrainTimeout)
+			cfg.Log.Info("shutting down")
 			err := n.Drain()
 			if onlySIGHUP := ctx.Err() == nil; err == nil && onlySIGHUP && isService {
 				return errRestart

@@ -64,7 +64,7 @@ func TestValues(t *testing.T) {
 		{"time-to-live", "1h1d", `fault: "1h1d"` + noDuration},
 		{"time-to-live", "-1d", "fault: -1d must be at least 1ms"},
 		{"time-to-live", "0", "fault: 0s must be at least 1ms"},
-		{"drain-timeout", "0s", "fault: 0s must be greater than 0"},
+		{"token-life", "0s", "fault: 0s must be greater than 0"},
 		{"heartbeat", "25h", "fault: 25h must be between 1s and 1d"},
 
 		{"disk-reserve", "1048576", "1MiB"},

@@ -38,7 +38,7 @@ func TestSourcesAndPrecedence(t *testing.T) {
 		env, args           []string
 		want, from          string
 	}{
-		{"nothing", "drain-timeout", "", nil, nil, "15s", "default"},
+		{"nothing", "drain-timeout", "", nil, nil, "0s", "default"},
 		{"file", "drain-timeout", "\ndrain-timeout: 20s", nil, nil, "20s", "FILE:2"},
 		{"environment over file", "drain-timeout", "drain-timeout: 20s", []string{"ROOKERY_DRAIN_TIMEOUT=30s"}, nil, "30s", "ROOKERY_DRAIN_TIMEOUT"},
 		{"flag over environment", "drain-timeout", "drain-timeout: 20s", []string{"ROOKERY_DRAIN_TIMEOUT=30s"}, []string{"--drain-timeout", "40s"}, "40s", "--drain-timeout"},

@@ -310,8 +310,8 @@ func connections() []Setting {
 		Name: "heartbeat-max", Scope: Machine, Doc: "Longest interval that a client may request",
 		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).HeartbeatMax }, within(duration(), time.Second, day)),
 	}, {
-		Name: "drain-timeout", Scope: Machine, Doc: "Time for a graceful shutdown: disconnect clients, finish requests, close storage",
-		kind: scalar(func(c *Config) *time.Duration { return &c.Node.DrainTimeout }, positive(duration())),
+		Name: "drain-timeout", Scope: Machine, Doc: "Longest graceful shutdown: move clients, finish requests, close storage. 0 means 15s, and up to 30m if the clients need that long to move",
+		kind: scalar(func(c *Config) *time.Duration { return &c.Node.DrainTimeout }, least(duration(), 0)),
 	}}
 }
 

@@ -53,8 +53,9 @@ service:
 
 podAnnotations: {}
 
-# Keep this above twice drain-timeout: once for the drain, and once for the shutdown.
-terminationGracePeriodSeconds: 60
+# A pod with very many clients takes up to 30 minutes to move them, and one with few takes seconds.
+# If you set drain-timeout, keep this above twice that: once for the drain, and once for the shutdown.
+terminationGracePeriodSeconds: 1860
 
 # Scraping by the Prometheus Operator.
 podMonitor:
