@@ -69,6 +69,7 @@ type Attachment struct {
 // keeps up to 1,080 on its short side, and 30,000 on its long side. The thumbnail has 128 pixels a side.
 // The ICC profile stays without its texts, as do PNG's colour chunks. CMYK becomes sRGB, and an HDR
 // gain map is lost. An animation, or a still GIF that needs no reducing, loses only its metadata.
+// All this also holds if Kind is set to KindVideo or KindAudio.
 //
 // An image gets [ErrBadImage] if it is damaged, is larger than 128 MiB, or needs more than 1 GiB to
 // decode. So does a JPEG with arithmetic coding or 12 bits. A client converts one image at a time.
@@ -80,13 +81,12 @@ type Attachment struct {
 // photo's video are overwritten. MP4, M4A, 3GP and QuickTime files keep their picture and sound,
 // and any coordinates that a camera has written into those. Their tags (a song's title and cover too),
 // vendor data, subtitles, metadata tracks and data that no track refers to are overwritten.
+// A file of these formats that cannot be parsed gets [ErrMayHoldLocation].
 //
 // These files keep any location. Attach logs a warning, or returns [ErrMayHoldLocation] if
 // RefuseLocation is set:
 //
 //   - TIFF, raw photos, JPEG XL, JPEG 2000, Photoshop, AVI, AVCHD, MPEG-TS, MPEG-PS and MXF;
-//   - an image whose Kind is set to KindVideo or KindAudio;
-//   - a HEIC or MP4 file that cannot be parsed;
 //   - WebM, Matroska, MP3, Ogg, FLAC, WAV, AIFF, CAF, Windows Media and FLV, if the first or last MiB
 //     has a location's tag.
 //
@@ -145,10 +145,11 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 	}
 	a.Name = safeFileName(a.Name)
 	unchanged := a.Kind == KindDocument
-	if err := a.detect(); err != nil {
+	isImage, err := a.detect()
+	if err != nil {
 		return nil, err
 	}
-	if a.Kind == KindImage {
+	if a.Kind == KindImage || isImage && !unchanged {
 		c.converting.Lock()
 		err := a.convertImage()
 		c.converting.Unlock()
@@ -197,17 +198,18 @@ func (a *Attachment) check() error {
 
 // detect fills in the content type and the kind. Only the content makes a file an image,
 // so that a photo with the wrong extension loses its location too.
-func (a *Attachment) detect() error {
+func (a *Attachment) detect() (isImage bool, err error) {
 	head := make([]byte, min(a.Size, 512))
 	if err := readAt(a.Data, head, 0); err != nil {
-		return err
+		return false, err
 	}
 	sniffed := bareType(http.DetectContentType(head))
 	extension := strings.ToLower(filepath.Ext(a.Name))
 	a.ContentType = bareType(cmp.Or(a.ContentType, recordingTypes[extension], mime.TypeByExtension(extension), sniffed))
+	isImage = picture.Supported(sniffed)
 	switch {
 	case a.Kind != 0:
-	case picture.Supported(sniffed):
+	case isImage:
 		a.Kind = KindImage
 	case strings.HasPrefix(a.ContentType, "video/"):
 		a.Kind = KindVideo
@@ -216,7 +218,7 @@ func (a *Attachment) detect() error {
 	default:
 		a.Kind = KindDocument
 	}
-	return nil
+	return isImage, nil
 }
 
 // recordingTypes are the common recordings that package mime may not know without a
@@ -252,6 +254,8 @@ func (a *Attachment) removeLocation(log *slog.Logger) error {
 		a.Data = stripped
 	case !errors.Is(err, geotag.ErrCannotStrip):
 		return fmt.Errorf("read the file: %w", err)
+	case errors.Is(err, geotag.ErrUnreadable):
+		return fmt.Errorf("%w: it is damaged, or in a rare form of its format", ErrMayHoldLocation)
 	case a.RefuseLocation:
 		return ErrMayHoldLocation
 	default:

@@ -29,7 +29,8 @@ var (
 	// ErrBadImage: an image cannot be decoded, or is too large to decode. KindDocument
 	// sends it as it is.
 	ErrBadImage = errors.New("the file cannot be sent as an image")
-	// ErrMayHoldLocation: see Attachment.RefuseLocation. Nothing was uploaded.
+	// ErrMayHoldLocation: a HEIC, AVIF, MP4 or QuickTime file cannot be parsed, or see
+	// Attachment.RefuseLocation. Nothing was uploaded. KindDocument sends it as it is.
 	ErrMayHoldLocation = errors.New("the file may record where it was made, and that cannot be removed")
 )
 
@@ -79,7 +80,7 @@ func (c *Client) DeleteMedia(ctx context.Context, id string) error {
 
 // Forward returns a draft that repeats a message's kind and payload in another
 // conversation. A file is not uploaded again: Forward renews its id, and returns
-// ErrNotFound if the id has expired or was deleted.
+// ErrNotFound if the id has expired or was deleted. The file keeps any location that it has.
 func (c *Client) Forward(ctx context.Context, to Conversation, kind Kind, payload []byte) (Draft, error) {
 	content, err := ParseContent(kind, payload)
 	switch {

@@ -147,6 +147,26 @@ func TestMedia(t *testing.T) {
 		}
 	})
 
+	t.Run("a format that can be cleaned is cleaned or refused", func(t *testing.T) {
+		for _, kind := range []client.Kind{client.KindVideo, client.KindAudio} {
+			m, got, err := alice.Upload(ctx, client.Attachment{Path: "internal/picture/testdata/animated.webp", Kind: kind})
+			if err != nil || got != kind {
+				t.Fatalf("an image as kind %d became kind %d: %v", kind, got, err)
+			}
+			if data, err := bob.ReadMedia(ctx, m, nil); err != nil || bytes.Contains(data, []byte("52.5")) {
+				t.Errorf("an image as kind %d has kept its location: %v", kind, err)
+			}
+		}
+
+		cut := attachmentOf("cut.mp4", []byte("\x00\x00\x00\x0cftypisom\x00\x00\x00\x0emdatBerlin"))
+		if _, _, err := alice.Upload(ctx, cut); !errors.Is(err, client.ErrMayHoldLocation) {
+			t.Errorf("a video without its header: %v", err)
+		}
+		if _, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/camera.avi"}); err != nil {
+			t.Errorf("a format that is never cleaned, without RefuseLocation: %v", err)
+		}
+	})
+
 	t.Run("a program's thumbnail loses its location", func(t *testing.T) {
 		var file bytes.Buffer
 		if err := jpeg.Encode(&file, image.NewGray(image.Rect(0, 0, 200, 8)), nil); err != nil {

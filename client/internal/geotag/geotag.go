@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"sort"
@@ -17,13 +18,15 @@ import (
 // ErrCannotStrip means that a file may record a location which Strip cannot remove.
 var ErrCannotStrip = errors.New("the file's metadata cannot be removed")
 
+// ErrUnreadable is the ErrCannotStrip of a file of boxes, which is damaged or uses a rare part of its format.
+var ErrUnreadable = fmt.Errorf("%w: its boxes cannot be parsed", ErrCannotStrip)
+
 // uncleanable begin the files that may record a place, and that Strip neither rewrites nor searches.
 var uncleanable = []string{
 	"II*\x00", "MM\x00*", "II+\x00", "MM\x00+", // TIFF, and the raw photos based on it
 	"IIRO", "IIRS", "MMOR", "IIU\x00", "II\x1a\x00", "FUJIFILMCCD", "FOVb", "\x00MRM", // other raw photos
 	"\x00\x00\x00\x0cJXL ", "\x00\x00\x00\x0cjP  ", "8BPS", // JPEG XL, JPEG 2000 and Photoshop
 	"\x00\x00\x01\xba", "\x06\x0e\x2b\x34", // MPEG-PS and MXF
-	"\xff\xd8\xff", "\x89PNG", "GIF87a", "GIF89a", // images that a program sends as another kind
 }
 
 // taggedRecordings begin Matroska and WebM, MP3 and AAC, Ogg, FLAC, WAV and AIFF.
@@ -32,7 +35,8 @@ var taggedRecordings = []string{"\x1a\x45\xdf\xa3", "ID3", "OggS", "fLaC", "RIFF
 // barelyTagged begin CAF, Windows Media and Flash video, where nothing marks a string as the name of a tag.
 var barelyTagged = []string{"caff", "\x30\x26\xb2\x75", "FLV\x01"}
 
-// Strip returns a file of the same size without its metadata. A file of an unknown format stays as it is.
+// Strip returns a file of the same size without its metadata. A file of an unknown format stays as it is,
+// and so does an image that package picture converts.
 func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	f := &file{data: data, size: size}
 	head := f.read(0, min(size, 12))
@@ -40,8 +44,6 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	switch {
 	case len(head) < 12:
 	case slices.ContainsFunc(uncleanable, begins), string(head[4:]) == "ftypcrx ": // Canon's raw format
-		f.check(false)
-	case begins("RIFF") && string(head[8:]) == "WEBP":
 		f.check(false)
 	case begins("RIFF") && string(head[8:]) == "AVI ", f.isTransportStream(): // cameras write the place between or into the frames
 		f.check(false)
@@ -51,12 +53,19 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 		f.check(!f.hasLocationTag(true))
 	case string(head[4:8]) == "mdat", head[0] == 0 && slices.Contains([]string{"ftyp", "moov", "wide", "free", "skip"}, string(head[4:8])):
 		f.stripBoxes()
+		f.sortBlanks()
+		if errors.Is(f.err, ErrCannotStrip) {
+			return f, ErrUnreadable
+		}
 	}
+	return f, f.err
+}
+
+func (f *file) sortBlanks() {
 	slices.SortFunc(f.blanks, func(a, b blank) int { return cmp.Compare(a.from, b.from) })
 	for i := 1; i < len(f.blanks); i++ { // ReadAt needs the ends in order too
 		f.check(f.blanks[i-1].to <= f.blanks[i].to)
 	}
-	return f, f.err
 }
 
 // isTransportStream recognizes MPEG-TS by the first byte of its packets. AVCHD puts a time before each.

@@ -74,15 +74,6 @@ func TestRoutesOfCamerasGo(t *testing.T) {
 	}
 }
 
-// An image gets here if a program calls it a video, as it may with a motion photo or an animation.
-func TestImagesAreReported(t *testing.T) {
-	for _, name := range []string{"progressive.jpg", "animated.png", "animated.webp"} {
-		if _, err := stripped(t, fixture(t, "../../picture/testdata/"+name)); !errors.Is(err, ErrCannotStrip) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
 // lastMdat returns where the last mdat box begins and ends.
 func lastMdat(data []byte) (from, to int) {
 	from = bytes.LastIndex(data, []byte("mdat")) - 4

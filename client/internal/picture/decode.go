@@ -21,7 +21,7 @@ func decode(kind string, data []byte) (image.Image, error) {
 	case typeWebP:
 		data = stillWebP(data)
 	case typeJPEG:
-		end = "\xff\xd9" // viewers accept a file without its end marker
+		data, end = withoutTrailer(data), "\xff\xd9" // viewers accept a file without its end marker
 	}
 	config, err := formats[kind].config(bytes.NewReader(data))
 	if err != nil {
@@ -46,6 +46,28 @@ func decode(kind string, data []byte) (image.Image, error) {
 		}
 	}
 	return img, nil
+}
+
+// withoutTrailer cuts a JPEG file that has only one scan at the first marker after it. Samsung's panoramas
+// have a video there and no end marker, so the decoder would take the video's bytes for segments.
+func withoutTrailer(data []byte) []byte {
+	const componentsInFrame = 5
+	frame, scan := findChunk(typeJPEG, data, markerBaseline), findChunk(typeJPEG, data, markerScan)
+	if frame == nil {
+		frame = findChunk(typeJPEG, data, markerExtended)
+	}
+	hasAllComponents := len(frame) > componentsInFrame && len(scan) > 0 && scan[0] == frame[componentsInFrame]
+	if !hasAllComponents {
+		return data
+	}
+
+	headerBytes := 1 + 2*int(scan[0]) + 3
+	for at := len(data) - len(scan) + headerBytes; at+2 <= len(data); at++ {
+		if beginsSegment(data[at:]) {
+			return data[:at]
+		}
+	}
+	return data
 }
 
 func unreadable(err error) error {
@@ -73,9 +95,9 @@ func decodedBytes(kind string, data []byte, c image.Config) float64 {
 
 // jpegBytesPerPixel counts a byte for each sample, and four more in a progressive file.
 func jpegBytesPerPixel(data []byte) float64 {
-	const baseline, extended, progressive, worst = "\xc0", "\xc1", "\xc2", 20
+	const worst = 20
 	for marker, body := range chunks(typeJPEG, data) {
-		if marker != baseline && marker != extended && marker != progressive {
+		if marker != markerBaseline && marker != markerExtended && marker != markerProgressive {
 			continue
 		}
 		samples, most := 0.0, 1.0
@@ -83,7 +105,7 @@ func jpegBytesPerPixel(data []byte) float64 {
 			n := float64(body[i]>>4) * float64(body[i]&15)
 			samples, most = samples+n, max(most, n)
 		}
-		if marker == progressive {
+		if marker == markerProgressive {
 			samples *= 5
 		}
 		return samples / most

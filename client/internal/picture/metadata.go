@@ -10,6 +10,9 @@ import (
 
 const markerEXIF, exifPrefix = "\xe1", "Exif\x00\x00"
 
+// The JPEG markers of three kinds of frame, and of a scan.
+const markerBaseline, markerExtended, markerProgressive, markerScan = "\xc0", "\xc1", "\xc2", "\xda"
+
 // orientation returns an image's EXIF orientation, from 1 to 8. Like image viewers, it
 // takes an image with damaged metadata to be upright.
 func orientation(kind string, data []byte) int {
@@ -54,7 +57,8 @@ func findChunk(kind string, data []byte, want string) []byte {
 	return nil
 }
 
-// chunks yields the name and body of each part of a file. A JPEG segment's name is its marker.
+// chunks yields the name and body of each part of a file. A JPEG segment's name is its marker,
+// and the body of its first scan is the rest of the file.
 func chunks(kind string, file []byte) iter.Seq2[string, []byte] {
 	if kind == typeWebP {
 		_, file = cut(file, 12)
@@ -63,13 +67,17 @@ func chunks(kind string, file []byte) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		var body []byte
 		switch kind {
-		case typeJPEG: // marker, length and body, up to the start of the scan
-			for _, data := cut(file, 2); len(data) >= 4 && string(data[:2]) != "\xff\xda"; {
-				if data[0] != 0xff || data[1] == 0xff || data[1] == 0 || data[1]&0xf8 == 0xd0 { // what decoders skip
+		case typeJPEG: // marker, length and body
+			for _, data := cut(file, 2); len(data) >= 4; {
+				if !beginsSegment(data) {
 					data = data[1:]
 					continue
 				}
 				marker := string(data[1:2])
+				if marker == markerScan {
+					yield(marker, data[4:])
+					return
+				}
 				if body, data = cut(data[4:], max(0, int64(binary.BigEndian.Uint16(data[2:]))-2)); !yield(marker, body) {
 					return
 				}
@@ -83,6 +91,11 @@ func chunks(kind string, file []byte) iter.Seq2[string, []byte] {
 			}
 		}
 	}
+}
+
+// beginsSegment reports whether two bytes of a JPEG file are a marker other than a restart. Decoders skip all else.
+func beginsSegment(data []byte) bool {
+	return data[0] == 0xff && data[1] != 0xff && data[1] != 0 && data[1]&0xf8 != 0xd0
 }
 
 // riffChunks reads name, length and body, which is padded to an even length.

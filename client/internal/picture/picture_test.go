@@ -89,6 +89,22 @@ func TestImagesAreUprightAndStripped(t *testing.T) {
 	}
 }
 
+// Samsung's panoramas have no end marker. Their trailer holds a video, in which any bytes can look like a marker.
+func TestTrailerWithoutEndMarker(t *testing.T) {
+	whole := jpegWith(quarters(64, 32), 6)
+	want, err := Prepare(whole)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pixels := bytes.TrimSuffix(whole, []byte("\xff\xd9"+location))
+	for marker := range 256 {
+		trailer := []byte(location + "\xff" + string([]byte{byte(marker)}) + "\x10\x00SEFT")
+		if got, err := Prepare(slices.Concat(pixels, trailer)); err != nil || !bytes.Equal(got.Data, want.Data) {
+			t.Fatalf("with marker %#x in the trailer, the photo differs: %v", marker, err)
+		}
+	}
+}
+
 func TestAnimationKeepsItsFramesOnly(t *testing.T) {
 	p, err := Prepare(animation())
 	if err != nil {
