@@ -3,7 +3,7 @@ export interface Problem {
   /**
    * One of the server's codes (docs/reference/errors.md), or one of the client's: `network`,
    * `offline`, `closed`, `displaced`, `protocol`, `queue_full`, `store`, `handler`,
-   * `encryption`, `bad_image` and `media_damaged`.
+   * `encryption`, `bad_image`, `may_hold_location` and `media_damaged`.
    */
   code: string;
   /** Narrows the code. It may be empty. */

@@ -3,7 +3,7 @@ import { hasCode, invalid, RookeryError } from "./errors.js";
 import { decrypt, encrypt, encryptedSize } from "./filecrypt.js";
 import { checkCount } from "./ids.js";
 import type { Login } from "./login.js";
-import type { Picture } from "./picture.js";
+import type { PreparedFile } from "./picture.js";
 import { download, upload } from "./transfer.js";
 import type { Media, MediaContent, MediaType, TransferOptions, UploadOptions } from "./types.js";
 
@@ -33,7 +33,7 @@ export class MediaFiles {
 
   /**
    * Encrypts and uploads a file, and returns the content of a message that points to it.
-   * A photo or recording loses its metadata unless `type` is `document`. If that is impossible, the client logs a warning.
+   * A photo or recording loses its metadata unless `type` is `document`. A damaged one is refused, and a format that cannot be cleaned gets a warning in the log.
    * In a browser a still image is also turned upright, and reduced to 2,048 pixels a side unless it is long.
    */
   async upload(file: Blob, options: UploadOptions = {}): Promise<MediaContent> {
@@ -46,7 +46,7 @@ export class MediaFiles {
     const durationMs = checkCount("durationMs", Number.isFinite(options.durationMs) ? Math.round(options.durationMs ?? 0) : 0, 2 ** 32 - 1);
     const size = { width: checkCount("width", options.width ?? 0, 65_536), height: checkCount("height", options.height ?? 0, 65_536) };
 
-    const prepared: Picture & { type: MediaType } = options.type === "document" ? { type: "document", file } : await (await preparing()).prepareFile(file, options.type);
+    const prepared: PreparedFile = options.type === "document" ? { type: "document", file } : await (await preparing()).prepareFile(file, options.type);
     const { type, file: sent, mayHoldLocation, ...picture } = prepared;
     if (mayHoldLocation) this.#warn(locationWarning);
     const thumbnail = options.thumbnail && (await (await preparing()).cleanThumbnail(options.thumbnail));
@@ -90,8 +90,7 @@ export class MediaFiles {
   /** Uploads a profile's picture or a group's icon without encryption or metadata, and returns its id. A browser reduces it to 512 pixels a side. */
   async uploadPicture(image: Blob, options: TransferOptions = {}): Promise<string> {
     const { prepareImage } = await preparing();
-    const { file, mayHoldLocation } = await prepareImage(image, (long) => pictureSide / long, false);
-    if (mayHoldLocation) this.#warn(locationWarning);
+    const { file } = await prepareImage(image, (long) => pictureSide / long, false);
     return (await upload(this.#login, new Uint8Array(await file.arrayBuffer()), "image", file.type, options)).id;
   }
 

@@ -1,6 +1,7 @@
 // Prepares a file for its upload. It is loaded on demand.
 import { bareType, typeFor } from "./content.js";
 import { RookeryError } from "./errors.js";
+import { read } from "./geotag/bytes.js";
 import { imageType, removeLocation } from "./geotag/index.js";
 import type { MediaType } from "./types.js";
 
@@ -22,18 +23,32 @@ export interface Picture {
   width?: number;
   height?: number;
   thumbnail?: Uint8Array;
+}
+
+export interface PreparedFile extends Picture {
+  type: MediaType;
+  /** The file's format cannot be cleaned. */
   mayHoldLocation?: boolean;
 }
 
 /** Chooses a file's type unless one is given, and removes its location. */
-export async function prepareFile(file: Blob, given?: MediaType): Promise<Picture & { type: MediaType }> {
+export async function prepareFile(file: Blob, given?: MediaType): Promise<PreparedFile> {
   const claimed = typeFor(bareType(file.type));
   const type = given ?? ((await imageType(file)) ? "image" : claimed === "image" ? "document" : claimed);
   if (type === "image") return { type, ...(await prepareImage(file, photoScale, true)) };
 
-  const { file: cleaned, state } = await removeLocation(file);
+  const { file: cleaned, state, damaged } = await removeLocation(file);
+  if (damaged) throw new RookeryError("may_hold_location", "the file is damaged or in a rare form of its format, so its location cannot be removed; send it as a document");
   const isVisual = claimed === "image" || type === "video";
   return { type, file: cleaned, mayHoldLocation: isVisual ? state !== "clean" : state === "uncleanable" };
+}
+
+/** Reports whether a photo or recording has no metadata to remove. */
+export async function isClean(file: Blob): Promise<boolean> {
+  const { file: cleaned, state } = await removeLocation(file);
+  if (state !== "clean" || cleaned.size !== file.size) return false;
+  const [before, after] = await Promise.all([read(file), read(cleaned)]);
+  return before.every((byte, i) => byte === after[i]);
 }
 
 /** Returns a program's own thumbnail without metadata, or nothing if it is damaged. */
@@ -60,16 +75,18 @@ export async function prepareImage(file: Blob, scale: Scale, keepAnimation: bool
   const type = await imageType(file);
   if (typeof createImageBitmap === "undefined") {
     if (!type) throw new RookeryError("bad_image", "the file is not a JPEG, PNG, GIF or WebP image");
-    const cleaned = await removeLocation(file.slice(0, file.size, type));
-    return { file: cleaned.file, mayHoldLocation: cleaned.state !== "clean" };
+    const cleaned = await removeLocation(file);
+    if (cleaned.state !== "clean") throw new RookeryError("bad_image", "the image is damaged, so its location cannot be removed; send it as a document");
+    return { file: cleaned.file };
   }
 
   if (file.size > mostBytes) throw new RookeryError("bad_image", `the image has ${file.size} bytes, and the limit is ${mostBytes}`);
-  const image = await createImageBitmap(file).catch((cause: unknown) => {
+  const cleaned = await removeLocation(file);
+  // A browser may stumble over a JPEG's trailer.
+  const image = await createImageBitmap(type === "image/jpeg" ? cleaned.file : file).catch((cause: unknown) => {
     throw new RookeryError("bad_image", "the image is damaged, or of a format that this browser cannot read", { cause });
   });
   try {
-    const cleaned = await removeLocation(file);
     const unreduced = type && cleaned.state === "clean" ? { file: cleaned.file, width: image.width, height: image.height } : undefined;
     if (!canReadCanvas()) {
       if (!unreduced) throw new RookeryError("bad_image", "the image must be converted, and this browser does not let pages read a canvas");

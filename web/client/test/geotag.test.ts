@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { baselineJpeg } from "../../test/samples.js";
 import { removeLocation } from "../src/geotag/index.js";
 import { cleanThumbnail, prepareFile } from "../src/picture.js";
 
@@ -40,6 +41,29 @@ test("a photo keeps its orientation, also where a tag follows the pixels", async
   assert.ok((await cleaned(tagged)).includes("\x01\x12\0\x03\0\0\0\x01\0\x06"));
 });
 
+test("a photo without an end marker loses its trailer, as Samsung's panoramas need", async () => {
+  for (const original of [fixture("cmyk.jpg", "picture"), baselineJpeg(), baselineJpeg({ restartInterval: 4 })]) {
+    const whole = await cleaned(original);
+    for (const rest of ["", "\xff", "\xff\xd0", "\xff\x19", "\xff\xc4\0\x08Berlin", "\xff\xd8\xff\xd9", fixture("xyz.mov")]) {
+      assert.equal(await cleaned(`${original.slice(0, -2)}Berlin${rest}`), whole);
+    }
+  }
+});
+
+test("a photo that is cut short keeps the pixels that it has", async () => {
+  const whole = await cleaned(baselineJpeg());
+  assert.equal(await cleaned(baselineJpeg().slice(0, -7)), `${whole.slice(0, -7)}\xff\xd9`);
+});
+
+test("a format that can be cleaned is refused if it is damaged", async () => {
+  const unended = `${photo.slice(0, -2)}Berlin`;
+  for (const file of [photo.slice(0, 600), unended, fixture("animated.png", "picture").slice(0, -20)]) {
+    await assert.rejects(prepareFile(blob(file)), { code: "bad_image" });
+    await assert.rejects(prepareFile(blob(file), "video"), { code: "may_hold_location" });
+  }
+  for (const file of [fixture("photo.heic").slice(0, 600), fixture("xyz.mov").slice(0, 60)]) await assert.rejects(prepareFile(blob(file)), { code: "may_hold_location" });
+});
+
 test("a file of boxes loses its items, tags, routes and trailers, and keeps its frames", async () => {
   const route = fixture("route.mp4");
   const subtitles = route.replace("\0\0\0\0meta", "\0\0\0\0sbtl");
@@ -67,7 +91,6 @@ test("data that no track refers to goes, however long it is, and every sample st
 test("what cannot be cleaned is reported, and other files are not", async () => {
   const reported = async (file: string, type?: string) => (await prepareFile(blob(file, type))).mayHoldLocation;
   for (const name of ["camera.avi", "camera.mts", "memo.mp3", "memo.opus", "photo.tiff", "place.webm"]) assert.ok(await reported(fixture(name)), name);
-  for (const cut of [photo.slice(0, 600), fixture("photo.heic").slice(0, 600), fixture("xyz.mov").slice(0, 60)]) assert.ok(await reported(cut));
   assert.ok(await reported("a format of the future", "video/x-new"));
 
   const song = "ID3\x03\0\0\0\0\x01\0TIT2\0\0\0\x30\0\0\0On location\0";

@@ -36,12 +36,16 @@ export class Fields {
     return this;
   }
 
+  take(length: number): Uint8Array {
+    return this.bytes.subarray(this.at, this.skip(length).at);
+  }
+
   text(length: number): string {
     return textAt(this.bytes, this.skip(length).at - length, length);
   }
 
   number(length: number): number {
-    const digits = this.bytes.subarray(this.at, this.skip(length).at);
+    const digits = this.take(length);
     const append = (number: number, digit: number) => number * 256 + digit;
     return this.order === "big" ? digits.reduce(append, 0) : digits.reduceRight(append, 0);
   }

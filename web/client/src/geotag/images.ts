@@ -1,5 +1,6 @@
 // Copies only the pixels, colours, timing and orientation of an image, without decoding it.
 import { bytesOf, check, Fields, textAt, Unreadable, type Bytes } from "./bytes.js";
+import { sizeOfOnlyScan, type Segment } from "./scan.js";
 
 export interface Stripped {
   parts: Bytes[];
@@ -56,23 +57,30 @@ function nextMarker(bytes: Bytes, from: number): number {
 /** It stops at the first image's end. More images and a motion photo's video may follow, each with a location. */
 export function stripJpeg(bytes: Bytes): Stripped {
   const parts = [bytes.subarray(0, 2)];
+  const segments: Segment[] = [];
   let scanned = false;
-  for (let at = nextMarker(bytes, 2); at < bytes.length && bytes[at + 1] !== jpeg.end; ) {
+  // Without an end marker, a trailer could pass for the pixels of the last scan. So reading past the file's end throws.
+  for (let at = nextMarker(bytes, 2); bytes[at + 1] !== jpeg.end; ) {
     const fields = new Fields(bytes, at + 1);
     const marker = fields.number(1);
     const length = fields.number(2);
     check(marker >= 0xc0 && marker !== jpeg.start && length >= 2);
     const end = fields.skip(length - 2).at;
+    const body = bytes.subarray(at + 4, end);
     const next = nextMarker(bytes, end);
     const begins = (prefix?: string) => prefix !== undefined && textAt(bytes, at + 4, prefix.length) === prefix;
 
     if (marker === jpeg.scan) {
+      const mayLackEnd = !scanned && bytes[next + 1] !== jpeg.end;
+      const size = mayLackEnd ? sizeOfOnlyScan(segments, body, bytes.subarray(end, next)) : undefined;
       scanned = true;
-      keep(parts, bytes.subarray(at, next));
+      keep(parts, bytes.subarray(at, size === undefined ? next : end + size));
+      if (size !== undefined) break;
     } else if (marker < jpeg.app0 || begins(jpegColours[marker])) {
       keep(parts, bytes.subarray(at, end));
+      segments.push({ marker, body });
     } else if (marker === jpeg.app1 && begins(exifPrefix)) {
-      const exif = onlyOrientation(bytes.subarray(at + 4, end));
+      const exif = onlyOrientation(body);
       if (exif) keep(parts, Uint8Array.of(0xff, marker, 0, 2 + exifPrefix.length + exif.length), bytesOf(exifPrefix + exif));
     }
     at = next;

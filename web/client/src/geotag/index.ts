@@ -9,6 +9,8 @@ export interface Cleaned {
   file: Blob;
   /** Only a `clean` file is known to have no location. An `unknown` one is of no format of photos or recordings that is listed here. */
   state: "clean" | "uncleanable" | "unknown";
+  /** Set for an `uncleanable` file of a format that can be cleaned. */
+  damaged?: boolean;
   /** Set for a PNG or WebP animation. */
   animated?: boolean;
 }
@@ -54,7 +56,7 @@ export async function removeLocation(file: Blob): Promise<Cleaned> {
     if (taggedRecording.test(head)) return { file, state: (await hasLocationTag(file)) ? "uncleanable" : "clean" };
     return boxes.test(head) ? { file: await overwriteMetadata(file), state: "clean" } : { file, state: "unknown" };
   } catch (error) {
-    if (error instanceof Unreadable) return { file, state: "uncleanable" };
+    if (error instanceof Unreadable) return { file, state: "uncleanable", damaged: true };
     throw error;
   }
 }
