@@ -55,6 +55,11 @@ export function isFile(body: Body): body is MediaContent {
   return "media" in body;
 }
 
+/** These never leave with their location. A document does. */
+export function isImageOrVideo(body: Body): boolean {
+  return body.type === "image" || body.type === "video";
+}
+
 /** The text or the caption. */
 export function textOf(body: Body): string {
   if (body.type === "text") return body.text;

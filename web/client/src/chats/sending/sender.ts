@@ -7,9 +7,9 @@ import type { Model } from "../model.js";
 import { isContent, isFile } from "../rules/kinds.js";
 import type { Amendment, Message } from "../rules/rows.js";
 import { holdChange, isWaiting, recordHeld, waitingMessage } from "../rules/unsent.js";
+import { sourceOfCopy } from "./copies.js";
 import { Held } from "./held.js";
 import { mentionsIn, Queue, type Unsent } from "./queue.js";
-import { renew, requireFile } from "./uploads.js";
 
 export interface Attachment extends Pick<Media, "name" | "caption" | "width" | "height" | "durationMs" | "thumbnail"> {
   type: MediaType;
@@ -55,14 +55,17 @@ export class Sender {
   async sendCopy(message: Message, conversation: string, replyTo?: string): Promise<void> {
     const { body } = message;
     if (!isContent(body)) return;
-    if (isFile(body) && !(await renew(this.#model, body.media.id))) {
-      const file = await requireFile(this.#model, message);
-      const { name, caption, width, height, durationMs, thumbnail } = body.media;
-      const details = { name, caption, width, height, durationMs, thumbnail };
-      return this.sendFile(conversation, { type: body.type, file, forwarded: body.forwarded, ...details }, replyTo);
-    }
     const mentions = conversation === message.chat ? message.mentions : [];
-    return this.send({ conversation, id: newId(), content: body, replyTo, mentions });
+    const copy = { conversation, id: newId(), replyTo, mentions };
+    if (!isFile(body)) return this.send({ ...copy, content: body });
+
+    const source = await sourceOfCopy(this.#model, message, body);
+    if (!(source instanceof Blob)) return this.send({ ...copy, content: { ...body, media: source } });
+
+    const { name, caption, width, height, durationMs, thumbnail } = body.media;
+    const details = { name, caption, width, height, durationMs, thumbnail };
+    const attachment = { type: body.type, file: source, forwarded: body.forwarded, ...details };
+    return this.sendFile(conversation, attachment, replyTo);
   }
 
   /** A refused id cannot be used again, so another attempt is a new message. */
