@@ -1,14 +1,15 @@
 // Encodes a video again with WebCodecs. The library is large, so only fit.ts loads this file, on demand.
 import {
   BlobSource, BufferTarget, Conversion, getFirstEncodableAudioCodec, getFirstEncodableVideoCodec, Input, MATROSKA, MP4, Mp4OutputFormat, Output, QTFF, Quality, WEBM,
-  type ConversionAudioOptions, type InputAudioTrack,
+  type ConversionAudioOptions, type InputAudioTrack, type VideoSample,
 } from "mediabunny";
 import { canReadCanvas } from "../../../client/src/picture";
 import { pictureFor, totalRate } from "./budget";
 
 export type Obstacle = "too long" | "unsupported";
 
-const mostFramesPerSecond = 30;
+/** A frame is dropped if the one before it can stand for both within this time. That turns 60 frames a second into 30. */
+const longestMergedSeconds = 0.041;
 const mostPasses = 3;
 const soundRate = 64_000;
 /** AAC is copied, not encoded again, if it takes no more than this share of the file. */
@@ -32,6 +33,16 @@ async function hasSeveralSounds(input: Input): Promise<boolean> {
   return codecs.filter(Boolean).length > 1;
 }
 
+/** Keeps each frame's own time. A screen recording has frames only where something moves, so no single rate suits it. */
+function thinFrames(): (frame: VideoSample) => VideoSample | null {
+  let keptAt = -Infinity;
+  return (frame) => {
+    if (frame.timestamp + frame.duration - keptAt <= longestMergedSeconds) return null;
+    keptAt = frame.timestamp;
+    return frame;
+  };
+}
+
 /** Prefers H.264 and AAC, which every phone plays. */
 async function plan(input: Input, bytes: number, target: BufferTarget): Promise<Conversion | Obstacle> {
   const track = await input.getPrimaryVideoTrack();
@@ -48,9 +59,7 @@ async function plan(input: Input, bytes: number, target: BufferTarget): Promise<
   if (!picture) return "too long";
 
   const { width, height, bitrate } = picture;
-  const { averagePacketRate } = await track.computePacketStats();
-  const frameRate = Math.min(mostFramesPerSecond, Math.max(1, Math.round(averagePacketRate)));
-  const encoding = { width, height, frameRate, quality: new Quality({ bitrate }) };
+  const encoding = { width, height, quality: new Quality({ bitrate }) };
   const codec = await getFirstEncodableVideoCodec(["avc", "vp9"], encoding);
   if (!codec) return "unsupported";
 
@@ -58,7 +67,7 @@ async function plan(input: Input, bytes: number, target: BufferTarget): Promise<
     input,
     output: new Output({ format: new Mp4OutputFormat({ fastStart: "in-memory" }), target }),
     tracks: "primary",
-    video: { ...encoding, codec, fit: "fill" },
+    video: { ...encoding, codec, fit: "fill", process: thinFrames() },
     audio: sound.options,
     tags: {}, // by default they are copied, with the location
     showWarnings: false,
