@@ -2,7 +2,7 @@ import { useComputed } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { PlainMark, showEncryption, Warning } from "../encryption/marks";
 import { LostChanges, Outlook, Unreadable } from "../encryption/unreadable";
-import { choicesIn, countReactions, isFile, isGroup, isMentioned, isNotice, isPlaceholder, isQuiet, isSuspect, pollOf, textOf, type Message, type Tick } from "../history/model";
+import { choicesIn, countReactions, isFile, isGroup, isImageOrVideo, isMentioned, isNotice, isPlaceholder, isQuiet, isSuspect, pollOf, textOf, type Message, type Tick } from "../history/model";
 import { plugins } from "../plugins";
 import { chatOf, isChannel, summaryOf, whyReadOnly } from "../state/chats";
 import { openChat, wantedMessage } from "../state/navigation";
@@ -160,7 +160,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
 }
 
 function bubbleClasses({ from, body, replyTo, mentions, problem, protection }: Message, text: string, missed: boolean): string {
-  const isPicture = body.type === "image" || body.type === "video";
+  const isPicture = isImageOrVideo(body);
   const hasWarning = problem !== undefined || missed || isSuspect(protection);
   const isOnlyPicture = isPicture && !text && !hasWarning;
   const isLargeEmoji = body.type === "text" && !replyTo && isOnlyEmoji(text);

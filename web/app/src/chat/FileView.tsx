@@ -1,6 +1,6 @@
 import { useComputed } from "@preact/signals";
 import type { Media, MediaContent } from "@rookery/client";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { mostFetchedBytes, type Message } from "../history/model";
 import { isStranger } from "../state/chats";
 import { removeMessage, uploadProgress } from "../state/sending";
@@ -13,8 +13,9 @@ import { closeDialog, showDialog } from "../ui/Dialog";
 import { Icon, IconButton } from "../ui/Icon";
 import { lazy } from "../ui/Panel";
 import { attempt } from "../ui/toast";
-import { downloadProgress, loadFile, saveFile, storedFile, useObjectUrl } from "./files";
+import { downloadProgress, loadFile, saveFile, storedFile, useObjectUrl, useThumbnail } from "./files";
 import { LeftOut } from "./LeftOut";
+import { pauseOthers, VideoPlayer } from "./VideoPlayer";
 
 const Viewer = lazy(() => import("./viewer/Viewer").then((m) => m.Viewer), closeDialog);
 
@@ -68,10 +69,6 @@ function useFile({ message, media }: Props) {
   return { url: useObjectUrl(blob), error, load, unplayable: () => setError(t("This browser cannot show this file. You can save it from the message's menu.")) };
 }
 
-function useThumbnail({ thumbnail }: Media): string | undefined {
-  return useObjectUrl(useMemo(() => thumbnail && new Blob([thumbnail.slice()], { type: "image/jpeg" }), [thumbnail === undefined]));
-}
-
 function frameStyle(media: Media) {
   const { width, height } = previewSize(media.width, media.height);
   return { width: `${width}px`, aspectRatio: `${width} / ${height}` };
@@ -113,10 +110,10 @@ function Photo({ message, media, gone }: Props) {
 }
 
 function Video({ message, media, gone }: Props) {
-  const { url, error, load, unplayable } = useFile({ message, media });
+  const { url, error, load } = useFile({ message, media });
   const thumbnail = useThumbnail(media);
   if (gone && !url) return <Gone media={media} label={t("Video")} />;
-  if (url && !error) return <video class="frame" style={frameStyle(media)} src={url} aria-label={t("Video")} controls autoplay playsInline onError={unplayable} />;
+  if (url) return <VideoPlayer class="frame" style={frameStyle(media)} url={url} label={t("Video")} autoplay save={() => attempt(saveFile(message, media))} />;
   return (
     <button type="button" class="frame" style={frameStyle(media)} onClick={() => void load()}>
       {thumbnail && <img src={thumbnail} alt="" />}
@@ -150,11 +147,9 @@ function Audio({ message, media }: Props) {
     else if (playing) player.current.pause();
     else attempt(player.current.play());
   };
-  const onPlay = () => {
+  const onPlay = (event: Event) => {
     setPlaying(true);
-    for (const other of document.querySelectorAll<HTMLMediaElement>(".message :is(audio, video)")) {
-      if (other !== player.current) other.pause();
-    }
+    pauseOthers(event);
   };
   return (
     <div class="audio">

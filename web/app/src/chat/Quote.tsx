@@ -1,12 +1,13 @@
 import { useEffect, useState } from "preact/hooks";
 import { onChange } from "../history/database";
-import type { Message } from "../history/model";
+import { isFile, type Message } from "../history/model";
 import { getMessage } from "../history/queries";
 import { nameOf } from "../state/people";
 import { me, serverHistory } from "../state/session";
 import { colorOf } from "../text/format";
 import { t } from "../text/language";
 import { attempt } from "../ui/toast";
+import { useThumbnail } from "./files";
 import { Summary } from "./Summary";
 
 /** The message that a reply answers. It follows edits and deletions. */
@@ -22,6 +23,7 @@ export function Quote({ chat, id }: { chat: string; id: string }) {
     load();
     return onChange((chats) => chats.includes(chat) && load());
   }, [chat, id]);
+  const thumbnail = useThumbnail(typeof message === "object" && isFile(message.body) ? message.body.media : undefined);
   if (typeof message !== "object") return <span class="quote">{message && <span class="muted">{serverHistory.value ? t("An earlier message") : t("The original message is not on this device")}</span>}</span>;
   return (
     <span class={`quote color-${colorOf(message.from)}`}>
@@ -29,6 +31,7 @@ export function Quote({ chat, id }: { chat: string; id: string }) {
       <span class="muted ellipsis">
         <Summary message={message} />
       </span>
+      {thumbnail && <img src={thumbnail} alt="" />}
     </span>
   );
 }

@@ -1,5 +1,4 @@
 import { useSignal, useSignalEffect } from "@preact/signals";
-import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { isNotice, tickOf, type Message } from "../history/model";
 import { firstUnread, getMessage } from "../history/queries";
@@ -13,6 +12,7 @@ import { plural, t } from "../text/language";
 import { Icon } from "../ui/Icon";
 import { moveFocus } from "../ui/Menu";
 import { attempt, toast, toastError } from "../ui/toast";
+import { addBubble, renderRow, type Row } from "./albums";
 import { Bubble } from "./Bubble";
 import { MentionButton } from "./MentionButton";
 import { Scroller, type Place } from "./scroller";
@@ -152,7 +152,7 @@ export function Timeline({ chat }: { chat: string }) {
     attempt((up ? view.older() : view.newer()).finally(() => (moving.current = false)));
   };
 
-  const rows: VNode[] = [];
+  const rows: Row[] = [];
   // Tab leads to this one, and the arrow keys to the others.
   const lastBubble = slice?.messages.findLast(({ body }) => !isNotice(body));
   // One notice stands for all that the server has encrypted.
@@ -168,7 +168,7 @@ export function Timeline({ chat }: { chat: string }) {
     if (message.id === divider?.id) rows.push(<Label key="unread" text={plural(divider.count, "{count} unread message", "{count} unread messages")} class="divider" />);
     const first = newDay || previous.from !== message.from || isNotice(previous.body) || message.time - previous.time > runMs;
     const tick = message.from === me() ? tickOf(message, summary) : undefined;
-    rows.push(<Bubble key={message.id} message={message} first={first} last={message === lastBubble} tick={tick} />);
+    addBubble(rows, <Bubble key={message.id} message={message} first={first} last={message === lastBubble} tick={tick} />, message, previous);
   });
   if (sealed && slice && !slice.hasNewer) rows.push(<Label key="sealed" text={sealedText} />);
   const unread = summary?.unread.length ?? 0;
@@ -178,7 +178,7 @@ export function Timeline({ chat }: { chat: string }) {
       <div ref={box} class="scroller" role="log" aria-label={t("Messages")} aria-live="off" tabIndex={0} onScroll={onScroll} onKeyDown={stepThroughMessages}>
         <div class="messages">
           {slice && !slice.hasOlder && (moreOnServer ? <Earlier view={view} /> : rows.length === 0 && <Label text={t("No messages here yet.")} />)}
-          {rows}
+          {rows.map(renderRow)}
           {slice && !slice.hasNewer && <Streams chat={chat} shown={slice.messages} />}
         </div>
       </div>

@@ -2,7 +2,7 @@ import type { Media } from "@rookery/client";
 import { useEffect, useMemo } from "preact/hooks";
 import { write } from "../history/database";
 import { getFile } from "../history/queries";
-import { isFile, type Message } from "../history/model";
+import { isFile, isImageOrVideo, type Message } from "../history/model";
 import { keyedSignals } from "../state/keyed";
 import { client } from "../state/session";
 import { safeBlob } from "../text/files";
@@ -49,6 +49,13 @@ async function download(message: Message, media: Media): Promise<Blob> {
   }
 }
 
+/** A stored photo or video may be the camera's original. One that cannot be cleaned stays as it is. */
+export async function withoutLocation({ body }: Message, file: Blob): Promise<Blob> {
+  if (!isImageOrVideo(body)) return file;
+  const { removeLocation } = await import("../../../client/src/geotag/index");
+  return (await removeLocation(file)).file;
+}
+
 export async function saveFile(message: Message, media: Media): Promise<void> {
   saveBlob(await loadFile(message, media), media.name || "file");
 }
@@ -66,4 +73,9 @@ export function useObjectUrl(blob: Blob | undefined): string | undefined {
   const url = useMemo(() => blob && URL.createObjectURL(blob), [blob]);
   useEffect(() => () => URL.revokeObjectURL(url ?? ""), [url]);
   return url;
+}
+
+export function useThumbnail(media: Media | undefined): string | undefined {
+  const thumbnail = media?.thumbnail;
+  return useObjectUrl(useMemo(() => thumbnail && new Blob([thumbnail.slice()], { type: "image/jpeg" }), [thumbnail && media.id]));
 }

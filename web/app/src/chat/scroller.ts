@@ -56,15 +56,28 @@ export class Scroller {
 
   restore(): void {
     if (!this.visible) return;
-    const anchor = this.#anchors.find(([element]) => element.isConnected);
+    const shift = this.#anchorShift();
     if (this.pinned) this.#box.scrollTop = this.#box.scrollHeight;
-    else if (anchor && anchor[0].offsetTop !== anchor[1]) this.#box.scrollTop = this.#scrollTop + anchor[0].offsetTop - anchor[1];
+    else if (shift !== 0) this.#box.scrollTop = this.#scrollTop + shift;
     this.remember();
+  }
+
+  /** The photos of an album get new elements when its first one changes. */
+  #anchorShift(): number {
+    for (const [remembered, offset] of this.#anchors) {
+      const element = remembered.isConnected ? remembered : this.#find(remembered.dataset["id"] ?? "");
+      if (element) return element.offsetTop - offset;
+    }
+    return 0;
+  }
+
+  #find(id: string): HTMLElement | null {
+    return this.#box.querySelector<HTMLElement>(`.message[data-id="${CSS.escape(id)}"]`);
   }
 
   /** Scrolls a message into view, by default to its upper part. */
   reveal(id: string, hasNewer: boolean, offset = this.#box.clientHeight / 3): HTMLElement | undefined {
-    const element = this.#box.querySelector<HTMLElement>(`.message[data-id="${CSS.escape(id)}"]`) ?? undefined;
+    const element = this.#find(id);
     if (!element) return undefined;
     this.#box.scrollTop = element.offsetTop - offset;
     this.pinned = false;

@@ -12,6 +12,7 @@ const explanations = new Map([
   ["media_quota", t("You have reached today's limit for uploads.")],
   ["disk_full", t("The server has no space left for files.")],
   ["bad_image", t("This image cannot be read. You can send it as a document.")],
+  ["may_hold_location", t("This file may reveal where it was taken. You can save it and send it as a document.")],
   ["media_damaged", t("The file is damaged.")],
   ["mailbox_full", t("The recipient's mailbox is full.")],
   ["device_not_approved", t("This chat is encrypted, and this device is not approved yet.")],

@@ -54,7 +54,8 @@ export async function keepOnServer(message: Message): Promise<Message | undefine
   if (!isFile(body) || (await patiently(() => renew(body.media.id)))) return message;
   const file = await getFile(chat, id);
   if (!file) return undefined;
-  const { media } = await client().media.upload(file, { type: "document" });
+  const { withoutLocation } = await import("../chat/files");
+  const { media } = await client().media.upload(await withoutLocation(message, file), { type: "document" });
   return write((writer) => pointTo(writer, message, media));
 }
 

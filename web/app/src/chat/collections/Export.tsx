@@ -8,7 +8,7 @@ import { plural, t } from "../../text/language";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { Spinner } from "../../ui/Panel";
 import { toast } from "../../ui/toast";
-import { loadFile, saveBlob } from "../files";
+import { loadFile, saveBlob, withoutLocation } from "../files";
 import { newestMessages } from "./stored";
 import { transcriptEntry } from "./transcript";
 import { zip, type Entry } from "./zip";
@@ -33,7 +33,7 @@ async function exportChat(chat: string, withFiles: boolean, signal: AbortSignal)
   for (const message of withFiles ? await newestMessages(chat, lasting) : []) {
     signal.throwIfAborted();
     const { id, body } = message;
-    if (isFile(body)) files.set(id, await loadFile(message, body.media).catch(() => undefined));
+    if (isFile(body)) files.set(id, await loadFile(message, body.media).then((file) => withoutLocation(message, file)).catch(() => undefined));
   }
   // Messages may have been deleted during the downloads.
   const messages = (await newestMessages(chat, lasting)).reverse();

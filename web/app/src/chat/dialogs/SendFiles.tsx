@@ -13,6 +13,7 @@ import { Spinner } from "../../ui/Panel";
 import { attempt, toast } from "../../ui/toast";
 import { sizeLimit } from "../../video/fit";
 import { useObjectUrl } from "../files";
+import { VideoPlayer } from "../VideoPlayer";
 import { inspect, unchanged, type Inspected } from "./inspect";
 
 const maxFiles = 30;
@@ -145,7 +146,7 @@ export function SendFiles({ chat, chosen, asDocuments, onFiles }: SendFilesProps
 function Preview({ item: { type, file, name } }: { item: Attachment }) {
   const url = useObjectUrl(useMemo(() => safeBlob(file, file.type), [file]));
   if (type === "image") return <img src={url} alt={name} />;
-  if (type === "video") return <video src={url} aria-label={name} controls />;
+  if (type === "video") return <VideoPlayer url={url} label={name} />;
   return (
     <div class="card">
       <span class="card-icon">

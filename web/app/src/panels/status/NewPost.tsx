@@ -1,6 +1,7 @@
 import { RookeryError } from "@rookery/client";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useObjectUrl } from "../../chat/files";
+import { VideoPlayer } from "../../chat/VideoPlayer";
 import { client, may, requireConnection } from "../../state/session";
 import { describeError } from "../../text/errors";
 import { t } from "../../text/language";
@@ -73,7 +74,7 @@ export function NewPost({ posted }: { posted: () => void }) {
   return (
     <Dialog title={t("New post")}>
       <Form action={t("verb|Post")} disabled={checking || (!file && text.trim() === "")} submit={submit}>
-        {url && (video ? <video class="post-preview" src={url} controls /> : <img class="post-preview" src={url} alt={t("The chosen photo")} />)}
+        {url && (video ? <VideoPlayer class="post-preview" url={url} label={t("Video")} /> : <img class="post-preview" src={url} alt={t("The chosen photo")} />)}
         {checking && <Spinner />}
         {refusal && <p class="banner" role="alert">{refusal}</p>}
         <label class="field">

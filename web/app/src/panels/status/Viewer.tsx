@@ -1,6 +1,7 @@
 import type { MediaContent, StatusPost } from "@rookery/client";
 import { useEffect, useState } from "preact/hooks";
-import { useObjectUrl } from "../../chat/files";
+import { saveBlob, useObjectUrl } from "../../chat/files";
+import { pauseOthers, VideoPlayer } from "../../chat/VideoPlayer";
 import { Warning } from "../../encryption/marks";
 import { nameOf } from "../../state/people";
 import { client, me } from "../../state/session";
@@ -17,11 +18,15 @@ function PostFile({ content: { type, media } }: { content: MediaContent }) {
   const [first, setFirst] = useState<Blob>();
   useEffect(() => setFirst((old) => old ?? file.value), [file.value]); // a reconnect must not restart a video
   const url = useObjectUrl(first);
+  // A post's file has no name.
+  const save = () => first && saveBlob(first, `video.${media.contentType.replace("video/", "").replace("quicktime", "mov")}`);
   return (
     <>
       <div class="post">
         <Pending of={file} />
-        {url && (type === "image" ? <img src={url} alt={media.caption || t("Photo")} /> : <video src={url} controls autoplay playsinline />)}
+        {url && type === "image" && <img src={url} alt={media.caption || t("Photo")} />}
+        {url && type === "video" && <VideoPlayer url={url} label={t("Video")} autoplay save={save} />}
+        {url && type === "audio" && <audio src={url} controls autoplay onPlay={pauseOthers} />}
       </div>
       {media.caption && <p class="about"><RichText text={media.caption} /></p>}
     </>
