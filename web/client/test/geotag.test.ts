@@ -57,7 +57,8 @@ test("a photo that is cut short keeps the pixels that it has", async () => {
 
 test("a format that can be cleaned is refused if it is damaged", async () => {
   const unended = `${photo.slice(0, -2)}Berlin`;
-  for (const file of [photo.slice(0, 600), unended, fixture("animated.png", "picture").slice(0, -20)]) {
+  const strayMarker = `${baselineJpeg().slice(0, -20)}\0\xff\x19${baselineJpeg().slice(-17)}`;
+  for (const file of [photo.slice(0, 600), unended, strayMarker, fixture("animated.png", "picture").slice(0, -20)]) {
     await assert.rejects(prepareFile(blob(file)), { code: "bad_image" });
     await assert.rejects(prepareFile(blob(file), "video"), { code: "may_hold_location" });
   }

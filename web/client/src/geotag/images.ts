@@ -74,8 +74,12 @@ export function stripJpeg(bytes: Bytes): Stripped {
       const mayLackEnd = !scanned && bytes[next + 1] !== jpeg.end;
       const size = mayLackEnd ? sizeOfOnlyScan(segments, body, bytes.subarray(end, next)) : undefined;
       scanned = true;
-      keep(parts, bytes.subarray(at, size === undefined ? next : end + size));
-      if (size !== undefined) break;
+      if (size !== undefined) {
+        check(end + size <= next || next === bytes.length); // else the marker is damage, and more pixels follow it
+        keep(parts, bytes.subarray(at, end + size));
+        break;
+      }
+      keep(parts, bytes.subarray(at, next));
     } else if (marker < jpeg.app0 || begins(jpegColours[marker])) {
       keep(parts, bytes.subarray(at, end));
       segments.push({ marker, body });

@@ -102,8 +102,8 @@ function readFrame(frame: Bytes): { units: number; blocksInUnit: number[] } {
 }
 
 /**
- * Returns how many bytes of `data` are pixels, or nothing if the image has more than one scan.
- * `segments` are those before the scan, and `header` is the scan's own.
+ * Returns how many bytes of `data` are pixels, or nothing if the image has more than one scan. The size exceeds `data` if pixels
+ * are missing. `segments` are those before the scan, and `header` is the scan's own.
  */
 export function sizeOfOnlyScan(segments: Segment[], header: Bytes, data: Bytes): number | undefined {
   const frame = segments.find(({ marker }) => marker === markers.baseline || marker === markers.extended);
@@ -127,5 +127,5 @@ export function sizeOfOnlyScan(segments: Segment[], header: Bytes, data: Bytes):
     if (interval > 0 && done > 0 && done % interval === 0) bits.restart();
     for (const { dc, ac } of unit) skipBlock(bits, dc, ac);
   }
-  return Math.min(bits.at, data.length);
+  return bits.at;
 }
