@@ -274,6 +274,27 @@ export class AppPage {
     }, store);
   }
 
+  /** Appends a text to every stored file, and returns the files as they were, as text. */
+  appendToStoredFiles(text: string): Promise<string[]> {
+    return this.page.evaluate(async (text) => {
+      const opening = indexedDB.open("rookery-history");
+      await new Promise((resolve) => opening.addEventListener("success", resolve));
+      const tx = opening.result.transaction("files", "readwrite");
+      const files: Blob[] = [];
+      const cursor = tx.objectStore("files").openCursor();
+      cursor.addEventListener("success", () => {
+        if (!cursor.result) return;
+        const file = cursor.result.value as Blob;
+        files.push(file);
+        if (text) cursor.result.update(new Blob([file, text], { type: file.type }));
+        cursor.result.continue();
+      });
+      await new Promise((resolve) => tx.addEventListener("complete", resolve));
+      opening.result.close();
+      return Promise.all(files.map((file) => file.text()));
+    }, text);
+  }
+
   /** Saves a picture of the page in the folder $SCREENSHOTS, if that is set. */
   async screenshot(name: string): Promise<void> {
     const folder = process.env.SCREENSHOTS;

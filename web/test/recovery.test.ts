@@ -316,6 +316,7 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await ben.button("I have saved it").click();
   await ben.page.getByText("Your recovery key brings them back.").waitFor();
   for (const expire of expiries) await expire();
+  await ben.appendToStoredFiles("Berlin"); // release 0.4 stored photos with their location
   await ben.storeOldTexts(annaId, 20, 50_000); // two parts
   await ben.page.reload();
   const onlyHere = dialog(ben, "Log out?").getByRole("alert").getByRole("listitem");
@@ -372,6 +373,7 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await fresh.page.getByText("Your chat history has arrived.").waitFor();
   await waitForList(/^$/);
   assert.deepEqual([await fresh.countStored("messages"), await fresh.countStored("files")], [24, 2]);
+  assert.doesNotMatch((await fresh.appendToStoredFiles("")).join(), /Berlin/);
   await ben.confirmLogOut();
   await fresh.openChat("Anna");
   assert.deepEqual((await fresh.photo("flag")).halves, ["red", "blue"]);
