@@ -138,12 +138,16 @@ func (o *options) profiled(f func() error) (err error) {
 func (o *options) measure(ctx context.Context, p Program, s scenario.Scenario) error {
 	var runs []report.Result
 	var ended error // why the runs ended early
+	once := o.once
+	if o.beside != "" {
+		once = o.onceBeside
+	}
 	for i := 0; i < o.runs && ended == nil; i++ {
 		if o.runs > 1 {
 			fmt.Fprintf(p.Err, "\nrun %d of %d\n", i+1, o.runs)
 		}
 		var r *report.Result
-		if r, ended = o.once(ctx, p, s); ended != nil {
+		if r, ended = once(ctx, p, s); ended != nil {
 			ended = fmt.Errorf("%w%s", ended, scenario.Hint(ended.Error()))
 		}
 		// A part of a run would distort the medians of whole ones, but its faults count.
@@ -237,7 +241,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	m := machine.Describe()
 	r, err := scenario.Env{
 		Node: n, Out: p.Err, Descriptors: int(p.Descriptors), Workers: o.workers,
-		Spawn: p.worker, Payload: o.payload, AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.attemptsAtOnce(n, s), Seed: o.seed, Machine: m,
+		Spawn: p.worker, Payload: o.payload, AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.attemptsAtOnce(n, s), Seed: o.seed, Machine: m, Side: o.side,
 		StartRelay: func(ctx context.Context) (*target.Node, error) { return target.Relay(ctx, p.Binary, o.dir, o.tls) },
 	}.Run(ctx, s)
 	if r == nil {

@@ -24,7 +24,7 @@ var tlsScenarios = []string{"floor", "idle", "pairs", "peak", "phones", "storm"}
 
 // The flags of a node that the bench starts, and of one that is running.
 var (
-	ownNodeFlags   = []string{"binary", "dir", "checkpoint-every", "serve-flag", "nodes", "tls", "before-send"}
+	ownNodeFlags   = []string{"binary", "beside", "dir", "checkpoint-every", "serve-flag", "nodes", "tls", "before-send"}
 	givenNodeFlags = []string{"addr", "ca", "delete-users", "admin", "admin-token-file", "admin-ca", "admin-tls-cert", "pid"}
 )
 
@@ -35,6 +35,8 @@ type options struct {
 	tls         bool
 	nodes       int
 	binary      string
+	beside      string
+	side        *scenario.Side // of one run, with beside
 	address, ca string
 	endpoints   []endpoint.Endpoint // from those
 	admin       string
@@ -75,6 +77,9 @@ func (o *options) flags(p Program, s scenario.Scenario) *flag.FlagSet {
 	}
 	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server figures are summed over all nodes")
 	fs.StringVar(&o.binary, "binary", "", "with --self: the rookery binary that the nodes run (default: this one)")
+	if slices.Contains(besideScenarios, s.Name()) {
+		fs.StringVar(&o.beside, "beside", "", "with --self: run the same load on this rookery `binary` at the same time, and report the ratio of their CPU")
+	}
 	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "where clients connect: HOST:PORT, or an http, https, ws or wss URL; several are separated by commas")
 	fs.StringVar(&o.ca, "ca", "", "file with the CA of the certificate at --addr, instead of the system's; HOST:PORT then has TLS")
 	fs.BoolVar(&o.deleteUsers, "delete-users", false, "delete the users and groups of this run at its end")
@@ -159,6 +164,9 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		}
 		if f.Name == "connects" && s.Name() == "peak" {
 			check(f.Value.String() != "0", "connects: peak needs visits; the scenario phones runs without them")
+		}
+		if f.Name == "beside" {
+			errs = append(errs, checkBeside(o.beside))
 		}
 		o.atOnceGiven = o.atOnceGiven || f.Name == "at-once"
 		own, given := slices.Contains(ownNodeFlags, f.Name), slices.Contains(givenNodeFlags, f.Name)

@@ -69,6 +69,7 @@ func figures(r *Result) []place {
 		add(name+".entries", &c.Entries, "/delivery", Lower)
 		add(name+".mutations", &c.Mutations, "/delivery", Lower)
 	}
+	r.Beside.addFigures(add)
 	for i := range r.Stores {
 		for _, f := range r.Stores[i].figures() {
 			add(storePrefix+r.Stores[i].Size+"."+f.Name, f.at, f.Unit, f.Better)
@@ -195,6 +196,7 @@ func phaseNumbers() []phaseNumber {
 		{"server CPU s/M", func(p *Phase) float64 { return p.ServerCPUPerMillion }},
 		{"client CPU s/M", func(p *Phase) float64 { return p.ClientCPUPerMillion }},
 		{"server cores", func(p *Phase) float64 { return p.ServerCores }},
+		{"loop busy s", func(p *Phase) float64 { return p.LoopSeconds }},
 		{"client cores", func(p *Phase) float64 { return p.ClientCores }},
 		{"other cores", func(p *Phase) float64 { return p.OtherCores }},
 		{"stolen cores", func(p *Phase) float64 { return p.StealCores }},

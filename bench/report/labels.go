@@ -10,6 +10,8 @@ func (f Figure) Label() string {
 		return labels[f.Name]
 	case nested && labels[first] != "" && partLabels[second] != "":
 		return labels[first] + ", " + partLabels[second]
+	case strings.HasPrefix(f.Name, besidePrefix):
+		return besideLabel(f.Name)
 	case nested && strings.HasPrefix(first, storePrefix):
 		return "Store of " + first[len(storePrefix):] + ", " + partLabels[second]
 	}

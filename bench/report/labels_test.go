@@ -8,7 +8,7 @@ import (
 // fill sets every float that a value holds or points to.
 func fill(v reflect.Value) {
 	switch kind := v.Kind(); {
-	case !v.CanSet():
+	case !v.CanSet(), v.Type() == reflect.TypeFor[*Result](): // a result can hold another
 	case kind == reflect.Float64:
 		v.SetFloat(1)
 	case kind == reflect.Pointer:

@@ -75,6 +75,9 @@ func clone(r Result) Result {
 	copyOf(&r.DiskSyncMs)
 	copyOf(&r.Window1)
 	copyOf(&r.Resident)
+	if copyOf(&r.Beside); r.Beside != nil {
+		r.Beside.Phases = slices.Clone(r.Beside.Phases)
+	}
 	return r
 }
 

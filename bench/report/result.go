@@ -28,6 +28,8 @@ type Result struct {
 	Nodes int  `json:"nodes,omitempty"`
 	TLS   bool `json:"tls,omitempty"` // of the devices
 
+	Beside *Beside `json:"beside,omitempty"`
+
 	Rate                float64 `json:"rate,omitempty"`
 	ServerCPUPerMillion float64 `json:"serverCpuPerMillion,omitempty"`
 	ClientCPUPerMillion float64 `json:"clientCpuPerMillion,omitempty"`
@@ -264,6 +266,8 @@ type Phase struct {
 	ServerUnknown string `json:"serverUnknown,omitempty"`
 	// Overload marks a deliberate overload, in which a late generator is expected.
 	Overload bool `json:"overload,omitempty"`
+	// Beside marks a phase that shared the machine with another binary. Its CPU counts, and its latencies do not.
+	Beside bool `json:"beside,omitempty"`
 	// SettleSeconds is how long the open messages took after sending stopped.
 	SettleSeconds float64 `json:"settleSeconds,omitempty"`
 
@@ -288,6 +292,8 @@ type Phase struct {
 	ClientCores float64 `json:"clientCores"`
 	OtherCores  float64 `json:"otherCores"` // by other processes
 	StealCores  float64 `json:"stealCores"`
+	// LoopSeconds is the time for which the server's event loops did not wait for input.
+	LoopSeconds float64 `json:"loopSeconds,omitempty"`
 	// ClientBusy is the share of time in which the generator's loops had work.
 	ClientBusy float64 `json:"clientBusy"`
 

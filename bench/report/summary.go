@@ -50,6 +50,9 @@ var mainFigures = map[string]string{
 }
 
 func (r *Result) mainFigure() string {
+	if b := r.Beside; b != nil && b.CPURatio > 0 {
+		return fmt.Sprintf("the server took %.2f times the CPU of %s", b.CPURatio, b.Binary)
+	}
 	if r.HighestRate > 0 {
 		return fmt.Sprintf("up to %s deliveries a second, 99%% take less than %d ms", Number(r.HighestRate), HoldsMs)
 	}

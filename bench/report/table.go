@@ -106,6 +106,9 @@ func ending(b *strings.Builder, r *Result) {
 		fmt.Fprintf(b, "; checkpoints every %s", every)
 	}
 	b.WriteString("\n")
+	if r.Beside != nil && r.Beside.Result != nil {
+		fmt.Fprintf(b, "beside node %s (%s)\n", r.Beside.Result.Node.Version, r.Beside.Result.Node.Go)
+	}
 	for _, l := range r.Node.Lifted {
 		fmt.Fprintf(b, "limit lifted: %s\n", l)
 	}

@@ -40,6 +40,9 @@ type Env struct {
 	Seed   uint64
 	// Machine that all of this runs on.
 	Machine machine.Machine
+	// Side is set if another binary runs the same scenario at the same time. Both runs then share the
+	// scenario, so it must not change its own fields.
+	Side *Side
 
 	// unobserved, if set, is why samples leave out the counters of the server.
 	unobserved string
@@ -261,10 +264,11 @@ func appendUsers(dst []load.User, users []target.User) []load.User {
 	return dst
 }
 
-// start starts the workers: one in this process, several in their own.
+// start starts the workers: one in this process, several in their own. Each of two sides needs a
+// process too, for its own descriptors and its own count of CPU.
 func (e *Env) start(ctx context.Context, n int) (load.Fleet, error) {
 	var f load.Fleet
-	if n == 1 {
+	if n == 1 && e.Side == nil {
 		worker, err := load.StartLocal(ctx)
 		if err != nil {
 			return nil, err
@@ -278,7 +282,9 @@ func (e *Env) start(ctx context.Context, n int) (load.Fleet, error) {
 		}
 		f = append(f, worker)
 	}
-	e.Printf("%d processes generate the load", n)
+	if n > 1 {
+		e.Printf("%d processes generate the load", n)
+	}
 	return f, nil
 }
 

@@ -98,7 +98,7 @@ func fellShort(made, asked float64) bool { return made < offeredBound*asked-3*ma
 func judge(r *report.Result, p *report.Phase) {
 	judgeServer(r, p)
 	switch late := p.LateMs != nil && p.LateMs.P99 > lateBound; {
-	case late && p.Offered == 0:
+	case late && (p.Offered == 0 || p.Beside):
 		r.Note("%s: the generator was late by %.1f ms at p99: the figures understate the node", p.Name, p.LateMs.P99)
 	case late && !p.Overload && p.SentMs != nil && p.LateMs.P99 <= lateShare*p.SentMs.P99:
 		r.Note("%s: the generator was late by %.1f ms at p99, up to %.0f %% of the latencies: they understate the node",
@@ -116,7 +116,7 @@ func judge(r *report.Result, p *report.Phase) {
 	if p.ClientBusy > busyBound {
 		r.Note("%s: the generator was busy %.0f %% of the time: it may be the bottleneck", p.Name, 100*p.ClientBusy)
 	}
-	if p.OtherCores > othersBound*float64(r.Machine.Cores) {
+	if !p.Beside && p.OtherCores > othersBound*float64(r.Machine.Cores) {
 		r.Note("%s: other processes used %.2f cores", p.Name, p.OtherCores)
 	}
 	if p.StealCores > 0.05 {

@@ -73,6 +73,7 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 	w.env.vet(&before, &after)
 	p = phase(before, after, seen)
 	p.Name, p.Offered, p.OfferedVisits, p.Overload = s.Name, s.Drive.Rate, s.Drive.Visits, s.Overload
+	p.Beside = w.env.Side != nil
 	if err == nil {
 		halted := time.Now()
 		err = w.coolDown(ctx, s)
@@ -94,6 +95,9 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 
 // warmUp starts a phase's load, and returns the sample with which its measured part begins.
 func (w *World) warmUp(ctx context.Context, s PhaseSpec) (first sample, err error) {
+	if err := w.env.Side.meet(ctx); err != nil {
+		return first, err
+	}
 	was, err := w.status(ctx)
 	if err != nil {
 		return first, err
@@ -168,6 +172,7 @@ const (
 	metricSyncTime    = "rookery_raftlog_sync_seconds_sum"
 	metricFileSyncs   = "rookery_store_files_synced_total"
 	metricLogBytes    = "rookery_raftlog_appended_bytes_total"
+	metricLoopBusy    = "rookery_loop_busy_seconds_total"
 	metricPauseMax    = `go_gc_duration_seconds{quantile="1"}`
 	metricPauseSum    = "go_gc_duration_seconds_sum"
 	metricPauses      = "go_gc_duration_seconds_count"
@@ -243,7 +248,7 @@ func phase(a, b sample, seen sample) report.Phase {
 	written := b.process.BytesWritten - a.process.BytesWritten
 	p := report.Phase{
 		Seconds: took, Messages: b.load.Tally.Accepted - a.load.Tally.Accepted,
-		ServerCores: server / took, ClientCores: client / took,
+		ServerCores: server / took, ClientCores: client / took, LoopSeconds: diff(metricLoopBusy),
 		StealCores: (b.system.Steal - a.system.Steal).Seconds() / took,
 		OtherCores: otherCores(a, b), ServerUnknown: b.unknown,
 		ClientBusy: 1 - (b.load.Idle-a.load.Idle).Seconds()/(b.load.Run-a.load.Run).Seconds(),

@@ -48,6 +48,7 @@ const (
 	phoneChats  = "direct,groups8,groups40,mixed"
 	directChats = "direct"
 	mixedChats  = "mixed"
+	awayChats   = "away" // direct chats with offline phones, which fetch each message at a visit
 )
 
 // How long an idle user stays in memory, among waking users and by the node's default.
@@ -79,7 +80,7 @@ func (p *Phones) Flags(fs *flag.FlagSet) {
 func (p *Phones) flags(fs *flag.FlagSet) {
 	p.loadFlags(fs)
 	fs.IntVar(&p.History, "history", 1, "earlier messages to each contact and group")
-	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas")
+	fs.StringVar(&p.Chats, "chats", p.Chats, "phases to run, separated by commas: direct, groups8, groups40, mixed or away")
 	fs.DurationVar(&p.HibernateAfter, "hibernate-after", wakingHibernateAfter, "the node's hibernate-after, which --self sets")
 	fs.BoolVar(&p.Resident, "resident", p.Resident, "the node keeps its default timers for hibernation and checkpoints, so that users stay in memory")
 	fs.BoolVar(&p.Floor, "floor", true, "run the scenario floor first, to compare direct chats or visits with; --floor=false skips that")
@@ -137,6 +138,8 @@ func (p *Phones) visits(rate float64) float64 {
 
 func (p *Phones) hasVisits() bool { return p.visits(p.Rate) > 0 }
 
+func (p *Phones) searches() bool { return p.Search && !p.Restarts && len(p.Ramp) == 1 }
+
 // Settings make users hibernate and rows leave memory within seconds, as those of a far larger
 // population do between two messages. Resident users have the node's default timers.
 func (p *Phones) Settings() Settings {
@@ -167,7 +170,12 @@ func (p *Phones) hibernationOverridden(flags []string) bool {
 func (p *Phones) Validate() error {
 	var f faults
 	for name := range strings.SplitSeq(p.Chats, ",") {
-		f.check(slices.Contains(strings.Split(phoneChats, ","), name), "chats: %q is not one of %s", name, phoneChats)
+		known := phoneChats + "," + awayChats
+		f.check(slices.Contains(strings.Split(known, ","), name), "chats: %q is not one of %s", name, known)
+	}
+	if p.hasChats(awayChats) {
+		f.check(p.hasVisits(), "chats: away needs visits: give --connects")
+		f.check(!p.searches(), "chats: away has no time of delivery to search by: give --search=false")
 	}
 	f.check(p.Users >= 40, "users: %d must be at least 40", p.Users)
 	f.check(p.Offline >= 0 && p.Offline <= 0.5, "offline: %g must be between 0 and 0.5", p.Offline)
@@ -238,7 +246,9 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 		if last, err = p.ramp(ctx, w, r, chats, chats); err != nil {
 			return nil, err
 		}
-		*figures[chats] = last.Chat()
+		if chats != awayChats {
+			*figures[chats] = last.Chat()
+		}
 		if n := last.DeliveriesPerSecond * last.Seconds; chats == mixedChats && n > 0 {
 			r.BytesWrittenPerDelivery = float64(last.BytesWritten) / n
 		}
@@ -250,7 +260,7 @@ func (p *Phones) run(ctx context.Context, env *Env, name string) (_ *report.Resu
 			return nil, err
 		}
 	}
-	if p.Search && !p.Restarts && len(p.Ramp) == 1 {
+	if p.searches() && env.Side == nil {
 		if err := p.search(ctx, w, r, last); err != nil {
 			return nil, err
 		}
@@ -359,8 +369,12 @@ func (p *Phones) profile(ctx context.Context, env *Env, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(p.Profiles, 0o755); err != nil {
+	dir := p.Profiles
+	if env.Side != nil && env.Side.second {
+		dir = filepath.Join(dir, "beside")
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(p.Profiles, name+".pprof"), data, 0o644)
+	return os.WriteFile(filepath.Join(dir, name+".pprof"), data, 0o644)
 }

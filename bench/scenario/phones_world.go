@@ -224,6 +224,10 @@ func (w *phoneWorld) setPushTargets(ctx context.Context, users []target.User, fr
 // traffic returns the open loop that makes so many deliveries a second, with its visits.
 func (w *phoneWorld) traffic(chats string, deliveries float64) (d load.Drive) {
 	d.Visits = w.visits(deliveries)
+	if chats == awayChats {
+		d.Rate, d.ToOffline = deliveries, true
+		return d
+	}
 	kinds := slices.DeleteFunc(slices.Clone(w.kinds), func(k chatKind) bool { return chats != mixedChats && chats != k.name })
 	for _, k := range kinds {
 		rate := deliveries / float64(len(kinds)) / k.reach

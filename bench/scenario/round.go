@@ -68,6 +68,9 @@ func (r roundSpec) over(was, s load.Status) bool {
 
 // round measures a round, with its acks.
 func (w *World) round(ctx context.Context, r roundSpec) (report.Phase, error) {
+	if err := w.env.Side.meet(ctx); err != nil {
+		return report.Phase{}, err
+	}
 	was, err := w.fleet.Status(ctx)
 	if err != nil {
 		return report.Phase{}, err

@@ -1,0 +1,76 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/scenario"
+)
+
+// besideScenarios have the flag --beside. Their phases are known in advance, and all wait for the other side.
+var besideScenarios = []string{"cold", "devices", "groups", "mixed", "pairs", "peak", "phones"}
+
+// checkBeside finds a wrong --beside before the other side has been set up.
+func checkBeside(binary string) error {
+	if _, err := exec.LookPath(binary); err != nil {
+		return fmt.Errorf("beside: it must be a rookery binary: %w", err)
+	}
+	return nil
+}
+
+// onceBeside makes one run on each of two binaries at the same time, and returns the result of the
+// first with its ratios to the second. Whatever slows the machine then slows both alike.
+func (o *options) onceBeside(ctx context.Context, p Program, s scenario.Scenario) (*report.Result, error) {
+	ours := *o
+	ours.probe = 0 // each probe would measure the other side
+	theirs := ours
+	theirs.binary = o.beside
+	ours.side, theirs.side = scenario.NewSides()
+	labelled := p
+	labelled.Err = &prefixWriter{w: p.Err, prefix: "beside: "}
+
+	var other *report.Result
+	var otherErr error
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer theirs.side.Leave()
+		other, otherErr = theirs.once(ctx, labelled, s)
+	})
+	r, err := ours.once(ctx, p, s)
+	ours.side.Leave()
+	running.Wait()
+
+	if otherErr != nil && (err == nil || errors.Is(err, scenario.ErrOtherSideEnded)) {
+		err = fmt.Errorf("--beside %s: %w", o.beside, otherErr)
+	}
+	switch {
+	case r == nil:
+	case err != nil:
+		r.Incomplete, r.Valid = cmp.Or(r.Incomplete, err.Error()), false
+	default:
+		r.SetBeside(o.beside, other)
+	}
+	return r, err
+}
+
+// prefixWriter labels every line. Each Write must hold whole lines.
+type prefixWriter struct {
+	w      io.Writer
+	prefix string
+}
+
+func (p *prefixWriter) Write(b []byte) (int, error) {
+	lines := slices.Collect(strings.Lines(string(b)))
+	if _, err := io.WriteString(p.w, p.prefix+strings.Join(lines, p.prefix)); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
