@@ -49,11 +49,20 @@ func (r *Result) SetBeside(binary string, other *Result) {
 		r.judgeBeside(ours, theirs, ourWork, theirWork)
 		r.Beside.Phases = append(r.Beside.Phases, PhaseRatios{
 			Name:      ours.Name,
-			CPURatio:  cpu.add(ours.ServerCores*ours.Seconds, theirs.ServerCores*theirs.Seconds*ourWork/theirWork),
+			CPURatio:  cpu.add(ours.cpuSeconds(), theirs.cpuSeconds()*ourWork/theirWork),
 			LoopRatio: loop.add(ours.LoopSeconds, theirs.LoopSeconds*ourWork/theirWork),
 		})
 	}
 	r.Beside.CPURatio, r.Beside.LoopRatio = cpu.ratio(), loop.ratio()
+}
+
+// cpuSeconds is the server's CPU in a phase. The Seconds of a round of messages leave out the wait
+// for its last acks, so its cores do not give that.
+func (p *Phase) cpuSeconds() float64 {
+	if p.Messages > 0 {
+		return p.ServerCPUPerMillion * float64(p.Messages) / 1e6
+	}
+	return p.ServerCores * p.Seconds
 }
 
 // work returns how much two phases did of what the first did most: deliveries, messages, visits or

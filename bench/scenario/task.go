@@ -74,7 +74,7 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 	}
 	w.env.vet(&before, &after)
 	p := phase(before, after, sample{pause: after.metrics[metricPauseMax], process: machine.Process{Anonymous: anonymous}})
-	p.Name = t.Name
+	p.Name, p.Beside = t.Name, w.env.Side != nil
 	p.Messages = t.Of.of(before.load, after.load)
 	from, to := t.Took(st)
 	if p.Seconds = time.Duration(to - from).Seconds(); p.Seconds > 0 {
