@@ -3,6 +3,7 @@ package load
 import (
 	"cmp"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -86,6 +87,7 @@ func (e *Engine) begin(d Drive) error {
 	}
 	if d.Rate > 0 {
 		e.schedule = pace.New(d.Rate, d.To-d.From, e.setup.Seed+e.drives)
+		e.picks = rand.New(rand.NewPCG(e.setup.Seed, e.drives))
 		return nil
 	}
 	for f := d.From; f < d.To; f++ {
@@ -118,23 +120,23 @@ func (e *Engine) take() {
 // pick returns the flow that acts at a turn of the schedule.
 func (e *Engine) pick(turn int) int {
 	if e.choices != nil {
-		return e.choices[e.rng.IntN(len(e.choices))]
+		return e.choices[e.picks.IntN(len(e.choices))]
 	}
 	parts := e.drive.Parts
 	if len(parts) == 0 {
 		return e.drive.From + turn
 	}
-	for x := e.rng.Float64() * e.drive.Rate; len(parts) > 1 && x >= parts[0].Rate; parts = parts[1:] {
+	for x := e.picks.Float64() * e.drive.Rate; len(parts) > 1 && x >= parts[0].Rate; parts = parts[1:] {
 		x -= parts[0].Rate
 	}
-	return parts[0].From + e.rng.IntN(parts[0].To-parts[0].From)
+	return parts[0].From + e.picks.IntN(parts[0].To-parts[0].From)
 }
 
 // act runs one scheduled action of a flow.
 func (e *Engine) act(f int, intended, now int64) {
 	m := e.drive.Mix
 	if m.Send < m.sum() {
-		x := e.rng.Float64() * m.sum()
+		x := e.picks.Float64() * m.sum()
 		if x -= m.Send; x >= 0 {
 			e.other(f, x)
 			return

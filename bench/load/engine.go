@@ -86,11 +86,12 @@ type Engine struct {
 	drive    *Drive
 	driven   int64 // when the drive began
 	schedule *pace.Schedule
-	choices  []int   // the flows of Drive.ToOffline
-	stalled  []int32 // flows that wait to resume after an error
-	resumeAt int64   // when upkeep next looks at them
-	inFlight int     // limit of a conversation, from welcome
-	sendRate float64 // from welcome
+	picks    *rand.Rand // of flows and actions only, so that a seed gives the same ones however the server answers
+	choices  []int      // the flows of Drive.ToOffline
+	stalled  []int32    // flows that wait to resume after an error
+	resumeAt int64      // when upkeep next looks at them
+	inFlight int        // limit of a conversation, from welcome
+	sendRate float64    // from welcome
 
 	probes   []int  // their conns
 	drives   uint64 // so far: each has a schedule of its own, the same in every run
