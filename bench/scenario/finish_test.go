@@ -23,6 +23,7 @@ func TestLateInAClosedLoop(t *testing.T) {
 func TestLateInAnOpenLoop(t *testing.T) {
 	for _, c := range []struct {
 		late, sent float64 // ms, p99
+		beside     bool
 		valid      bool
 		notes      int
 	}{
@@ -30,11 +31,12 @@ func TestLateInAnOpenLoop(t *testing.T) {
 		{late: 11, sent: 20},
 		{late: 30, sent: 300, valid: true, notes: 1},
 		{late: 31, sent: 300},
+		{late: 31, sent: 300, beside: true, valid: true, notes: 1}, // only the CPU counts
 		{late: 11}, // nothing was measured
 	} {
 		r := report.New("x")
 		r.Machine.Cores = 2
-		p := report.Phase{Name: "open", Seconds: 10, Offered: 100, LateMs: &latency.Quantiles{P99: c.late, Count: 1000}}
+		p := report.Phase{Name: "open", Seconds: 10, Offered: 100, Beside: c.beside, LateMs: &latency.Quantiles{P99: c.late, Count: 1000}}
 		if c.sent > 0 {
 			p.SentMs = &latency.Quantiles{P99: c.sent, Count: 1000}
 		}
