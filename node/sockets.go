@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
@@ -40,6 +41,9 @@ func (s sockets) Pending(conn uint64) int {
 // Ping implements session.Pinger.
 func (s sockets) Ping(conn uint64, data []byte) { s.conns.Ping(conns.ID(route.LocalID(conn)), data) }
 
+// PostponePing implements session.Pinger.
+func (s sockets) PostponePing(conn uint64) { s.conns.PostponePing(conns.ID(route.LocalID(conn))) }
+
 func (s sockets) Read(conn uint64, r session.Reading) {
 	switch {
 	case route.IsStream(conn): // a stream has no input
@@ -51,7 +55,7 @@ func (s sockets) Read(conn uint64, r session.Reading) {
 }
 
 func (s sockets) Admit(conn uint64, heartbeat time.Duration, expires time.Time, a session.Arrival) {
-	expires = s.clock.Deadline(expires)
+	expires = connectionEnd(time.Now(), s.clock.Deadline(expires), rand.Float64())
 	if a == session.Back {
 		s.conns.Gate.Returned()
 	}

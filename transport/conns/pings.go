@@ -16,6 +16,20 @@ func (c *Conns) Ping(id ID, data []byte) {
 	}
 }
 
+// pingGrace is the part of a heartbeat by which a client's own ping may be late. With that, the
+// server's ping still comes before the Go SDK misses it, after a quarter of a heartbeat.
+const pingGrace = 8
+
+// PostponePing tells that the client has sent a ping frame, as a browser must. While those come at
+// every heartbeat, the server sends no pings. Other messages postpone nothing, because they may get
+// no answer, and the client may be watching for pings.
+func (c *Conns) PostponePing(id ID) {
+	if r := c.table.findOpen(id); r != nil && r.established(c.now) {
+		r.pinged = c.now.plus(r.heartbeat / pingGrace)
+		r.flags |= wasPinged
+	}
+}
+
 func (c *Conns) gotPong(id ID, r *record, data []byte) {
 	if len(data) == 0 || r.state != open || r.flags&isEcho != 0 {
 		return

@@ -70,7 +70,7 @@ const (
 	isAuthenticated
 	isQueued  // is in Conns.writers
 	peerDone  // the peer's close frame has arrived, or its input is meaningless
-	wasPinged // so it is at least one heartbeat old
+	wasPinged // so record.pinged no longer tells its age
 )
 
 const pausedAtAll = pausedByNode | pausedByPressure
@@ -81,7 +81,7 @@ type record struct {
 	parser     ws.Parser
 	generation uint32
 	seen       tick             // the last complete message or resume
-	pinged     tick             // the last ping, or when it opened
+	pinged     tick             // the next ping is due a heartbeat later; at first, when it opened
 	heartbeat  tick             // the interval; after open, the bytes discarded so far
 	partial    tick             // when the partial message began, or never
 	slow       tick             // start of the slow-consumer period, or never

@@ -99,7 +99,9 @@ func (c *Conns) checkTimers(id ID, r *record) {
 		c.beginClose(id, r, f)
 	default:
 		if r.pinged.plus(r.heartbeat).reached(c.now) {
-			r.pinged = c.now
+			// Each connection keeps its rhythm. After a stall, all that fell due in it would otherwise
+			// be pinged together from then on.
+			r.pinged = (c.now - (c.now-r.pinged)%r.heartbeat).plus(0)
 			r.flags |= wasPinged
 			c.counts.pings++
 			c.write(id, r, ws.AppendHeader(c.head[:0], ws.Ping, 0), nil)

@@ -153,6 +153,9 @@ func (g *Gateway) dispatch(s *session, f *clientpb.ClientFrame, broken *nodepb.F
 		g.subscriptions.unsubscribe(s, f.GetRef(), b.Unsubscribe)
 	case *clientpb.ClientFrame_Ping:
 		g.output.write(s, &clientpb.ServerFrame{Ref: f.GetRef(), Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}})
+		if g.pacer.canPing(s) {
+			g.pacer.pinger.PostponePing(s.conn)
+		}
 	case *clientpb.ClientFrame_Hello:
 		g.close(s, CloseMalformed, "hello: the session has begun already")
 	}

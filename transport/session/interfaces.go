@@ -16,7 +16,7 @@ type Conns interface {
 	// Read pauses or resumes reading from the connection.
 	Read(conn uint64, r Reading)
 	// Admit marks the connection as authenticated and sets its heartbeat. When the token expires,
-	// the connection is closed with CloseUnauthenticated.
+	// or a little earlier, the connection is closed with CloseUnauthenticated.
 	Admit(conn uint64, heartbeat time.Duration, expires time.Time, a Arrival)
 	// Close closes the connection; a call of Gateway.Closed follows.
 	Close(conn uint64, code uint16, reason string)

@@ -12,6 +12,8 @@ import (
 type Pinger interface {
 	// Ping queues a WebSocket ping, whose data comes back in Gateway.Pong.
 	Ping(conn uint64, data []byte)
+	// PostponePing skips the heartbeat's next ping, because the client has sent its own.
+	PostponePing(conn uint64)
 }
 
 // pacer holds entries back while a client has more to receive than its link carries in

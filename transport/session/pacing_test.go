@@ -20,6 +20,8 @@ type link struct {
 	busy   time.Duration // for all that was sent
 	worst  time.Duration // the longest that an answer would have taken
 	pongs  []duePong
+
+	postponed int // pings of the heartbeat
 }
 
 type duePong struct {
@@ -40,6 +42,8 @@ func (l *link) Ping(conn uint64, data []byte) {
 		l.pongs = append(l.pongs, duePong{l.idleAt.Add(l.roundTrip), slices.Clone(data)})
 	}
 }
+
+func (l *link) PostponePing(uint64) { l.postponed++ }
 
 // drain pushes n messages at once, and answers the session's pulls until it has written them all.
 func (l *link) drain(n uint64, payload int) {
@@ -130,4 +134,15 @@ func TestChannelLogFollowsTheLink(t *testing.T) {
 	s.g.Flush()
 	s.expect(reading1)
 	s.channelPage(1, &nodepb.ChannelPage{Entries: entries[1:], UpTo: 3, Last: 3})
+}
+
+// A ping frame replaces the server's ping. A frame that gets no answer must not.
+func TestOnlyAPingFramePostponesThePing(t *testing.T) {
+	l := &link{perSecond: 1 << 20}
+	l.connect(newScene(t, nil))
+	l.attach()
+	l.write(`{"typing":{"conversation":{"user":"bob"}}}`, `{"ping":{}}`, `{"typing":{"conversation":{"user":"bob"}}}`)
+	if l.postponed != 1 {
+		t.Errorf("%d pings were postponed, want 1", l.postponed)
+	}
 }
