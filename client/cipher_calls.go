@@ -81,6 +81,9 @@ func (c *Client) pause(d time.Duration) bool {
 
 // tryCipherCall returns status 0 if the request should be repeated.
 func (c *Client) tryCipherCall(call e2ee.Call, in any) (status int, body []byte, wait time.Duration) {
+	if c.isCheck(call) {
+		defer c.takeTurn()()
+	}
 	var answer json.RawMessage
 	var out any
 	if call.Method != http.MethodDelete {

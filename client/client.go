@@ -39,6 +39,7 @@ type Client struct {
 
 	receiving chan struct{}       // semaphore for Next, Receive and Run
 	bot       atomic.Pointer[bot] // set during Run
+	checking  chan struct{}       // semaphore of takeTurn
 	closing   sync.Once
 	closeErr  error
 	storeErr  error // set by the loop; read only after it has ended
@@ -109,6 +110,7 @@ func newClient(cfg Config) (*Client, error) {
 		done:       make(chan struct{}),
 		identified: make(chan struct{}),
 		receiving:  make(chan struct{}, 1),
+		checking:   make(chan struct{}, 1),
 	}
 	c.logger.Store(cfg.Logger)
 	return c, nil
@@ -332,8 +334,8 @@ func (c *Client) Unsent() []Draft {
 }
 
 // Wake tells the client that the network came back or changed, or that the machine
-// woke up. It ends the wait of StateWaiting, and checks within 5 s whether an open
-// connection still works.
+// woke up. It ends the wait of StateWaiting within half a second, and checks within 5 s
+// whether an open connection still works.
 func (c *Client) Wake() {
 	select {
 	case c.requests <- request{in: core.Wake{}}:

@@ -76,6 +76,8 @@ func (c *Client) tryVaultCall(call vault.Call) ([]byte, error) {
 		return []byte(id), err
 	case call.Download != "":
 		return c.DownloadMedia(c.ctx, call.Download, int64(call.Size), nil)
+	case call.Method == http.MethodGet && call.Path == "/v1/vault":
+		defer c.takeTurn()()
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, 2*restTimeout) // the call may wait for a token first
 	defer cancel()

@@ -162,6 +162,7 @@ func (c *Client) listNodes(e core.ListNodes) {
 	var answer struct {
 		Nodes []core.Endpoint `json:"nodes"`
 	}
+	defer c.takeTurn()()
 	ctx, cancel := context.WithTimeout(c.ctx, restTimeout)
 	defer cancel()
 	if err := c.rest.at(ctx, at, http.MethodGet, "/v1/nodes", nil, nil, &answer); err != nil {

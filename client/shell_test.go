@@ -399,7 +399,7 @@ func TestBackoff(t *testing.T) {
 		begin := time.Now()
 		c.Wake()
 		s.greet()
-		if d := time.Since(begin); d > 0 {
+		if d := time.Since(begin); d > time.Second/2 {
 			t.Errorf("woken, it waited for %v", d)
 		}
 	})

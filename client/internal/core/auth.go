@@ -117,7 +117,7 @@ func (a *auth) noToken(in NoToken) {
 		a.conn.stop(Unauthenticated, in.Err)
 	default:
 		a.conn.err = in.Err
-		a.conn.retryAfter(max(in.After, a.conn.backoff()))
+		a.conn.retryAfter(max(in.After+a.conn.jitter(), a.conn.backoff()))
 	}
 }
 
@@ -181,32 +181,37 @@ func (a *auth) adoptURL() {
 	}
 }
 
-// unauthenticated handles a refused token. It reconnects at once if it already has a
-// newer one, and otherwise gets one.
-func (a *auth) unauthenticated(err error) {
+// unauthenticated handles a refused token. It reconnects if it already has a newer one,
+// and otherwise gets one. lived means that the token has ended a session.
+func (a *auth) unauthenticated(err error, lived bool) {
 	a.conn.err = err
 	a.refusals++
 	a.conn.state = asking
 	switch {
 	case a.refusals > tokenTries:
 		a.conn.stop(Unauthenticated, err)
-	case a.device.Token != a.used:
-		a.conn.dial() // a fresh one came while the old one was in use
+	case a.device.Token != a.used: // a fresh one came while the old one was in use, so nothing is logged
+		a.conn.retryAt = a.env.now.Add(a.conn.jitter())
+		a.conn.become(backoff)
 	case a.env.cfg.HasSource || a.env.cfg.HasPassword || a.device.Refresh != "":
 		a.device.Token = ""
-		a.conn.retryAfter(a.tokenRetryDelay())
+		a.conn.retryAfter(a.tokenRetryDelay(lived))
 	default:
 		a.conn.stop(Unauthenticated, err)
 	}
 }
 
-// tokenRetryDelay is 0 after the first refusal, which is normally just an expired
-// token.
-func (a *auth) tokenRetryDelay() time.Duration {
-	if a.refusals == 1 {
+// tokenRetryDelay is short after the first refusal, which is normally just an expired
+// token. A refused hello needs no jitter, because its attempt has had some.
+func (a *auth) tokenRetryDelay(lived bool) time.Duration {
+	switch {
+	case a.refusals > 1:
+		return a.conn.backoff()
+	case lived:
+		return a.conn.jitter()
+	default:
 		return 0
 	}
-	return a.conn.backoff()
 }
 
 // unlinked forgets the device, so that opening the store again links a new one.

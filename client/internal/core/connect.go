@@ -174,12 +174,14 @@ func (c *connection) markAlive() {
 	c.session.lastSeen, c.session.pinged, c.session.probe = c.env.now, false, time.Time{}
 }
 
-// wake handles a possible network change. It connects now, or probes the open
+// wake handles a possible network change. It shortens the backoff, or probes the open
 // connection instead of waiting for a heartbeat timeout.
 func (c *connection) wake() {
 	switch {
 	case c.state == backoff:
-		c.connect()
+		if soon := c.env.now.Add(c.jitter()); soon.Before(c.retryAt) {
+			c.retryAt = soon
+		}
 	case c.state == online && c.session.probe.IsZero() && !c.inbox.held:
 		c.session.pinged, c.session.probe = true, c.env.now.Add(probeLimit)
 		c.sendPing()
@@ -254,7 +256,7 @@ func (c *connection) lost(code int, err error) {
 		c.state = backoff
 		c.auth.unlinked(err)
 	case code == codeUnauthenticated:
-		c.auth.unauthenticated(err)
+		c.auth.unauthenticated(err, lived)
 	case code >= codeMalformed && code < codeMalformed+100: // including unknown ones: 41xx is permanent
 		c.state = backoff
 		c.stop(Malformed, err)
@@ -282,7 +284,7 @@ func (c *connection) pause(code int) time.Duration {
 	wait := c.backoff()
 	if code == codeGoingAway || code == codeRestart || code == 0 || !c.awayUntil.IsZero() {
 		if left := c.awayUntil.Sub(c.env.now); left > 0 {
-			return left
+			return left + c.jitter()
 		}
 	}
 	return wait
@@ -297,6 +299,11 @@ func (c *connection) backoff() time.Duration {
 	}
 	c.attempts++
 	return time.Duration(float64(bound) * c.env.roll)
+}
+
+// jitter returns a short random wait, for an attempt whose cause may have reached many clients at once.
+func (c *connection) jitter() time.Duration {
+	return time.Duration(float64(min(c.env.cfg.Backoff, jitterLimit)) * c.env.roll)
 }
 
 func (c *connection) retryAfter(d time.Duration) {

@@ -18,7 +18,7 @@
 //
 // # States
 //
-//	backoff ─ time, Wake ─▶ asking (a token) ─▶ dialling ─▶ greeting ─ welcome ─▶ online
+//	backoff ──── time ────▶ asking (a token) ─▶ dialling ─▶ greeting ─ welcome ─▶ online
 //	   ▲                        │                   │           │                  │ │
 //	   │◀───────────────────────┴───── failed ──────┴───────────┴──── Lost ────────┘ │ goAway
 //	   │◀──────────────────────────────────────────────────────────── Lost ── leaving ◀

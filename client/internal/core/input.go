@@ -59,7 +59,7 @@ type (
 	}
 )
 
-// Wake ends a backoff, or probes the connection.
+// Wake shortens a backoff, or probes the connection.
 type Wake struct{}
 
 // Token is the response to GetToken.

@@ -16,6 +16,7 @@ const (
 	window           = 32               // unanswered sends per conversation, and unsynced results; see transmit
 	holdLimit        = 3 * time.Second  // longest read pause; then entries are dropped and fetched again later
 	ackEvery         = 64               // most entries taken before an ack is sent
+	jitterLimit      = time.Second / 2  // see connection.jitter
 	probeLimit       = 5 * time.Second  // for a sign of life after Wake
 	greetLimit       = 15 * time.Second // from dialling to welcome
 	readKept         = 30 * time.Second // a read mark counts as delivered if its connection lives this long
