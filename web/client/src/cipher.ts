@@ -1,10 +1,13 @@
 import { errorOf, hasCode, isQuarantined, problem, problemOf, RookeryError, type Problem } from "./errors.js";
 import type { Login } from "./login.js";
-import { loadMachine, type Machine, type Op, type Plaintext, type Request, type Response, type RestCall, type Result } from "./machine.js";
+import { loadMachine, type Machine, type Op, type Plaintext, type Request, type Response, type RestCall, type Result, type VaultCall } from "./machine.js";
 import { newOwnRecord } from "./outbox-record.js";
 import { runVaultCall } from "./recovery.js";
 import { keys, type Changes } from "./store.js";
 import { backoff, sleep, Timer } from "./timer.js";
+
+/** How long a check waits for another, which may hang on a dead connection. */
+const turnWait = 5000;
 
 /** What the cipher needs of the engine. */
 export interface CipherHost {
@@ -43,6 +46,8 @@ export class Cipher {
   readonly #waiting = new Set<() => void>();
   /** Ends the pauses between attempts. */
   #pauses = new AbortController();
+  /** Aborts when the latest check has ended. */
+  #lastCheck: AbortSignal | undefined;
 
   /** Starts to load the module. `records` may have the store's other records too. */
   constructor(host: CipherHost, login: Login, records: [string, string][]) {
@@ -153,7 +158,7 @@ export class Cipher {
 
     for (const [key, value] of sends) this.#host.queue(key, value);
     for (const call of response.calls ?? []) void this.#call(call);
-    for (const call of response.vaultCalls ?? []) void runVaultCall(this.#login, call, signal).then((answer) => this.tell({ op: "vaultAnswer", call: call.id, answer }));
+    for (const call of response.vaultCalls ?? []) void this.#vaultCall(call);
     if (response.wake) this.#wakeTimer.set(response.wake - Date.now(), () => this.tell({ op: "flush" }));
     if (request.op === "answer" || response.resume) this.#waiting.forEach((resume) => resume());
     this.ready = response.ready ?? false;
@@ -168,14 +173,37 @@ export class Cipher {
     return [`${this.#keys.outbox}${String(this.#lastPosition).padStart(16, "0")}.${id}`, JSON.stringify(newOwnRecord(id, to.group ?? to.user ?? ""))];
   }
 
+  /**
+   * Each connection is followed by checks of the user's own devices, the prekeys and the vault. They take turns, so that
+   * they share one HTTP connection: a server spends more on a TLS handshake than on all of them.
+   */
+  async #schedule<T>(call: RestCall | VaultCall, request: () => Promise<T>): Promise<T> {
+    if (!("path" in call && this.#isCheck(call))) return request();
+    const [previous, own] = [this.#lastCheck, new AbortController()];
+    this.#lastCheck = own.signal;
+    if (previous && !previous.aborted) await sleep(turnWait, previous);
+    return request().finally(() => own.abort());
+  }
+
+  #isCheck({ method, path, body = "" }: RestCall): boolean {
+    if (path === "/v1/identities") return body.includes(JSON.stringify(this.#login.user));
+    return method === "GET" && (path === "/v1/prekeys" || path === "/v1/vault");
+  }
+
+  async #vaultCall(call: VaultCall): Promise<void> {
+    const answer = await this.#schedule(call, () => runVaultCall(this.#login, call, this.#stopping.signal));
+    this.tell({ op: "vaultAnswer", call: call.id, answer });
+  }
+
   /** Repeats a request until its answer is final, and passes that to the machine. */
-  async #call({ id, method, path, body }: RestCall): Promise<void> {
+  async #call(call: RestCall): Promise<void> {
+    const { id, method, path, body } = call;
     const { signal } = this.#stopping;
     const headers = body ? { "Content-Type": "application/json" } : undefined;
     for (let failures = 0; !signal.aborted; failures++) {
       const pause = this.#pauses.signal;
       try {
-        const answer = await this.#login.send({ method, path, headers, body, signal, repeatable: true, read: (response) => response.text() });
+        const answer = await this.#schedule(call, () => this.#login.send({ method, path, headers, body, signal, repeatable: true, read: (response) => response.text() }));
         if (answer) JSON.parse(answer); // a captive portal's page is no answer
         return this.tell({ op: "answer", call: id, status: 200, body: answer });
       } catch (e) {

@@ -295,7 +295,7 @@ export class Client {
     await this.#writeThen(changes, { type: "unsubscribe", group: channel });
   }
 
-  /** Reconnects now, or checks the open connection. A browser's client calls it when the network or the page returns. */
+  /** Reconnects within half a second, or checks the open connection. A browser's client calls it when the network or the page returns. */
   wake(): void {
     this.#command({ type: "wake" });
   }

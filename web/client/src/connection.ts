@@ -3,7 +3,7 @@ import { hasCode, problem, problemOf, type Problem } from "./errors.js";
 import type { GoAway, ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
 import { loggedOut, type Login } from "./login.js";
 import { Socket, type Session } from "./socket.js";
-import { backoff, Timer } from "./timer.js";
+import { backoff, jitter, Timer } from "./timer.js";
 import type { ConnectionState, Rule } from "./types.js";
 
 /** The close codes of docs/protocol.md that the client treats specially. */
@@ -45,6 +45,7 @@ export class Connection {
   #goAway: GoAway | undefined;
 
   #failures = 0;
+  #retryAt = 0;
   /** The token that the server refused last, and how many it refused in a row. */
   #refusedToken = "";
   #refusals = 0;
@@ -63,16 +64,23 @@ export class Connection {
     void this.#connect();
   }
 
-  /** Connects now, or checks the open connection. */
+  /** Shortens the backoff, or checks the open connection. */
   wake(): void {
-    if (this.#socket) this.#socket.probe();
-    else if (this.#retry.pending) void this.#connect();
+    if (this.#socket) return this.#socket.probe();
+    // A timer stands still while the computer sleeps, so one that is overdue may be far from its end.
+    const [soon, left] = [jitter(), this.#retryAt - Date.now()];
+    if (this.#retry.pending && (soon < left || left < 0)) this.#retryIn(soon);
   }
 
-  /** Replaces the open connection at once. */
-  restart(why: string): void {
+  /** Ends the open connection. The next one follows the backoff. */
+  drop(why: string): void {
     this.#socket?.drop(why);
-    this.wake();
+  }
+
+  /** Replaces the open connection at once, for a cause that is this client's own. */
+  restart(why: string): void {
+    this.drop(why);
+    if (this.#retry.pending) void this.#connect();
   }
 
   async stop(): Promise<void> {
@@ -102,7 +110,7 @@ export class Connection {
     } catch (e) {
       const error = problemOf(e, "network");
       if (hasCode(e, "unauthenticated", "permission_denied", "store")) this.#listener.failed(error);
-      else this.#wait(Math.max(error.retryAfterMs, backoff(this.#failures++)), error);
+      else this.#wait(Math.max(error.retryAfterMs + jitter(), backoff(this.#failures++)), error);
     }
   }
 
@@ -166,7 +174,8 @@ export class Connection {
       return this.#listener.failed(problemOf(loggedOut()));
     } else if (code === closeCode.unauthenticated) {
       this.#refusedToken = this.#token;
-      return this.#wait(this.#refusals++ === 0 ? 0 : backoff(this.#refusals), problem("unauthenticated", why, { retryable: true }));
+      const firstWait = welcomed ? jitter() : 0; // the attempt of a refused hello has had its jitter
+      return this.#wait(this.#refusals++ === 0 ? firstWait : backoff(this.#refusals), problem("unauthenticated", why, { retryable: true }));
     } else if (code >= 4100 && code < 4200) {
       return this.#listener.failed(problem("protocol", why));
     }
@@ -177,12 +186,17 @@ export class Connection {
     if (alternate) this.#base = alternate;
     else if (!welcomed || code === closeCode.unavailable) this.#base = http.after(this.#base);
     const error = problem(code === closeCode.unavailable ? "unavailable" : "network", why, { retryable: true });
-    this.#wait(Math.max(this.#goAway?.reconnectAfterMs ?? 0, backoff(this.#failures++)), error);
+    this.#wait(Math.max((this.#goAway?.reconnectAfterMs ?? 0) + jitter(), backoff(this.#failures++)), error);
   }
 
   #wait(ms: number, error: Problem): void {
     if (this.#stopped) return;
+    this.#retryIn(ms);
+    this.#listener.changed({ status: "offline", synced: false, retryAt: this.#retryAt, error });
+  }
+
+  #retryIn(ms: number): void {
+    this.#retryAt = Date.now() + Math.round(ms);
     this.#retry.set(ms, () => void this.#connect());
-    this.#listener.changed({ status: "offline", synced: false, retryAt: Date.now() + Math.round(ms), error });
   }
 }

@@ -46,9 +46,12 @@ export class Encryption {
     return this.#port.enabled;
   }
 
-  /** Waits until the device has published its keys. The result may change with each `trust` and `devices` event. */
-  async status({ signal }: WaitOptions = {}): Promise<EncryptionStatus> {
-    await this.#port.run({ op: "refresh" }, signal);
+  /**
+   * Waits until the device has published its keys. The result may change with each `trust` and `devices` event.
+   * With `cached` it makes no requests of its own, and relies on those that the client makes before it is `synced`.
+   */
+  async status({ signal, cached = false }: WaitOptions & { cached?: boolean } = {}): Promise<EncryptionStatus> {
+    if (!cached) await this.#port.run({ op: "refresh" }, signal);
     const status = await this.#port.run({ op: "status" }, signal);
     return { ...status, waiting: status.waiting ?? [] };
   }

@@ -263,7 +263,7 @@ export class Engine implements Context {
       case "wake":
         return this.#connection.wake();
       case "networkLost":
-        return this.#connection.restart("the network is gone");
+        return this.#connection.drop("the network is gone");
       case "send": {
         this.#drafts.finish(this.#login.user, c.key.slice(c.key.lastIndexOf(".") + 1));
         // The record is gone if this engine found it at its start and has finished with it.

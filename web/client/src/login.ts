@@ -176,7 +176,8 @@ export class Login {
   renewIn(serverAhead = 0): number {
     const { savedAt, expiresAt } = this.#saved;
     const life = Date.parse(expiresAt ?? "") - serverAhead - savedAt;
-    return Number.isNaN(life) ? Infinity : Math.max(60_000, savedAt + life * (0.7 + Math.random() / 5) - Date.now());
+    const soonest = 60_000 * (1 + Math.random() / 4);
+    return Number.isNaN(life) ? Infinity : Math.max(soonest, savedAt + life * (0.7 + Math.random() / 5) - Date.now());
   }
 
   /** Reads the record, which another tab may have renewed. It throws if the store has lost this device. */

@@ -100,10 +100,11 @@ export class Socket implements Session {
     listener.ended(code, why);
   }
 
-  #beat(interval: number): void {
-    this.#heartbeat.set(interval, () => {
+  /** The first ping comes before the server's, which then sends none. Its time is random, so that clients that connected together ping apart. */
+  #beat(interval: number, wait = interval * (0.5 + Math.random() * 0.4)): void {
+    this.#heartbeat.set(wait, () => {
       this.probe(Math.max(interval, 2 * probeTimeout));
-      this.#beat(interval);
+      this.#beat(interval, interval);
     });
   }
 

@@ -26,6 +26,11 @@ export function backoff(failures: number): number {
   return Math.min(30_000, 500 * 2 ** failures) * (0.5 + Math.random() / 2);
 }
 
+/** A short random wait, for an attempt whose cause may have reached many clients at once. */
+export function jitter(): number {
+  return Math.random() * 500;
+}
+
 /** Resolves after the time, or as soon as the signal aborts. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import type { JsonObject } from "@bufbuild/protobuf";
-import { memoryStore, newId, type StoredEvent } from "../src/index.js";
+import { memoryStore, newId, type Client, type StoredEvent } from "../src/index.js";
 import { deliver, FakeSocket, payloads, setUp, socket, texts } from "./scripted-server.js";
 
 test("an entry is acked only after the handler has taken it, and a handler that throws gets it again", async (t) => {
@@ -276,4 +276,59 @@ test("the result of a rewritten message has the new text, also after a restart",
   const event = await new Promise<StoredEvent>((resolve) => client.receive(resolve));
   assert.deepEqual(event.type === "sent" && event.message.content, { type: "text", text: "****" });
   await client.close();
+});
+
+const causes: Record<string, (client: Client, pass: (ms: number) => Promise<void>) => Promise<void> | void> = {
+  "a lost connection": () => socket().close(1006),
+  "an expired token": () => socket().close(4101),
+  async goAway(_, pass) {
+    await socket().say({ goAway: { reconnectAfterMs: 5000 } });
+    socket().close(1012);
+    await pass(5000);
+  },
+  async "the network's return"(client, pass) {
+    await socket().say({ goAway: { reconnectAfterMs: 60_000 } });
+    socket().close(1012);
+    await pass(1000);
+    client.wake();
+  },
+};
+for (const [cause, strike] of Object.entries(causes)) {
+  test(`clients redial at different times after ${cause}`, async (t) => {
+    const { open, pass } = setUp(t);
+    let roll = 0;
+    t.mock.method(Math, "random", () => roll);
+    t.mock.method(globalThis, "fetch", async () => Response.json({ token: "fresh", nodes: [] }));
+    const waits = new Set<number>();
+    for (roll of [0.1, 0.5, 0.9]) {
+      const client = await open();
+      await socket().welcome();
+      const first = socket();
+      await strike(client, pass);
+      await turn();
+      let waited = 0;
+      for (; socket() === first; waited += 25) {
+        assert.ok(waited < 1000, "the client does not redial");
+        await pass(25);
+      }
+      waits.add(waited);
+      await client.close();
+    }
+    assert.equal(waits.size, 3);
+  });
+}
+
+test("an idle client pings ten times in five minutes, the first time before the server would", async (t) => {
+  const { open, pass } = setUp(t);
+  await open();
+  await socket().welcome();
+  const times: number[] = [];
+  for (let second = 1; second <= 300; second++) {
+    await pass(1000);
+    if (socket().take("ping").length === 0) continue;
+    times.push(second);
+    await socket().say({ pong: {} });
+  }
+  assert.ok(times[0] <= 28, `the first ping came after ${times[0]} s`);
+  assert.deepEqual([times.length, FakeSocket.all.length], [10, 1]);
 });
