@@ -6,7 +6,7 @@ import { isGroup } from "../history/model";
 import { messagesFrom } from "../history/queries";
 import { chatOf, everyChat, isChannel } from "../state/chats";
 import { coalesce, keyedSignals } from "../state/keyed";
-import { client, me, online } from "../state/session";
+import { client, connection, me, online } from "../state/session";
 import { t } from "../text/language";
 import { isStopped, unfinishedReceivings } from "../transfer/state";
 import { attempt, toast } from "../ui/toast";
@@ -68,15 +68,26 @@ export async function showMemberNotices(group: string): Promise<void> {
   });
 }
 
+/** Set while the client's own check at each connection is not enough. */
+let mustAskServer = false;
+
 const refreshStatus = coalesce(async () => {
   if (!online.peek()) return;
-  const status = await client().encryption.status();
-  deviceStatus.value = status;
+  const cached = !mustAskServer;
+  mustAskServer = false;
+  const status = await client().encryption.status({ cached });
+  // A new value makes the app ask for the vault too.
+  if (!cached || JSON.stringify(status) !== JSON.stringify(deviceStatus.peek())) deviceStatus.value = status;
   const excluded = status.approved ? (await client().encryption.safety(me())).excluded : [];
   keylessDevices.value = excluded.filter((device) => !status.waiting.some((waiting) => waiting.device === device));
 });
 
 export function trustChanged(): void {
+  mustAskServer = true;
+  showTrust();
+}
+
+function showTrust(): void {
   trustChanges.value = trustChanges.peek() + 1;
   attempt(refreshStatus());
 }
@@ -93,8 +104,12 @@ export function startEncryption(): void {
   addEventListener("focus", trustChanged);
   effect(() => {
     if (!online.value) return;
-    trustChanged();
+    if (!deviceStatus.peek()) showTrust(); // a long backlog must not hide that the device needs approval
     untracked(continueTransfers);
+  });
+  const synced = computed(() => connection.value.synced);
+  effect(() => {
+    if (synced.value) showTrust();
   });
 
   const senderStopped = computed(() => unfinishedReceivings().some(isStopped));

@@ -27,4 +27,5 @@ export interface Person {
   bot?: boolean;
   /** The server has no such user. */
   missing?: boolean;
+  fetchedAt?: number;
 }

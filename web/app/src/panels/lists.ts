@@ -1,10 +1,11 @@
 // The user's contacts, blocks and mutes. The server announces no changes to them, so the
-// app fetches them when it connects, when the user returns to it, and when another tab or device has marked a change.
+// app fetches them after it connects, when the user returns to it, and when another tab or device has marked a change.
 import { computed, effect, signal, type Signal } from "@preact/signals";
 import { chatOf } from "../state/chats";
 import { coalesce } from "../state/keyed";
 import { setMarks } from "../state/marks";
 import { patiently } from "../state/past";
+import { afterConnecting, roughly } from "../state/reconnects";
 import { client, me, online } from "../state/session";
 import { attempt } from "../ui/toast";
 
@@ -41,16 +42,17 @@ export const refreshLists = coalesce(async () => {
 });
 
 export function followLists(): void {
-  const version = computed(() => online.value && JSON.stringify(Object.entries(chatOf(me())?.marks ?? {}).filter(([name]) => name.startsWith("lists:"))));
+  afterConnecting(() => void refreshLists());
+  const version = computed(() => JSON.stringify(Object.entries(chatOf(me())?.marks ?? {}).filter(([name]) => name.startsWith("lists:"))));
   effect(() => {
-    if (version.value) void refreshLists();
+    if (version.value && online.peek()) void refreshLists();
   });
   const refreshIfOld = () => {
     if (online.peek() && Date.now() - refreshedAt >= REFRESH_AFTER_MS) void refreshLists();
   };
   addEventListener("focus", refreshIfOld);
   // A mute may run out while the app stays in the background.
-  setInterval(() => muted.peek().length > 0 && refreshIfOld(), 5 * REFRESH_AFTER_MS);
+  setInterval(() => muted.peek().length > 0 && refreshIfOld(), roughly(5 * REFRESH_AFTER_MS));
 }
 
 function put(list: Signal<string[]>, id: string, on: boolean): void {

@@ -3,7 +3,8 @@ import { effect, signal, type Signal } from "@preact/signals";
 import type { VaultStatus } from "@rookery/client";
 import { deviceStatus } from "../encryption/state";
 import { coalesce } from "../state/keyed";
-import { accountPrefix, client, online } from "../state/session";
+import { afterConnecting, roughly } from "../state/reconnects";
+import { accountPrefix, client } from "../state/session";
 
 export const vault = signal<VaultStatus | undefined>(undefined);
 
@@ -59,15 +60,19 @@ export const refreshVault = coalesce(async () => {
   vault.value = status;
   const keysExpected = status?.exists && !status.active && deviceStatus.peek()?.approved;
   clearTimeout(poll);
-  poll = setTimeout(() => void refreshVault(), keysExpected ? pollMs : slowPollMs);
+  // An event reports a new vault.
+  if (!status || status.offline || status.exists) poll = setTimeout(() => void refreshVault(), keysExpected ? pollMs : roughly(slowPollMs));
   pollMs = Math.min(2 * pollMs, slowPollMs);
 });
 
 export function startRecovery(): void {
   client().on("vault", () => void refreshVault());
-  effect(() => {
-    if (!online.value || !deviceStatus.value) return;
+  const refresh = () => {
     pollMs = 1000;
     void refreshVault();
+  };
+  effect(() => {
+    if (deviceStatus.value) refresh();
   });
+  afterConnecting(() => deviceStatus.peek() && refresh());
 }

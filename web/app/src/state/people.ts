@@ -7,14 +7,18 @@ import { daysAgo, formatDay, formatTime } from "../text/format";
 import { plural, t } from "../text/language";
 import { coalesce, keyedSignals } from "./keyed";
 import { openChatId } from "./navigation";
+import { roughly } from "./reconnects";
 import { client, me, online } from "./session";
 
 /** A typing notice ends by itself, because its sender may have lost the connection. */
 const typingLastsMs = 8000;
 const namesWaitMs = 1000;
-/** No event reports a changed profile. These are the pauses between fetching those of users who write, and all that were shown. */
+/** No event reports a changed profile. This is the pause between fetching those of users who write. */
 const writersPauseMs = 15_000;
-const everyonePauseMs = 15 * 60_000;
+/** The others take turns once they are stale, the oldest first: a few when the page is loaded or shown, and then one a minute. */
+const staleAfterMs = 15 * 60_000;
+const staleAtOnce = 4;
+const stalePauseMs = 60_000;
 
 const profiles = keyedSignals<Person>((user) => ({ user }));
 /** The known users, by their ids in lower case. */
@@ -26,6 +30,8 @@ const typingTimers = new Map<string, ReturnType<typeof setTimeout>>();
 /** The users whose profiles were asked for since the page loaded, and those of them that are still to be fetched. */
 const asked = new Set<string>();
 const wanted = new Set<string>();
+/** When the server last answered about a user, on this page or an earlier one. */
+const fetchedAt = new Map<string, number>();
 /** Those whom the server shows only once there is a chat with them. */
 const refused = new Set<string>();
 
@@ -44,9 +50,8 @@ const fetchWanted = coalesce(async () => {
 
 /** The users who have written since their profiles were fetched. */
 const writers = new Set<string>();
-let everyoneFetchedAt = Date.now();
 
-function fetchAgain(users: Set<string>): void {
+function fetchAgain(users: Iterable<string>): void {
   for (const user of users) wanted.add(user);
   void fetchWanted();
 }
@@ -58,19 +63,34 @@ const refreshWriters = coalesce(async () => {
   await new Promise((resolve) => setTimeout(resolve, writersPauseMs));
 });
 
-function refreshStale(): void {
+const loadedAt = Date.now();
+/** How many stale profiles may be fetched until the next turn. */
+let staleAllowance = staleAtOnce;
+
+const fetchStale = coalesce(() => {
+  if (document.hidden || staleAllowance === 0) return Promise.resolve();
+  const now = Date.now();
+  // A time in the future comes from a clock that was wrong.
+  const age = (user: string) => Math.abs(now - (fetchedAt.get(user) ?? 0));
+  const isStale = (user: string) => !wanted.has(user) && age(user) > Math.min(staleAfterMs, now - loadedAt);
+  const oldest = [...asked].filter(isStale).sort((a, b) => age(b) - age(a)).slice(0, staleAllowance);
+  staleAllowance -= oldest.length;
+  fetchAgain(oldest);
+  return Promise.resolve();
+});
+
+function refreshStale(allowance: number): void {
   void refreshWriters();
-  if (document.hidden || Date.now() - everyoneFetchedAt < everyonePauseMs) return;
-  everyoneFetchedAt = Date.now();
-  fetchAgain(asked);
+  staleAllowance = allowance;
+  void fetchStale();
 }
 
-/** The profile as last seen. The first call for a user fetches it again. */
+/** The profile as last seen. The first call for a user fetches it if it is unknown. */
 export function profileOf(user: string): Person {
   if (!asked.has(user) && isUserId(user)) {
     asked.add(user);
-    wanted.add(user);
-    void fetchWanted();
+    if (fetchedAt.has(user)) void fetchStale();
+    else fetchAgain([user]);
   }
   return profiles(user).value;
 }
@@ -102,6 +122,7 @@ export async function loadNames(users: string[] = []): Promise<void> {
 }
 
 function showProfile(person: Person): void {
+  fetchedAt.set(person.user, person.fetchedAt ?? 0);
   profiles(person.user).value = person;
   if (!person.missing) spellings(person.user.toLowerCase()).value = person.user;
 }
@@ -114,11 +135,13 @@ export async function refreshProfile(user: string): Promise<Person> {
   } catch (error) {
     if (error instanceof RookeryError && error.code === "permission_denied") {
       refused.add(user);
+      fetchedAt.set(user, Date.now());
       return profiles(user).peek();
     }
     if (!(error instanceof RookeryError && ["not_found", "invalid_argument"].includes(error.code))) throw error;
     person = { user, name: profiles(user).peek().name, missing: true };
   }
+  person.fetchedAt = Date.now();
   showProfile(person);
   await request("people", (store) => store.put(person), "readwrite");
   return person;
@@ -167,8 +190,8 @@ export async function startPeople(): Promise<void> {
     wanted.add(from.user);
     void fetchWanted();
   });
-  document.addEventListener("visibilitychange", refreshStale);
-  setInterval(refreshStale, 60_000);
+  document.addEventListener("visibilitychange", () => refreshStale(staleAtOnce));
+  setInterval(() => online.peek() && refreshStale(1), roughly(stalePauseMs));
   effect(() => {
     if (online.value) void fetchWanted();
   });
