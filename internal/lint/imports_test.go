@@ -99,7 +99,6 @@ var confined = []struct {
 	{"golang.org/x/net/idna", []string{"node/settings"}, "browsers send an origin's host in ASCII"},
 	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api", "internal/words"}, "systems produce one password, file name or word in several Unicode forms"},
 	{"github.com/minio/minio-go/v7", []string{"cluster/media", "e2e"}, "S3 is reached in one place, with explicit credentials"},
-	{"github.com/SherClockHolmes/webpush-go", []string{"outbound/push"}, "it must be given the guarded client: its own follows redirects to any address"},
 	{"golang.org/x/oauth2", []string{"outbound/push"}, "only FCM needs an access token"},
 	{"code.dny.dev/ssrf", []string{"outbound/push"}, "only push calls addresses that users supply"},
 	{"github.com/rs/cors", []string{"transport/api"}, "CORS belongs to the REST API"},

@@ -1,6 +1,7 @@
 package push
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"encoding/base64"
@@ -9,11 +10,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	webpush "github.com/SherClockHolmes/webpush-go"
 	"github.com/golang-jwt/jwt/v5"
 
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -27,6 +28,8 @@ const (
 	vapidLife    = 12 * time.Hour
 	vapidOrigins = 256 // whose tokens are kept
 )
+
+var errEndpoint = errors.New("the endpoint is not an HTTP URL")
 
 // webPush sends by RFC 8030, encrypted by RFC 8291 and signed by RFC 8292.
 type webPush struct {
@@ -58,46 +61,32 @@ func (s *Sender) VAPIDPublicKey() string {
 	if s.cfg.VAPIDPublicKey != nil {
 		return base64.RawURLEncoding.EncodeToString(s.cfg.VAPIDPublicKey())
 	}
-	_, public := encodeKey(s.cfg.VAPIDKey())
-	return public
+	return encodePublicKey(s.cfg.VAPIDKey())
 }
 
-func encodeKey(key *ecdsa.PrivateKey) (private, public string) {
+func encodePublicKey(key *ecdsa.PrivateKey) string {
 	if key == nil {
-		return "", ""
+		return ""
 	}
-	// Both fail only for a key that is not on its curve.
-	scalar, _ := key.Bytes()
-	point, _ := key.PublicKey.Bytes()
-	return base64.RawURLEncoding.EncodeToString(scalar), base64.RawURLEncoding.EncodeToString(point)
+	point, _ := key.PublicKey.Bytes() // fails only for a key that is not on its curve
+	return base64.RawURLEncoding.EncodeToString(point)
 }
 
 func (w *webPush) send(ctx context.Context, target *storepb.WebPushTarget, n Notification) Result {
 	endpoint, err := url.Parse(target.GetEndpoint())
 	if err != nil || w.clients[endpoint.Scheme] == nil {
-		return Result{Outcome: Gone, Err: errors.New("the endpoint is not an HTTP URL")}
+		return Result{Outcome: Gone, Err: errEndpoint}
 	}
 	key := w.cfg.VAPIDKey()
 	if key == nil {
 		return Result{Outcome: Retry, Err: errors.New("this node does not have the cluster's VAPID key yet")}
 	}
-	token, err := w.token(key, origin(endpoint))
+	request, err := w.request(ctx, key, target, n)
 	if err != nil {
-		return Result{Outcome: Refused, Err: fmt.Errorf("sign the VAPID token: %w", err)}
+		return Result{Outcome: Refused, Err: err}
 	}
-	message, _ := json.Marshal(n.payload()) // strings and numbers always encode
-	private, public := encodeKey(key)
-	options := &webpush.Options{
-		RecordSize: webPushBytes, TTL: int(n.timeToLive(w.cfg.Now())), Urgency: webpush.UrgencyHigh, VAPIDPrivateKey: private, VAPIDPublicKey: public,
-		HTTPClient: authorized{w.clients[endpoint.Scheme], "vapid t=" + token + ", k=" + public},
-	}
-	if n.BadgeOnly { // only high wakes a sleeping Android phone, which a badge is not worth
-		options.Urgency = webpush.UrgencyNormal
-	}
-	response, err := webpush.SendNotificationWithContext(ctx, message, &webpush.Subscription{
-		Endpoint: target.GetEndpoint(),
-		Keys:     webpush.Keys{P256dh: base64.StdEncoding.EncodeToString(target.GetP256Dh()), Auth: base64.StdEncoding.EncodeToString(target.GetAuth())},
-	}, options)
+
+	response, err := w.clients[endpoint.Scheme].Do(request)
 	if err != nil {
 		r := unanswered(err)
 		r.Host = hostAfter(ctx, w.cfg.Resolver, err)
@@ -112,16 +101,32 @@ func (w *webPush) send(ctx context.Context, target *storepb.WebPushTarget, n Not
 	return r
 }
 
-// authorized replaces the library's Authorization header, which has a new token for every
-// request, and an audience that is not always a serialized origin.
-type authorized struct {
-	client *http.Client
-	header string
-}
+// request builds the request for a target whose endpoint is a valid URL.
+func (w *webPush) request(ctx context.Context, key *ecdsa.PrivateKey, target *storepb.WebPushTarget, n Notification) (*http.Request, error) {
+	message, _ := json.Marshal(n.payload()) // strings and numbers always encode
+	body, err := encrypt(message, target)
+	if err != nil {
+		return nil, fmt.Errorf("encrypt the notification: %w", err)
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, target.GetEndpoint(), bytes.NewReader(body))
+	if err != nil {
+		return nil, errEndpoint // err has the URL, which is the device's secret
+	}
+	authorization, err := w.authorization(key, origin(r.URL))
+	if err != nil {
+		return nil, fmt.Errorf("sign the VAPID token: %w", err)
+	}
 
-func (a authorized) Do(r *http.Request) (*http.Response, error) {
-	r.Header.Set("Authorization", a.header)
-	return a.client.Do(r)
+	urgency := "high"
+	if n.BadgeOnly { // only high wakes a sleeping Android phone, which a badge is not worth
+		urgency = "normal"
+	}
+	r.Header.Set("Authorization", authorization)
+	r.Header.Set("Content-Encoding", "aes128gcm")
+	r.Header.Set("Content-Type", "application/octet-stream")
+	r.Header.Set("TTL", strconv.Itoa(int(n.timeToLive(w.cfg.Now()))))
+	r.Header.Set("Urgency", urgency)
+	return r, nil
 }
 
 // origin serializes a URL's origin (RFC 6454, 6.1).
@@ -133,21 +138,22 @@ func origin(u *url.URL) string {
 	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), defaultPort)
 }
 
-// token returns the VAPID token for an origin. The cluster's key never changes.
-func (w *webPush) token(key *ecdsa.PrivateKey, origin string) (string, error) {
+// authorization returns the header with the VAPID token for an origin. The cluster's key never changes.
+func (w *webPush) authorization(key *ecdsa.PrivateKey, origin string) (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.cfg.Now()
 	if t := w.tokens[origin]; t.usable(now) {
 		return t.text, nil
 	}
-	text, err := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"aud": origin, "exp": now.Add(vapidLife).Unix(), "sub": w.cfg.Contact}).SignedString(key)
+	token, err := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"aud": origin, "exp": now.Add(vapidLife).Unix(), "sub": w.cfg.Contact}).SignedString(key)
 	if err != nil {
 		return "", err
 	}
 	if len(w.tokens) >= vapidOrigins {
 		clear(w.tokens)
 	}
+	text := "vapid t=" + token + ", k=" + encodePublicKey(key)
 	w.tokens[origin] = cachedToken{text, now.Add(vapidLife / 2)}
 	return text, nil
 }
