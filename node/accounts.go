@@ -200,10 +200,8 @@ func (a *authenticator) open(cfg *Config, cluster *agent.Agent, now *clock.Clock
 
 // Identify implements session.Verifier.
 func (n *Node) Identify(token string) (session.Identity, error) {
-	if n.auth.benchTokens != nil {
-		if who, ok := n.auth.benchTokens.Verify(token); ok {
-			return who, nil
-		}
+	if who, ok := n.auth.recognize(token); ok {
+		return who, nil
 	}
 	c, err := n.auth.tokens.Verify(token)
 	if errors.Is(err, auth.ErrUndecided) {
@@ -213,6 +211,17 @@ func (n *Node) Identify(token string) (session.Identity, error) {
 		return session.Identity{}, err
 	}
 	return session.Identity{User: c.User, Device: c.Device, Expires: c.Expires}, nil
+}
+
+// recognize returns the device of a valid token, if that takes no check of a signature.
+func (a *authenticator) recognize(token string) (session.Identity, bool) {
+	if a.benchTokens != nil {
+		if who, ok := a.benchTokens.Verify(token); ok {
+			return who, true
+		}
+	}
+	c, ok := a.tokens.Cached(token)
+	return session.Identity{User: c.User, Device: c.Device, Expires: c.Expires}, ok
 }
 
 // tokenHolder implements conns.Config.Device. An external issuer's token may name only a user.

@@ -229,6 +229,7 @@ func (n *Node) openSessions() error {
 			return err
 		}
 		g.UseRules(n.rules, l.conns.Post)
+		g.UseTokenWorker(n.auth.recognize, l.conns.Post)
 		g.UseLevel(n.agent.Level)
 		g.UseHistory(n.history.On)
 		g.UseTracer(&n.tracer)
@@ -254,6 +255,9 @@ func (n *Node) serve() error {
 	n.cancel = cancel
 	n.startMaintenance(ctx)
 	n.servers.startACME(ctx, n.agent.Joined(), n.running.Go)
+	for _, l := range n.loops {
+		n.running.Go(func() { l.sessions.RunTokenWorker(ctx) })
+	}
 	n.running.Go(func() { n.users.Run(ctx) })
 	n.running.Go(func() { n.audit.Run(ctx) })
 	n.running.Go(func() { n.memberAudit.run(ctx, n.audit) })

@@ -13,6 +13,7 @@ const (
 	Message           = 512 << 10 // one WebSocket message, all fragments together
 	Greeting          = 64 << 10  // one message before hello
 	BrokenHellos      = 16        // invalid frames accepted before hello
+	TokenChecks       = 256       // tokens that wait for the worker of one loop; the loop checks further ones itself
 	FrameCount        = 512       // protocol frames in one WebSocket message
 	FrameTokens       = 1024      // tokens in one frame: fields in protobuf, characters outside strings in JSON
 	Undecoded         = 32 << 20  // postponed parts of messages, all sessions together; overdrawn sessions are closed first, then the new one
@@ -98,6 +99,7 @@ const (
 	ActorQueue     = 256         // inputs that wait for one actor while it restarts or reads
 	Loaders        = 2           // goroutines that read the rows that are not in memory
 	Loads          = 4096        // reads that wait for them; what needs a further one is refused
+	DetachLoads    = 4           // actors of one shard that are read for a disconnect at once; further disconnects wait
 	BehindPage     = 1024        // messages to a session that wait while its page is read
 	OutboxRetry    = time.Second // delay before retrying work that found the outbox full
 	DeferredAcks   = 8192        // deferred acks of one shard
@@ -221,7 +223,7 @@ const (
 const (
 	NodeNumber      = 1<<16 - 1        // the highest node number
 	RouteBatchBytes = 1 << 20          // approximate size of one batch to a peer
-	PendingDetaches = 65_536           // detaches kept for retry, per peer
+	PendingDetaches = 256 << 20        // bytes of detaches kept for retry, per peer: about four million
 	Resubscriptions = 256              // attachments and watches that are sent again in one round of the loop
 	ResubscribeTime = time.Millisecond // the time that a round spends on them
 	HibernatedScan  = 4096             // hibernated sessions scanned in one round after shards have moved
@@ -231,7 +233,7 @@ const (
 
 // Final acks: the cursors of ended sessions, kept until they are known to be durable.
 const (
-	FinalAcks     = 65_536           // per node; beyond it a session sends its cursor only once
+	FinalAcks     = 65_536           // per loop, and half as many of idle sessions; beyond it a session sends its cursor only once
 	FinalAckRetry = 15 * time.Second // how long one is retried
 	FinalAckDrain = 3 * time.Second  // how long a draining node waits for them: other nodes may be draining too
 )

@@ -25,7 +25,7 @@ type Key struct {
 }
 
 // Keys is the set of signing keys. Both methods are called from any goroutine and must not block,
-// because Verify runs on the event loop.
+// because Verify may run on the event loop.
 type Keys interface {
 	// Signing is the key that new tokens are signed with; false before there is one.
 	Signing() (Key, bool)
@@ -231,6 +231,20 @@ func (t *Tokens) Verify(token string) (Claims, error) {
 		return Claims{}, ErrNoDevice
 	}
 	return claims, err
+}
+
+// Cached is Verify for a token that the cache has. It checks no signature, and reports false
+// if Verify must decide.
+func (t *Tokens) Cached(token string) (Claims, bool) {
+	if len(token) > externalMax {
+		return Claims{}, false
+	}
+	hit, ok := t.cache.get(digestOf(token))
+	if !ok || hit.claims.Device == 0 || !t.stillValid(hit) {
+		return Claims{}, false
+	}
+	t.cfg.Metrics.cached.Inc()
+	return hit.claims, true
 }
 
 // Prove returns the user of an external token without a device claim. Such a token replaces a

@@ -275,3 +275,29 @@ func TestTokenIsNotRefusedBeforeAllKeysAreKnown(t *testing.T) {
 		t.Fatalf("got %v when all keys are known", err)
 	}
 }
+
+// The event loop asks the cache before it gives a token to its worker. That must accept nothing that Verify refuses.
+func TestCachedAcceptsOnlyWhatIsStillValid(t *testing.T) {
+	tokens, ring, c := newTokens(t)
+	token, expires, err := tokens.Issue("alice", 3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect := func(when string, want bool) {
+		t.Helper()
+		if claims, ok := tokens.Cached(token); ok != want || ok && (claims.User != "alice" || claims.Device != 3) {
+			t.Errorf("%s: %+v, %t", when, claims, ok)
+		}
+	}
+	expect("unchecked", false)
+	if _, err := tokens.Verify(token); err != nil {
+		t.Fatal(err)
+	}
+	expect("checked", true)
+
+	keys := ring.keys
+	ring.keys = nil
+	expect("its key is withdrawn", false)
+	ring.keys, c.now = keys, expires
+	expect("expired", false)
+}

@@ -69,6 +69,7 @@ func (g *Gateway) markClosing(s *session) {
 	if s.leaving {
 		g.leavers--
 	}
+	s.dropCheck()
 	g.finalAcks.keep(s) // the device may reconnect before this connection has ended
 	s.state = closing
 }

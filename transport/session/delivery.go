@@ -162,7 +162,7 @@ func (d *delivery) ack(s *session, ref uint32, m *clientpb.Ack) {
 	case m.GetSeq() > s.written:
 		d.g.fault(s, ref, "", fault.New(fault.InvalidArgument, "", "ack.seq: %d was not delivered to this device", m.GetSeq()))
 	case m.GetSeq() > s.cursor:
-		s.cursor = m.GetSeq()
+		s.cursor, s.ackedLately = m.GetSeq(), true
 		if s.attachState == detached {
 			return // Attach will carry the cursor
 		}

@@ -43,6 +43,9 @@ func (g *Gateway) decode(s *session, m *frames.Message) (more bool) {
 	if err != nil {
 		m.Rest = nil
 	}
+	if err != nil || size > anonymousBytes || g.decoder.Tokens() > anonymousTokens {
+		g.tokens.finishNow(s) // what follows depends on whether the hello is valid
+	}
 	g.throttle.charge(s, size-len(m.Rest), count+g.decoder.Tokens()/tokensPerFrame, anyBroken || err != nil && !errors.Is(err, errClosing))
 	switch {
 	case err != nil:
@@ -56,6 +59,9 @@ func (g *Gateway) decode(s *session, m *frames.Message) (more bool) {
 // anonymousTokens bounds a message without a valid hello, for which no device can be charged.
 // It is many times the size of a hello.
 const anonymousTokens = limits.FrameTokens / 4
+
+// anonymousBytes is the largest message whose hello waits for the worker: the longest token, and the other fields.
+const anonymousBytes = limits.Token + 1<<10
 
 // malformed closes a session whose message could not be decoded.
 func (g *Gateway) malformed(s *session, err error) {
@@ -76,6 +82,7 @@ var errClosing = errors.New("session is closing")
 // receive dispatches a frame, or holds it while the session waits for welcome or for sends in
 // flight. Frames stay in order.
 func (g *Gateway) receive(s *session, f *clientpb.ClientFrame, broken *nodepb.Fault) error {
+	g.tokens.before(s, f)
 	if s.ended() {
 		return errClosing
 	}

@@ -1,6 +1,7 @@
 // Package session implements the client protocol between a connection and the
 // user actors. A Gateway runs on one event loop and starts no goroutine. It locks
-// only what it shares with those of other loops: see Connect.
+// only what it shares with those of other loops: see Connect. Its owner may run a worker
+// that checks tokens: see tokenChecks.
 //
 // # States
 //

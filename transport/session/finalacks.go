@@ -23,6 +23,9 @@ type finalAck struct {
 	next  int64 // it is not sent again before this
 }
 
+// firstRetry is longer than the response to a Detach takes, which waits for limits.RideDelay and limits.LinkDelay.
+const firstRetry = 2 * retryRefused
+
 // finalAcks holds the pending final acks. Each is in the map and in one queue. One that is
 // over stays in its queue until it reaches the head.
 type finalAcks struct {
@@ -48,15 +51,25 @@ func (w *finalAcks) keep(s *session) {
 		f.cursor, f.since = max(f.cursor, s.cursor), now
 		return
 	}
-	if len(w.first)+len(w.later) >= limits.FinalAcks {
+	if w.fullFor(s) {
 		w.metrics.AbandonedAcks.WithLabelValues("full").Inc()
 		return
 	}
 	if w.of == nil {
 		w.of = map[deviceKey]*finalAck{}
 	}
-	f := &finalAck{origin: s.origin(), cursor: s.cursor, since: now, turn: now + retryRefused.Microseconds()}
+	f := &finalAck{origin: s.origin(), cursor: s.cursor, since: now, turn: now + retryRefused.Microseconds(), next: now + firstRetry.Microseconds()}
 	w.of[who], w.later = f, append(w.later, f)
+}
+
+// fullFor reports whether there is no space for a session's cursor. The acks of an idle session are almost
+// certainly durable. So when a million of them end at once, they leave half the space to the others.
+func (w *finalAcks) fullFor(s *session) bool {
+	space := limits.FinalAcks
+	if !s.ackedLately {
+		space /= 2
+	}
+	return len(w.first)+len(w.later) >= space
 }
 
 // confirm ends a final ack, unless the response is for an earlier session that had acked less.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
 )
 
 // endAt runs a whole session that ends with the given cursor.
@@ -30,6 +31,7 @@ func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 	s.endAt(3)
 	s.endAt(4)
 	s.reply(&nodepb.Detached{User: "alice", Device: 1, Acked: 3})
+	s.flushFor(retryRefused) // the response may take this long
 	s.expect()
 	s.flushFor(retryRefused)
 	s.expect("alice: detach")
@@ -54,15 +56,31 @@ func TestFinalAcksAreBounded(t *testing.T) {
 	s := newScene(t, nil)
 	s.endAt(3)
 	s.flushFor(limits.FinalAckRetry)
-	if len(s.told) != 10 || s.g.PendingFinalAcks() != 0 { // after 1/4, 1/2, 1 and 2 s, then every 2 s
+	if len(s.told) != 9 || s.g.PendingFinalAcks() != 0 { // after 1/2, 1 and 2 s, then every 2 s
 		t.Errorf("sent again %d times, %d are left", len(s.told), s.g.PendingFinalAcks())
 	}
 	for device := range uint32(limits.FinalAcks + 1) {
-		s.g.markClosing(&session{user: "alice", device: device, cursor: 1})
+		s.g.markClosing(&session{user: "alice", device: device, cursor: 1, ackedLately: true})
 	}
 	s.told = nil
-	s.flushFor(retryRefused)
+	s.now = s.now.Add(firstRetry)
+	s.g.Flush()
 	if len(s.told) != limits.Resubscriptions || s.g.PendingFinalAcks() != limits.FinalAcks {
 		t.Errorf("%d sent in a round, %d are kept", len(s.told), s.g.PendingFinalAcks())
+	}
+}
+
+// When all connections of a large node end, the few cursors that may not be durable must still be repeated.
+func TestIdleSessionsLeaveSpaceForFinalAcks(t *testing.T) {
+	s := newScene(t, nil)
+	s.attach()
+	for device := range uint32(limits.FinalAcks) {
+		s.g.markClosing(&session{user: "idle", device: device, cursor: 1})
+	}
+	s.g.table.find(7).written = 3
+	s.g.Message(7, frames.JSON, []byte(`{"ack":{"seq":"3"}}`))
+	s.g.Closed(7)
+	if cursor := s.g.finalCursor(deviceKey{"alice", 1}); cursor != 3 {
+		t.Errorf("the cursor %d is kept, among %d", cursor, s.g.PendingFinalAcks())
 	}
 }

@@ -21,6 +21,7 @@ type Gateway struct {
 	// Parts with state of their own.
 	table     table
 	handshake handshake
+	tokens    tokenChecks
 	output    output
 	throttle  throttle
 	rates     rateStates
@@ -118,7 +119,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.reattach.window = attachWindow{}
 	g.rates = rateStates{env: e, rateTable: &rateTable{byDevice: map[deviceKey]*rateState{}}}
 	g.siblings = []*Gateway{g}
-	g.finalAcks.env, g.rules.part = e, p
+	g.finalAcks.env, g.rules.part, g.tokens.part = e, p, p
 	g.pulls = pullWindow{part: p, open: map[uint64]int{}}
 	g.pacer.part = p
 	g.pacer.pinger, _ = conns.(Pinger)
@@ -144,6 +145,7 @@ func (g *Gateway) Flush() {
 	g.table.hibernateSome()
 	g.throttle.resumeDue()
 	g.rules.finish()
+	g.tokens.takeResults()
 	g.finalAcks.retryDue()
 	g.reattach.runDue()
 	g.retry.runDue()

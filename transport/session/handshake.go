@@ -31,13 +31,8 @@ func (g *Gateway) Opened(conn uint64, enc frames.Encoding, bearer string) {
 	s := &session{conn: conn, enc: enc, bearer: bearer}
 	g.table.add(s)
 	g.metrics.Sessions.Inc()
-	if bearer == "" {
-		return
-	}
-	// A browser cannot see why an upgrade failed, so a bad token is reported here. One that cannot
-	// be checked yet is checked again at hello.
-	if _, err := g.verifier.Identify(bearer); err != nil && !errors.Is(err, ErrUndecided) {
-		g.close(s, CloseUnauthenticated, err.Error())
+	if bearer != "" {
+		g.tokens.begin(s, nil)
 	}
 }
 
@@ -83,26 +78,16 @@ func (h *handshake) frame(s *session, f *clientpb.ClientFrame, broken *nodepb.Fa
 }
 
 func (h *handshake) hello(s *session, ref uint32, m *clientpb.Hello) {
-	token := m.GetToken()
-	if token == "" {
-		token = s.bearer
-	}
-	if token == "" {
+	if s.tokenOf(m) == "" {
 		h.g.close(s, CloseUnauthenticated, "hello.token: missing")
 		return
 	}
-	who, err := h.verifier.Identify(token)
-	if errors.Is(err, ErrUndecided) {
-		// 4101 would make the client discard a token that may be valid.
-		h.g.close(s, CloseUnavailable, "the token cannot be checked yet")
-		return
-	}
-	if err != nil {
-		// The verifier's error never contains the token.
-		h.g.close(s, CloseUnauthenticated, err.Error())
-		return
-	}
 	s.ref = ref
+	h.g.tokens.begin(s, m)
+}
+
+// identified continues a hello whose token is valid.
+func (h *handshake) identified(s *session, m *clientpb.Hello, who Identity) {
 	arrival, wait := h.limiter.take(deviceKey{who.User, who.Device}, h.clock())
 	if wait > 0 {
 		h.traceClosed(who.User, who.Device, CloseUnavailable, tooOften)

@@ -60,6 +60,8 @@ type session struct {
 	throttled bool
 	// retrying: it is in retrier.conns.
 	retrying bool
+	// ackedLately: the client has acked since the session began or last woke.
+	ackedLately bool
 	// broken counts the broken frames before hello.
 	broken      uint8
 	attachState attachState
@@ -96,6 +98,7 @@ type session struct {
 	anonymous *budget   // before hello; nil until something is charged
 	active    *activity // nil for a session that has sent nothing since it woke
 
+	check   *tokenCheck   // while the worker has its token
 	hello   *pendingHello // while attaching
 	helloAt int64         // when its last hello was accepted or refused; see env.clock
 	index   int           // in table.awake
