@@ -13,7 +13,7 @@ type outgoing struct {
 	number      uint16
 	batches     [KindRelay + 1][]byte
 	awaited     [KindRelay + 1]bool // the batch has more than acks and receipts
-	detaches    []*wirepb.Request   // essential requests that the link did not accept
+	detaches    [][]byte            // essential requests that the link did not accept, encoded, in parts of keptPart bytes
 	needsResync bool                // deliveries were dropped and the node has not been told
 	lastResync  time.Time
 }
@@ -47,6 +47,8 @@ func mayWait(m encoder) bool {
 	switch m := m.(type) {
 	case *wirepb.Request:
 		return m.GetAck() != nil
+	case *wirepb.Delivery:
+		return m.GetDetached() != nil
 	case *wirepb.RelayMessage:
 		return m.GetKind() == wirepb.RelayMessage_CONFIRM || m.GetStep().GetWatermark() != nil
 	}
@@ -150,31 +152,33 @@ func (x *Router) decodeOwn(batch []byte) []*wirepb.Request {
 	return slices.DeleteFunc(m.GetRequests(), func(req *wirepb.Request) bool { return fromRequest(req) == nil })
 }
 
-// keepForRetry keeps an essential request until the link accepts it.
+// keptPart is about the size of one batch of kept requests.
+const keptPart = 64 << 10
+
+// keepForRetry keeps an essential request until the link accepts it. If one is dropped, its user may stay
+// online. So they are kept encoded, and those of all connections of a large node fit.
 func (x *Router) keepForRetry(o *outgoing, req *wirepb.Request) {
-	if _, ok := x.cfg.Members.Node(o.number); !ok || len(o.detaches) >= limits.PendingDetaches {
+	if _, ok := x.cfg.Members.Node(o.number); !ok || len(o.detaches) > limits.PendingDetaches/keptPart {
 		x.cfg.Metrics.drop(dropDetach)
 		return
 	}
-	o.detaches = append(o.detaches, req)
+	if n := len(o.detaches); n == 0 || len(o.detaches[n-1]) >= keptPart {
+		o.detaches = append(o.detaches, nil)
+	}
+	last := &o.detaches[len(o.detaches)-1]
+	if longer, err := appendMessage(*last, requestsField, req); err == nil {
+		*last = longer
+	}
 }
 
-// retryDetaches sends one batch of kept requests, ahead of the round's new ones.
+// retryDetaches sends up to limits.RouteBatchBytes of the kept requests, ahead of the round's new ones.
 func (x *Router) retryDetaches(o *outgoing) {
-	rest, b := o.detaches, x.newBatch(o, KindRequests)
-	for len(rest) > 0 && len(b) < limits.RouteBatchBytes {
-		next, err := appendMessage(b, requestsField, rest[0])
-		if err == nil {
-			b = next
+	to, isMember := x.cfg.Members.Node(o.number)
+	for range min(len(o.detaches), limits.RouteBatchBytes/keptPart) {
+		if isMember && x.cfg.Transport.Send(to, append(x.newBatch(o, KindRequests), o.detaches[0]...)) != nil {
+			return // retry with the next round
 		}
-		rest = rest[1:]
-	}
-	if to, ok := x.cfg.Members.Node(o.number); ok && x.cfg.Transport.Send(to, b) != nil {
-		return // retry with the next round
-	}
-	o.detaches = rest
-	if len(rest) == 0 {
-		o.detaches = nil
+		o.detaches[0], o.detaches = nil, o.detaches[1:]
 	}
 }
 

@@ -245,7 +245,7 @@ func TestUndelivered(t *testing.T) {
 	}
 	x.Flush()
 	x.Undelivered(KindRequests, "2", s.sent[KindRequests])
-	if len(s.unknown) != 2 || len(s.lost) != 6 || len(s.delivered) != 0 || len(x.peer(2).detaches) != 3 {
+	if len(s.unknown) != 2 || len(s.lost) != 6 || len(s.delivered) != 0 || len(x.decodeOwn(x.peer(2).detaches[0])) != 3 {
 		t.Errorf("unknown %v, lost %v, delivered %v, detaches %v", s.unknown, s.lost, s.delivered, x.peer(2).detaches)
 	}
 }
