@@ -177,6 +177,8 @@ type Attachment struct {
 	Next bool
 	// Ending marks a session that was told to close, and has not confirmed that.
 	Ending bool
+	// CaughtUp marks a live session whose device has acked everything, so that Kind.Detach can end it.
+	CaughtUp bool
 }
 
 // Parked reports whether the attachment is a long poll and not a session.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // Kind is one sort of actor, such as a user.
@@ -19,6 +21,9 @@ type Kind struct {
 	// when it hibernated. It must not keep the slice or the rows. It may run off
 	// the loop, so it must not change anything that actors share.
 	Load func(id string, rows Rows, attachments []Attachment) (Core, error)
+	// Detach is the step for a Detach while the actor is not loaded, from its attachments alone. It removes
+	// the attachment of that connection, if there is one. False means that the step needs the core. Optional.
+	Detach func(ctx Context, id string, attachments []Attachment, m *nodepb.Detach) (Output, bool)
 	// BeginEra moves an actor that a restore has skipped into Context.Era, and must do no harm to one that is
 	// there already. With redeliver, waiting entries get new seqs. Like Load it may run off the loop. Optional.
 	BeginEra func(ctx Context, id string, redeliver bool) (Output, error)

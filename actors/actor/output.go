@@ -12,7 +12,7 @@ import (
 type Output struct {
 	Mutations []*storepb.Mutation
 	// Lazy mutations may wait up to limits.LazyDelay to share a batch with others. They may wait
-	// up to limits.RideDelay if the step has no effects but Notify and unhurried Posts.
+	// up to limits.RideDelay if the step has no effects but Notify, unhurried Posts and those of a disconnect.
 	Lazy bool
 	// Receipt extends limits.LazyDelay to limits.ReceiptDelay, for a step that only records a receipt or a read.
 	Receipt bool
@@ -38,7 +38,7 @@ type ToConn struct {
 	Msg  proto.Message
 }
 
-// Ephemeral sends a message to a session at once: typing, presence, signals.
+// Ephemeral sends a message to a session at once: typing, presence, signals, and an empty first page.
 type Ephemeral struct {
 	Conn uint64
 	Msg  proto.Message

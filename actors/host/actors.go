@@ -73,6 +73,9 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 		if s.cfg.Kinds.Of(id) == nil {
 			return ErrUnknownKind
 		}
+		if m, ok := in.(*nodepb.Detach); ok && s.detaches.take(id, m) {
+			return nil
+		}
 		if t.mustRefuse(id, in) {
 			s.cfg.Metrics.dropBusy.Inc()
 			return ErrBusy
@@ -148,7 +151,7 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 	s.engine.spawn(a)
 	s.cfg.Metrics.Activations.Inc()
 	t.arm(a)
-	a.startLoad(first)
+	s.detaches.load(a, first)
 	return a
 }
 

@@ -52,6 +52,7 @@ func (s *Shard) Dropped(token uint64) {
 	s.quarantine.rollback(slices.Concat(flight.owed, open.owed))
 	s.cfg.Metrics.dropBatch.Inc()
 	s.actors.revive()
+	s.detaches.settled()
 	out.Send(s.cfg.Gateway)
 }
 
@@ -85,6 +86,7 @@ func (p *batcher) settle(token uint64) {
 	p.release(b)
 	p.spare = b.reset(0)
 	p.shard.actors.revive()
+	p.shard.detaches.settled()
 }
 
 // abandon gives up the batch in flight and the open one, and returns them.

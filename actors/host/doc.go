@@ -20,6 +20,7 @@
 // A batch is proposed at once if a client waits for it. Otherwise its most urgent write decides how
 // long it may wait, up to limits.RideDelay (flush.go and package patience).
 // Acks are applied late, so that their receipts can bypass the outbox (deferred.go).
+// A disconnect seldom loads its actor (detaches.go).
 // Work that leaves the cluster waits in durable queues (jobs.go).
 //
 // # States of an actor

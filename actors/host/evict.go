@@ -44,7 +44,7 @@ func (e *evictor) advance() {
 	e.waiting = slices.DeleteFunc(e.waiting, func(a *activation) bool { return a.state != loading })
 	for looked, detached := 0, 0; e.ended != nil && looked < limits.EvictScan && detached < limits.EvictDetach; looked++ {
 		if e.next > t.records.Last() {
-			if len(e.waiting) == 0 {
+			if len(e.waiting) == 0 && e.shard.detaches.idle() {
 				e.ended, e.last = nil, e.shard.batches.newest()
 			}
 			return

@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host/internal/millis"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
 	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // This file decides when a shard's open batch is proposed. Every write names its urgency with openFor.
@@ -42,6 +43,13 @@ func (x pending) awaited() bool {
 		return false
 	case actor.Post:
 		return !e.Unhurried
+	case actor.PresenceChanged:
+		return e.Online
+	case actor.Enqueue:
+		return !e.BestEffort
+	case actor.ToConn:
+		_, isDetached := e.Msg.(*nodepb.Detached)
+		return !isDetached
 	}
 	return true
 }

@@ -174,6 +174,7 @@ func (a *activation) start(r *runner.Runner) {
 		a.state = running
 		s.actors.run(a, r)
 		s.relay.resume()
+		s.detaches.advance()
 	})
 }
 

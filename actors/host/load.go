@@ -154,10 +154,17 @@ func (a *activation) await(work func(Reader), then func()) {
 			return
 		}
 		then()
-		a.state = running
-		s.actors.runWaiting(a)
-		s.relay.resume()
+		a.endWait()
 	})
+}
+
+// endWait lets an actor that has been loading take its inputs.
+func (a *activation) endWait() {
+	s := a.shard
+	a.state = running
+	s.actors.runWaiting(a)
+	s.relay.resume()
+	s.detaches.advance()
 }
 
 // readAhead starts loading the actor or the rows for a step that waits behind another.

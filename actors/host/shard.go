@@ -45,6 +45,7 @@ type Shard struct {
 	presence   presence.Table
 	sweeper    sweeper
 	evictor    evictor
+	detaches   detaches
 	batches    batcher
 	broadcasts broadcasts
 	resumes    resumeList
@@ -89,6 +90,7 @@ func (s *Shard) reset() {
 	s.presence = presence.Table{}
 	s.broadcasts, s.resumes = broadcasts{shard: s}, resumeList{batches: &s.batches, row: &s.cfg.System.own.row}
 	s.sweeper, s.evictor = sweeper{shard: s}, evictor{shard: s}
+	s.detaches = detaches{shard: s}
 	s.jobs.reset(&s.cfg)
 }
 
@@ -262,6 +264,7 @@ func (s *Shard) Tick() (behind bool) {
 	now := s.cfg.Now()
 	s.actors.fireTimers(now)
 	s.acks.applyOverdue(now)
+	s.detaches.advance()
 	s.evictor.advance()
 	jobsBehind := s.jobs.tick(s)
 	s.quarantine.tick(now)

@@ -99,7 +99,7 @@ func (k *kind) actorKind() actor.Kind {
 		}
 		return s, nil
 	}
-	return actor.Kind{Name: "user", Load: load, BeginEra: k.beginEra, Deletion: forcedDeletion{k}}
+	return actor.Kind{Name: "user", Load: load, Detach: detachUnloaded, BeginEra: k.beginEra, Deletion: forcedDeletion{k}}
 }
 
 func newKind(set Settings, list []userFeature) *kind {

@@ -65,6 +65,7 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 			d.next = a
 		default:
 			d.att = a
+			d.att.CaughtUp = false // Attachments derives it
 		}
 	}
 	u.rows.Store = rows

@@ -168,9 +168,14 @@ func (ss *sessions) pull(m *nodepb.Pull) {
 	// The gateway reports the count in drained, which follows the device's last entry.
 	skipped := skipsOf(ss.u).tell(d, first, func() uint64 { return ss.u.index.lastFor(d) })
 	if upTo == m.GetAfter() {
-		ss.u.reply(d.att.Conn, &nodepb.Page{
-			Session: d.att.Session, After: m.GetAfter(), End: end, Skipped: skipped.GetTotal(), SkippedConfirmed: skipped.GetConfirmed(),
-		})
+		empty := &nodepb.Page{Session: d.att.Session, After: m.GetAfter(), End: end, Skipped: skipped.GetTotal(), SkippedConfirmed: skipped.GetConfirmed()}
+		if first && ss.u.allDurable() {
+			// A majority has confirmed this leader for the Attach. So it has all that was stored before the
+			// hello, which is what drained promises, and need not ask again.
+			ss.u.effect(actor.Ephemeral{Conn: d.att.Conn, Msg: empty})
+		} else {
+			ss.u.reply(d.att.Conn, empty)
+		}
 		return
 	}
 	ss.u.effect(actor.ReadRows{Conn: d.att.Conn, Query: pageQuery{

@@ -106,6 +106,7 @@ func (u *State) Attachments() []actor.Attachment {
 	for _, d := range u.devices.list {
 		if d.attached() {
 			a = append(a, d.att)
+			a[len(a)-1].CaughtUp = u.sessions.caughtUp(d)
 		}
 		if d.next.Conn != 0 {
 			a = append(a, d.next)

@@ -154,6 +154,11 @@ func (st *step) effect(e actor.Effect)              { st.out.Effects = append(st
 func (st *step) reply(conn uint64, m proto.Message) { st.effect(actor.ToConn{Conn: conn, Msg: m}) }
 func (st *step) relay(m *storepb.Step)              { st.effect(actor.Relay{Step: m}) }
 
+// allDurable reports whether the user has no mutation or effect that waits for a batch, so far.
+func (st *step) allDurable() bool {
+	return st.ctx.Settled > 0 && st.ctx.Joined <= st.ctx.Settled && len(st.out.Mutations)+len(st.out.Effects) == 0
+}
+
 func (st *step) mutate(m *storepb.Mutation) {
 	m.User = st.user
 	st.out.Mutations = append(st.out.Mutations, m)

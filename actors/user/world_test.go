@@ -229,9 +229,14 @@ func (w *world) step1(user string, s *State, in actor.Input) {
 	// There is no Prepare, because no step may depend on it.
 	rows := w.appliedRowsOf(user)
 	w.counter++
-	out := s.Step(actor.Context{Now: w.now, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}, in)
+	ctx := actor.Context{Now: w.now, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}
+	unloaded := stepUnloaded(ctx, s, in)
+	out := s.Step(ctx, in)
 	if out.Err != nil {
 		w.fail("step: %v", out.Err)
+	}
+	if unloaded != nil && outputText(*unloaded) != outputText(out) {
+		w.fail("%s disconnects with %s, but unloaded with %s", user, outputText(out), outputText(*unloaded))
 	}
 	p := pending{user: user, out: actor.Output{Lazy: out.Lazy, Effects: slices.Clone(out.Effects)}}
 	for _, m := range out.Mutations {

@@ -53,6 +53,7 @@
 //
 //   - Effects wait for their batch to commit, or for a ReadIndex. Both need a
 //     majority, which knows a higher term. So nothing is accepted, acked or answered.
+//     (A session's empty first page relies on the confirmation of its Attach.)
 //   - A response sent before the pause was committed or confirmed in its term, so
 //     it is true. `sent`, refusals and "cursor is durable" answer requests that went
 //     to that leader only, and are passed on however late they arrive.

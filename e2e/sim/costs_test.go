@@ -17,10 +17,11 @@ import (
 type work struct{ entries, syncs, raftMessages, writes, bytes, rounds float64 }
 
 // recordedWork is the work as it was last counted: of one direct message with its acks, receipts
-// and half a read, or of an idle minute. Lower a figure when a change has lowered it.
+// and half a read, of a visit, or of an idle minute. Lower a figure when a change has lowered it.
 var recordedWork = map[string]work{
 	"light": {9.16, 3.33, 23.0, 8.74, 2690, 15.1},
 	"heavy": {3.54, 2.51, 5.5, 6.23, 1878, 10.2},
+	"visit": {2.41, 1.21, 18.6, 8.75, 750, 11.9},
 	"idle":  {0.00, 0.00, 52000.0, 2480.00, 235778, 3923.0},
 }
 
@@ -55,6 +56,34 @@ func TestCostsOfACluster(t *testing.T) {
 			t.Errorf("that is more than %.1f", load.mostSyncs)
 		}
 	}
+}
+
+// A phone in a pocket connects, finds nothing, and leaves again.
+func TestCostsOfAVisit(t *testing.T) {
+	const rate, visits, stay = 100, 600, 2 * second
+	c := newCensus(t)
+	w := c.world
+	leave := func(d *device) {
+		if !d.drained {
+			t.Errorf("%v has not got in", d)
+		}
+		d.socket.hangUp()
+		d.socket = nil
+	}
+	for _, d := range w.devices[:visits] {
+		leave(d)
+	}
+	c.run(2 * second)
+
+	c.work = work{}
+	var at micros
+	for _, d := range w.devices[:visits] {
+		at += micros(w.random.ExpFloat64() * float64(second) / rate)
+		w.after(at, d.connect)
+		w.after(at+stay, func() { leave(d) })
+	}
+	c.run(at + stay + second/2)
+	c.compare("visit", c.per(visits))
 }
 
 // hop is how long anything takes from one machine to another during a census.
@@ -129,7 +158,11 @@ func (c *census) chat(rate, messages int) work {
 	if len(c.waits) != 2*messages {
 		c.t.Fatalf("%d messages made %d sents and deliveries", messages, len(c.waits))
 	}
-	n := float64(messages)
+	return c.per(float64(messages))
+}
+
+// per divides the work that has been counted.
+func (c *census) per(n float64) work {
 	return work{c.entries / n, c.syncs / n, c.raftMessages / n, c.writes / n, c.bytes / n, c.rounds / n}
 }
 

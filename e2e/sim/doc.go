@@ -63,7 +63,8 @@
 //   - every replica has, at an index, the configuration that the log says
 //   - no replica's id is used twice
 //   - nothing that waits for durability leaves a shard but within the commit of
-//     its batch, or the confirmation of its read, in the term that it leads
+//     its batch, or the confirmation of its read, in the term that it leads; for an
+//     empty first page, that of its Attach will do
 //   - a confirmed read has applied all that anybody had applied when it was asked
 //   - an entry of another term than its batch changes no row
 //   - nothing comes to a gateway for a connection that this life of it never opened

@@ -23,8 +23,9 @@ type fence struct {
 		host    *host.Metrics
 		session *session.Metrics
 	}
-	groups  map[uint32]*agreed
-	charter *charter
+	groups   map[uint32]*agreed
+	charter  *charter
+	attached map[uint64]confirmation // by connection, until its first page
 }
 
 // agreed is what all replicas of a group have to agree on.
@@ -47,7 +48,7 @@ type entry struct {
 }
 
 func newFence(w *world) *fence {
-	f := &fence{world: w, groups: map[uint32]*agreed{}, charter: newCharter(w)}
+	f := &fence{world: w, groups: map[uint32]*agreed{}, charter: newCharter(w), attached: map[uint64]confirmation{}}
 	f.metrics.raftlog, f.metrics.shard = raftlog.NewMetrics(nil), shard.NewMetrics(nil)
 	f.metrics.host, f.metrics.session = host.NewMetrics(nil), session.NewMetrics(nil)
 	for i := range w.shape.shards + 1 {
@@ -309,10 +310,32 @@ type shardGateway struct{ *replica }
 
 // Deliver implements host.Gateway.
 func (g shardGateway) Deliver(conn uint64, msg proto.Message) {
-	if waits(msg) && (!g.releasing || g.term == 0) {
+	if covered := g.coveredByAttach(conn, msg); waits(msg) && !covered && (!g.releasing || g.term == 0) {
 		g.node.world.fault("n%d: shard %d: %s for %x leaves outside of a commit", g.node.number, g.shard, msg.ProtoReflect().Descriptor().Name(), conn)
 	}
 	g.node.routing.toConn(g.shard, conn, msg)
+}
+
+// coveredByAttach reports whether a message is an empty page that directly follows the confirmation
+// of its session's Attach, by this replica and in this term.
+func (r *replica) coveredByAttach(conn uint64, msg proto.Message) bool {
+	attached := r.node.world.fence.attached
+	switch m := msg.(type) {
+	case *nodepb.Attached:
+		if m.GetError() == nil {
+			attached[conn] = confirmation{r, r.term, m.GetSession()}
+		}
+	case *nodepb.Page:
+		confirmed := attached[conn] == confirmation{r, r.term, m.GetSession()}
+		delete(attached, conn)
+		return confirmed && len(m.GetEntries()) == 0
+	}
+	return false
+}
+
+type confirmation struct {
+	by            *replica
+	term, session uint64
 }
 
 // waits says whether a message may only follow a commit or a confirmed read.

@@ -18,9 +18,9 @@ type Urgency uint8
 const (
 	Awaited     Urgency = iota // a client waits for it
 	LowPriority                // a send from a device near its rate limit
-	Lazy                       // an actor.Output.Lazy with effects, such as a disconnect
+	Lazy                       // an actor.Output.Lazy with effects that a client waits for
 	Receipt                    // a receipt or a read
-	Unawaited                  // nobody waits for it, as for an ack
+	Unawaited                  // nobody waits for it, as for an ack or a disconnect
 )
 
 // waits says after how long a write joins another shard's proposal, and after how long it goes alone.

@@ -49,14 +49,15 @@ func (w *Record) Free() bool { return w.size == 0 }
 type attachment struct {
 	conn, session, pushed uint64
 	device                uint32
-	next                  uint32 // top bits: live, not begun, and ending
+	next                  uint32 // top bits: live, not begun, ending, and caught up
 }
 
 const (
-	liveBit   = 1 << 31
-	nextBit   = 1 << 30
-	endingBit = 1 << 29
-	nextAt    = endingBit - 1
+	liveBit     = 1 << 31
+	nextBit     = 1 << 30
+	endingBit   = 1 << 29
+	caughtUpBit = 1 << 28
+	nextAt      = caughtUpBit - 1
 )
 
 // Memory supplies the records of all shards, see slab.Source.
@@ -150,6 +151,9 @@ func (r *Table) Attach(n uint32, list []actor.Attachment) {
 		if a.Ending {
 			place.next |= endingBit
 		}
+		if a.CaughtUp {
+			place.next |= caughtUpBit
+		}
 		next = at
 		r.Attachments++
 	}
@@ -162,7 +166,7 @@ func (r *Table) Attached(n uint32, list []actor.Attachment) []actor.Attachment {
 		a := r.att.At(at)
 		list = append(list, actor.Attachment{
 			Conn: a.conn, Session: a.session, Pushed: a.pushed, Device: a.device,
-			Live: a.next&liveBit != 0, Next: a.next&nextBit != 0, Ending: a.next&endingBit != 0,
+			Live: a.next&liveBit != 0, Next: a.next&nextBit != 0, Ending: a.next&endingBit != 0, CaughtUp: a.next&caughtUpBit != 0,
 		})
 		at = a.next & nextAt
 	}
