@@ -83,6 +83,9 @@ func (d *delivery) page(s *session, m *nodepb.Page) {
 	}
 	switch {
 	case !s.drained && (m.GetEnd() || s.written >= s.backlog):
+		if s.waited == 0 {
+			d.g.output.sendNow(s) // an empty page can come in the round of the welcome, which simple clients expect alone
+		}
 		d.metrics.MailboxDepth.Observe(float64(s.waited))
 		d.writeDrained(s)
 	case s.drained && s.skipped > 0: // the device has fallen behind while connected

@@ -37,3 +37,16 @@ func TestUnknownEntryClosesTheSession(t *testing.T) {
 		})
 	}
 }
+
+// A client that parses each WebSocket message as one frame gets through the start of an empty session.
+func TestWelcomeIsNotJoinedWithDrained(t *testing.T) {
+	s := newScene(t, nil)
+	s.open()
+	s.write(`{"hello":{"token":"good"}}`)
+	s.expect("admit…", "alice: attach…")
+	s.g.Deliver(7, &nodepb.Attached{Session: 5})
+	s.g.Deliver(7, &nodepb.Page{Session: 5, End: true})
+	s.expect("alice: pull after 0", `< {"welcome"…`)
+	s.g.Flush()
+	s.expect(`< {"drained"…`)
+}
