@@ -153,7 +153,6 @@ func TestDisconnectsTakeTurnsAtTheLoader(t *testing.T) {
 
 	for _, o := range sessions {
 		w.tell(o.GetUser(), &nodepb.Detach{Origin: o, Acked: 1})
-		w.tell(o.GetUser(), &nodepb.Detach{Origin: o, Acked: 1, Again: true})
 	}
 	if len(w.loader.reads) != limits.DetachLoads {
 		t.Errorf("%d reads wait", len(w.loader.reads))
@@ -166,8 +165,10 @@ func TestDisconnectsTakeTurnsAtTheLoader(t *testing.T) {
 	}
 	w.after(time.Second)
 	for _, o := range sessions {
-		if !strings.Contains(w.trace.String(), fmt.Sprintf("%d < *nodepb.Detached", o.GetConn())) {
-			t.Errorf("the ack of %s was not confirmed", o.GetUser())
+		applied := strings.Contains(w.trace.String(), fmt.Sprintf("delete %s/[1]", o.GetUser()))
+		confirmed := strings.Contains(w.trace.String(), fmt.Sprintf("%d < *nodepb.Detached", o.GetConn()))
+		if !applied || !confirmed {
+			t.Errorf("the ack of %s: applied %t, confirmed %t", o.GetUser(), applied, confirmed)
 		}
 	}
 }
