@@ -89,7 +89,7 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 		}
 		s, err := host.New(host.Config{
 			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: l.system, Store: l.store, Gateway: l.port.Output(id), Router: l.shards.Relay(),
-			ShardOf: n.routing.shardOf, KnowsSessions: n.routing.hub.KnowsSessions,
+			ShardOf: n.routing.shardOf, KnowsSessions: n.routing.hub.KnowsSessions, Nodes: l.port.Output(id),
 			Kinds: kinds, Loader: l.readers, Cache: l.store.Cache(), OnLead: l.port.BecameLeader, Level: n.agent.Level,
 			Jobs: n.jobs, Webhooks: n.live.Load().filter, WebhookQueue: n.live.Load().Events.QueueBytes,
 			Unreachable: n.routing.hub.Suspect, History: n.historyTerms, Tracer: &n.tracer, Meter: &n.actorMeter,

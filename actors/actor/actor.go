@@ -89,6 +89,9 @@ type Context struct {
 	OutboxFull bool
 	// UnknownSessions is set, for a request that shuts devices out, while sessions of an earlier term may still send.
 	UnknownSessions bool
+	// RollCall is when the shard's roll call began, or 0 if it is over. Until then a device without
+	// an attachment may be connected all the same.
+	RollCall uint64
 	// Webhooks selects the events to report with the Webhook effect. It is nil, and selects
 	// none, if webhooks are off or the feature level is too low.
 	Webhooks *hook.Filter
@@ -179,6 +182,8 @@ type Attachment struct {
 	Ending bool
 	// CaughtUp marks a live session whose device has acked everything, so that Kind.Detach can end it.
 	CaughtUp bool
+	// Listed marks a session that a roll call has found, and that has not attached again.
+	Listed bool
 }
 
 // Parked reports whether the attachment is a long poll and not a session.

@@ -27,7 +27,7 @@ type Output struct {
 	Err error
 }
 
-// Effect is work that the host does for a core. Every effect but Ephemeral, Hint and a
+// Effect is work that the host does for a core. Every effect but Ephemeral, Hint, Hold and a
 // Tentative broadcast waits until the step's batch is durable.
 type Effect interface{ effect() }
 
@@ -125,6 +125,8 @@ func Refusal(m *nodepb.Send, ask *nodepb.Ask, f *nodepb.Fault) ToConn {
 type PresenceChanged struct {
 	Online   bool
 	LastSeen uint64 // Unix milliseconds
+	// Unreported changes are for watchers only, and cause no webhook.
+	Unreported bool
 }
 
 // AddWatch makes a session a watcher of this actor.

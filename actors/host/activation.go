@@ -76,14 +76,17 @@ func (a *activation) noteAttachments(list []actor.Attachment) {
 }
 
 // dropAttachments tells the connections of a discarded core to attach again. It
-// also tells watchers that the user is offline, in case no device comes back.
+// also tells watchers that the user is offline, in case no device comes back. A roll call decides that instead.
 func (a *activation) dropAttachments(out *notices.List) {
 	for _, conn := range a.conns {
 		out.Lost(conn, a.id)
 	}
-	if a.sessions > 0 {
-		now := a.shard.cfg.Now()
-		out.Add(func(notices.Gateway) { a.shard.announce(a.id, false, now) })
+	switch s, now := a.shard, a.shard.cfg.Now(); {
+	case a.sessions == 0:
+	case s.roll.open():
+		s.roll.hold(a.id, actor.Offline{LastSeen: now})
+	default:
+		out.Add(func(notices.Gateway) { s.announce(a.id, false, now) })
 	}
 	a.conns, a.sessions = nil, 0
 }
@@ -109,8 +112,9 @@ func (a *activation) stop() {
 // inputQueue has the inputs that arrived while their actor was busy, loading or suspended.
 type inputQueue struct {
 	waiting    []actor.Input
-	prefetched int // how many of the next inputs have had their rows read ahead
-	overflow   int // the bytes of the inputs beyond limits.ActorQueue
+	prefetched int  // how many of the next inputs have had their rows read ahead
+	overflow   int  // the bytes of the inputs beyond limits.ActorQueue
+	listed     bool // an actor.Listed may be among them
 
 	arrivals []arrival // one for each Relayed that waits or is being handled
 	inline   [1]arrival

@@ -183,6 +183,9 @@ func (t *actorTable) hibernate(a *activation) bool {
 	if a.kind.Resumes {
 		s.resumes.remove(a.id)
 	}
+	if a.usage.chatting {
+		s.roll.noteMissed(a.id)
+	}
 	if s.cfg.Cache != nil && !a.usage.cached && a.brief() {
 		s.cfg.Cache.Forget(a.base) // a session that only idles costs no cache
 	}

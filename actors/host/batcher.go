@@ -40,6 +40,7 @@ func (s *Shard) Dropped(token uint64) {
 	var out notices.List
 	out.Refuse(flight.requests, fault.ShardMoved())
 	out.Refuse(open.requests, fault.ShardMoved())
+	s.roll.begin()
 	s.actors.discardAfter(before, &out)
 	s.broadcasts.dropTentative()
 	p.lose(flight.effects, &out)

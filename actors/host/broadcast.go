@@ -50,6 +50,8 @@ func (q *broadcasts) advance() {
 		if n := t.records.Find(b.to[0]); b.wake || n != 0 && (t.records.At(n).Slot != 0 || t.records.At(n).Attached()) {
 			steps++
 			q.tell(b.to[0], b)
+		} else if b.input.Traits().Essential { // typing is not, and is not worth an activation
+			s.roll.noteMissed(b.to[0])
 		}
 		if tentative(b.input) {
 			a := t.find(b.to[0])

@@ -106,6 +106,8 @@ type Config struct {
 	Unreachable func(conn uint64) bool
 	// KnowsSessions reports whether every session that can still send has attached in this term. Optional.
 	KnowsSessions func(shard uint32) bool
+	// Nodes answer the roll call with which a term begins. Default: there is no roll call.
+	Nodes Nodes
 	// Expiry is the time up to which rows may expire: at most Now, and 0 while the
 	// clock is not trusted. Default: Now.
 	Expiry func() uint64

@@ -51,7 +51,7 @@ func (d *detaches) take(id string, m *nodepb.Detach) bool {
 func (d *detaches) stepWithoutCore(id string, m *nodepb.Detach) bool {
 	s, records := d.shard, d.shard.actors.records
 	by := author{id: id, kind: s.cfg.Kinds.Of(id)}
-	if by.kind.Detach == nil {
+	if by.kind.Detach == nil || s.roll.open() { // during a roll call, the record may lack the other sessions
 		return false
 	}
 	var attachments []actor.Attachment

@@ -22,6 +22,7 @@
 // Acks are applied late, so that their receipts can bypass the outbox (deferred.go).
 // A disconnect seldom loads its actor (detaches.go).
 // Work that leaves the cluster waits in durable queues (jobs.go).
+// A term begins with a roll call, which finds the sessions that have yet to attach again (rollcall.go).
 //
 // # States of an actor
 //
@@ -60,6 +61,7 @@
 //
 // Dropped means that a batch is certainly not in the log. The host refuses its
 // requests, stops every actor that it or a later batch touched, and tells their
-// sessions to attach again. Follow means that the term is over: the outcome of
-// the batch in flight is unknown, and the shard keeps nothing in memory.
+// sessions to attach again. A new roll call finds out which of them are left.
+// Follow means that the term is over: the outcome of the batch
+// in flight is unknown, and the shard keeps nothing in memory.
 package host

@@ -69,7 +69,7 @@ func (p *batcher) collect(by *author, step *stepResult) {
 
 	// These come last: a gateway may react with another input, whose step reuses the memory of out.
 	for _, e := range atOnce {
-		p.perform(&pending{effect: e})
+		p.perform(&pending{actor: by.id, effect: e})
 	}
 }
 
@@ -105,7 +105,7 @@ func (p *batcher) encode(id string, step *stepResult) error {
 // immediate reports whether an effect does not wait for its batch.
 func immediate(e actor.Effect) bool {
 	switch e := e.(type) {
-	case actor.Ephemeral, actor.Hint:
+	case actor.Ephemeral, actor.Hint, actor.Hold:
 		return true
 	case actor.Broadcast:
 		return tentative(e.Input)
@@ -150,6 +150,8 @@ func (p *batcher) perform(x *pending) {
 		s.cfg.Gateway.Deliver(e.Conn, e.Msg)
 	case actor.Hint:
 		s.cfg.Router.Post(s.cfg.Shard, e.Shard, e.Step)
+	case actor.Hold:
+		s.roll.hold(x.actor, e.Input)
 	case actor.Notify:
 		_ = s.Tell(e.To, e.Input) // if it is refused, the resume list has the actor
 	case actor.Broadcast:

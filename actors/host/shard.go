@@ -17,6 +17,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // Shard hosts the actors of one shard on this node. Only the loop may call it.
@@ -52,6 +53,7 @@ type Shard struct {
 	jobs       jobQueues
 	queries    queries
 	quarantine quarantine
+	roll       rollCall
 
 	reported reported
 	checked  uint64 // when Tick last did its less urgent work
@@ -92,6 +94,7 @@ func (s *Shard) reset() {
 	s.sweeper, s.evictor = sweeper{shard: s}, evictor{shard: s}
 	s.detaches = detaches{shard: s}
 	s.jobs.reset(&s.cfg)
+	s.roll = rollCall{shard: s}
 }
 
 // Leading reports whether Tell takes inputs.
@@ -119,12 +122,22 @@ func (s *Shard) tell(id string, in actor.Input) error {
 		return err
 	}
 	if !validID(id) {
-		return ErrID
+		return s.tellShard(in)
 	}
 	if m, ok := in.(proto.Message); ok && !in.Traits().Immutable {
 		in = proto.Clone(m).(actor.Input) // the sender may change it while it waits, or while a worker has it
 	}
 	return s.engine.send(id, in)
+}
+
+// tellShard takes an input that names no actor.
+func (s *Shard) tellShard(in actor.Input) error {
+	page, ok := in.(*nodepb.Roll)
+	if !ok {
+		return ErrID
+	}
+	s.roll.take(page)
+	return nil
 }
 
 func validID(id string) bool { return id != "" && len(id) <= limits.UserID }
@@ -192,7 +205,9 @@ func (s *Shard) Lead(term uint64) {
 		s.jobs.restore(&s.cfg, stored.jobs)
 		s.log.Debug("leading", "term", term)
 		s.relay.repeat(s.cfg.Now())
+		s.roll.begin()
 		s.cfg.OnLead(s.cfg.Shard)
+		s.roll.advance()
 	})
 }
 
@@ -266,6 +281,7 @@ func (s *Shard) Tick() (behind bool) {
 	s.acks.applyOverdue(now)
 	s.detaches.advance()
 	s.evictor.advance()
+	s.roll.advance()
 	jobsBehind := s.jobs.tick(s)
 	s.quarantine.tick(now)
 	if millis.Elapsed(now, s.checked, slowTick) {
@@ -276,7 +292,8 @@ func (s *Shard) Tick() (behind bool) {
 		s.report()
 	}
 
-	return s.Leading() && (jobsBehind || s.actors.wheel.Behind() || s.evictor.ended != nil || len(s.quarantine.records) > 0)
+	queuesBehind := jobsBehind || s.actors.wheel.Behind() || s.roll.releasing()
+	return s.Leading() && (queuesBehind || s.evictor.ended != nil || len(s.quarantine.records) > 0)
 }
 
 // fail stops the shard permanently.

@@ -71,7 +71,8 @@
 // lower session numbers, and linking and unlinking notify both.
 //
 // An Attach that resumes a session has begun already. It does not yield to an
-// expected session with a higher number until that one pulls.
+// expected session with a higher number until that one pulls. Before that Attach, a new
+// leader knows the session from its roll call (rollcall.go).
 //
 // One case remains. A connection that is dead for its client but still open at its
 // gateway does pull, until the gateway closes it limits.AnswerTimeout after hello.

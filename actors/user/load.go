@@ -58,7 +58,7 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 		switch d := u.devices.get(a.Device); {
 		case a.Ending:
 			u.sessions.ending = append(u.sessions.ending, a)
-		case d == nil:
+		case d == nil, a.Listed && u.account.GetBanned():
 		case a.Parked():
 			u.polls.parked = append(u.polls.parked, a)
 		case a.Next:

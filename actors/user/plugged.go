@@ -51,6 +51,9 @@ func (p plugged) ShowsPresenceTo(user string) bool { return presenceOf(p.u).visi
 func (p plugged) HistoryView() history.View        { return historyOf(p.u).view() }
 
 func (p plugged) Presence() (online bool, lastSeen uint64) {
+	if rollCallOf(p.u).undecided() {
+		return false, 0
+	}
 	return p.u.devices.online(), p.u.devices.lastSeen()
 }
 

@@ -66,7 +66,10 @@ func (pr presence) watch(m *nodepb.Watch) {
 	o := m.GetOrigin()
 	p := &nodepb.Presence{User: pr.u.id, Ref: m.GetRef()}
 	shown := pr.visibleTo(o.GetUser())
-	if shown {
+	if shown && rollCallOf(pr.u).undecided() {
+		p.Undecided = true
+		pr.u.effect(actor.Hold{Input: &nodepb.Watch{Origin: o, Ref: m.GetRef(), Again: true}})
+	} else if shown {
 		p.Online, p.LastSeen = pr.u.devices.online(), pr.u.devices.lastSeen()
 	}
 	pr.u.effect(actor.AddWatch{Conn: o.GetConn(), Watcher: o.GetUser(), Shown: shown, Again: m.GetAgain()})

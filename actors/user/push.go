@@ -26,6 +26,7 @@ import (
 type notifier struct {
 	u      *State
 	alerts []alert // sorted by seq
+	held   bool    // a pushesHeld will come
 }
 
 // alert is an entry that is marked for notification. It may have left the mailbox.
@@ -59,6 +60,9 @@ type incomingCall struct {
 
 func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
 
+// owedAtLoad is the due time of a device whose entries come from an earlier term.
+const owedAtLoad = 1
+
 // load runs after the devices and the entries are loaded.
 func (n *notifier) load() {
 	if !n.hasTargets() {
@@ -68,7 +72,7 @@ func (n *notifier) load() {
 		key := table.DeviceKey(d.number())
 		if pushTargetsOf(n.u).targets.Has(key) {
 			d.push = &devicePush{last: pushTargetsOf(n.u).pushed.GetOrEmpty(key)}
-			n.eachOwed(d, func(alert, *item) { d.push.due = 1 })
+			n.eachOwed(d, func(alert, *item) { d.push.due = owedAtLoad })
 		}
 	}
 }
@@ -145,8 +149,9 @@ func (n *notifier) alertsAfter(seq uint64) []alert {
 }
 
 // connected reports whether a device with a target seems to get its entries without a notification.
+// During a roll call any device may.
 func (n *notifier) connected(d *device) bool {
-	return d.online() || n.u.ctx.Now < d.push.pollingUntil || n.u.polls.isParked(d)
+	return d.online() || n.u.ctx.RollCall != 0 || n.u.ctx.Now < d.push.pollingUntil || n.u.polls.isParked(d)
 }
 
 func (n *notifier) notePoll(d *device) {
@@ -236,6 +241,9 @@ func (n *notifier) notifyDue() {
 	}
 	latest := n.u.ctx.Now + max(n.u.settings.pushDelay(), millis(limits.PushBurst)) // unless the clock was set back
 	for _, d := range n.u.devices.list {
+		if p := d.push; p != nil && p.due == owedAtLoad && n.connected(d) {
+			p.due = n.u.ctx.Now + n.u.settings.pushDelay() // it could not ack while the shard had no leader
+		}
 		if p := d.push; p != nil && p.due != 0 && (p.due <= n.u.ctx.Now || p.due > latest) {
 			p.due = 0
 			n.notify(d)
@@ -286,22 +294,35 @@ func (n *notifier) notifyCall(m *nodepb.Signal) {
 	if !m.GetWake() || !n.hasTargets() || from == n.u.id || n.silenced(from) {
 		return
 	}
-	within := func(since uint64, d time.Duration) bool { return now >= since && now < since+millis(d) }
 	for _, d := range n.u.devices.list {
 		p := d.push
 		if p == nil {
 			continue
 		}
-		if p.call.from != from || !within(p.call.last, limits.CallGap) {
+		if p.call.from != from || !n.within(p.call.last, limits.CallGap) {
 			p.call = incomingCall{from: from, first: now}
 		}
 		p.call.last = now
-		if p.call.pushed || within(p.callPushedAt, limits.CallPause) || n.connected(d) && now < p.call.first+n.u.settings.pushDelay() {
-			continue
+		if n.owesCall(d) && (!n.connected(d) || now >= p.call.first+n.u.settings.pushDelay()) {
+			n.pushCall(d)
 		}
-		p.call.pushed, p.callPushedAt = true, now
-		n.enqueue(d, &storepb.PushJob{Conversation: from, Call: true, Urgent: true, Expires: now + millis(limits.CallLife)})
 	}
+}
+
+// owesCall reports whether a call is ringing of which the device may still be notified.
+func (n *notifier) owesCall(d *device) bool {
+	p := d.push
+	return n.within(p.call.last, limits.CallGap) && !p.call.pushed && !n.within(p.callPushedAt, limits.CallPause)
+}
+
+func (n *notifier) pushCall(d *device) {
+	p, now := d.push, n.u.ctx.Now
+	p.call.pushed, p.callPushedAt = true, now
+	n.enqueue(d, &storepb.PushJob{Conversation: p.call.from, Call: true, Urgent: true, Expires: now + millis(limits.CallLife)})
+}
+
+func (n *notifier) within(since uint64, d time.Duration) bool {
+	return n.u.ctx.Now >= since && n.u.ctx.Now < since+millis(d)
 }
 
 // hasTargets reports whether any device has a push target.

@@ -68,7 +68,7 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 		Generation: ss.u.account.GetGeneration(), Secret: rewriteSecret(d),
 	})
 	if !wasOnline {
-		ss.u.effect(actor.PresenceChanged{Online: true})
+		rollCallOf(ss.u).noteOnline(a.Session, resumed != 0)
 	}
 	ss.u.schedule()
 }

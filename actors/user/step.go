@@ -82,6 +82,7 @@ func (u *State) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 		u.quota.full = !u.quota.full
 		u.sessions.tellDevices()
 	}
+	rollCallOf(u).endStep()
 	u.raisePresence()
 	u.summary.save()
 	u.header.save()
@@ -143,6 +144,8 @@ func (u *State) dispatch(in actor.Input) {
 		u.request(m)
 	case *nodepb.Unpark:
 		u.polls.unpark(m)
+	case actor.Listed, actor.Offline, cameOnline, pushesHeld:
+		rollCallOf(u).take(m)
 	case actor.Tick:
 		u.tick(m)
 	default:

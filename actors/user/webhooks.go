@@ -65,16 +65,22 @@ func (st *step) raisePresence() {
 		return
 	}
 	for _, e := range st.out.Effects {
-		change, ok := e.(actor.PresenceChanged)
-		typ := hook.UserOffline
-		if change.Online {
-			typ = hook.UserOnline
+		switch change, ok := e.(actor.PresenceChanged); {
+		case !ok || change.Unreported:
+		case change.Online:
+			st.raiseChange(hook.UserOnline)
+		default:
+			st.raiseChange(hook.UserOffline)
 		}
-		if ok && st.ctx.Webhooks.Wants(typ) {
-			report := actor.Webhook(typ, st.user, &storepb.WebhookEvent{User: st.user})
-			report.BestEffort, report.Job.Expires = true, st.ctx.Now+uint64(limits.WebhookPresence.Milliseconds())
-			st.effect(report)
-		}
+	}
+}
+
+// raiseChange reports that the user has come online or gone offline.
+func (st *step) raiseChange(typ hook.Type) {
+	if st.ctx.Webhooks.Wants(typ) {
+		report := actor.Webhook(typ, st.user, &storepb.WebhookEvent{User: st.user})
+		report.BestEffort, report.Job.Expires = true, st.ctx.Now+uint64(limits.WebhookPresence.Milliseconds())
+		st.effect(report)
 	}
 }
 

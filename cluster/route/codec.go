@@ -83,6 +83,8 @@ func toRequest(user string, in nodepb.Input) (*wirepb.Request, bool) {
 		w.Body = &wirepb.Request_FollowChannel{FollowChannel: m}
 	case *nodepb.Unpark:
 		w.Body = &wirepb.Request_Unpark{Unpark: m}
+	case *nodepb.Roll:
+		w.Body = &wirepb.Request_Roll{Roll: m}
 	default:
 		return nil, false
 	}
@@ -122,6 +124,8 @@ func fromRequest(w *wirepb.Request) nodepb.Input {
 		return b.FollowChannel
 	case *wirepb.Request_Unpark:
 		return b.Unpark
+	case *wirepb.Request_Roll:
+		return b.Roll
 	}
 	return nil
 }
@@ -159,6 +163,10 @@ func setDelivery(d *wirepb.Delivery, msg proto.Message) bool {
 		d.Body = &wirepb.Delivery_ChannelUpdate{ChannelUpdate: m}
 	case *nodepb.Woken:
 		d.Body = &wirepb.Delivery_Woken{Woken: m}
+	case *nodepb.RollCall:
+		d.Body = &wirepb.Delivery_RollCall{RollCall: m}
+	case *nodepb.Hurry:
+		d.Body = &wirepb.Delivery_Hurry{Hurry: m}
 	default:
 		return false
 	}
@@ -198,6 +206,10 @@ func fromDelivery(d *wirepb.Delivery) proto.Message {
 		return b.ChannelUpdate
 	case *wirepb.Delivery_Woken:
 		return b.Woken
+	case *wirepb.Delivery_RollCall:
+		return b.RollCall
+	case *wirepb.Delivery_Hurry:
+		return b.Hurry
 	}
 	return nil
 }

@@ -17,7 +17,7 @@
 //	leader has stepped down         requests wait up to 3 s, unless this node is in a minority
 //	leader unconfirmed for 10 s     unreachable: its users' sessions close with 1013
 //	leader's process has exited     its shards have no leader, without any wait
-//	higher term                     sessions attach again at the new leader
+//	higher term                     sessions attach again at the new leader, which first asks for a list of them (rollcall.go)
 //	one link down for 6 s           the nodes at its ends ask that others lead (links.go)
 //	gateway silent for 15 s         its attachments are evicted; it resyncs if it returns
 //	this node paused for 10 s       it closes its sessions before it reads queued input

@@ -67,6 +67,7 @@ func NewHub(cfg Config, loops []Loop, shardLoops int) *Hub {
 		cfg.Local, cfg.Follows, cfg.Receiver, cfg.Sessions = queuedShards{h}, queuedShards{h}.follows, queuedSessions{h}, queuedSessions{h}
 	}
 	h.router = New(cfg)
+	h.router.loops = len(loops)
 	return h
 }
 

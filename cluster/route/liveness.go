@@ -31,6 +31,9 @@ func (x *Router) notePeer(number uint16, previous uint64, freshness Freshness) b
 			x.peer(number).needsResync = true // its sessions must attach again
 		}
 	}
+	if at, ok := x.exited[number]; ok && x.cfg.Now().Sub(at) >= SuspectAfter { // its last heartbeats can follow the report
+		delete(x.exited, number)
+	}
 	return true
 }
 

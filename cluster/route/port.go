@@ -142,7 +142,7 @@ func (p *Port) Dispatch() {
 
 // tellShard passes an input to a shard of this loop, or rejects it.
 func (p *Port) tellShard(user string, in nodepb.Input) {
-	shard := p.hub.router.cfg.ShardOf(user)
+	shard := p.hub.router.shardFor(user, in)
 	_, leads := p.loop.Local.Leads(shard)
 	if leads && p.loop.Local.Tell(shard, user, in) == nil {
 		return

@@ -63,7 +63,7 @@ func (x *Router) receiveRequests(from uint16, batch []byte) error {
 
 // receiveRequest passes another node's request to its actor, or rejects it.
 func (x *Router) receiveRequest(from uint16, epoch uint32, user string, in nodepb.Input, conn Conn) {
-	shard := x.cfg.ShardOf(user)
+	shard := x.shardFor(user, in)
 	if over, fenced := x.fenced(from, epoch, in); fenced {
 		x.cfg.Metrics.drop(dropFenced)
 		x.reject(from, shard, in, conn, &wirepb.Rejected{User: user, Busy: true, Epoch: over})
@@ -129,12 +129,16 @@ func (x *Router) receiveDelivery(from uint16, d *wirepb.Delivery) {
 	case *wirepb.Delivery_Rejected:
 		x.receiveRejection(from, d, b.Rejected)
 		return
+	case *wirepb.Delivery_RollCall:
+		x.receiveRollCall(from, term, b.RollCall)
+		return
 	}
 	switch {
 	case !x.cfg.Prefix.Ours(d.GetConn()):
 		x.cfg.Metrics.drop(dropEnded)
 	case term < x.directory.Term(shard) && !outlivesTerm(d):
 		x.cfg.Metrics.drop(dropDeposed)
+		x.hurryAfterLoss(d)
 	case !handOver(x.cfg.Receiver, d):
 		x.cfg.Metrics.drop(dropKind)
 	}

@@ -129,6 +129,7 @@ type Config struct {
 type Router struct {
 	cfg       Config
 	self      uint16
+	loops     int // of this node
 	directory *Directory
 
 	// Output to other nodes.
@@ -140,12 +141,13 @@ type Router struct {
 	newLeadership bool // since the last heartbeat
 
 	// Liveness.
-	unevicted    map[uint16]uint64 // per node, a bit for each old incarnation that actors may still know
-	expired      map[uint16]bool   // nodes that have been silent for ExpireAfter
-	lastRun      time.Time         // when this node was last seen running
-	runningSince time.Time         // the end of its last pause of SuspectAfter
-	epoch        uint32            // see epoch.go
-	leaseLapsed  bool              // some shard may lack a confirmed leader; see lease.go
+	unevicted    map[uint16]uint64    // per node, a bit for each old incarnation that actors may still know
+	expired      map[uint16]bool      // nodes that have been silent for ExpireAfter
+	exited       map[uint16]time.Time // when a node was reported to have exited, until it is heard again
+	lastRun      time.Time            // when this node was last seen running
+	runningSince time.Time            // the end of its last pause of SuspectAfter
+	epoch        uint32               // see epoch.go
+	leaseLapsed  bool                 // some shard may lack a confirmed leader; see lease.go
 
 	linkFailures map[uint16]linkFailures // by peer; see links.go
 
@@ -176,7 +178,7 @@ func New(cfg Config) *Router {
 	return &Router{
 		cfg: cfg, self: cfg.Prefix.Node(), directory: NewDirectory(cfg.Shards, now),
 		out: map[uint16]*outgoing{}, unevicted: map[uint16]uint64{}, expired: map[uint16]bool{}, moved: map[uint32]bool{},
-		lastRun: now, runningSince: now, epoch: 1,
+		lastRun: now, runningSince: now, epoch: 1, loops: 1, exited: map[uint16]time.Time{},
 	}
 }
 
@@ -192,7 +194,7 @@ func (x *Router) Open(stamp IDPrefix, shards uint32) {
 // the actor. Essential inputs also go to a leader that is suspect or reported dead,
 // because nothing would repeat them if it is still leading.
 func (x *Router) Tell(user string, in nodepb.Input) error {
-	shard := x.cfg.ShardOf(user)
+	shard := x.shardFor(user, in)
 	if term, leads := x.cfg.Local.Leads(shard); leads {
 		if term != x.directory.Term(shard) {
 			x.directory.Confirm(shard, x.self, term, x.cfg.Now())
@@ -287,6 +289,7 @@ func (x *Router) PeerExited(node string) {
 	if !ok || number == x.self || x.cfg.Shards == 0 {
 		return
 	}
+	x.exited[number] = x.cfg.Now()
 	if led := x.directory.Exited(number); len(led) > 0 {
 		x.cfg.Sessions.Unsure(x.usersOf(set(led)), x.cfg.Now())
 	}

@@ -116,16 +116,8 @@ func newCensus(t *testing.T) *census {
 	const seed, users = 1, 2000 // this seed gives each node one loop
 	cryptotest.SetGlobalRandom(t, seed)
 	w := newWorld(seed, false, func(s *shape) { *s = shape{nodes: 3, shards: 64, mailbox: limits.MailboxEntries} })
-	c := &census{
-		t: t, world: w, syncTime: 300 * microsecond, written: map[[2]int]micros{}, ackAt: map[*device]micros{},
-		sentAt: map[history.Device]micros{}, deliveredAt: map[history.Device]micros{},
-	}
-	w.census, w.healed = c, true
-	for _, n := range w.nodes[1:] {
-		n.start()
-		t.Cleanup(n.system.Close)
-	}
-	c.run(5 * second)
+	c := censusOf(t, w)
+	c.start()
 
 	for i := range users {
 		d := newDevice(w, history.Device{User: fmt.Sprint("user", i), N: 1}, []string{fmt.Sprint("user", (i+users/2)%users)})
@@ -136,6 +128,24 @@ func newCensus(t *testing.T) *census {
 	}
 	c.run(5 * second)
 	return c
+}
+
+func censusOf(t *testing.T, w *world) *census {
+	w.healed = true
+	w.census = &census{
+		t: t, world: w, syncTime: 300 * microsecond, written: map[[2]int]micros{}, ackAt: map[*device]micros{},
+		sentAt: map[history.Device]micros{}, deliveredAt: map[history.Device]micros{},
+	}
+	return w.census
+}
+
+// start starts the nodes, and lets them elect their leaders.
+func (c *census) start() {
+	for _, n := range c.world.nodes[1:] {
+		n.start()
+		c.t.Cleanup(n.system.Close)
+	}
+	c.run(5 * second)
 }
 
 func (c *census) run(d micros) {

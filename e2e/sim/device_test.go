@@ -28,6 +28,8 @@ type device struct {
 	settling bool
 	away     micros // it stays offline until then
 	stolen   *theft // nil for the devices that the judge knows
+	home     *node  // if set, it connects only there, and to the last loop
+	shown    []*clientpb.Presence
 
 	// of the connection
 	socket  *socket
@@ -81,7 +83,7 @@ func (d *device) connect() {
 		return
 	}
 	w := d.world
-	n := w.nodes[1+w.random.IntN(len(w.nodes)-1)]
+	n := cmp.Or(d.home, w.anyNode())
 	if !n.up || !n.belongs || w.now < d.away && !w.healed {
 		w.after(w.between(20*millisecond, 200*millisecond), d.connect)
 		return
@@ -244,7 +246,9 @@ func (d *device) hear(f *clientpb.ServerFrame) {
 		d.stored = max(d.stored, b.DeviceEvent.GetSeq())
 	case *clientpb.ServerFrame_Error:
 		d.refused(b.Error)
-	case *clientpb.ServerFrame_Presence, *clientpb.ServerFrame_Typing, *clientpb.ServerFrame_GoAway:
+	case *clientpb.ServerFrame_Presence:
+		d.shown = append(d.shown, b.Presence)
+	case *clientpb.ServerFrame_Typing, *clientpb.ServerFrame_GoAway:
 	default:
 		w.fault("%s: unexpected frame %T", d.me, b)
 	}

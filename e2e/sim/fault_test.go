@@ -18,6 +18,7 @@ const (
 	thefts             // devices are shut out while leaders change behind partial cuts
 	plantedBugs        // actors fail
 	brokenLink         // two nodes lose each other, and nothing else fails
+	leadersMove        // and no link fails, so every leader can know who is connected
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is
@@ -45,6 +46,8 @@ func (w *world) plan() {
 	case plantedBugs:
 		w.planBug(w.now+w.between(second, w.shape.chaos/2), 0)
 		kinds = []func(from, to micros){w.planBug, w.planBug, w.planBug, w.planCrash, w.planTransfer, w.planDrops, w.planLoss, w.planMove}
+	case leadersMove:
+		kinds = []func(from, to micros){w.planTransfer, w.planTransfer, w.planTransfer, w.planDrops, w.planCrash, w.planDelay, w.planSlowDisk}
 	case clocks:
 		kinds = []func(from, to micros){w.planClock, w.planClock, w.planClock, w.planLoss}
 	}

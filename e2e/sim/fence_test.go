@@ -313,6 +313,9 @@ func (g shardGateway) Deliver(conn uint64, msg proto.Message) {
 	if covered := g.coveredByAttach(conn, msg); waits(msg) && !covered && (!g.releasing || g.term == 0) {
 		g.node.world.fault("n%d: shard %d: %s for %x leaves outside of a commit", g.node.number, g.shard, msg.ProtoReflect().Descriptor().Name(), conn)
 	}
+	if p, ok := msg.(*nodepb.Presence); ok {
+		g.checkPresence(p)
+	}
 	g.node.routing.toConn(g.shard, conn, msg)
 }
 

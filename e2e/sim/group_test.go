@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/user"
+	"github.com/rookery-im/rookery/actors/user/pushtoken"
 	"github.com/rookery-im/rookery/e2e/history"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -23,7 +24,7 @@ func newestLevel() feature.Level { return feature.Newest }
 // level is the feature level that a node's actors know of. In every fourth run it rises under
 // traffic, on one node after another.
 func (n *node) level() feature.Level {
-	if w := n.world; w.seed%4 == 2 && w.theme != brokenLink && w.now < w.shape.chaos/2+micros(n.number)*second {
+	if w := n.world; w.seed%4 == 2 && w.theme != brokenLink && w.theme != leadersMove && w.now < w.shape.chaos/2+micros(n.number)*second {
 		return feature.Newest - 1
 	}
 	return feature.Newest
@@ -50,6 +51,9 @@ func (n *node) kinds() actor.Kinds {
 		return &group.Settings{TimeToLive: timeToLive(), Members: limits.GroupMembers, DeliveriesPerSecond: w.shape.deliveries}
 	}
 	kinds := append(group.Kinds(group.Settings{ShardOf: w.shardOf, Current: groups}), user.LiveKind(users))
+	if w.crowd != nil {
+		kinds = append(kinds, pushtoken.Kind())
+	}
 	if w.bugs != nil {
 		w.bugs.plantIn(kinds)
 	}

@@ -26,6 +26,7 @@ func (n *node) openSessions() error {
 			return err
 		}
 		g.UseLevel(newestLevel)
+		g.UseShards(w.shardOf)
 		n.sessions = append(n.sessions, g)
 	}
 	session.Connect(n.sessions)

@@ -311,7 +311,7 @@ func (n *node) tick() {
 			g.Sweep()
 		}
 	}
-	if over(&n.moves, moveTick) {
+	if over(&n.moves, moveTick) && n.world.crowd == nil { // a crowd's leader moves once
 		n.move()
 	}
 }
@@ -426,6 +426,7 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 		Loader: loader{r}, OnLead: r.started, Cache: cache{n.rows, w}, Kinds: n.kinds(), Level: n.level, History: w.retention,
 		Now: r.now, Expiry: n.expiry, MayLead: n.settled, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: w.idleTime(),
 		Metrics: w.fence.metrics.host, KnowsSessions: func(shard uint32) bool { return n.routing.hub.KnowsSessions(shard) },
+		Nodes: n.routing.output(id), Jobs: w.crowd.jobRunner(), Webhooks: w.crowd.webhooks(),
 	})
 	if err == nil {
 		r.host.Bind(r)
@@ -463,8 +464,8 @@ type cache struct {
 
 var errUncached = errors.New("not in the cache")
 
-func (c cache) Has([]byte) bool { return !c.world.mishap(2) }
-func (cache) Forget([]byte)     {}
+func (c cache) Has(prefix []byte) bool { return !c.world.crowd.lacks(prefix) && !c.world.mishap(2) }
+func (cache) Forget([]byte)            {}
 
 func (c cache) Get(key []byte) ([]byte, bool, error) {
 	if c.world.mishap(8) {
@@ -491,7 +492,7 @@ func (l loader) Read(_ []byte, _ bool, work func(host.Reader), done func()) {
 	n, w := l.node, l.node.world
 	incarnation, released := n.incarnation, l.releasing
 	work(n.rows)
-	w.after(n.slow+w.between(10*microsecond, 20*millisecond), func() {
+	w.after(n.slow+w.crowd.load()+w.between(10*microsecond, 20*millisecond), func() {
 		if n.up && n.incarnation == incarnation {
 			n.post(func() {
 				l.releasing = released // the answer of a query follows its commit late

@@ -178,7 +178,9 @@ type gate struct {
 }
 
 func (g gate) Deliver(conn route.Conn, msg proto.Message) {
-	g.mine(conn)
+	if _, forTheLoop := msg.(*nodepb.RollCall); !forTheLoop {
+		g.mine(conn)
+	}
 	g.sessions[g.loop].Deliver(conn, msg)
 }
 

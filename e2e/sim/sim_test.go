@@ -271,6 +271,8 @@ func (s *stats) add(o stats) {
 	s.receipts += o.receipts
 	s.skips += o.skips
 	s.kept += o.kept
+	s.offline += o.offline
+	s.undecided += o.undecided
 	s.repaired = max(s.repaired, o.repaired)
 }
 

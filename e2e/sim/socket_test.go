@@ -63,6 +63,9 @@ func newSockets(n *node) *sockets {
 func (s *sockets) accept(d *device) *socket {
 	s.next++
 	loop := int(s.next) % s.node.loops()
+	if d.home != nil {
+		loop = s.node.loops() - 1
+	}
 	c := &socket{node: s.node, loop: loop, id: s.node.routing.stamp.OfLoop(loop).Connection(s.next), device: d, began: s.node.world.now, asked: map[string]micros{}}
 	s.open[c.id], s.opened[c.id] = c, true
 	s.node.post(func() { s.node.sessions[c.loop].Opened(c.id, frames.Protobuf, "") })

@@ -70,6 +70,7 @@ type world struct {
 	bugs     *bugs     // nil unless the theme is plantedBugs
 	progress *progress // nil unless the theme is brokenLink
 	census   *census   // nil unless work is counted
+	crowd    *crowd    // nil unless many idle sessions attach again
 	quiet    int       // a device that could send does so once in so many times
 	healed   bool
 	// dropping: one proposal in so many is dropped; gaps: one push in so many is
@@ -90,6 +91,8 @@ type stats struct {
 	skips int
 	// kept counts the messages that were read from history.
 	kept int
+	// offline counts the times that a leader called a user offline, and undecided those that it did not know.
+	offline, undecided int
 }
 
 // timed is something that happens at a time.

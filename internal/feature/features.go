@@ -161,3 +161,6 @@ const (
 // InheritedSettings are each member's record of what it has inherited, and every setting of the service as one
 // for the whole cluster.
 const InheritedSettings = Level11
+
+// RollCalls tell a shard's new leader who is connected, before the sessions have attached again.
+const RollCalls = Level11

@@ -41,3 +41,34 @@ func (w attachWindow) tell(e *env, s *session, attach *nodepb.Attach) error {
 	}
 	return err
 }
+
+// watchWindow does the same for Watch requests, each of which may load an actor. It has the time
+// at which each was sent. Only the queued watches wait for space.
+type watchWindow map[openWatch]int64
+
+type openWatch struct {
+	conn uint64
+	user string
+}
+
+func (w watchWindow) full() bool { return len(w) >= limits.AttachWindow }
+
+func (w watchWindow) moved(affected func(user string) bool) {
+	maps.DeleteFunc(w, func(open openWatch, _ int64) bool { return affected(open.user) })
+}
+
+func (w watchWindow) expire(now int64) {
+	maps.DeleteFunc(w, func(_ openWatch, since int64) bool { return now-since >= retryUnanswered.Microseconds() })
+}
+
+func (w watchWindow) tell(e *env, user string, watch *nodepb.Watch) error {
+	open := openWatch{watch.GetOrigin().GetConn(), user}
+	if !w.full() {
+		w[open] = e.clock()
+	}
+	err := e.users.Tell(user, watch)
+	if err != nil {
+		delete(w, open)
+	}
+	return err
+}

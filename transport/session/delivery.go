@@ -111,6 +111,8 @@ func (d *delivery) writeDrained(s *session) {
 // push writes a new entry to a live session.
 func (d *delivery) push(s *session, m *nodepb.Push) {
 	switch e := m.GetEntry(); {
+	case s.attachState == detached:
+		d.g.reattach.prefer(s)
 	case m.GetSession() != s.number || s.stream != live || e.GetSeq() <= s.written:
 		// If the session is not live, this page or the next one holds the entry.
 		return

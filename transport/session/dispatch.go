@@ -179,6 +179,14 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 	case *nodepb.ChannelUpdate:
 		g.feeds.take(m)
 		return
+	case *nodepb.RollCall:
+		g.rolls.take(conn, m)
+		return
+	case *nodepb.Hurry:
+		g.hurried(conn, m)
+		return
+	case *nodepb.Presence:
+		delete(g.reattach.watches, openWatch{conn, m.GetUser()})
 	case *nodepb.Attached:
 		delete(g.handshake.window, conn)
 		delete(g.reattach.window, conn)

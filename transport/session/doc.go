@@ -27,8 +27,9 @@
 //
 // # Overload
 //
-// Hellos and reattachments wait when too many are unanswered: see attachWindow. New sends
-// pass the node's overload.Limiter; those that the session repeats, and other frames, do not.
+// Hellos, reattachments and watches wait when too many are unanswered: see attachWindow. A session
+// for which an entry waits attaches ahead of the others: see rolls. New sends pass the node's
+// overload.Limiter; those that the session repeats, and other frames, do not.
 //
 // # Groups
 //

@@ -28,6 +28,7 @@ type Gateway struct {
 	deadlines deadlines
 	rules     ruleQueue
 	reattach  reattacher
+	rolls     rolls
 	retry     retrier
 	reviews   reviews
 	finalAcks finalAcks
@@ -116,7 +117,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	p := part{e, g}
 	g.table = table{part: p, byConn: map[uint64]*session{}, hibernated: newHibernatedSet()}
 	g.handshake = handshake{part: p, limiter: newConnectLimiter(cfg.Limits.Hellos), window: attachWindow{}}
-	g.reattach.window = attachWindow{}
+	g.reattach.window, g.reattach.watches, g.rolls.part = attachWindow{}, watchWindow{}, p
 	g.rates = rateStates{env: e, rateTable: &rateTable{byDevice: map[deviceKey]*rateState{}}}
 	g.siblings = []*Gateway{g}
 	g.finalAcks.env, g.rules.part, g.tokens.part = e, p, p
@@ -147,6 +148,7 @@ func (g *Gateway) Flush() {
 	g.rules.finish()
 	g.tokens.takeResults()
 	g.finalAcks.retryDue()
+	g.rolls.advance()
 	g.reattach.runDue()
 	g.retry.runDue()
 	g.handshake.admitQueued()
@@ -158,7 +160,8 @@ func (g *Gateway) Flush() {
 
 // Due reports whether Flush has work to do at once, so that the loop must not sleep.
 func (g *Gateway) Due() bool {
-	return g.throttle.decoding || g.finalAcks.due(g.clock()) || g.reattach.due() || len(g.output.dirty)+g.table.toScan > 0 ||
+	afterMove := g.finalAcks.due(g.clock()) || g.reattach.due() || g.rolls.due()
+	return g.throttle.decoding || afterMove || len(g.output.dirty)+g.table.toScan > 0 ||
 		g.subscriptions.due()+len(g.feeds.writing) > 0
 }
 
@@ -174,6 +177,7 @@ func (g *Gateway) Sweep() {
 	g.handshake.closeRejected()
 	g.handshake.window.expire(g.clock(), g.cfg.Answer)
 	g.reattach.window.expire(g.clock(), retryUnanswered)
+	g.reattach.watches.expire(g.clock())
 	g.reviews.takeAnswers()
 	g.deadlines.expire()
 	g.subscriptions.sweep()

@@ -84,7 +84,7 @@ func (pr *presence) rewatch(s *session, user string) bool {
 		pr.g.rules.watch(s, user)
 		return false
 	}
-	again := pr.users.Tell(user, &nodepb.Watch{Origin: s.origin(), Ref: w.ref}) != nil
+	again := pr.g.reattach.watches.tell(pr.env, user, &nodepb.Watch{Origin: s.origin(), Ref: w.ref}) != nil
 	w = s.active.watched[user] // it may have been answered at once
 	w.queued = again
 	s.active.watched[user] = w
@@ -152,7 +152,7 @@ func (pr *presence) signal(s *session, ref uint32, m *clientpb.SignalTo) {
 }
 
 func (pr *presence) update(s *session, m *nodepb.Presence) {
-	if s.active == nil {
+	if s.active == nil || m.GetUndecided() {
 		return
 	}
 	w, watched := s.active.watched[m.GetUser()]

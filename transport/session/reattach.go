@@ -1,8 +1,8 @@
 package session
 
 import (
-	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -16,13 +16,15 @@ import (
 // Actors forget both when their term ends. The session attaches again under its old number, by
 // which recipients know its sends, and continues after the last entry that it wrote. When a
 // node dies this affects a third of all sessions at once, so the work is paced and hibernated
-// sessions are woken a few at a time.
+// sessions are woken a few at a time. Those for which something waits go first: see rolls.
 type reattacher struct {
 	part
-	first  []resubscription // due at once, in order
-	later  []resubscription // each due retryRefused after it was queued
-	scans  []scan
-	window attachWindow
+	urgent  []uint64         // connections for which entries may wait; each is in first or later too
+	first   []resubscription // due at once, in order
+	later   []resubscription // each due retryRefused after it was queued
+	scans   []scan
+	window  attachWindow
+	watches watchWindow
 }
 
 // attachState says whether the user's actor still knows an attached session.
@@ -62,6 +64,7 @@ func (g *Gateway) Moved(affected func(user string) bool) {
 	g.readClock()
 	g.handshake.window.moved(affected)
 	g.reattach.window.moved(affected)
+	g.reattach.watches.moved(affected)
 	g.finalAcks.moved(affected)
 	g.subscriptions.moved(affected)
 	g.feeds.moved(affected)
@@ -79,6 +82,7 @@ func (g *Gateway) Lost(conn uint64, user string) {
 	if conn == g.feeds.conn() {
 		g.feeds.lost(user)
 	}
+	delete(g.reattach.watches, openWatch{conn, user})
 	s := g.table.find(conn)
 	if s == nil || s.state == closing {
 		return
@@ -118,16 +122,22 @@ func (r *reattacher) moved(s *session, affected func(user string) bool) {
 		s.hello.moved = s.hello.moved || affected(s.user)
 	case affected(s.user):
 		r.detach(s)
+		if s.behind {
+			r.urgent = append(r.urgent, s.conn)
+		}
 	}
 	if s.active == nil || s.state == closing {
 		return
 	}
 	r.g.retry.moved(s, affected)
-	for _, user := range slices.Sorted(maps.Keys(s.active.watched)) {
+
+	queued := len(r.first)
+	for user := range s.active.watched {
 		if affected(user) && s.queue(user) {
 			r.first = append(r.first, resubscription{conn: s.conn, watch: user})
 		}
 	}
+	slices.SortFunc(r.first[queued:], func(a, b resubscription) int { return strings.Compare(a.watch, b.watch) }) // so that a simulation repeats
 }
 
 // detach queues a session that its actor has forgotten. One that is still attaching has got
@@ -143,7 +153,7 @@ func (r *reattacher) detach(s *session) {
 	default:
 		if s.attachState == registered {
 			r.g.delivery.expireReads(s) // the remaining reads may be lost, so they are kept until it has attached
-			r.first = append(r.first, resubscription{conn: s.conn})
+			r.first, s.behind = append(r.first, resubscription{conn: s.conn}), s.stream != live
 		} // otherwise it is in later already
 		s.attachState, s.stream = detached, pulling
 		r.metrics.Detached.Inc()
@@ -152,12 +162,15 @@ func (r *reattacher) detach(s *session) {
 
 // due reports whether runDue has work to do at once.
 func (r *reattacher) due() bool {
-	return len(r.first)+len(r.scans) > 0 && !r.window.full() || len(r.scans) > 0 && r.scans[0].unreachable
+	return len(r.urgent)+len(r.first)+len(r.scans) > 0 && !r.full() || len(r.scans) > 0 && r.scans[0].unreachable
 }
+
+// full reports whether the leaders have enough to do.
+func (r *reattacher) full() bool { return r.window.full() || r.watches.full() }
 
 // runDue sends a bounded number of the resubscriptions that are due.
 func (r *reattacher) runDue() {
-	if len(r.first)+len(r.later)+len(r.scans) == 0 {
+	if len(r.urgent)+len(r.first)+len(r.later)+len(r.scans) == 0 {
 		return
 	}
 	r.readClock()
@@ -165,10 +178,14 @@ func (r *reattacher) runDue() {
 	now, until := r.clock(), r.at.Add(limits.ResubscribeTime)
 	for n := range limits.Resubscriptions {
 		switch {
-		case r.window.full():
+		case r.full():
 			return
 		case n%8 == 7 && !r.now().Before(until):
 			return // an actor that has to be read from the disk takes long
+		case len(r.urgent) > 0:
+			if s := r.g.table.byConn[pop(&r.urgent)]; s != nil {
+				r.prefer(s)
+			}
 		case len(r.later) > 0 && r.later[0].due <= now:
 			r.try(pop(&r.later))
 		case len(r.first) > 0:
@@ -197,7 +214,7 @@ func (r *reattacher) try(item resubscription) {
 	}
 }
 
-// hurry attaches a session again ahead of the queue, because its sends wait for that. It returns
+// hurry attaches a session again ahead of the queue, because its sends or entries wait for that. It returns
 // the error of Users.Tell.
 func (r *reattacher) hurry(s *session) error {
 	if s.state != attached || s.attachState != detached {

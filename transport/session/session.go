@@ -62,6 +62,8 @@ type session struct {
 	retrying bool
 	// ackedLately: the client has acked since the session began or last woke.
 	ackedLately bool
+	// behind: entries may wait for it. It counts only while it is not registered.
+	behind bool
 	// broken counts the broken frames before hello.
 	broken      uint8
 	attachState attachState

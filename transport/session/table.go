@@ -44,6 +44,7 @@ func (t *table) find(conn uint64) *session {
 		}
 		s = t.hibernated.take(n)
 		t.add(s)
+		t.g.rolls.woke(conn, n)
 		t.g.reattach.woke(s, n)
 	}
 	s.touched = t.sweeps

@@ -210,6 +210,7 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 		}
 		b.wake(o, Wake{Group: b.group}) // a Push may have been lost with the term
 		b.wakeMentioned(o, b.log.Head-1)
+		b.wakeConnected(o)
 	case actor.Tick:
 		o.Lazy = true
 		b.log.TrimExpired(o, b.log.Last)

@@ -91,3 +91,11 @@ func (b *branch) wakeMentioned(o *core.Output, after uint64) {
 		o.Effect(actor.Broadcast{To: users, Input: Wake{Group: b.group}, Activate: true})
 	}
 }
+
+// wakeConnected wakes those of the other members that are connected, and have not acked the last entry.
+func (b *branch) wakeConnected(o *core.Output) {
+	hasAll := func(user string) bool { return b.members.Get(user).progress.Done >= b.log.Last }
+	if users := slices.DeleteFunc(slices.Clone(b.audience.others), hasAll); len(users) > 0 {
+		o.Effect(actor.Broadcast{To: users, Input: Wake{Group: b.group}})
+	}
+}

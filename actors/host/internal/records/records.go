@@ -49,7 +49,7 @@ func (w *Record) Free() bool { return w.size == 0 }
 type attachment struct {
 	conn, session, pushed uint64
 	device                uint32
-	next                  uint32 // top bits: live, not begun, ending, and caught up
+	next                  uint32 // top bits: live, not begun, ending, caught up, and listed
 }
 
 const (
@@ -57,7 +57,8 @@ const (
 	nextBit     = 1 << 30
 	endingBit   = 1 << 29
 	caughtUpBit = 1 << 28
-	nextAt      = caughtUpBit - 1
+	listedBit   = 1 << 27
+	nextAt      = listedBit - 1
 )
 
 // Memory supplies the records of all shards, see slab.Source.
@@ -154,6 +155,9 @@ func (r *Table) Attach(n uint32, list []actor.Attachment) {
 		if a.CaughtUp {
 			place.next |= caughtUpBit
 		}
+		if a.Listed {
+			place.next |= listedBit
+		}
 		next = at
 		r.Attachments++
 	}
@@ -167,6 +171,7 @@ func (r *Table) Attached(n uint32, list []actor.Attachment) []actor.Attachment {
 		list = append(list, actor.Attachment{
 			Conn: a.conn, Session: a.session, Pushed: a.pushed, Device: a.device,
 			Live: a.next&liveBit != 0, Next: a.next&nextBit != 0, Ending: a.next&endingBit != 0, CaughtUp: a.next&caughtUpBit != 0,
+			Listed: a.next&listedBit != 0,
 		})
 		at = a.next & nextAt
 	}

@@ -123,6 +123,11 @@ func (m *FollowChannel) Traits() Traits {
 	return Traits{Conn: m.GetConn(), Refusal: RefuseReattach, Brief: true, ChangesAttachments: true}
 }
 
+// Traits implements Input.
+func (m *Roll) Traits() Traits {
+	return Traits{Conn: m.GetConn(), Essential: true, Immutable: true}
+}
+
 // Traits implements Input. A new request body needs no entry here.
 func (m *Ask) Traits() Traits {
 	t := Traits{Conn: m.GetRequest(), Refusal: RefuseRequest, ChangesAttachments: true}

@@ -4110,11 +4110,13 @@ func (x *DeviceRef) GetDevice() uint32 {
 
 // Presence of a user, for one watching session.
 type Presence struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	Online        bool                   `protobuf:"varint,2,opt,name=online,proto3" json:"online,omitempty"`
-	LastSeen      uint64                 `protobuf:"varint,3,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"` // Unix milliseconds; 0 where not shown
-	Ref           uint32                 `protobuf:"varint,4,opt,name=ref,proto3" json:"ref,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	User     string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Online   bool                   `protobuf:"varint,2,opt,name=online,proto3" json:"online,omitempty"`
+	LastSeen uint64                 `protobuf:"varint,3,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"` // Unix milliseconds; 0 where not shown
+	Ref      uint32                 `protobuf:"varint,4,opt,name=ref,proto3" json:"ref,omitempty"`
+	// undecided, from feature level 11 on: the actor has the watch, and answers again after its shard's roll call.
+	Undecided     bool `protobuf:"varint,5,opt,name=undecided,proto3" json:"undecided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4175,6 +4177,13 @@ func (x *Presence) GetRef() uint32 {
 		return x.Ref
 	}
 	return 0
+}
+
+func (x *Presence) GetUndecided() bool {
+	if x != nil {
+		return x.Undecided
+	}
+	return false
 }
 
 // Notice passes typing on, Ring a signal.
@@ -8701,12 +8710,13 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\tlast_seen\x18\x04 \x01(\x04R\blastSeen\"7\n" +
 	"\tDeviceRef\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
-	"\x06device\x18\x02 \x01(\rR\x06device\"e\n" +
+	"\x06device\x18\x02 \x01(\rR\x06device\"\x83\x01\n" +
 	"\bPresence\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
 	"\tlast_seen\x18\x03 \x01(\x04R\blastSeen\x12\x10\n" +
-	"\x03ref\x18\x04 \x01(\rR\x03ref\"\x81\x01\n" +
+	"\x03ref\x18\x04 \x01(\rR\x03ref\x12\x1c\n" +
+	"\tundecided\x18\x05 \x01(\bR\tundecided\"\x81\x01\n" +
 	"\x06Notice\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +

@@ -221,6 +221,7 @@ type Request struct {
 	//	*Request_Unpark
 	//	*Request_ReadChannel
 	//	*Request_FollowChannel
+	//	*Request_Roll
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -405,6 +406,15 @@ func (x *Request) GetFollowChannel() *v1.FollowChannel {
 	return nil
 }
 
+func (x *Request) GetRoll() *v1.Roll {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Roll); ok {
+			return x.Roll
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -469,6 +479,11 @@ type Request_FollowChannel struct {
 	FollowChannel *v1.FollowChannel `protobuf:"bytes,31,opt,name=follow_channel,json=followChannel,proto3,oneof"`
 }
 
+type Request_Roll struct {
+	// Feature level 11. It has no user.
+	Roll *v1.Roll `protobuf:"bytes,40,opt,name=roll,proto3,oneof"`
+}
+
 func (*Request_Send) isRequest_Body() {}
 
 func (*Request_Ack) isRequest_Body() {}
@@ -498,6 +513,8 @@ func (*Request_Unpark) isRequest_Body() {}
 func (*Request_ReadChannel) isRequest_Body() {}
 
 func (*Request_FollowChannel) isRequest_Body() {}
+
+func (*Request_Roll) isRequest_Body() {}
 
 // Deliveries carries a node's outputs for the connections of another, in order.
 type Deliveries struct {
@@ -591,6 +608,8 @@ type Delivery struct {
 	//	*Delivery_Detached
 	//	*Delivery_ChannelPage
 	//	*Delivery_ChannelUpdate
+	//	*Delivery_RollCall
+	//	*Delivery_Hurry
 	Body          isDelivery_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -834,6 +853,24 @@ func (x *Delivery) GetChannelUpdate() *v1.ChannelUpdate {
 	return nil
 }
 
+func (x *Delivery) GetRollCall() *v1.RollCall {
+	if x != nil {
+		if x, ok := x.Body.(*Delivery_RollCall); ok {
+			return x.RollCall
+		}
+	}
+	return nil
+}
+
+func (x *Delivery) GetHurry() *v1.Hurry {
+	if x != nil {
+		if x, ok := x.Body.(*Delivery_Hurry); ok {
+			return x.Hurry
+		}
+	}
+	return nil
+}
+
 type isDelivery_Body interface {
 	isDelivery_Body()
 }
@@ -918,6 +955,15 @@ type Delivery_ChannelUpdate struct {
 	ChannelUpdate *v1.ChannelUpdate `protobuf:"bytes,31,opt,name=channel_update,json=channelUpdate,proto3,oneof"`
 }
 
+type Delivery_RollCall struct {
+	// Feature level 11.
+	RollCall *v1.RollCall `protobuf:"bytes,40,opt,name=roll_call,json=rollCall,proto3,oneof"`
+}
+
+type Delivery_Hurry struct {
+	Hurry *v1.Hurry `protobuf:"bytes,41,opt,name=hurry,proto3,oneof"`
+}
+
 func (*Delivery_Sent) isDelivery_Body() {}
 
 func (*Delivery_Push) isDelivery_Body() {}
@@ -957,6 +1003,10 @@ func (*Delivery_Detached) isDelivery_Body() {}
 func (*Delivery_ChannelPage) isDelivery_Body() {}
 
 func (*Delivery_ChannelUpdate) isDelivery_Body() {}
+
+func (*Delivery_RollCall) isDelivery_Body() {}
+
+func (*Delivery_Hurry) isDelivery_Body() {}
 
 // Lost means that the user's actor has forgotten the connection's attachment or
 // watch.
@@ -1649,11 +1699,11 @@ var File_rookery_wire_v1_wire_proto protoreflect.FileDescriptor
 
 const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/wire/v1/wire.proto\x12\x0frookery.wire.v1\x1a\x1arookery/node/v1/node.proto\x1a\x1crookery/store/v1/store.proto\"x\n" +
+	"\x1arookery/wire/v1/wire.proto\x12\x0frookery.wire.v1\x1a\x1arookery/node/v1/node.proto\x1a\x1erookery/node/v1/rollcall.proto\x1a\x1crookery/store/v1/store.proto\"x\n" +
 	"\bRequests\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x124\n" +
 	"\brequests\x18\x02 \x03(\v2\x18.rookery.wire.v1.RequestR\brequests\x12\x14\n" +
-	"\x05epoch\x18\x03 \x01(\rR\x05epoch\"\xb4\x06\n" +
+	"\x05epoch\x18\x03 \x01(\rR\x05epoch\"\xe1\x06\n" +
 	"\aRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
 	"\x04send\x18\x02 \x01(\v2\x15.rookery.node.v1.SendH\x00R\x04send\x12(\n" +
@@ -1671,7 +1721,8 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x03ask\x18\r \x01(\v2\x14.rookery.node.v1.AskH\x00R\x03ask\x121\n" +
 	"\x06unpark\x18\x0e \x01(\v2\x17.rookery.node.v1.UnparkH\x00R\x06unpark\x12A\n" +
 	"\fread_channel\x18\x1e \x01(\v2\x1c.rookery.node.v1.ReadChannelH\x00R\vreadChannel\x12G\n" +
-	"\x0efollow_channel\x18\x1f \x01(\v2\x1e.rookery.node.v1.FollowChannelH\x00R\rfollowChannelB\x06\n" +
+	"\x0efollow_channel\x18\x1f \x01(\v2\x1e.rookery.node.v1.FollowChannelH\x00R\rfollowChannel\x12+\n" +
+	"\x04roll\x18( \x01(\v2\x15.rookery.node.v1.RollH\x00R\x04rollB\x06\n" +
 	"\x04body\"\x9c\x01\n" +
 	"\n" +
 	"Deliveries\x12 \n" +
@@ -1679,7 +1730,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x14receiver_incarnation\x18\x02 \x01(\x04R\x13receiverIncarnation\x129\n" +
 	"\n" +
 	"deliveries\x18\x03 \x03(\v2\x19.rookery.wire.v1.DeliveryR\n" +
-	"deliveries\"\xe6\b\n" +
+	"deliveries\"\xd0\t\n" +
 	"\bDelivery\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
@@ -1704,7 +1755,9 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x06resync\x18\x14 \x01(\v2\x17.rookery.wire.v1.ResyncH\x00R\x06resync\x127\n" +
 	"\bdetached\x18\x15 \x01(\v2\x19.rookery.node.v1.DetachedH\x00R\bdetached\x12A\n" +
 	"\fchannel_page\x18\x1e \x01(\v2\x1c.rookery.node.v1.ChannelPageH\x00R\vchannelPage\x12G\n" +
-	"\x0echannel_update\x18\x1f \x01(\v2\x1e.rookery.node.v1.ChannelUpdateH\x00R\rchannelUpdateB\x06\n" +
+	"\x0echannel_update\x18\x1f \x01(\v2\x1e.rookery.node.v1.ChannelUpdateH\x00R\rchannelUpdate\x128\n" +
+	"\troll_call\x18( \x01(\v2\x19.rookery.node.v1.RollCallH\x00R\brollCall\x12.\n" +
+	"\x05hurry\x18) \x01(\v2\x16.rookery.node.v1.HurryH\x00R\x05hurryB\x06\n" +
 	"\x04body\"\x1a\n" +
 	"\x04Lost\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\"\t\n" +
@@ -1816,22 +1869,25 @@ var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(*v1.Unpark)(nil),        // 28: rookery.node.v1.Unpark
 	(*v1.ReadChannel)(nil),   // 29: rookery.node.v1.ReadChannel
 	(*v1.FollowChannel)(nil), // 30: rookery.node.v1.FollowChannel
-	(*v1.Sent)(nil),          // 31: rookery.node.v1.Sent
-	(*v1.Push)(nil),          // 32: rookery.node.v1.Push
-	(*v1.Refused)(nil),       // 33: rookery.node.v1.Refused
-	(*v1.Page)(nil),          // 34: rookery.node.v1.Page
-	(*v1.Attached)(nil),      // 35: rookery.node.v1.Attached
-	(*v1.Kick)(nil),          // 36: rookery.node.v1.Kick
-	(*v1.Devices)(nil),       // 37: rookery.node.v1.Devices
-	(*v1.Presence)(nil),      // 38: rookery.node.v1.Presence
-	(*v1.Notice)(nil),        // 39: rookery.node.v1.Notice
-	(*v1.Ring)(nil),          // 40: rookery.node.v1.Ring
-	(*v1.Answer)(nil),        // 41: rookery.node.v1.Answer
-	(*v1.Woken)(nil),         // 42: rookery.node.v1.Woken
-	(*v1.Detached)(nil),      // 43: rookery.node.v1.Detached
-	(*v1.ChannelPage)(nil),   // 44: rookery.node.v1.ChannelPage
-	(*v1.ChannelUpdate)(nil), // 45: rookery.node.v1.ChannelUpdate
-	(*v11.Step)(nil),         // 46: rookery.store.v1.Step
+	(*v1.Roll)(nil),          // 31: rookery.node.v1.Roll
+	(*v1.Sent)(nil),          // 32: rookery.node.v1.Sent
+	(*v1.Push)(nil),          // 33: rookery.node.v1.Push
+	(*v1.Refused)(nil),       // 34: rookery.node.v1.Refused
+	(*v1.Page)(nil),          // 35: rookery.node.v1.Page
+	(*v1.Attached)(nil),      // 36: rookery.node.v1.Attached
+	(*v1.Kick)(nil),          // 37: rookery.node.v1.Kick
+	(*v1.Devices)(nil),       // 38: rookery.node.v1.Devices
+	(*v1.Presence)(nil),      // 39: rookery.node.v1.Presence
+	(*v1.Notice)(nil),        // 40: rookery.node.v1.Notice
+	(*v1.Ring)(nil),          // 41: rookery.node.v1.Ring
+	(*v1.Answer)(nil),        // 42: rookery.node.v1.Answer
+	(*v1.Woken)(nil),         // 43: rookery.node.v1.Woken
+	(*v1.Detached)(nil),      // 44: rookery.node.v1.Detached
+	(*v1.ChannelPage)(nil),   // 45: rookery.node.v1.ChannelPage
+	(*v1.ChannelUpdate)(nil), // 46: rookery.node.v1.ChannelUpdate
+	(*v1.RollCall)(nil),      // 47: rookery.node.v1.RollCall
+	(*v1.Hurry)(nil),         // 48: rookery.node.v1.Hurry
+	(*v11.Step)(nil),         // 49: rookery.store.v1.Step
 }
 var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	3,  // 0: rookery.wire.v1.Requests.requests:type_name -> rookery.wire.v1.Request
@@ -1850,38 +1906,41 @@ var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	28, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
 	29, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
 	30, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
-	5,  // 16: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
-	31, // 17: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
-	32, // 18: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
-	33, // 19: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
-	34, // 20: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
-	35, // 21: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
-	36, // 22: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
-	37, // 23: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
-	38, // 24: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
-	39, // 25: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
-	40, // 26: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
-	41, // 27: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
-	42, // 28: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
-	6,  // 29: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
-	7,  // 30: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
-	8,  // 31: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
-	9,  // 32: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
-	10, // 33: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
-	43, // 34: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
-	44, // 35: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
-	45, // 36: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
-	0,  // 37: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
-	12, // 38: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
-	1,  // 39: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
-	46, // 40: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
-	15, // 41: rookery.wire.v1.Heartbeat.gateways:type_name -> rookery.wire.v1.GatewayLoad
-	14, // 42: rookery.wire.v1.Heartbeat.links:type_name -> rookery.wire.v1.Links
-	43, // [43:43] is the sub-list for method output_type
-	43, // [43:43] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	31, // 16: rookery.wire.v1.Request.roll:type_name -> rookery.node.v1.Roll
+	5,  // 17: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
+	32, // 18: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
+	33, // 19: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
+	34, // 20: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
+	35, // 21: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
+	36, // 22: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
+	37, // 23: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
+	38, // 24: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
+	39, // 25: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
+	40, // 26: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
+	41, // 27: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
+	42, // 28: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
+	43, // 29: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
+	6,  // 30: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
+	7,  // 31: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
+	8,  // 32: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
+	9,  // 33: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
+	10, // 34: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
+	44, // 35: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
+	45, // 36: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
+	46, // 37: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
+	47, // 38: rookery.wire.v1.Delivery.roll_call:type_name -> rookery.node.v1.RollCall
+	48, // 39: rookery.wire.v1.Delivery.hurry:type_name -> rookery.node.v1.Hurry
+	0,  // 40: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
+	12, // 41: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
+	1,  // 42: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
+	49, // 43: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
+	15, // 44: rookery.wire.v1.Heartbeat.gateways:type_name -> rookery.wire.v1.GatewayLoad
+	14, // 45: rookery.wire.v1.Heartbeat.links:type_name -> rookery.wire.v1.Links
+	46, // [46:46] is the sub-list for method output_type
+	46, // [46:46] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_rookery_wire_v1_wire_proto_init() }
@@ -1905,6 +1964,7 @@ func file_rookery_wire_v1_wire_proto_init() {
 		(*Request_Unpark)(nil),
 		(*Request_ReadChannel)(nil),
 		(*Request_FollowChannel)(nil),
+		(*Request_Roll)(nil),
 	}
 	file_rookery_wire_v1_wire_proto_msgTypes[3].OneofWrappers = []any{
 		(*Delivery_Sent)(nil),
@@ -1927,6 +1987,8 @@ func file_rookery_wire_v1_wire_proto_init() {
 		(*Delivery_Detached)(nil),
 		(*Delivery_ChannelPage)(nil),
 		(*Delivery_ChannelUpdate)(nil),
+		(*Delivery_RollCall)(nil),
+		(*Delivery_Hurry)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
