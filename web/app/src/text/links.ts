@@ -28,7 +28,8 @@ const linkify = new LinkifyIt({ fuzzyLink: true, maxLength: 2000 })
   .add("ftp:", null)
   .add("//", null);
 
-const blank = (text: string) => "\n".repeat(text.length);
+/** Hides a text from a finder, and keeps the positions of what follows. */
+export const blank = (text: string) => "\n".repeat(text.length);
 
 /** Splits a text into plain spans and links. The spans' texts add up to the input. */
 export function findLinks(text: string, findPhones: Finder = () => []): Span[] {

@@ -42,6 +42,8 @@ await test("e-mail addresses, bare domains and phone numbers become links, but n
     ["030 9018200, +1 (213) 373-4253 or ٠٣٠ ٩٠١٨٢٠٠.", ["tel:0309018200", "tel:+12133734253", "tel:0309018200"]],
     ["example.org/0309018200 0309018200@example.org", ["https://example.org/0309018200", "mailto:0309018200@example.org"]],
     ["12.03.2027, 2027-03-12 10:30, 1.250.000 €, 4711, 192.168.178.1", []],
+    ["02.01.2027 10:30, 10.30 2.1.2027, 02.01.2027 - 05.01.2027, 02.01.-05.01.2027, 02.01.27 - 05.01.27, 02-01-2027 10 Uhr", []],
+    ["030 9018200 02.01.2027, 06.12.10.20.27, 030/12-10-27", ["tel:0309018200", "tel:0612102027", "tel:030121027"]],
   ];
   for (const [text, links] of cases) {
     const spans = findLinks(text, (rest) => findPhones(rest, "DE"));
