@@ -16,6 +16,7 @@ import { startNode, until } from "./node.js";
 
 const [publicAddress, privateAddress] = ["203.0.113.7", "10.0.0.7"];
 const [secret, formerSecret] = ["the secret of the node", "the secret of the first credentials"];
+const manual = await readFile(new URL("../../docs/operators/web-hosting.md", import.meta.url), "utf8");
 const server = "turn:127.0.0.1";
 const skip = !hasOnlyLoopback() && "this test needs a network namespace of its own, which make web-test creates on Linux";
 
@@ -29,7 +30,6 @@ const onlyRelays = `window.RTCPeerConnection = class extends RTCPeerConnection {
 declare const connection: RTCPeerConnection;
 
 async function writeFiles(folder: string): Promise<void> {
-  const manual = await readFile(new URL("../../docs/operators/web-hosting.md", import.meta.url), "utf8");
   const file = /```ini\n(# turnserver\.conf[^`]*)/.exec(manual)?.[1] ?? "";
   const filled = file.replace("THE CONTENT OF turn.secret", secret).replaceAll("PUBLIC_IP", publicAddress).replaceAll("PRIVATE_IP", privateAddress);
   await writeFile(join(folder, "turnserver.conf"), filled);
@@ -75,7 +75,10 @@ test("a relayed call connects, and reconnects when its credentials are no longer
   t.after(() => rm(folder, { recursive: true }));
   await writeFiles(folder);
   const stopCoturn = await startCoturn(t, folder, `--static-auth-secret=${formerSecret}`);
-  const node = await startNode({ args: ["--shards", "1", "--ice-servers", server, "--turn-secret-file", join(folder, "turn.secret")] });
+  // The call begins over UDP, and reconnects over TCP.
+  const overTCP = /turn:turn\.example\.org\?transport=tcp/.exec(manual)?.[0].replace("turn.example.org", "127.0.0.1");
+  assert.ok(overTCP, "the manual names no server for networks that block UDP");
+  const node = await startNode({ args: ["--shards", "1", "--ice-servers", overTCP, "--turn-secret-file", join(folder, "turn.secret")] });
   t.after(node.stop);
   const browser = await startBrowser();
   t.after(() => browser.close());
