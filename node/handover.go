@@ -11,6 +11,7 @@ import (
 var (
 	errDrained   = errors.New("the node is drained; `rookery ctl undrain` or a restart ends that")
 	errUndrained = errors.New("`rookery ctl undrain` has ended the drain, and the node keeps its remaining clients")
+	errStopping  = errors.New("the node is shutting down, which cannot be undone; start it again when it has stopped")
 )
 
 // reason returns why the node sends its clients away, or nil.
@@ -34,18 +35,25 @@ func (d *drainer) handOver() {
 
 // drainResult is what is left on a drained node.
 type drainResult struct {
-	Sessions int `json:"sessions"`
-	Leads    int `json:"leads"`
+	Sessions int  `json:"sessions"`
+	Leads    int  `json:"leads"`
+	Stopping bool `json:"stopping,omitempty"` // the process exits by itself
 }
 
 // handle adds the routes that empty a node without stopping it.
 func (d *drainer) handle(a *admin.API) {
 	a.Handle("GET /v1/drain", http.StatusOK, func(*http.Request) (any, error) { return d.left() })
 	a.Handle("POST /v1/drain", http.StatusOK, func(*http.Request) (any, error) { return d.empty() })
-	a.Handle("DELETE /v1/drain", http.StatusNoContent, func(*http.Request) (any, error) {
-		d.drained.Store(false)
-		return nil, nil
-	})
+	a.Handle("DELETE /v1/drain", http.StatusNoContent, func(*http.Request) (any, error) { return nil, d.undrain() })
+}
+
+// undrain ends a drain, but not a shutdown.
+func (d *drainer) undrain() error {
+	if d.stopping.Load() {
+		return admin.WithStatus(http.StatusConflict, errStopping)
+	}
+	d.drained.Store(false)
+	return nil
 }
 
 // empty drains the node and leaves it running. It goes on if its caller leaves, and gives way to a shutdown.
@@ -74,5 +82,5 @@ func (d *drainer) left() (drainResult, error) {
 		return drainResult{}, err
 	}
 	leads, err := d.loops.sum(func(l *loop) int { return l.rebalancer.Leads() })
-	return drainResult{sessions, leads}, err
+	return drainResult{sessions, leads, d.stopping.Load()}, err
 }

@@ -86,7 +86,9 @@ func TestLongDrain(t *testing.T) {
 	if goAway := <-named; !strings.Contains(goAway, "ws://other") {
 		t.Errorf("a client got %q", goAway)
 	}
-	n.drain.drained.Store(false)
+	if err := n.drain.undrain(); err != nil {
+		t.Errorf("undrain: %v", err)
+	}
 	if err := <-ended; err == nil || err.Error() != errUndrained.Error() {
 		t.Errorf("after undrain: %v", err)
 	}
@@ -100,8 +102,11 @@ func TestLongDrain(t *testing.T) {
 	}
 	_ = response.Body.Close()
 	http.DefaultClient.CloseIdleConnections()
-	if left, err := n.drain.left(); response.StatusCode != http.StatusServiceUnavailable || left.Sessions == 0 {
+	if left, err := n.drain.left(); response.StatusCode != http.StatusServiceUnavailable || left.Sessions == 0 || !left.Stopping {
 		t.Errorf("during the move: /servingz is %d, with %+v, %v", response.StatusCode, left, err)
+	}
+	if err := n.drain.undrain(); err == nil || err.Error() != errStopping.Error() {
+		t.Errorf("undrain during a shutdown: %v", err)
 	}
 
 	for _, end := range closers {

@@ -44,8 +44,9 @@ func (c *call) awaitSafeStop(ctx context.Context) error {
 
 // drainLeft is what a node that drains still has.
 type drainLeft struct {
-	Sessions int `json:"sessions"`
-	Leads    int `json:"leads"`
+	Sessions int  `json:"sessions"`
+	Leads    int  `json:"leads"`
+	Stopping bool `json:"stopping,omitempty"`
 }
 
 // reportDrain prints the progress of a drain until stop is called.
@@ -109,6 +110,10 @@ func (c *call) drain(ctx context.Context) error {
 
 	if c.json {
 		return c.print(left)
+	}
+	if left.Stopping {
+		fmt.Fprintf(c.out, "The node is shutting down, and exits by itself. It has %d sessions left.\n", left.Sessions)
+		return nil
 	}
 	fmt.Fprintln(c.out, "The node takes no WebSocket clients until it restarts or you run `rookery ctl undrain`.")
 	if left.Sessions > 0 {

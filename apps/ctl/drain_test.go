@@ -90,3 +90,15 @@ func TestDrainShowsProgress(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// After SIGTERM, the operator can neither undrain the node nor needs to stop it.
+func TestDrainOfStoppingNode(t *testing.T) {
+	node := &fake{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"sessions":0,"leads":0,"stopping":true}`))
+	}))}
+	defer node.Close()
+
+	if out, err := node.call(t, "drain"); err != nil || !strings.Contains(out, "exits by itself") || strings.Contains(out, "undrain") {
+		t.Errorf("got %q, %v", out, err)
+	}
+}
