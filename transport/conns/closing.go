@@ -20,6 +20,9 @@ var (
 	ErrUnfinished = errors.New("conns: the last message was incomplete")
 )
 
+// tokenEnds is the reason at a session's deadline, which can be hours before its token expires.
+const tokenEnds = "the token has expired or expires soon"
+
 // Cause says in words of the server why Handler.Closed got this error. It does not know the reason
 // of a call of Close.
 func Cause(err error) string {
@@ -34,7 +37,7 @@ func Cause(err error) string {
 	case errors.Is(err, ErrSlow):
 		return "slow consumer"
 	case errors.Is(err, ErrDeadline):
-		return "the token has expired"
+		return tokenEnds
 	case errors.Is(err, ErrEvicted):
 		return "unfinished messages use too much memory"
 	case errors.Is(err, ErrLost):

@@ -465,7 +465,7 @@ func TestDeadline(t *testing.T) {
 		n.pass(4900 * time.Millisecond)
 		n.silent()
 		n.pass(200 * time.Millisecond)
-		if got := n.next("closed"); got.id != id || got.code != 4101 || !errors.Is(got.err, ErrDeadline) {
+		if got := n.next("closed"); got.id != id || got.code != 4101 || !errors.Is(got.err, ErrDeadline) || !strings.Contains(Cause(got.err), "expires soon") {
 			t.Errorf("%+v", got)
 		}
 		c.expectClose(4101)

@@ -117,7 +117,7 @@ func (c *Conns) overdue(r *record) closeInfo {
 	case r.end.reached(c.now) && r.flags&isAuthenticated == 0:
 		return closeInfo{code: r.endCode, reason: "no hello in time; the first frame must be hello", err: ErrDeadline, by: byServer}
 	case r.end.reached(c.now):
-		return closeInfo{code: r.endCode, reason: "the token has expired", err: ErrDeadline, by: byServer}
+		return closeInfo{code: r.endCode, reason: tokenEnds, err: ErrDeadline, by: byServer}
 	case r.slow != never && r.slow.after(c.cfg.Slow).reached(c.now):
 		return closeInfo{code: ws.CloseSlow, reason: "slow consumer", err: ErrSlow, by: byServer}
 	case r.partialTimerRuns() && r.partial.after(c.cfg.Partial).reached(c.now):

@@ -356,7 +356,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		if err := <-end; err != nil {
 			t.Error(err)
 		}
-		if took := time.Since(start); took != 45*time.Second || !strings.HasSuffix(text.String(), "event: close\ndata: {\"code\":4101,\"reason\":\"the token has expired\"}\n\n") {
+		if took := time.Since(start); took != 45*time.Second || !strings.HasSuffix(text.String(), "event: close\ndata: {\"code\":4101,\"reason\":\"the token has expired or expires soon\"}\n\n") {
 			t.Errorf("after %v: %s", took, text)
 		}
 		w.expect("opened 1", "closed 1")

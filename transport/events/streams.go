@@ -126,7 +126,7 @@ func (s *Streams) Round() {
 		case drained:
 			s.cfg.Sessions.Drained(r.st.id)
 		case expired:
-			s.Close(r.st.id, closeUnauthenticated, "the token has expired")
+			s.Close(r.st.id, closeUnauthenticated, "the token has expired or expires soon")
 		case gone:
 			delete(s.byID, r.st.id)
 			s.closed = append(s.closed, closedStream{r.st.id, ending{closeLost, "the event stream ended"}})
