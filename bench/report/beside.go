@@ -110,16 +110,26 @@ func (q *quotient) ratio() float64 {
 	return q.ours / q.theirs
 }
 
-// addFigures lists the ratios. Those of a single phase would repeat the totals.
+// medianOfOthers combines the other binary's runs as Median does. It leaves out their list, because each of runs has its own.
+func medianOfOthers(runs []Result) *Result {
+	var others []Result
+	for i := range runs {
+		if b := runs[i].Beside; b != nil { // a run that ended early has none
+			others = append(others, *b.Result)
+		}
+	}
+	combined := Median(others)
+	combined.Runs = nil
+	return combined
+}
+
+// addFigures lists the ratios.
 func (b *Beside) addFigures(add func(name string, at *float64, unit string, better Better)) {
 	if b == nil {
 		return
 	}
 	add(besidePrefix+"cpuRatio", &b.CPURatio, "times", Lower)
 	add(besidePrefix+"loopRatio", &b.LoopRatio, "times", Lower)
-	if len(b.Phases) == 1 {
-		return
-	}
 	for i := range b.Phases {
 		p, prefix := &b.Phases[i], fmt.Sprintf("%sphases.%d.", besidePrefix, i)
 		add(prefix+"cpuRatio", &p.CPURatio, "times, in "+p.Name, Lower)

@@ -70,3 +70,29 @@ func TestBesideSpread(t *testing.T) {
 		t.Errorf("the first run has become %+v", first)
 	}
 }
+
+// A requirement on a single phase, or on the other binary's own figures, covers all runs too.
+func TestBesideCombinesAllRuns(t *testing.T) {
+	var runs []Result
+	for _, loop := range []float64{1, 3} {
+		r := beside([]Phase{traffic(10_000, 1, loop)}, []Phase{traffic(10_000, 4, 4)})
+		r.Beside.Result.ServerCores, r.Beside.Result.LostConnections = loop, 1
+		runs = append(runs, *r)
+	}
+	r := Median(runs)
+	for figure, want := range map[string]float64{"beside.phases.0.loopRatio": 0.5, "beside.result.serverCores": 2, "beside.result.lostConnections": 2} {
+		if got, _, _ := lookUp(r, figure); got != want {
+			t.Errorf("%s is %v, want %v", figure, got, want)
+		}
+	}
+}
+
+// The page is read without the terminal's output, so it must say which build the other binary was.
+func TestBesidePageNamesTheOtherVersion(t *testing.T) {
+	r := beside([]Phase{traffic(10_000, 1, 1)}, []Phase{traffic(10_000, 1, 1)})
+	r.Beside.Result.Node.Version = "0.4.7"
+	var page strings.Builder
+	if err := HTML(&page, r); err != nil || !strings.Contains(page.String(), "0.4.7") {
+		t.Errorf("the page lacks the version: %v", err)
+	}
+}

@@ -51,6 +51,9 @@ func Median(runs []Result) *Result {
 		*f.at = middle(v)
 		mid.Spread[f.Name] = [2]float64{v[0], v[len(v)-1]}
 	}
+	if mid.Beside != nil {
+		mid.Beside.Result = medianOfOthers(runs)
+	}
 	mid.Runs = runs
 	return &mid
 }

@@ -233,3 +233,12 @@ func TestNumbers(t *testing.T) {
 		}
 	}
 }
+
+// The error of a node that has died quotes its log, which does not belong into one sentence.
+func TestSummaryLeavesOutTheLog(t *testing.T) {
+	r := New("pairs")
+	r.Incomplete = "no device can connect\nthe log"
+	if got := r.Summary(); got != "The run ended early, after 0 accepted messages: no device can connect." {
+		t.Errorf("got %q", got)
+	}
+}

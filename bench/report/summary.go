@@ -16,7 +16,8 @@ func (r *Result) Summary() string {
 		return fmt.Sprintf("The run failed: its %s accepted messages have %s faults, of which %d are missing, %d duplicated and %d out of order.",
 			count(t.Accepted), count(t.Wrong()), t.Missing, t.Duplicates, t.OutOfOrder)
 	case r.Incomplete != "":
-		return fmt.Sprintf("The run ended early, after %s accepted messages: %s.", count(t.Accepted), r.Incomplete)
+		why, _, _ := strings.Cut(r.Incomplete, "\n") // a node's log may follow
+		return fmt.Sprintf("The run ended early, after %s accepted messages: %s.", count(t.Accepted), why)
 	case t.Refused > 0:
 		return fmt.Sprintf("The server refused %s of %s sends permanently.", count(t.Refused), count(t.Sent))
 	case t.Accepted == 0:
