@@ -226,7 +226,7 @@ func (o *options) deleteMade(ctx context.Context, p Program) error {
 func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *report.Result, err error) {
 	n, notes, err := o.node(ctx, p, s)
 	if err != nil {
-		return nil, err
+		return nil, orInterrupted(ctx, err)
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
 	fs, dir, err := o.fileSystem(n)
@@ -235,7 +235,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	}
 	before, err := o.probeDisk(ctx, p, dir)
 	if err != nil {
-		return nil, err
+		return nil, orInterrupted(ctx, err)
 	}
 
 	m := machine.Describe()
@@ -250,6 +250,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	var after *probed
 	if err == nil {
 		after, err = o.probeDisk(ctx, p, dir)
+		err = orInterrupted(ctx, err)
 	}
 	diskSync(r, before, after)
 
@@ -263,6 +264,14 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 		r.Nodes = 1 + len(n.Others)
 	}
 	return r, err
+}
+
+// orInterrupted names the signal as the cause of a step's error, if there was one.
+func orInterrupted(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return scenario.ErrInterrupted
+	}
+	return err
 }
 
 // atOnceWithinLimits stays below a node's default handshakes-per-address, and is what its default

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/scenario"
+	"github.com/rookery-im/rookery/bench/target"
 )
 
 // besideScenarios have the flag --beside. Their phases are known in advance, and all wait for the other side.
@@ -48,9 +49,7 @@ func (o *options) onceBeside(ctx context.Context, p Program, s scenario.Scenario
 	ours.side.Leave()
 	running.Wait()
 
-	if otherErr != nil && (err == nil || errors.Is(err, scenario.ErrOtherSideEnded)) {
-		err = fmt.Errorf("--beside %s: %w", o.beside, otherErr)
-	}
+	err = errorOfBoth(err, otherErr, o.beside)
 	switch {
 	case r == nil:
 	case err != nil:
@@ -59,6 +58,22 @@ func (o *options) onceBeside(ctx context.Context, p Program, s scenario.Scenario
 		r.SetBeside(o.beside, other)
 	}
 	return r, err
+}
+
+// errorOfBoth returns the error of the side that has ended the run. It also keeps that of the other
+// binary's node if it has died, because no other copy of its log is left.
+func errorOfBoth(ours, theirs error, binary string) error {
+	if theirs == nil {
+		return ours
+	}
+	theirs = fmt.Errorf("--beside %s: %w", binary, theirs)
+	switch {
+	case ours == nil, errors.Is(ours, scenario.ErrOtherSideEnded):
+		return theirs
+	case errors.Is(theirs, target.ErrEnded):
+		return errors.Join(ours, theirs)
+	}
+	return ours
 }
 
 // prefixWriter labels every line. Each Write must hold whole lines.

@@ -13,17 +13,24 @@ import (
 // salvageWithin bounds the reading of figures after a run has been disturbed.
 const salvageWithin = 3 * time.Second
 
+// ErrInterrupted stands for whatever has failed because of Ctrl-C or SIGTERM.
+var ErrInterrupted = errors.New("a signal has ended the run")
+
 // Run runs a scenario once, and records its timeline. If the scenario ends early, Run returns the
 // error together with what was measured until then, which is nil if that is nothing.
 func (e Env) Run(ctx context.Context, s Scenario) (*report.Result, error) {
 	e.Out = &lockedWriter{w: e.Out}
 	e.result, e.timeline = nil, startTimeline(e.Out)
-	r, err := s.Run(ctx, &e)
+	var r *report.Result
+	err := e.Side.meet(ctx) // setting up can take minutes, which are wasted if the other node does not start
+	if err == nil {
+		r, err = s.Run(ctx, &e)
+	}
 	seconds := e.timeline.stop()
 
 	if err != nil {
 		if ctx.Err() != nil {
-			err = errors.New("a signal has ended the run")
+			err = ErrInterrupted
 		}
 		if r = e.result; r == nil || len(r.Phases)+len(seconds) == 0 && ctx.Err() == nil {
 			return nil, err

@@ -223,7 +223,7 @@ func (n *Node) Start(ctx context.Context) error {
 		select {
 		case <-n.own.ended:
 			n.own.known = true
-			return fmt.Errorf("target: the node ended: %s", n.own.logTail())
+			return n.own.endError()
 		case <-ctx.Done():
 			return fmt.Errorf("target: the node did not get ready: %w", err)
 		case <-time.After(2 * time.Millisecond):
@@ -247,6 +247,14 @@ func (o *own) start() error {
 	}()
 	o.process, o.ended, o.known = cmd, ended, false
 	return nil
+}
+
+// ErrEnded means that a node of our own has ended although the bench did not stop it.
+var ErrEnded = errors.New("target: the node ended")
+
+// endError describes a process that has ended, and quotes its log.
+func (o *own) endError() error {
+	return fmt.Errorf("%w with %v: %s", ErrEnded, o.process.ProcessState, o.logTail())
 }
 
 // logTail returns the end of the node's log, or the start of a Go crash report.
@@ -299,8 +307,8 @@ func (n *Node) Close() error {
 		_ = n.own.process.Process.Signal(os.Interrupt) // it may have ended
 		select {
 		case <-n.own.ended:
-			if state := n.own.process.ProcessState; !state.Success() && !n.own.known { // the log goes with the directory
-				errs = append(errs, fmt.Errorf("target: the node ended with %v: %s", state, n.own.logTail()))
+			if !n.own.process.ProcessState.Success() && !n.own.known { // the log goes with the directory
+				errs = append(errs, n.own.endError())
 			}
 		case <-time.After(stopTimeout):
 			errs = append(errs, errors.New("target: the node did not end when asked to"), n.Kill())

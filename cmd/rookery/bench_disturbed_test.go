@@ -63,6 +63,21 @@ func TestBenchInterrupted(t *testing.T) {
 	}
 }
 
+// An interruption while the node starts is not the node's fault.
+func TestBenchInterruptedAtTheStart(t *testing.T) {
+	if testing.Short() || !poll.Supported {
+		t.Skip("starts a process")
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	var said bytes.Buffer
+	args := []string{"bench", "pairs", "--self", "--dir", t.TempDir(), "--allow-tmpfs", "--binary", script(t, "exec sleep 1")}
+	code := run(ctx, args, streams{strings.NewReader(""), &bytes.Buffer{}, &said})
+	if code != 1 || said.String() != "rookery: bench pairs: a signal has ended the run\n" {
+		t.Errorf("exit code %d\n%s", code, &said)
+	}
+}
+
 // Sends that the server refuses for good end with 1, and the bench names the setting.
 func TestBenchRefusedSends(t *testing.T) {
 	t.Parallel()
