@@ -170,7 +170,8 @@ func (t *actorTable) evictOne() {
 // rows and attachments do not hold.
 func (t *actorTable) hibernate(a *activation) bool {
 	s := t.shard
-	if !a.ready() || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.status.Idle) {
+	workUnderWay := !a.ready() || a.batch > s.batches.settled || a.deferred != nil
+	if workUnderWay || (a.core != nil && !a.status.Idle) {
 		return false
 	}
 	if a.core == nil { // not loaded since its activation or restart

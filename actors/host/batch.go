@@ -74,7 +74,8 @@ type mark struct {
 }
 
 func (b *batch) empty() bool {
-	return b.count == 0 && len(b.effects) == 0 && len(b.marks) == 0 && len(b.early) == 0 && !b.deadline.Awaited()
+	hasOutput := len(b.effects) > 0 || len(b.marks) > 0 || len(b.early) > 0
+	return b.count == 0 && !hasOutput && !b.deadline.Awaited()
 }
 
 func (b *batch) full() bool {

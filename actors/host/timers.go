@@ -54,7 +54,8 @@ func (t *actorTable) fire(record uint32, now uint64) {
 	if !a.kind.Resumes { // otherwise stageResume must see that the clock was set back
 		a.usage.lastInput = min(a.usage.lastInput, now)
 	}
-	needsTick := a.core != nil && a.state == running && (a.due(now) || setBack && a.kind.Resumes)
+	canStep := a.core != nil && a.state == running
+	needsTick := canStep && (a.due(now) || setBack && a.kind.Resumes)
 	ticked := needsTick && s.Tell(a.id, tick) == nil && t.slots[a.slot] == a
 	if ticked || now < a.usage.lastInput+a.idleTime() || !t.hibernate(a) {
 		t.armAfter(a, now)

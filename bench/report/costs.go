@@ -24,7 +24,8 @@ func (r *Result) SetCosts(p CostPhases) {
 	// each returns the CPU that a phase took beyond so many cores, for each of n things.
 	each := func(name string, phase, base Phase, baseCores, n float64) float64 {
 		more := (phase.ServerCores - baseCores) * phase.Seconds
-		if phase.ServerUnknown != "" || base.ServerUnknown != "" || p.Rest.ServerUnknown != "" || n == 0 || more < leastCPU {
+		measured := phase.ServerUnknown == "" && base.ServerUnknown == "" && p.Rest.ServerUnknown == ""
+		if !measured || n == 0 || more < leastCPU {
 			r.Note("costs.%s is left out: its phase does not stand out from the server's other work; raise --during or the load", name)
 			return 0
 		}

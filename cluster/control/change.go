@@ -63,8 +63,9 @@ func (v *View) ChangeFor(was *View, node string) *controlpb.ViewChange {
 		next.Settings = nil
 	}
 	for _, m := range v.Members {
-		if old, _ := was.Member(m.Number); old.Node != m.Node || old.Base != m.Base || old.State != m.State || !old.Since.Equal(m.Since) ||
-			!same(old, m) || !slices.Equal(old.withdrawn, m.withdrawn) {
+		old, _ := was.Member(m.Number)
+		sameStanding := old.Node == m.Node && old.Base == m.Base && old.State == m.State && old.Since.Equal(m.Since)
+		if !sameStanding || !same(old, m) || !slices.Equal(old.withdrawn, m.withdrawn) {
 			next.Members = append(next.Members, m.Proto())
 		}
 	}
