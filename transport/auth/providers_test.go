@@ -36,10 +36,10 @@ const (
 
 // Operators copy the issuer with or without its last slash, and providers have both.
 func TestIssuerWithOtherSlashes(t *testing.T) {
-	tokens, sign := provider(t, "")
-	token := sign(edDSA, later+`,"sub":"alice"`)
-	issuer := tokens.external.Load().Issuer
 	for suffix, accepted := range map[string]bool{"/": true, "//": true, "/x": false} {
+		tokens, sign := provider(t, "")
+		token := sign(edDSA, later+`,"sub":"alice"`)
+		issuer := tokens.external.Load().Issuer
 		issuer.Name = issuerName + suffix
 		if err := tokens.Update(&issuer, time.Hour); err != nil {
 			t.Fatal(err)
