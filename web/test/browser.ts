@@ -54,13 +54,13 @@ export async function watchForProblems(context: BrowserContext, ...origins: stri
   return problems;
 }
 
-/** Returns what axe-core rates as serious or critical on the page as it is now. */
-export async function accessibilityFaults(page: Page): Promise<string[]> {
+/** Returns what axe-core rates as serious or critical on the page as it is now, or in the parts that match a selector. */
+export async function accessibilityFaults(page: Page, within?: string): Promise<string[]> {
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
-  return page.evaluate(async () => {
-    const { violations } = await axe.run({ resultTypes: ["violations"], preload: false });
+  return page.evaluate(async (within) => {
+    const { violations } = await axe.run(within ?? document, { resultTypes: ["violations"], preload: false });
     return violations
       .filter(({ impact }) => impact === "serious" || impact === "critical")
       .flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => `${id} at ${target.join(" ")}: ${failureSummary}`));
-  });
+  }, within);
 }
