@@ -1,1 +1,0 @@
-import{t}from"./account-BD9JPJR9.js";import{Bn as e,Br as r}from"./main-Xktm7sLi.js";import{n,t as i}from"./provider-DStnh3rJ.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

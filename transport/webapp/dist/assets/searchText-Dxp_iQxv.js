@@ -1,2 +1,0 @@
-import{Ki as e,ba as t,pa as n,qi as r}from"./main-Xktm7sLi.js";function i(i){if(n(i))return`${t(i)} ${i.media.name}`.trim();if(i.type===`location`)return[i.name,i.address].join(` `).trim();if(i.type===`contact`)return[i.name,i.user,...i.phones??[],...i.emails??[]].join(` `).trim();let a=e({body:i});return a?[r+a.question,...a.options].join(`
-`):t(i)}export{i as t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-B8XSsYj2.js","./main-Xktm7sLi.js","./index-DSlclA7z.js","./main-uFxCXqjD.css","./parts-BVyLKYr-.js","./parts-BcjeL2JL.css"])))=>i.map(i=>d[i]);
-import{Bn as e,Br as t,Ln as i,nn as r}from"./main-Xktm7sLi.js";import{n}from"./index-DSlclA7z.js";var a=r(()=>n(()=>import(`./Report-B8XSsYj2.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5]),import.meta.url),i);function o(i,r,n){e(t(a,{user:i,chat:r,message:n}))}export{o as t};
