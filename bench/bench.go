@@ -215,7 +215,7 @@ func (o *options) deleteMade(ctx context.Context, p Program) error {
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	fmt.Fprintf(p.Err, "deleting %d users and %d groups\n", len(o.made.Users), len(o.made.Groups))
-	if err := errors.Join(o.given.Delete(ctx, &o.made), o.given.Close()); err != nil {
+	if err := errors.Join(o.given.Delete(ctx, o.made), o.given.Close()); err != nil {
 		return fmt.Errorf("bench: --delete-users has left users such as %s: %w", o.made.Users[len(o.made.Users)-1], err)
 	}
 	return nil
@@ -302,7 +302,7 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (n *
 	}
 	n.SetEndpoints(working...)
 	if o.given = n; o.deleteUsers {
-		n.Remember(&o.made)
+		n.Remember(o.made)
 	}
 
 	for _, err := range down {

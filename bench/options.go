@@ -62,7 +62,7 @@ type options struct {
 
 	// What the runs leave for --delete-users.
 	given *target.Node
-	made  target.Made
+	made  *target.Made
 }
 
 // flags returns those of a scenario and those that all share.
@@ -133,7 +133,7 @@ func parseFlags(fs *flag.FlagSet, args []string) error {
 }
 
 func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
-	o := &options{}
+	o := &options{made: new(target.Made)}
 	fs := o.flags(p, s)
 	if err := parseFlags(fs, args); err != nil {
 		return nil, err
