@@ -29,6 +29,6 @@ test("a token source that changes its user closes the client, and the store keep
   const closed = new Promise((resolve) => client.on("state", ({ state }) => state.status === "closed" && resolve(state.error?.reason)));
   socket().close(4101);
   await turn();
-  await pass(1);
+  await pass(500); // the longest jitter
   assert.deepEqual([await closed, await store.list("login")], ["other_user", before]);
 });
