@@ -18,6 +18,7 @@ import (
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/transport/acme"
 	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/conns"
 	"github.com/rookery-im/rookery/transport/directory"
@@ -156,7 +157,8 @@ func (h *clientHandler) upgrade(w http.ResponseWriter, r *http.Request) {
 // connect. It would otherwise get the web app. Some proxies set Upgrade on every request, so the key decides.
 func refuseMisplacedUpgrades(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Sec-WebSocket-Key") != "" && !strings.HasPrefix(r.URL.Path, "/v1/") {
+		isForAPI := strings.HasPrefix(r.URL.Path, "/v1/") || admission.IsProbe(r)
+		if r.Header.Get("Sec-WebSocket-Key") != "" && !isForAPI {
 			ws.Refuse(w, 0, fault.NotFound, "this path has no WebSocket; connect to "+conns.Path)
 			return
 		}

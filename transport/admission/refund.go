@@ -23,7 +23,7 @@ func (g *Gate) WithholdRefunds(loop int, withhold bool) { g.noRefunds.set(loop, 
 // succeeded refunds the connection of a request that was not refused.
 func (g *Gate) succeeded(r *http.Request) {
 	c := connOf(r)
-	if c == nil || c.tokenChecked || isProbe(r) || !g.rate.loaded.Load() {
+	if c == nil || c.tokenChecked || IsProbe(r) || !g.rate.loaded.Load() {
 		return
 	}
 

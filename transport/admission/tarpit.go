@@ -34,7 +34,7 @@ func (g *Gate) tarpit(next http.Handler) http.Handler {
 		}
 
 		id := byAddress(RemoteAddr(r).Addr())
-		slow := g.clients.isThrottled(id) && !isProbe(r)
+		slow := g.clients.isThrottled(id) && !IsProbe(r)
 		if slow {
 			if device, ok := g.deviceOf(r); ok {
 				id, slow = device, g.clients.isThrottled(device)
@@ -60,9 +60,9 @@ func (g *Gate) tarpit(next http.Handler) http.Handler {
 // any request is served.
 func (g *Gate) ExemptBackends(isAPIKey func(token string) bool) { g.isAPIKey = isAPIKey }
 
-// isProbe reports whether a request is a health check. A load balancer may share its address
+// IsProbe reports whether a request is a health check. A load balancer may share its address
 // with its clients, and would take the node out of service.
-func isProbe(r *http.Request) bool {
+func IsProbe(r *http.Request) bool {
 	path := r.URL.EscapedPath()
 	return (path == "/healthz" || path == "/readyz" || path == "/servingz") && (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0
 }
