@@ -14,11 +14,8 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
-
-	"github.com/coder/websocket"
 
 	"github.com/rookery-im/rookery/e2e/openapitest"
 )
@@ -425,52 +422,19 @@ func (w *walk) crowded(t *testing.T) {
 	w.ask(t, 200, "GET /readyz", "", "")
 }
 
-// draining: whoever connected in time and asks late hears that the node goes.
+// draining: the probes and a new WebSocket hear that the node takes no clients.
 func (w *walk) draining(t *testing.T) {
 	w.server = startWalkServer(t)
-	// Sessions are sent away spread over time; without any, the node would be
-	// gone at once.
-	for _, user := range []string{"alice", "bob", "carol"} {
-		w.register(t, user)
-		for range 8 {
-			w.session(t, w.login(t, user))
-		}
-	}
-	// net/http keeps connections that may be upgraded apart, hence the headers.
 	client := w.client()
 	if status, _ := w.try(t, client, "GET /readyz", "", "", handshake...); status != 200 {
-		t.Fatal(status)
+		t.Fatalf("/readyz with the headers of an upgrade: %d", status)
 	}
-	if err := w.server.process.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "/readyz says that the node goes", func() error {
-		if status, _ := w.try(t, client, "GET /readyz", "", "", handshake...); status != 503 {
-			return fmt.Errorf("status %d", status)
-		}
-		return nil
-	})
-	if status, _ := w.try(t, client, "GET /servingz", "", "", handshake...); status != 503 {
-		t.Errorf("/servingz while draining: %d", status)
-	}
-	if status, out := w.try(t, client, "GET /v1/ws", "", "", handshake...); status != 503 {
-		t.Errorf("a WebSocket while draining: %d %v", status, out)
-	}
-}
 
-// session is one that has been welcomed, and says no more.
-func (w *walk) session(t *testing.T, token string) {
-	t.Helper()
-	c, _, err := websocket.Dial(t.Context(), w.server.ws(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.CloseNow() })
-	if err := c.Write(t.Context(), websocket.MessageText, []byte(helloText(token, 0))); err != nil {
-		t.Fatal(err)
-	}
-	if _, data, err := c.Read(t.Context()); err != nil || !strings.Contains(string(data), `"welcome"`) {
-		t.Fatalf("%s %v", data, err)
+	w.server.ctl("drain")
+	for _, line := range []string{"GET /readyz", "GET /servingz", "GET /v1/ws"} {
+		if status, out := w.try(t, client, line, "", "", handshake...); status != 503 {
+			t.Errorf("%s while draining: %d %v", line, status, out)
+		}
 	}
 }
 
