@@ -127,7 +127,7 @@ func (u *upgrade) keepHistory() {
 	}
 }
 
-// replace ends a node and starts another binary in its place, as docs/upgrading.md says.
+// replace ends a node and starts another binary in its place, as docs/operators/upgrade.md says.
 func (u *upgrade) replace(s *server, end func(), begin func(*exec.Cmd) error, step string) {
 	u.t.Helper()
 	step = fmt.Sprintf("%s-of-%s", step, s.address)
