@@ -111,6 +111,10 @@ export class Client {
     this.media = new MediaFiles(login, (line) => this.#log?.warn(line));
     this.recovery = new Recovery(this.#cipher);
     this.statuses = new Statuses(login, this.#cipher);
+    // Private fields throw behind a Proxy. Vue's `ref` and `reactive` put none around an object that has a tag of its own.
+    for (const part of [this, ...(Object.values(this) as unknown[])]) {
+      if (part instanceof Object) Object.defineProperty(part, Symbol.toStringTag, { value: part.constructor.name });
+    }
   }
 
   /**

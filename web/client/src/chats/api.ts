@@ -22,7 +22,7 @@ export interface Live<T> {
 export interface Chats {
   /** Newest first. */
   readonly list: Live<readonly ChatSummary[]>;
-  /** Returns the same timeline for each call with one id. The conversation need not exist yet. */
+  /** Returns the same timeline for one id, while the program holds or watches it. The conversation need not exist yet. */
   timeline(conversation: Conversation): Timeline;
   /** Closes the client, and deletes its chats from this device. Call it after `client.logout()`. */
   erase(): Promise<void>;

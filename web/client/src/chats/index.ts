@@ -12,7 +12,7 @@ import { checkName } from "../ids.js";
 import { indexedDBStore } from "../indexeddb.js";
 import { claimEvents, receivers } from "../receivers.js";
 import { clear, get, memoryStore, type Store } from "../store.js";
-import type { Chats, ChatsOptions, ChatSummary, Timeline } from "./api.js";
+import type { Chats, ChatsOptions, ChatSummary } from "./api.js";
 import { Model } from "./model.js";
 import { isOnList } from "./rules/kinds.js";
 import { reportFailedChanges } from "./sending/failures.js";
@@ -24,6 +24,7 @@ import type { Notes } from "./storage/storage.js";
 import { markSharer } from "./sync/marks.js";
 import { followRequests } from "./sync/strangers.js";
 import { openTimeline } from "./timeline.js";
+import { Timelines } from "./timelines.js";
 
 export type * from "./api.js";
 
@@ -67,14 +68,10 @@ async function open(client: Client, options: ChatsOptions): Promise<Chats> {
   const shareMarks = markSharer(model, () => client.state.synced);
   client.on("state", shareMarks);
 
-  const timelines = new Map<string, Timeline>();
+  const timelines = new Timelines(model, (feed) => openTimeline(model, sender, shareMarks, feed));
   return {
     list,
-    timeline(id) {
-      const timeline = timelines.get(id) ?? openTimeline(model, sender, shareMarks, checkName("conversation", id));
-      timelines.set(id, timeline);
-      return timeline;
-    },
+    timeline: (id) => timelines.get(checkName("conversation", id)),
     async erase() {
       await client.close();
       await clear(noteStore);

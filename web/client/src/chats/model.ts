@@ -4,7 +4,7 @@ import type { Client } from "../client.js";
 import { RookeryError } from "../errors.js";
 import { afterSuspension } from "../lease.js";
 import { newChat, type Chat, type Message } from "./rules/rows.js";
-import type { Notes, Storage } from "./storage/storage.js";
+import type { Notes, Storage, Written } from "./storage/storage.js";
 import { Writer } from "./storage/writer.js";
 import { coalesce, Listeners } from "./tasks.js";
 
@@ -12,13 +12,14 @@ export class Model {
   readonly me: string;
   /** This tab's copy of the rows, which may be a moment behind. */
   readonly chats = new Map<string, Chat>();
-  /** Reports the ids of the chats that any tab has written. */
-  readonly written = new Listeners<string[]>();
+  /** Reports what any tab has written. */
+  readonly written = new Listeners<Written>();
   /** Reports the rows that have changed in `chats`. */
   readonly loaded = new Listeners<Chat[]>();
 
   readonly #tabs: ReturnType<Storage["join"]>;
   readonly #stale = new Set<string>();
+  readonly #writes = new Set<Promise<unknown>>();
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>();
   #closed = false;
 
@@ -62,7 +63,18 @@ export class Model {
   }
 
   /** Runs `work`, which may await only the writer, as one transaction. */
-  async write<T>(work: (writer: Writer) => T | Promise<T>): Promise<T> {
+  write<T>(work: (writer: Writer) => T | Promise<T>): Promise<T> {
+    const writing = this.#write(work).finally(() => this.#writes.delete(writing));
+    this.#writes.add(writing);
+    return writing;
+  }
+
+  /** Resolves once `written` has reported the writes that this tab has begun, also those that nobody awaits. */
+  async finishWrites(): Promise<void> {
+    await Promise.allSettled([...this.#writes]);
+  }
+
+  async #write<T>(work: (writer: Writer) => T | Promise<T>): Promise<T> {
     if (this.#closed) throw new RookeryError("closed", "the client is closed");
     const [result, ids] = await this.storage.write(async (tables) => {
       const writer = new Writer(tables, this.me, this.serverTime);
@@ -102,7 +114,10 @@ export class Model {
   later(name: string, ms: number, work: () => unknown): void {
     clearTimeout(this.#timers.get(name));
     if (this.#closed) return;
-    const timer = setTimeout(() => this.attempt(Promise.resolve().then(work)), ms);
+    const timer = setTimeout(() => {
+      this.#timers.delete(name);
+      this.attempt(Promise.resolve().then(work));
+    }, ms);
     this.#timers.set(name, timer);
   }
 
@@ -123,7 +138,7 @@ export class Model {
     this.notes.set("serverAhead", String(this.client.serverAhead ?? 0));
   }
 
-  #noteWritten(ids: string[]): void {
+  #noteWritten(ids: Written): void {
     for (const id of ids) this.#stale.add(id);
     this.attempt(this.refresh());
     this.written.emit(ids);

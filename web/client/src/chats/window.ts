@@ -1,10 +1,12 @@
 // A chat may have any length, so a view holds only a window of it, which moves or grows as the user scrolls.
+import type { Outgoing } from "../types.js";
 import type { Model } from "./model.js";
 import { withWaitingChanges } from "./rules/amend.js";
 import { isAmendment } from "./rules/kinds.js";
 import type { Side } from "./rules/pages.js";
 import { chatEnd, chatStart } from "./rules/positions.js";
 import type { Message } from "./rules/rows.js";
+import { RowCache } from "./storage/cache.js";
 import { reach } from "./sync/past.js";
 import { coalesce } from "./tasks.js";
 
@@ -30,35 +32,33 @@ export class MessageWindow {
   readonly #model: Model;
   readonly #chat: string;
   readonly #options: WindowOptions;
+  readonly #rows: RowCache;
   /** The position of the first message. Without one, the window follows the end. */
   #start: string | undefined;
   /** Set by the first `load`. Until then, the view may still be choosing where to start. */
   #begun = false;
   #slice: Slice | undefined;
-  #rows = new Map<string, Message>();
 
   constructor(model: Model, chat: string, options: WindowOptions) {
     this.#model = model;
     this.#chat = chat;
     this.#options = options;
+    this.#rows = new RowCache(chat);
   }
 
   get following(): boolean {
     return this.#start === undefined;
   }
 
+  /** Reads these messages of the chat again, or all without ids. */
+  noteChanged(ids?: string[]): void {
+    this.#rows.invalidate(ids);
+    if (this.#begun) this.#model.attempt(this.load());
+  }
+
   /** Keeps a loaded window current, until the result is called. */
   watch(): () => void {
-    const model = this.#model;
-    const reload = (chat: string) => chat === this.#chat && this.#begun && model.attempt(this.load());
-    const stops = [
-      model.written.add((chats) => chats.forEach(reload)),
-      // A change that waits in the outbox has no row.
-      model.client.on("queued", ({ message }) => isAmendment(message.content) && reload(message.conversation)),
-      model.client.on("failed", ({ message }) => reload(message.conversation)),
-      model.client.on("sent", ({ message }) => isAmendment(message.content) && reload(message.conversation)),
-    ];
-    return () => stops.forEach((stop) => stop());
+    return watchMessages(this.#model, (chat, ids) => chat === this.#chat && this.noteChanged(ids));
   }
 
   readonly load: () => Promise<void> = coalesce(async () => {
@@ -71,15 +71,15 @@ export class MessageWindow {
       ({ conversation, content }) => conversation === this.#chat && isAmendment(content),
     );
     const { chat, start, rows } = await storage.read(async (tables) => {
+      const chat = await tables.chat(this.#chat);
       const start = this.#start ?? (await tables.positionBefore(this.#chat, chatEnd, windowStep));
-      const rows = await tables.since(this.#chat, start, capacity && capacity + 1);
-      return { start, rows, chat: await tables.chat(this.#chat) };
+      return { chat, start, rows: await this.#rows.since(tables, start, capacity && capacity + 1) };
     });
     // The user has scrolled away from the end, or to it, meanwhile.
     if (following !== this.following) return this.#model.attempt(this.load());
 
     const waiting = [...queued, ...(chat?.heldChanges ?? [])];
-    const messages = this.#reuse(rows.slice(0, capacity)).map((row) => withWaitingChanges(row, waiting, chat, me));
+    const messages = rows.slice(0, capacity).map((row) => withWaitingChanges(row, waiting, chat, me));
     this.#slice = { messages, hasOlder: start !== chatStart, hasNewer: rows.length > messages.length };
     this.#options.onSlice(this.#slice);
   });
@@ -107,6 +107,7 @@ export class MessageWindow {
   /** Moves the window so that it starts a step before a position. */
   async moveTo(position: string): Promise<void> {
     this.#start = await this.#stepBefore(position);
+    this.#rows.invalidate();
     await this.load();
   }
 
@@ -130,14 +131,19 @@ export class MessageWindow {
   #stepBefore(position = chatEnd): Promise<string> {
     return this.#model.storage.read((tables) => tables.positionBefore(this.#chat, position, windowStep));
   }
+}
 
-  /** An unchanged message keeps its identity, so that a view need not render it again. */
-  #reuse(rows: Message[]): Message[] {
-    const reused = rows.map((row) => {
-      const known = this.#rows.get(row.id);
-      return known?.revision === row.revision ? known : row;
-    });
-    this.#rows = new Map(reused.map((row) => [row.id, row]));
-    return reused;
-  }
+/** Reports the ids of the messages that may look different now, or none if all of a chat may. The result ends that. */
+export function watchMessages(model: Model, listener: (chat: string, ids?: string[]) => void): () => void {
+  // A change that waits in the outbox has no row.
+  const noteTarget = ({ message }: { message: Pick<Outgoing, "conversation" | "content" | "replyTo"> }) => {
+    if (isAmendment(message.content)) listener(message.conversation, [message.replyTo ?? ""]);
+  };
+  const stops = [
+    model.written.add((chats) => chats.forEach((chat) => listener(chat, chats.messages?.get(chat)))),
+    model.client.on("queued", noteTarget),
+    model.client.on("failed", noteTarget),
+    model.client.on("sent", noteTarget),
+  ];
+  return () => stops.forEach((stop) => stop());
 }

@@ -32,14 +32,20 @@ export interface Tables {
   clear(chat: string): void;
 }
 
+/**
+ * The ids of the chats that a transaction has changed. A tab of an older release posts and reads only that array.
+ * `messages` has the ids of the messages that were stored or deleted. If it lacks a chat, any may have changed there.
+ */
+export type Written = string[] & { messages?: Map<string, string[]> };
+
 export interface Storage {
   read<T>(work: (tables: Tables) => Promise<T>): Promise<T>;
   /** Resolves once the work is as durable as this storage gets. */
   write<T>(work: (tables: Tables) => Promise<T>): Promise<T>;
   /** Keeps other tabs from running work under this name at the same time, where the browser has locks. */
   lock<T>(name: string, work: () => Promise<T>): Promise<T>;
-  /** Connects to the other tabs, which post the ids of the chats that they have changed. */
-  join(listener: (chats: string[]) => void): { post(chats: string[]): void; leave(): void };
+  /** Connects to the other tabs, which post what they have changed. */
+  join(listener: (chats: Written) => void): { post(chats: Written): void; leave(): void };
   erase(): Promise<void>;
 }
 

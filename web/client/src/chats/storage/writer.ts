@@ -5,16 +5,37 @@ import { chatStart, timeOf } from "../rules/positions.js";
 import { newChat, type Chat, type Message, type Records } from "../rules/rows.js";
 import { isMissed } from "../rules/ticks.js";
 import { forgetUnfetched } from "../rules/unfetched.js";
-import type { Tables } from "./storage.js";
+import type { Tables, Written } from "./storage.js";
 
 export class Writer implements Records {
+  readonly tables: Tables;
   readonly #touched = new Map<string, Chat>();
+  /** The ids of the stored and deleted messages, by chat. */
+  readonly #changed = new Map<string, Set<string>>();
+  readonly #cleared = new Set<string>();
 
   constructor(
-    readonly tables: Tables,
+    tables: Tables,
     readonly me: string,
     readonly serverTime: (local?: number) => number,
-  ) {}
+  ) {
+    const note = (chat: string, id: string) => this.#changed.set(chat, (this.#changed.get(chat) ?? new Set()).add(id));
+    this.tables = {
+      ...tables,
+      putMessage: (message) => {
+        note(message.chat, message.id);
+        tables.putMessage(message);
+      },
+      deleteMessage: (chat, id) => {
+        note(chat, id);
+        tables.deleteMessage(chat, id);
+      },
+      clear: (chat) => {
+        this.#cleared.add(chat);
+        tables.clear(chat);
+      },
+    };
+  }
 
   async chat(id: string): Promise<Chat> {
     const chat = this.#touched.get(id) ?? (await this.tables.chat(id)) ?? newChat(id);
@@ -52,10 +73,14 @@ export class Writer implements Records {
     this.tables.deleteFile(chat, id);
   }
 
-  /** Saves each chat that the transaction has touched, once, and returns their ids. */
-  async finish(): Promise<string[]> {
+  /** Saves each chat that the transaction has touched, once. */
+  async finish(): Promise<Written> {
     for (const chat of this.#touched.values()) await saveChat(this.tables, chat);
-    return [...this.#touched.keys()];
+
+    const chats = [...this.#touched.keys()];
+    const uncleared = chats.filter((chat) => !this.#cleared.has(chat));
+    const messages = new Map(uncleared.map((chat) => [chat, [...(this.#changed.get(chat) ?? [])]]));
+    return Object.assign(chats, { messages });
   }
 }
 
