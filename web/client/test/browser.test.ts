@@ -366,3 +366,29 @@ test("tabs share their chats, which open and take messages while the node is dow
   await third.evaluate(() => client.logout().then(() => chats.erase()));
   assert.deepEqual(await (await open()).evaluate(() => chats.list.getSnapshot()), []);
 });
+
+test("in IndexedDB, a new device keeps the account's chats, and the name's next owner sees none", async (t) => {
+  const account = { url: node.url, user: "heir", password };
+  await nodeSdk.register(account);
+  const context = await browser.newContext();
+  t.after(() => context.close());
+  const page = await context.newPage();
+  const logIn = async () => {
+    await page.goto(`http://127.0.0.1:${port}/`);
+    return page.evaluate(async (options) => {
+      const client = await sdk.Client.open({ ...options, store: sdk.indexedDBStore("test") });
+      Object.assign(window, { client, chats: await openChats(client) });
+      return chats.list.getSnapshot().map(({ last }) => last?.text);
+    }, account);
+  };
+
+  await logIn();
+  await page.evaluate(() => chats.timeline("heir").send("a note"));
+  await page.waitForFunction(() => chats.list.getSnapshot()[0]?.last?.canEdit, undefined, { polling: 20 });
+  await page.evaluate(() => client.logout());
+  assert.deepEqual(await logIn(), ["a note"]);
+
+  await page.evaluate((password) => client.account.delete(password), password);
+  await nodeSdk.register(account);
+  assert.deepEqual(await logIn(), []);
+});

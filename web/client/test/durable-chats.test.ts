@@ -1,0 +1,122 @@
+// The chats last as long as the client's store, and belong to its account. These tests use a real node and a file store.
+import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test, type TestContext } from "node:test";
+import { startNode, until, type TestNode } from "../../test/node.js";
+import { openChats, type ChatsOptions } from "../src/chats/index.js";
+import { Client, register } from "../src/index.js";
+import { fileStore } from "../src/node.js";
+
+const password = "correct horse";
+let node: TestNode;
+let root: string;
+
+before(async () => {
+  root = await mkdtemp(join(tmpdir(), "rookery-chats-"));
+  node = await startNode({ args: ["--shards", "2", "--rate-login", "1000/1000", "--history", "24h"] });
+});
+after(async () => {
+  await node.stop();
+  await rm(root, { recursive: true, force: true });
+});
+
+const signUp = (...users: string[]) => Promise.all(users.map((user) => register({ url: node.url, user, password })));
+
+/** Starts the user's program, always with the same directory. */
+async function run(t: TestContext, user: string, { encrypt, ...options }: ChatsOptions & { encrypt?: boolean } = {}) {
+  const store = fileStore(join(root, user));
+  const client = await Client.open({ url: node.url, user, password, encrypt, store, logger: false });
+  t.after(() => client.close());
+  const chats = await openChats(client, { onError: assert.ifError, ...options });
+  const listAtStart = chats.list.getSnapshot().map(({ last }) => last?.text);
+  await until("the backlog", () => client.state.synced);
+  if (encrypt) await client.encryption.status();
+  const last = (chat: string) => chats.timeline(chat).getSnapshot().messages.at(-1);
+  return { client, chats, store, listAtStart, last };
+}
+
+/** Returns the sender's program, once the recipient has read one encrypted message and logged out. */
+async function meetAndLogOut(t: TestContext, from: string, to: string, options: ChatsOptions = {}) {
+  await signUp(from, to);
+  const [sender, recipient] = [await run(t, from, { encrypt: true, ...options }), await run(t, to, { encrypt: true })];
+  const key = await recipient.client.recovery.createKey();
+  await sender.chats.timeline(to).send("hello");
+  await until("the first message", () => recipient.last(from)?.protection === "encrypted");
+  await recipient.client.logout();
+  return { ...sender, key };
+}
+
+test("an encrypted message that waits for a logged-out user outlasts a restart", async (t) => {
+  const first = await meetAndLogOut(t, "ann", "bob");
+  await first.chats.timeline("bob").send("when you are back");
+  await until("the refusal", () => first.client.outbox.length === 0);
+  await first.client.close();
+
+  const second = await run(t, "ann", { encrypt: true });
+  assert.deepEqual(second.listAtStart, ["when you are back"]);
+  const bob = await run(t, "bob", { encrypt: true });
+  await bob.client.recovery.recover(first.key);
+  await until("the message", () => bob.last("ann")?.text === "when you are back");
+});
+
+test("with the chats in memory, that message fails openly", async (t) => {
+  const { chats, last } = await meetAndLogOut(t, "cat", "dan", { database: false });
+  await chats.timeline("dan").send("when you are back");
+  await until("the failure", () => last("dan")?.tick === "failed");
+  assert.equal(last("dan")?.error?.reason, "no_readable_device");
+});
+
+test("a new device of the account keeps the chats, and the name's next owner sees none", async (t) => {
+  await signUp("eve", "fay");
+  const logIn = async (user: string) => {
+    const client = await Client.open({ url: node.url, user, password, logger: false });
+    t.after(() => client.close());
+    return client;
+  };
+  /** Ends the program's device from a newer one, which then leaves too. */
+  async function end({ client }: { client: Client }, how: (other: Client) => Promise<void>) {
+    await how(await logIn("eve"));
+    await until("the end of the device", () => client.state.status === "closed");
+    await client.close();
+  }
+  const unlink = (program: { client: Client }) =>
+    end(program, (other) => other.account.unlink(program.client.device).then(() => other.logout()));
+
+  const fay = await run(t, "fay");
+  let eve = await run(t, "eve");
+  await eve.chats.timeline("fay").send("one");
+  await until("the delivery", () => eve.last("fay")?.tick === "delivered");
+  await unlink(eve);
+  eve = await run(t, "eve");
+  assert.deepEqual(eve.listAtStart, ["one"]);
+
+  await fay.chats.timeline("eve").send("two");
+  await until("the answer", () => eve.last("fay")?.text === "two");
+  await eve.chats.timeline("fay").markRead();
+  await unlink(eve);
+  eve = await run(t, "eve");
+  assert.deepEqual(eve.listAtStart, ["two"]);
+
+  await end(eve, (other) => other.account.delete(password));
+  await signUp("eve");
+  await (await logIn("eve")).send("fay", "I am new here");
+  eve = await run(t, "eve");
+  assert.deepEqual(eve.listAtStart, []);
+  assert.doesNotMatch(JSON.stringify(await eve.store.list("chats/")), /\\"(one|two)\\"/);
+});
+
+test("a logout and erase each leave nothing of the chats", async (t) => {
+  await signUp("gus");
+  for (const logOut of [false, true]) {
+    const { client, chats, store, listAtStart, last } = await run(t, "gus");
+    assert.deepEqual(listAtStart, []);
+    await chats.timeline("gus").send("a note");
+    await until("the server's answer", () => last("gus")?.canEdit);
+    assert.notDeepEqual(await store.list("chats/"), []);
+    await (logOut ? client.logout() : chats.erase());
+    assert.deepEqual(await store.list("chats/"), []);
+    assert.equal((await store.list("login")).length, logOut ? 0 : 1);
+  }
+});
