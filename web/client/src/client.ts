@@ -12,7 +12,7 @@ import { checkCount, checkMessageId, checkName, isGroup, newId } from "./ids.js"
 import type { Handler } from "./inbox.js";
 import { afterSuspension, lastingLease, leasingStores, type Lease } from "./lease.js";
 import type { ClientLog, Logger } from "./log.js";
-import { loggedOut, Login, type LoginOptions } from "./login.js";
+import { devices, loggedOut, Login, type LoginOptions } from "./login.js";
 import { MediaFiles } from "./media.js";
 import { proxyFor } from "./network.js";
 import { newRecord, outgoingOf, type OutboxRecord } from "./outbox-record.js";
@@ -152,6 +152,7 @@ export class Client {
     const encrypted = (await get(store, keys.encrypt)) !== undefined;
     if (options.encrypt && !encrypted) await store.write({ [keys.encrypt]: "true" }, true);
     const client = new Client(store, login, encrypted || Boolean(options.encrypt));
+    devices.set(client, login.describe());
     client.#releaseStore = releaseStore;
     client.#logger = options.logger;
     client.#log = logging && new logging.ClientLog(options.logger || undefined, http.configured, client.#cipher, client.#closing.signal);

@@ -19,6 +19,9 @@ import { get, keys, type Changes, type Store } from "./store.js";
 import { Timer } from "./timer.js";
 import type { ClientEvent, ConnectionState, Conversation } from "./types.js";
 
+/** What a start reads of the store, which may also have many chats. */
+const loadedKeys = [keys.cursor, keys.seen, keys.mark, keys.outbox, keys.read, keys.subscription, keys.position, keys.encrypt, keys.cipher];
+
 const watchDelay = 20;
 const closeTimeout = 2000;
 
@@ -160,7 +163,7 @@ export class Engine implements Context {
 
   async #start(): Promise<void> {
     await this.#login.reload();
-    const records = await this.#store.list("");
+    const records = (await Promise.all(loadedKeys.map((prefix) => this.#store.list(prefix)))).flat();
     if (this.#stopped) return;
     const positions = new Map(records);
     this.#inbox.load(records);

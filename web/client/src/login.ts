@@ -62,7 +62,17 @@ export interface LoginOptions {
 
 interface Saved extends Credentials {
   savedAt: number;
+  /** The device that this one has replaced, after the server said that its account still exists. */
+  replaced?: number;
 }
+
+/** What `openChats` must know of a client's device. */
+export interface DeviceFacts extends Pick<Saved, "serverId" | "replaced"> {
+  store: Store;
+}
+
+/** By client. It stands outside the class, so that it is no part of the public API. */
+export const devices = new WeakMap<object, DeviceFacts>();
 
 export function loggedOut(): RookeryError {
   return new RookeryError("unauthenticated", "this device is no longer linked; log in again", { reason: "device_unlinked" });
@@ -135,10 +145,10 @@ export class Login {
       let saved = await load(store);
       if (saved) await checkOwner(saved, options);
       if (!saved || saved.device === options.replaceDevice || (options.credentials && options.credentials.device !== saved.device)) {
-        if (saved && saved.device === options.replaceDevice) await new Login(http, store, saved, options).#confirmLost();
+        const lost = saved && saved.device === options.replaceDevice && (await new Login(http, store, saved, options).#confirmLost());
         const linked = await link(http, options);
         if (saved && saved.device === options.replaceDevice && saved.user !== linked.user) throw otherOwner(saved.user);
-        saved = { ...linked, savedAt: Date.now() };
+        saved = { ...linked, savedAt: Date.now(), replaced: lost ? options.replaceDevice : undefined };
         await store.write({ ...(await handOver(store, saved)), [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
       }
       return new Login(http, store, saved, options);
@@ -147,14 +157,15 @@ export class Login {
     }
   }
 
-  /** The account may have been deleted since the device was lost, and the name's next owner must inherit nothing. */
-  async #confirmLost(): Promise<void> {
-    if (!this.#reportLost || !this.#saved.refreshToken) return;
+  /** The account may have been deleted since the device was lost, and the name's next owner must inherit nothing. The result is false if that is unknown. */
+  async #confirmLost(): Promise<boolean> {
+    if (!this.#reportLost || !this.#saved.refreshToken) return false;
     try {
       await this.#requestToken();
+      return true;
     } catch (e) {
       if (!hasCode(e, "unauthenticated")) throw e;
-      if (e.reason !== "device_unlinked") return;
+      if (e.reason !== "device_unlinked") return e.reason === "device_lost";
       await this.forget();
       throw e;
     }
@@ -166,6 +177,10 @@ export class Login {
 
   get device(): number {
     return this.#saved.device;
+  }
+
+  describe(): DeviceFacts {
+    return { store: this.#store, serverId: this.#saved.serverId, replaced: this.#saved.replaced };
   }
 
   get token(): string {

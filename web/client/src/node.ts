@@ -5,7 +5,7 @@ import { mkdir, open, readdir, readFile, realpath, rename, rm } from "node:fs/pr
 import { join, resolve } from "node:path";
 import { RookeryError } from "./errors.js";
 import { lock, type Unlock } from "./lock.js";
-import { memoryStore, type Changes, type Store } from "./store.js";
+import { keys, memoryStore, type Changes, type Store } from "./store.js";
 
 /** The longest key, in bytes, whose hexadecimal form fits a file name. */
 const longestKey = 120;
@@ -23,6 +23,8 @@ export function fileStore(path: string): Store {
   /** Holds a durable write of several records while they are written. A start completes that write. */
   let journal = "";
   let cache = memoryStore();
+  /** The keys of the chats, whose values may be many and large, and are not in the cache. */
+  const uncached = new Set<string>();
   let loaded = false;
   /** Set while a client holds the lock. Otherwise each call takes it. */
   let claimed = false;
@@ -36,22 +38,50 @@ export function fileStore(path: string): Store {
 
   async function load(): Promise<void> {
     cache = memoryStore();
+    uncached.clear();
     if ((await readdir(directory)).includes("journal")) await complete(JSON.parse(await readFile(journal, "utf8")) as Entry[]);
     for (const name of await readdir(directory)) {
       const [, hex, type] = /^([\da-f]+)\.(record|long)$/.exec(name) ?? [];
       if (!hex) continue;
-      const text = await readFile(join(directory, name), "utf8");
-      await cache.write(type === "long" ? (JSON.parse(text) as Changes) : { [Buffer.from(hex, "hex").toString()]: text }, false);
+      const read = (): Promise<string> => readFile(join(directory, name), "utf8");
+      const key = Buffer.from(hex, "hex").toString();
+      if (type === "long") await remember(JSON.parse(await read()) as Changes);
+      else if (key.startsWith(keys.chats)) uncached.add(key);
+      else await remember({ [key]: await read() });
     }
     loaded = true;
   }
 
+  async function remember(changes: Changes): Promise<void> {
+    for (const [key, value] of Object.entries(changes)) {
+      if (!key.startsWith(keys.chats)) await cache.write({ [key]: value }, false);
+      else if (value === undefined) uncached.delete(key);
+      else uncached.add(key);
+    }
+  }
+
+  async function list(prefix: string): Promise<[string, string][]> {
+    const records = await cache.list(prefix);
+    if (!prefix.startsWith(keys.chats) && !keys.chats.startsWith(prefix)) return records;
+
+    const wanted = [...uncached].filter((key) => key.startsWith(prefix));
+    for (let i = 0; i < wanted.length; i += filesAtOnce) records.push(...(await Promise.all(wanted.slice(i, i + filesAtOnce).map(readRecord))));
+    return records.sort(([a], [b]) => (a < b ? -1 : 1));
+  }
+
+  async function readRecord(key: string): Promise<[string, string]> {
+    const text = await readFile(pathOf(key), "utf8");
+    return [key, isLong(key) ? ((JSON.parse(text) as Changes)[key] ?? "") : text];
+  }
+
+  /** Hexadecimal names stay distinct on a file system that ignores case. */
+  function pathOf(key: string): string {
+    return join(directory, isLong(key) ? `${createHash("sha256").update(key).digest("hex")}.long` : `${Buffer.from(key).toString("hex")}.record`);
+  }
+
   async function put([key, value]: Entry): Promise<void> {
-    // Hexadecimal names stay distinct on a file system that ignores case.
-    const long = Buffer.byteLength(key) > longestKey;
-    const path = join(directory, long ? `${createHash("sha256").update(key).digest("hex")}.long` : `${Buffer.from(key).toString("hex")}.record`);
-    if (typeof value === "string") await replace(path, long ? JSON.stringify({ [key]: value }) : value);
-    else await rm(path, { force: true });
+    if (typeof value === "string") await replace(pathOf(key), isLong(key) ? JSON.stringify({ [key]: value }) : value);
+    else await rm(pathOf(key), { force: true });
   }
 
   async function complete(entries: Entry[]): Promise<void> {
@@ -114,7 +144,7 @@ export function fileStore(path: string): Store {
         return released;
       };
     },
-    list: (prefix) => withRecords(() => cache.list(prefix)),
+    list: (prefix) => withRecords(() => list(prefix)),
     write: (changes, durable) =>
       withRecords(async () => {
         const entries = Object.entries(changes);
@@ -128,9 +158,13 @@ export function fileStore(path: string): Store {
           for (const entry of entries) await put(entry);
           if (durable) await syncDirectory();
         }
-        await cache.write(changes, false);
+        await remember(changes);
       }),
   };
+}
+
+function isLong(key: string): boolean {
+  return Buffer.byteLength(key) > longestKey;
 }
 
 /** A change. JSON turns a deletion's `undefined` into `null`. */

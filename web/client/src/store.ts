@@ -2,7 +2,7 @@
 export type Changes = Record<string, string | undefined>;
 
 /**
- * Keeps a device's tokens, mailbox position, outbox, read marks and subscriptions, and its keys.
+ * Keeps a device's tokens, mailbox position, outbox, read marks and subscriptions, its keys, and its chats.
  * Calls must take effect, and resolve, in the order in which they were made.
  */
 export interface Store {
@@ -42,6 +42,8 @@ export const keys = {
   /** Set once a client has had the option `encrypt`. It outlasts the login, as the outbox does. */
   encrypt: "encrypt",
   cipher: "e2ee/",
+  /** The records of `openChats`, which may be many. The client itself reads none. */
+  chats: "chats/",
 } as const;
 
 export async function get(store: Store, key: string): Promise<string | undefined> {
@@ -55,12 +57,15 @@ export async function clear(store: Store): Promise<void> {
 /** The records of ForSuccessor in client/internal/e2ee, under the prefix that `cipherKeys` gives. */
 const inherited = /^e2ee\/[^/]+\/\d+\/(m\/(?:peer|group)\/.+)$/;
 
-/** Returns the changes that empty the store for a new device. One of the same user keeps the outbox, and the pinned keys that protect it. */
+/**
+ * Returns the changes that empty the store for a new device. One of the same user keeps the outbox, and the pinned keys that protect it.
+ * It also keeps the chats, until `openChats` has checked whose they are.
+ */
 export async function handOver(store: Store, { user, device }: { user: string; device: number }): Promise<Changes> {
   const sameUser = (await get(store, keys.owner)) === user;
   const changes: Changes = {};
   for (const [key, value] of await store.list("")) {
-    if (sameUser && (key.startsWith(keys.outbox) || key === keys.encrypt)) continue;
+    if (sameUser && [keys.outbox, keys.encrypt, keys.chats].some((kept) => key.startsWith(kept))) continue;
     changes[key] ??= undefined;
     const name = sameUser && inherited.exec(key)?.[1];
     if (name) changes[`${keys.cipher}${user}/${device}/${name}`] = value;
@@ -68,10 +73,13 @@ export async function handOver(store: Store, { user, device }: { user: string; d
   return changes;
 }
 
+/** The results of `memoryStore`. */
+export const memoryStores = new WeakSet<Store>();
+
 /** A store that ends with the program. Every run then links a new device, and a user may have ten. */
 export function memoryStore(): Store {
   const records = new Map<string, string>();
-  return {
+  const store: Store = {
     list(prefix) {
       const found: [string, string][] = [];
       records.forEach((value, key) => key.startsWith(prefix) && found.push([key, value]));
@@ -85,4 +93,6 @@ export function memoryStore(): Store {
       return Promise.resolve();
     },
   };
+  memoryStores.add(store);
+  return store;
 }

@@ -1,7 +1,7 @@
 // The model of a chat: the list of chats, and each chat's timeline. docs/reference/chats.md is its reference.
 //
 //   rules/    what an event does to the rows; no network, clock or database of their own
-//   storage/  the rows in IndexedDB or in memory
+//   storage/  the rows in IndexedDB, in the client's store or in memory
 //   sync/     what must be asked of the server
 //   sending/  the way into the client's outbox
 //
@@ -9,18 +9,14 @@
 import type { Client } from "../client.js";
 import { invalid } from "../errors.js";
 import { checkName } from "../ids.js";
-import { indexedDBStore } from "../indexeddb.js";
 import { claimEvents, receivers } from "../receivers.js";
-import { clear, get, memoryStore, type Store } from "../store.js";
 import type { Chats, ChatsOptions, ChatSummary } from "./api.js";
 import { Model } from "./model.js";
 import { isOnList } from "./rules/kinds.js";
 import { reportFailedChanges } from "./sending/failures.js";
 import { keepUnchanged, live, summaryOf } from "./snapshots.js";
 import { start } from "./start.js";
-import { IndexedDBStorage } from "./storage/indexeddb.js";
-import { memoryStorage } from "./storage/memory.js";
-import type { Notes } from "./storage/storage.js";
+import { openStorage } from "./storage/open.js";
 import { markSharer } from "./sync/marks.js";
 import { followRequests } from "./sync/strangers.js";
 import { openTimeline } from "./timeline.js";
@@ -52,12 +48,9 @@ function isClient(value: Partial<Client> | undefined): boolean {
 async function open(client: Client, options: ChatsOptions): Promise<Chats> {
   claimEvents(client, "chats");
   const { database = "rookery-chats", onEvents, onError = console.error } = options;
-  // The user is part of the name, so that the next one in this browser sees nothing of the last.
-  const name = database !== false && typeof indexedDB !== "undefined" && `${database} ${client.user}`;
-  const storage = name ? new IndexedDBStorage(name) : memoryStorage();
-  const noteStore = name ? indexedDBStore(`${name}-notes`) : memoryStore();
+  const { storage, notes, erase } = await openStorage(client, database, onError);
 
-  const model = new Model(client, storage, await openNotes(noteStore, client.device, onError), onError);
+  const model = new Model(client, storage, notes, onError);
   client.on("state", ({ state }) => state.status === "closed" && model.close());
   const list = followList(model);
   reportFailedChanges(model);
@@ -74,22 +67,7 @@ async function open(client: Client, options: ChatsOptions): Promise<Chats> {
     timeline: (id) => timelines.get(checkName("conversation", id)),
     async erase() {
       await client.close();
-      await clear(noteStore);
-      await storage.erase();
-    },
-  };
-}
-
-/** A note that is lost, or that another tab has set, only makes this tab repeat a step. */
-async function openNotes(store: Store, device: number, onError: (error: unknown) => void): Promise<Notes> {
-  if ((await get(store, "device")) !== String(device))
-    await store.write({ device: String(device), historyGap: "yes" }, true);
-  const notes = new Map<string, string | undefined>(await store.list(""));
-  return {
-    get: (name) => notes.get(name),
-    set(name, value) {
-      if (notes.get(name) !== value) store.write({ [name]: value }, false).catch(onError);
-      notes.set(name, value);
+      await erase();
     },
   };
 }

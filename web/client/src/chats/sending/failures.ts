@@ -22,7 +22,8 @@ export function reportFailedChanges(model: Model): void {
   }
 
   model.client.on("failed", ({ message, error }) => {
-    if (isAmendment(message.content) && !waitsForRecipient(message, error)) report(message, error);
+    const waits = waitsForRecipient(message, error) && !model.storage.endsEarly;
+    if (isAmendment(message.content) && !waits) report(message, error);
   });
   model.loaded.add((rows) => {
     for (const { id, refusedChanges } of rows) if (refusedChanges?.length) model.attempt(reportReset(id));

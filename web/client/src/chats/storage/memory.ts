@@ -4,28 +4,37 @@ import type { Chat, Message } from "../rules/rows.js";
 import type { Storage, Tables } from "./storage.js";
 
 export function memoryStorage(): Storage {
-  let tables = emptyTables();
-  let last: Promise<unknown> = Promise.resolve();
-
-  function transact<T>(work: (tables: Tables) => Promise<T>): Promise<T> {
-    const result = last.then(() => work(tables));
-    last = result.catch(() => undefined);
-    return result;
-  }
+  let tables = memoryTables();
+  const inTurn = takingTurns();
+  const transact = <T>(work: (tables: Tables) => Promise<T>) => inTurn(() => work(tables));
 
   return {
     read: transact,
     write: transact,
     lock: (_name, work) => work(),
     join: () => ({ post: () => undefined, leave: () => undefined }),
-    async erase() {
-      await last;
-      tables = emptyTables();
-    },
+    erase: () => inTurn(() => void (tables = memoryTables())),
   };
 }
 
-function emptyTables(): Tables {
+/** Returns a function that runs work after all that it was given before. */
+export function takingTurns(): <T>(work: () => T | Promise<T>) => Promise<T> {
+  let last: Promise<unknown> = Promise.resolve();
+  return (work) => {
+    const result = last.then(work);
+    last = result.catch(() => undefined);
+    return result;
+  };
+}
+
+/** React Native has no `structuredClone`. Bytes are shared, because no rule changes them. */
+function copyOf<T>(value: T): T {
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
+  if (Array.isArray(value)) return value.map(copyOf) as T;
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, copyOf(field)])) as T;
+}
+
+export function memoryTables(): Tables {
   const chats = new Map<string, Chat>();
   const contents = new Map<string, { sorted: Message[]; byId: Map<string, Message>; files: Map<string, Blob> }>();
   // These spare each change a pass over all messages.
@@ -66,8 +75,8 @@ function emptyTables(): Tables {
 
   const answer = <T>(value: T) => Promise.resolve(value);
   return {
-    chats: () => answer(structuredClone([...chats.values()])),
-    chat: (id) => answer(structuredClone(chats.get(id))),
+    chats: () => answer(copyOf([...chats.values()])),
+    chat: (id) => answer(copyOf(chats.get(id))),
     message: (chat, id) => answer(of(chat).byId.get(id)),
     since: (chat, position, limit) => answer(of(chat).sorted.slice(countBefore(chat, position)).slice(0, limit)),
     count: (chat, from, to) => answer(countUpTo(chat, to) - countBefore(chat, from)),
@@ -86,7 +95,7 @@ function emptyTables(): Tables {
     deleteMessage,
     deleteFile: (chat, id) => of(chat).files.delete(id),
     clear(chat) {
-      for (const { id } of of(chat).sorted.toReversed()) deleteMessage(chat, id);
+      for (const { id } of [...of(chat).sorted].reverse()) deleteMessage(chat, id);
       contents.delete(chat);
     },
   };
