@@ -15,7 +15,7 @@ export function isSameServer(owner: Owner, { serverId }: DeviceFacts): boolean {
   return !owner.serverId || !serverId || owner.serverId === serverId;
 }
 
-/** Reports whether the client's account is older than the end of the owner's. It may need the server. */
+/** Looks for a device or a conversation that the client's account has had since the owner's time. It may need the server. */
 export async function isSameAccount(
   client: Client,
   device: DeviceFacts,
@@ -35,6 +35,7 @@ export async function isSameAccount(
   const newest = chats.reduce((time, { last }) => (last?.order ? Math.max(time, last.time) : time), 0);
   return direct.some(({ conversation, order, accepted, time }) => {
     const hasOldMessage = order > 0 && order <= (received.get(conversation) ?? 0);
-    return hasOldMessage || (accepted === true && time <= newest);
+    const isUsed = order > 0 || accepted === true; // a mute alone also lists a conversation
+    return hasOldMessage || (isUsed && time <= newest);
   });
 }
