@@ -38,6 +38,9 @@ func TestExamples(t *testing.T) {
 	query := url.Values{"server": {s.url("")}, "user": {"bob"}, "password": {password}}
 	bob := &tab{page: openPage(t, pages.URL+"/index.html?"+query.Encode())}
 	bob.shows("connected as device 1")
+	if forms := bob.page.eval(`[...document.forms].map((form) => form.id).join()`); forms != "send" {
+		t.Errorf("the page has the forms %q, so a second user can log in and watch Bob's messages arrive", forms)
+	}
 
 	alice.types("hello from Python, ünïcödé included")
 	bob.shows("alice: hello from Python, ünïcödé included")

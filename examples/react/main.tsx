@@ -1,19 +1,23 @@
-import { Client, indexedDBStore } from "@rookery/client";
-import { openChats, type ChatMessage, type Chats, type Timeline } from "@rookery/client/chats";
-import { useEffect, useState, useSyncExternalStore } from "react";
+// Logging in, resuming and logging out. inbox.tsx shows the chats.
+import { Client, indexedDBStore, RookeryError } from "@rookery/client";
+import { openChats, type Chats } from "@rookery/client/chats";
+import { useCallback, useSyncExternalStore } from "react";
 import { createRoot } from "react-dom/client";
+import { Inbox } from "./inbox";
 
 const url = import.meta.env.VITE_ROOKERY_URL ?? "http://127.0.0.1:8080";
+const root = createRoot(document.getElementById("app") as HTMLElement);
 
-function App() {
-  const [chats, setChats] = useState<Chats>();
-  async function logIn(form: FormData) {
-    const user = String(form.get("user"));
-    const password = String(form.get("password"));
-    const client = await Client.open({ url, user, password, store: indexedDBStore(user) });
-    setChats(await openChats(client));
-  }
-  if (chats) return <Inbox chats={chats} />;
+// One store for the browser, so that the page finds the device without asking for a name.
+const store = indexedDBStore("rookery");
+
+async function open(login?: { user: string; password: string }) {
+  const client = await Client.open({ url, store, ...login });
+  root.render(<Account client={client} chats={await openChats(client)} />);
+}
+
+function LoginForm() {
+  const logIn = (form: FormData) => open({ user: String(form.get("user")), password: String(form.get("password")) });
   return (
     <form action={(form) => logIn(form).catch(alert)}>
       <input name="user" placeholder="User" required />
@@ -23,61 +27,26 @@ function App() {
   );
 }
 
-function Inbox({ chats }: { chats: Chats }) {
-  const list = useSyncExternalStore(chats.list.subscribe, chats.list.getSnapshot);
-  const [open, setOpen] = useState("");
-  const request = list.find((chat) => chat.id === open)?.request;
+function Account({ client, chats }: { client: Client; chats: Chats }) {
+  const subscribe = useCallback((changed: () => void) => client.on("state", changed), [client]);
+  const { status, error } = useSyncExternalStore(subscribe, () => client.state);
+  async function logOut() {
+    await client.logout({ force: true }); // empties the store even if the server cannot be reached
+    await chats.erase();
+    location.reload();
+  }
   return (
     <>
-      <nav>
-        <form action={(form) => setOpen(String(form.get("to")))}>
-          <input name="to" placeholder="Write to" required />
-        </form>
-        {list.map(({ id, group, unread, last }) => (
-          <button key={id} onClick={() => setOpen(id)}>
-            {group?.name ?? id} {unread > 0 && `(${unread})`} <small>{last?.text}</small>
-          </button>
-        ))}
-      </nav>
-      {open && <Chat key={open} timeline={chats.timeline(open)} request={request} />}
+      {status === "closed" ? <a href="">Reload: {error?.message}</a> : <Inbox chats={chats} />}
+      <aside>
+        <button onClick={() => logOut().catch(alert)}>Log out {client.user}</button>
+      </aside>
     </>
   );
 }
 
-function Chat({ timeline, request }: { timeline: Timeline; request?: boolean }) {
-  const { messages, hasOlder } = useSyncExternalStore(timeline.subscribe, timeline.getSnapshot);
-  useEffect(() => void timeline.markRead(), [timeline, messages, request]);
-  return (
-    <main>
-      {hasOlder && <button onClick={() => timeline.loadOlder().catch(alert)}>Older</button>}
-      {messages.map((message) => (
-        <Message key={message.id} message={message} timeline={timeline} />
-      ))}
-      {request && <button onClick={() => timeline.accept().catch(alert)}>Accept</button>}
-      <form action={(form) => void timeline.send(String(form.get("text"))).catch(alert)}>
-        <input name="text" placeholder="Message" required />
-      </form>
-    </main>
-  );
-}
-
-function Message({ message, timeline }: { message: ChatMessage; timeline: Timeline }) {
-  const { id, from, text, content, edited, reactions, tick, canEdit, canDelete } = message;
-  function edit() {
-    const changed = prompt("New text", text);
-    if (changed) timeline.edit(id, changed).catch(alert);
-  }
-  return (
-    <p>
-      <b>{from}:</b> {text || <i>{content.type}</i>}
-      {edited && <small>edited</small>}
-      <small>{reactions.map(({ emoji, users }) => `${emoji} ${users.length}`).join(" ")}</small>
-      <small>{tick}</small>
-      {text && <button onClick={() => timeline.react(id, "👍").catch(alert)}>Like</button>}
-      {canEdit && <button onClick={edit}>Edit</button>}
-      {canDelete && <button onClick={() => timeline.delete(id).catch(alert)}>Delete</button>}
-    </p>
-  );
-}
-
-createRoot(document.getElementById("app") as HTMLElement).render(<App />);
+// Client.open checks no password if the store has a device. So ask for one only if it has none.
+open().catch((error: unknown) => {
+  const loggedOut = error instanceof RookeryError && error.reason === "no_device";
+  root.render(loggedOut ? <LoginForm /> : <p role="alert">{String(error)}</p>);
+});

@@ -245,12 +245,17 @@ async function installReactExample(): Promise<string> {
   return root;
 }
 
-test("the React example shows an inbox, changes and ticks, also in a new browser", async (t) => {
+/** Returns the records of all IndexedDB databases of the page's origin, as JSON. */
+async function everythingStored(page: Page): Promise<string> {
+  return JSON.stringify(await page.context().storageState({ indexedDB: true }));
+}
+
+test("the React example shows an inbox, changes and ticks, also in a new browser, and resumes until its user logs out", async (t) => {
   const site = new URL(`http://${await freeAddress()}`);
   const [node, browser] = await Promise.all([startNode({ args: [...args, "--history", "forever", "--cors-origin", site.origin] }), startBrowser()]);
   t.after(() => Promise.all([browser.close(), node.stop()]));
   const root = await installReactExample();
-  assert.ok((await readFile(join(root, "main.tsx"), "utf8")).split("\n").length < 100);
+  assert.ok((await readFile(join(root, "inbox.tsx"), "utf8")).split("\n").length < 100);
 
   // One run of the compiler also checks the element's guide.
   await writeFile(join(root, "guide.tsx"), `${elementExample("tsx")}
@@ -267,11 +272,14 @@ test("the React example shows an inbox, changes and ticks, also in a new browser
     await page.getByPlaceholder(field).fill(text);
     await page.getByPlaceholder(field).press("Enter");
   };
-  const logIn = async (user: string): Promise<Page> => {
-    const page = await browser.newPage();
-    await page.goto(site.href);
+  const submitLogin = async (page: Page, user: string, password = "correct horse"): Promise<void> => {
     await page.getByPlaceholder("User").fill(user);
-    await enter(page, "Password", "correct horse");
+    await enter(page, "Password", password);
+  };
+  const logIn = async (user: string): Promise<Page> => {
+    const page = await (await browser.newContext()).newPage();
+    await page.goto(site.href);
+    await submitLogin(page, user);
     return page;
   };
   const click = (page: Page, name: string) => page.getByRole("button", { name }).click();
@@ -297,4 +305,26 @@ test("the React example shows an inbox, changes and ticks, also in a new browser
   await shows(laptop, /at eight.*edited.*👍 1.*read/);
   await click(laptop, "Delete");
   await shows(bob, /alice: deleted/);
+
+  // A stored device opens with any password, so a page that has one must not ask for a password.
+  await enter(bob, "Message", "a secret");
+  await shows(alice, /a secret/);
+  await alice.reload();
+  await alice.locator("input").first().waitFor();
+  assert.equal(await alice.getByPlaceholder("Password").count(), 0);
+  const secondTab = await alice.context().newPage();
+  await secondTab.goto(site.href);
+  await click(secondTab, "a secret");
+  assert.match(await everythingStored(alice), /a secret/);
+
+  // The next person at this browser finds nothing, and needs the password.
+  await click(alice, "Log out");
+  await alice.getByPlaceholder("Password").waitFor();
+  await secondTab.getByRole("navigation").waitFor({ state: "detached" });
+  assert.doesNotMatch(await everythingStored(alice), /a secret|refreshToken/);
+  const refusal = alice.waitForEvent("dialog").then(async (dialog) => (await dialog.dismiss(), dialog.message()));
+  await submitLogin(alice, "alice", "wrong password");
+  assert.match(await refusal, /password/);
+  await submitLogin(alice, "bob");
+  await alice.getByRole("button", { name: "Log out bob" }).waitFor();
 });
