@@ -16,7 +16,7 @@ const locationWarning = "sending a file that may record where it was made, becau
 const preparing = () => import("./picture.js");
 
 /** A blob: URL has the page's origin, so a Blob gets only types that a browser cannot run. */
-function safeType(contentType: string): string {
+export function safeType(contentType: string): string {
   const type = bareType(contentType);
   return /^(image\/(jpeg|png|gif|webp|avif)|(audio|video)\/[\w.-]+)$/.test(type) ? type : octetStream;
 }

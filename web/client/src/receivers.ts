@@ -4,6 +4,9 @@ import { invalid } from "./errors.js";
 /** By client. It stands outside the class, so that it is no part of the public API. */
 export const receivers = new WeakMap<object, "program" | "chats">();
 
+/** By `client.recovery`: gives a new vault the history of the chats that are open. */
+export const vaultHistories = new WeakMap<object, (signal?: AbortSignal) => Promise<string>>();
+
 /** A program may replace its own handler, but neither it nor `openChats` may replace the other's. */
 export function claimEvents(client: object, receiver: "program" | "chats"): void {
   if ((receivers.get(client) ?? receiver) !== receiver) {

@@ -8,6 +8,7 @@ import { invalid, problemOf } from "./errors.js";
 import { checkName, newId } from "./ids.js";
 import type { Login } from "./login.js";
 import type { VaultAnswer, VaultAsk, VaultCall, VaultOutcome } from "./machine.js";
+import { vaultHistories } from "./receivers.js";
 import { download, upload } from "./transfer.js";
 import type { Conversation, GroupTimer, Recovered, VaultStatus } from "./types.js";
 
@@ -17,7 +18,7 @@ const keysTimeout = 2000;
 const idLength = 64;
 
 export interface RecoveryOptions extends WaitOptions {
-  /** The program's history so far, from `encodeHistory`. The vault skips the messages that it has. */
+  /** The program's history so far, from `encodeHistory`. The vault skips the messages that it has. After `openChats`, the default is the chats on this device. */
   history?: Blob | string;
   /** Allows the call to destroy a vault that this device cannot open. Ask the user first. */
   overwrite?: boolean;
@@ -57,7 +58,8 @@ export class Recovery {
    * Makes the account's vault, or gives it a new key and keeps its history. The client does not keep the
    * key, so show it now. `history` is uploaded soon after the call; `flush` waits for that.
    */
-  async createKey({ history = "", overwrite = false, signal }: RecoveryOptions = {}): Promise<string> {
+  async createKey({ history, overwrite = false, signal }: RecoveryOptions = {}): Promise<string> {
+    history ??= (await vaultHistories.get(this)?.(signal)) ?? "";
     if (typeof history !== "string" && !(history instanceof Blob)) throw invalid("history: must be a Blob or a text");
     const text = typeof history === "string" ? history : await history.text();
     return (await this.#ask({ action: "create", history: text, overwrite }, signal)).key;

@@ -1,7 +1,9 @@
 import { signal, type Signal } from "@preact/signals";
 import type { VNode } from "preact";
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { typingOf } from "../../../client/src/chats/typing";
 import { checkLock } from "../encryption/state";
+import { model } from "../history/database";
 import { mayEdit, textOf } from "../history/model";
 import { getMessage, messagesFrom, positionBefore } from "../history/queries";
 import { host } from "../site";
@@ -10,7 +12,7 @@ import { draftOf, sendDraft, updateDraft } from "../state/drafts";
 import { recordings } from "../state/recordings";
 import { isRequest } from "../state/requests";
 import { amendMessage, send } from "../state/sending";
-import { client, me } from "../state/session";
+import { me } from "../state/session";
 import { t } from "../text/language";
 import { typedMention } from "../text/mentions";
 import { closeDialog, isDialogShown, showDialog } from "../ui/Dialog";
@@ -32,7 +34,6 @@ const ShareContact = lazy(() => import("./dialogs/Share").then((m) => m.ShareCon
 
 /** The server's default limit for a payload, less room for the JSON around an edit. */
 const maxTextBytes = 64_000;
-const typingRepeatMs = 3000;
 
 const hasKeyboard = () => matchMedia("(hover: hover), (pointer: none)").matches;
 
@@ -59,19 +60,8 @@ function attachFrom(chat: string, event: ClipboardEvent | DragEvent): void {
   attach(chat, data.files);
 }
 
-/** Returns a function that reports typing, at most once in a while, and reports its end after a pause. */
-function typingReporter(chat: string): (on: boolean) => void {
-  let reported = 0;
-  let pause: ReturnType<typeof setTimeout> | undefined;
-  return function report(on) {
-    clearTimeout(pause);
-    if (isRequest(chat)) return;
-    if (on) pause = setTimeout(report, typingRepeatMs + 1000, false);
-    if (on ? Date.now() - reported < typingRepeatMs : reported === 0) return;
-    if (on && reported === 0) void checkLock(chat, true);
-    reported = on ? Date.now() : 0;
-    client().typing(chat, on);
-  };
+function reportTyping(chat: string, on: boolean): void {
+  if (typingOf(model()).report(chat, on)) void checkLock(chat, true);
 }
 
 async function editLastMessage(chat: string): Promise<void> {
@@ -93,7 +83,6 @@ export function Composer({ chat }: { chat: string }) {
   const text = edit?.text ?? draftText;
   const input = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
-  const reportTyping = useMemo(() => typingReporter(chat), [chat]);
   const recording = recordings.value.find((other) => other.chat === chat);
   const tooLong = text.length > maxTextBytes / 4 && new TextEncoder().encode(text).length > maxTextBytes;
   const [caret, setCaret] = useState(0);
@@ -104,7 +93,7 @@ export function Composer({ chat }: { chat: string }) {
     insert(`@${user} `);
   });
 
-  useEffect(() => () => reportTyping(false), [reportTyping]);
+  useEffect(() => () => reportTyping(chat, false), [chat]);
   useEffect(() => {
     // Someone whom the user begins to write to is no stranger, so the draft shows in the list.
     if (draftText && !isRequest(chat)) attempt(markAccepted([chat]));
@@ -136,11 +125,11 @@ export function Composer({ chat }: { chat: string }) {
   const setText = (text: string) => {
     followCaret();
     updateDraft(chat, edit ? { edit: { id: edit.id, text } } : { text });
-    if (!edit) reportTyping(text !== "");
+    if (!edit) reportTyping(chat, text !== "");
   };
   const submit = () => {
     if (tooLong) return;
-    reportTyping(false);
+    reportTyping(chat, false);
     if (edit) attempt(saveEdit(chat, edit.id, text.trim()));
     else if (draftOf(chat).text.trim()) attempt(sendDraft(chat, (draft) => send(chat, { type: "text", text: draft.text.replace(/^\s*\n/, "").trimEnd() }, draft.replyTo)));
     input.current?.focus();

@@ -6,7 +6,7 @@ import { arrangeMenu } from "../list/arrange";
 import { showReport } from "../panels/showReport";
 import { plugins } from "../plugins";
 import { vault } from "../recovery/state";
-import { chatOf, clearChat, isChannel, markRead, whyReadOnly } from "../state/chats";
+import { chatOf, clearChat, isChannel, whyReadOnly } from "../state/chats";
 import { draftOf, updateDraft, type Draft } from "../state/drafts";
 import { closeChat, openChatId } from "../state/navigation";
 import { amendMessage, removeMessage, send } from "../state/sending";
@@ -47,7 +47,6 @@ export function chatMenu(chat: string): MenuItem[] {
     await checkHistory();
     if (!(await confirm(t("{action}?", { action: label }), describeClearing(chat), label))) return;
     if (!stays && openChatId.value === chat) closeChat();
-    await markRead(chat);
     await clearChat(chat);
   };
   return [...items, { label, icon: "trash", danger: true, run: () => attempt(clear()) }];

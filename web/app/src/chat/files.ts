@@ -1,10 +1,10 @@
 import type { Media } from "@rookery/client";
 import { useEffect, useMemo } from "preact/hooks";
-import { write } from "../history/database";
+import { downloadFile } from "../../../client/src/chats/files";
+import { model } from "../history/database";
 import { getFile } from "../history/queries";
-import { isFile, isImageOrVideo, type Message } from "../history/model";
+import type { Message } from "../history/model";
 import { keyedSignals } from "../state/keyed";
-import { client } from "../state/session";
 import { safeBlob } from "../text/files";
 import { t } from "../text/language";
 
@@ -32,28 +32,13 @@ async function download(message: Message, media: Media): Promise<Blob> {
   const progress = downloadProgress(media.id);
   progress.value = 0;
   try {
-    const file = await client().media.download(media, { onProgress: (done, total) => (progress.value = done / total) });
-    const keep = write(async (writer) => {
-      const current = await writer.get(message.chat, message.id);
-      // The message may have been deleted meanwhile, or have given way to another with its id.
-      if (current && isFile(current.body) && current.body.media.id === media.id) writer.tables.putFile(message.chat, message.id, file);
-    });
-    // A full disk must not keep the user from seeing the file.
-    await keep.catch(() => undefined);
-    return file;
+    return await downloadFile(model(), message, media, { onProgress: (done, total) => (progress.value = done / total) });
   } catch (error) {
     if ((error as { code?: unknown }).code === "not_found") throw new Error(t("this file is no longer on the server"), { cause: error });
     throw error;
   } finally {
     progress.value = undefined;
   }
-}
-
-/** A stored photo or video may be the camera's original. One that cannot be cleaned stays as it is. */
-export async function withoutLocation({ body }: Message, file: Blob): Promise<Blob> {
-  if (!isImageOrVideo(body)) return file;
-  const { removeLocation } = await import("../../../client/src/geotag/index");
-  return (await removeLocation(file)).file;
 }
 
 export async function saveFile(message: Message, media: Media): Promise<void> {

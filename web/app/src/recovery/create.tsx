@@ -1,16 +1,12 @@
 // Makes a recovery key, and shows it once.
-import { encodeHistory } from "@rookery/client";
 import { useState } from "preact/hooks";
+import { storedHistory, uploadExpiredFiles } from "../../../client/src/chats/vault";
 import { saveBlob } from "../chat/files";
-import { lastingEntries, type Message } from "../history/model";
-import { findMessages } from "../history/queries";
+import { model } from "../history/database";
 import { copy, Form } from "../panels/parts";
 import { site } from "../site";
-import { everyChat } from "../state/chats";
 import { client, me, requireConnection } from "../state/session";
 import { plural, t } from "../text/language";
-import { byTime, exported, otherTimers } from "../transfer/history";
-import { eachMessage, keepOnServer } from "../transfer/stored";
 import { closeDialog, confirm, Dialog, showDialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { keyBegun, keyUnsaved, newestKey, refreshVault } from "./state";
@@ -25,8 +21,8 @@ export function MakeKey({ exists: shown }: { exists: boolean }) {
       ? t("The old key stops working. The backup keeps your chats.")
       : t("This device cannot open your backup, so a new key destroys the chats in it. The new backup starts with the chats on this device.");
     if (exists && !(await confirm(t("Replace your recovery key?"), warning, t("Replace")))) return;
-    const missing = active ? 0 : await uploadExpiredFiles(setUploaded).finally(() => setUploaded(undefined));
-    const { history, cut } = await storedHistory();
+    const missing = active ? 0 : (await uploadExpiredFiles(model(), setUploaded).finally(() => setUploaded(undefined))).length;
+    const { history, cut } = await storedHistory(model());
     // The mark comes first, because a reload during the call would lose a key that works.
     const before = keyUnsaved.peek();
     keyUnsaved.value = true;
@@ -48,31 +44,8 @@ export function MakeKey({ exists: shown }: { exists: boolean }) {
   );
 }
 
-/** This device's history, and the number of its oldest messages for which a vault has no room. */
-async function storedHistory(): Promise<{ history: string; cut: number }> {
-  const stored = await findMessages((store) => store.getAll());
-  const messages = [...otherTimers(stored), ...exported(stored)].sort(byTime);
-  const history = await encodeHistory(messages, undefined, everyChat().flatMap(lastingEntries)).text();
-  const [, ...lines] = history.trimEnd().split("\n");
-  return { history, cut: messages.length - lines.length };
-}
-
 function nameNewKey(): string {
   return (newestKey.value = crypto.getRandomValues(new Uint32Array(2)).join("-"));
-}
-
-/** The vault keeps only files that the server has. It returns the number of files that could not be put back. */
-async function uploadExpiredFiles(onProgress: (fraction: number) => void): Promise<number> {
-  const messages: Message[] = [];
-  await eachMessage((message, hasFile) => hasFile && exported([message]).length > 0 && messages.push(message));
-
-  let missing = 0;
-  for (const [i, message] of messages.entries()) {
-    onProgress(i / messages.length);
-    await keepOnServer(message).catch(() => missing++);
-    requireConnection();
-  }
-  return missing;
 }
 
 function NewKey({ recoveryKey, name, missing, cut }: { recoveryKey: string; name: string; missing: number; cut: number }) {

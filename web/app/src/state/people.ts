@@ -1,7 +1,8 @@
 // Profiles, presence and typing of other users.
 import { effect } from "@preact/signals";
 import { RookeryError, type Presence } from "@rookery/client";
-import { request } from "../history/database";
+import { typingOf } from "../../../client/src/chats/typing";
+import { model, request } from "../history/database";
 import { isUserId, type Person } from "../history/model";
 import { daysAgo, formatDay, formatTime } from "../text/format";
 import { plural, t } from "../text/language";
@@ -10,8 +11,6 @@ import { openChatId } from "./navigation";
 import { roughly } from "./reconnects";
 import { client, me, online } from "./session";
 
-/** A typing notice ends by itself, because its sender may have lost the connection. */
-const typingLastsMs = 8000;
 const namesWaitMs = 1000;
 /** No event reports a changed profile. This is the pause between fetching those of users who write. */
 const writersPauseMs = 15_000;
@@ -25,7 +24,6 @@ const profiles = keyedSignals<Person>((user) => ({ user }));
 const spellings = keyedSignals<string | undefined>(() => undefined);
 const presences = keyedSignals<Presence | undefined>(() => undefined);
 const typists = keyedSignals<string[]>(() => []);
-const typingTimers = new Map<string, ReturnType<typeof setTimeout>>();
 
 /** The users whose profiles were asked for since the page loaded, and those of them that are still to be fetched. */
 const asked = new Set<string>();
@@ -166,22 +164,12 @@ export function typingText(chat: string): string {
   return others.length > 0 ? plural(others.length + 1, "{count} person is typing…", "{count} people are typing…") : t("{name} is typing…", { name: nameOf(first) });
 }
 
-function setTyping(chat: string, user: string, on: boolean): void {
-  const key = `${chat} ${user}`;
-  if (user === me() || (!on && !typingTimers.has(key))) return;
-  clearTimeout(typingTimers.get(key));
-  typingTimers.delete(key);
-  if (on) typingTimers.set(key, setTimeout(setTyping, typingLastsMs, chat, user, false));
-  const others = typists(chat).value.filter((typist) => typist !== user);
-  typists(chat).value = on ? [...others, user] : others;
-}
-
 export async function startPeople(): Promise<void> {
   for (const person of await request<Person[]>("people", (store) => store.getAll())) showProfile(person);
   client().on("presence", (presence) => (presences(presence.user).value = presence));
-  client().on("typing", ({ conversation, from, on }) => setTyping(conversation, from.user, on));
+  const typing = typingOf(model());
+  typing.changed.add((chat) => (typists(chat).value = typing.typists(chat)));
   client().on("message", ({ message: { conversation, from } }) => {
-    setTyping(conversation, from.user, false);
     if (asked.has(from.user)) writers.add(from.user);
     // The members of a large group must not all ask at each message.
     if (isUserId(conversation) || conversation === openChatId.peek()) void refreshWriters();

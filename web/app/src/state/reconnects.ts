@@ -1,15 +1,13 @@
 // Spreads the requests that follow a reconnect. After a server's restart, all its tabs connect at the same time.
 import { effect, untracked } from "@preact/signals";
+import { roughly } from "../../../client/src/chats/tasks";
 import { online } from "./session";
+
+export { roughly };
 
 /** After a longer gap, much may have changed, and the client's backoff has spread the tabs already. */
 const shortGapMs = 2 * 60_000;
 const recheckMs = 2 * 60_000;
-
-/** Returns a time between a half and one and a half of this one, so that tabs which began together drift apart. */
-export function roughly(ms: number): number {
-  return ms * (0.5 + Math.random());
-}
 
 /** Runs `check` after each connection: at once after the first or a long gap, and otherwise some minutes later. */
 export function afterConnecting(check: () => void): void {

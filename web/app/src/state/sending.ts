@@ -1,9 +1,7 @@
 // Sends through the SDK's model, and tells the user how that goes.
 import { newId, type Content } from "@rookery/client";
 import type { Attachment } from "../../../client/src/chats/sending/sender";
-import * as uploads from "../../../client/src/chats/sending/uploads";
 import type { Started } from "../../../client/src/chats/start";
-import { model } from "../history/database";
 import { isAmendment, marksId, waitsForRecipient, type Amendment, type Message } from "../history/model";
 import { describeError } from "../text/errors";
 import { t } from "../text/language";
@@ -37,7 +35,6 @@ export const sendCopy = (message: Message, chat: string, replyTo?: string) => co
 export const retry = (message: Message) => counted(message.chat, sender.retry(message));
 export const amendMessage = (target: Message, change: Amendment) => sender.amend(target, change);
 export const settleRefusedChanges = (chat: string, decision: "send" | "discard") => sender.settleRefusedChanges(chat, decision);
-export const renew = (id: string) => uploads.renew(model(), id);
 export const isStoring = () => sender.storing;
 
 /** Deletes a message from this device, the vault and the user's history on the server, and stops its upload. */

@@ -1,5 +1,6 @@
 // Imports the history that another device of the user sends, and confirms what is stored.
 import { decodeHistory, RookeryError, type Message as Accepted } from "@rookery/client";
+import { pointTo } from "../../../client/src/chats/vault";
 import { hasCode } from "../../../client/src/errors";
 import { model, storage, write } from "../history/database";
 import { applyTimers } from "../history/model";
@@ -13,7 +14,7 @@ import { toast } from "../ui/toast";
 import { completeImport, importMessages, timersFile, type History } from "./history";
 import { afterPart, receiptMark, type Part, type Pointer, type Receiving } from "./parts";
 import { isStopped, pointers, receivings, unfinishedReceivings } from "./state";
-import { pointTo, shareMark } from "./stored";
+import { shareMark } from "./stored";
 
 const retryMs = 60_000;
 /** Release 0.4 and `rookery chat` send one file, and silently drop the oldest messages at these sizes. */

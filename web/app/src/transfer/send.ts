@@ -1,5 +1,6 @@
 // Sends this device's history to another device of the user.
 import { encodeHistory, type Message as Accepted } from "@rookery/client";
+import { keepOnServer } from "../../../client/src/chats/vault";
 import { hasCode } from "../../../client/src/errors";
 import { historyLine } from "../../../client/src/history";
 import { serverTime } from "../history/clock";
@@ -14,7 +15,7 @@ import { byTime, exported, otherTimers, timersFile } from "./history";
 import type { Stage } from "./leftovers";
 import { placeOf, type Part, type Sending } from "./parts";
 import { sendings } from "./state";
-import { eachMessage, findLeftovers, keepOnServer } from "./stored";
+import { eachMessage, findLeftovers } from "./stored";
 
 /** A part ends at either limit, and an interruption repeats one part. For files, the bytes are those of the files. */
 const partLimits = { messages: { count: 2000, bytes: 1 << 20 }, files: { count: 50, bytes: 16 << 20 } };
@@ -147,7 +148,7 @@ async function takeBatch(sending: Sending, stage: Stage, items: Item[], report: 
   const batch: Batch = { lines: [], count: 0, missed: [] };
   let bytes = 0;
   const add = async (row: Message) => {
-    const message = stage === "files" ? await keepOnServer(row) : row;
+    const message = stage === "files" ? await keepOnServer(model(), row) : row;
     const lines = linesOf(exported(message ? [message] : []));
     batch.lines.push(...lines);
     for (const { text } of lines) bytes += text.length;

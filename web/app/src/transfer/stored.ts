@@ -1,14 +1,10 @@
-// Reads all that this device stores, and puts its files back on the server.
-import type { Media } from "@rookery/client";
-import type { Writer } from "../../../client/src/chats/storage/writer";
+// Reads all that this device stores.
 import { markSharer } from "../../../client/src/chats/sync/marks";
-import { model, request, write } from "../history/database";
-import { isFile, type Message } from "../history/model";
-import { findMessages, getFile } from "../history/queries";
+import { model, request } from "../history/database";
+import type { Message } from "../history/model";
+import { findMessages } from "../history/queries";
 import { chatOf, everyChat } from "../state/chats";
-import { patiently } from "../state/past";
-import { renew } from "../state/sending";
-import { client, me, online } from "../state/session";
+import { me, online } from "../state/session";
 import { Tally, type IsKept, type Leftover } from "./leftovers";
 import { receiptMark, type Sending } from "./parts";
 
@@ -46,24 +42,4 @@ export async function shareMark(name: string, value: number): Promise<void> {
   });
   shareMarks ??= markSharer(model(), () => online.peek());
   shareMarks();
-}
-
-/** Makes sure that the server has a message's stored file, and returns the message unless that is deleted meanwhile. */
-export async function keepOnServer(message: Message): Promise<Message | undefined> {
-  const { chat, id, body } = message;
-  if (!isFile(body) || (await patiently(() => renew(body.media.id)))) return message;
-  const file = await getFile(chat, id);
-  if (!file) return undefined;
-  const { withoutLocation } = await import("../chat/files");
-  const { media } = await client().media.upload(await withoutLocation(message, file), { type: "document" });
-  return write((writer) => pointTo(writer, message, media));
-}
-
-/** Gives a stored message another upload of its file. */
-export async function pointTo(writer: Writer, message: Message, { id, key, sha256, size }: Media): Promise<Message | undefined> {
-  const stored = await writer.get(message.chat, message.id);
-  if (!stored || !isFile(stored.body)) return undefined;
-  const changed = { ...stored, body: { ...stored.body, media: { ...stored.body.media, id, key, sha256, size } } };
-  await writer.put(changed);
-  return changed;
 }

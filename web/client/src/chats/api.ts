@@ -1,5 +1,6 @@
 // The public types of @rookery/client/chats. Times are Unix milliseconds.
-import type { Content, Conversation, Group, GroupChange, Protection, StoredEvent } from "../types.js";
+import type { Content, Conversation, Group, GroupChange, MediaType, Protection, StoredEvent } from "../types.js";
+import type { TransferOptions, UploadOptions } from "../types.js";
 
 export interface ChatsOptions {
   /** Begins the names of the IndexedDB databases; `rookery-chats` by default. With false, and in Node, the chats are in memory. */
@@ -24,8 +25,19 @@ export interface Chats {
   readonly list: Live<readonly ChatSummary[]>;
   /** Returns the same timeline for one id, while the program holds or watches it. The conversation need not exist yet. */
   timeline(conversation: Conversation): Timeline;
+  /** The ids of the other users who are typing in a chat. */
+  typists(conversation: Conversation): Live<readonly string[]>;
+  /** Is `client.recovery.recover`, and adds the vault's chats to these. Repeat it if it was interrupted. */
+  recover(key: string): Promise<RecoveredChats>;
   /** Closes the client, and deletes its chats from this device. Call it after `client.logout()`. */
   erase(): Promise<void>;
+}
+
+export interface RecoveredChats {
+  /** Counts the messages in parts of the vault that are missing or damaged. */
+  readonly lost: number;
+  /** False if the account key was reset since. The device then still needs an approval. */
+  readonly approved: boolean;
 }
 
 export interface ChatSummary {
@@ -34,6 +46,11 @@ export interface ChatSummary {
   readonly last?: ChatMessage;
   /** `markRead` clears it; replying does not. */
   readonly unread: number;
+  /** The latest message that mentions the user is unread. */
+  readonly mentioned: boolean;
+  readonly muted: boolean;
+  /** Absent if the mute does not end. */
+  readonly mutedUntil?: number;
   /** A stranger has begun this chat. Nothing is marked as read until the user accepts it or writes in it. */
   readonly request: boolean;
   /** False in a group that the user has left, or in which only others may write. */
@@ -47,12 +64,20 @@ export interface ChatSummary {
 export interface Timeline extends Live<TimelineSnapshot> {
   /** Adds older messages, from this device or the server's history. */
   loadOlder(): Promise<void>;
-  /** Resolves to the message's id. For a file, pass the result of `client.media.upload`. */
+  /** Resolves to the message's id. */
   send(content: string | MessageContent, options?: { replyTo?: string }): Promise<string>;
+  /** Saves a file, and uploads it when the client is online. The chat's later messages wait for it. */
+  sendFile(file: Blob | Uint8Array, options: FileOptions): Promise<string>;
+  /** A message's file, from this device or else from the server. The device keeps it as long as the message. */
+  file(id: string, options?: TransferOptions): Promise<Blob>;
   /** Replaces the text or caption of a message that has `canEdit`. */
   edit(id: string, text: string): Promise<void>;
   /** Deletes a message that has `canDelete`, for everyone. */
   delete(id: string): Promise<void>;
+  /** Deletes any message for this user only, unless it is on its way to the server. */
+  deleteForMe(id: string): Promise<void>;
+  /** Deletes all messages for this user, and ends the unread count. Only a group that the user is in stays on the list. */
+  clear(): Promise<void>;
   /** Sets the user's one reaction. An empty one removes it. On a poll it is a vote, such as "2" or "1,3". */
   react(id: string, emoji: string): Promise<void>;
   /** Sends a `failed` message again, under a new id. */
@@ -61,6 +86,19 @@ export interface Timeline extends Live<TimelineSnapshot> {
   markRead(): Promise<void>;
   /** Accepts a request, and marks it as read. */
   accept(): Promise<void>;
+  /** Call it at each keystroke. The others see the user type until a pause, a message or `typing(false)`. */
+  typing(on?: boolean): void;
+  /** Stops the chat's push notifications on all devices, until a time or `unmute`. Both need the server. */
+  mute(until?: number): Promise<void>;
+  unmute(): Promise<void>;
+}
+
+export interface FileOptions extends Omit<UploadOptions, keyof TransferOptions> {
+  /** A `document` is sent unchanged. The others lose their metadata, such as a photo's location. */
+  type: MediaType;
+  /** The default is the Blob's type. */
+  contentType?: string;
+  replyTo?: string;
 }
 
 export interface TimelineSnapshot {
@@ -82,6 +120,10 @@ export interface ChatMessage {
   /** The text or caption, or empty. */
   readonly text: string;
   readonly replyTo?: string;
+  /** The message `replyTo` as it is now, if this device has it. The list's `last` has none. */
+  readonly quote?: ChatQuote;
+  /** User ids, in the sender's spelling. */
+  readonly mentions: readonly string[];
   /** Warn of `unverified` and `downgraded`. `unreadable` marks a placeholder, which the message may yet replace. */
   readonly protection?: Protection;
   readonly edited: boolean;
@@ -90,6 +132,8 @@ export interface ChatMessage {
   readonly poll?: ChatPoll;
   /** Only on what the user has sent. It is `waiting` again while an edit waits. */
   readonly tick?: Tick;
+  /** From 0 to 1, while the message waits for its file's upload. It rises only in the tab that uploads. */
+  readonly progress?: number;
   /** Why the tick is `failed`, as in a `RookeryError`. */
   readonly error?: { readonly code: string; readonly reason: string; readonly message: string };
   /** The user's own text or file, once the server has it, in a chat with `canSend`. No poll, forwarded or custom message. */
@@ -97,6 +141,8 @@ export interface ChatMessage {
   /** The user's own message, unless it is deleted. Once the server has it, the chat needs `canSend`. */
   readonly canDelete: boolean;
 }
+
+export type ChatQuote = Pick<ChatMessage, "id" | "from" | "content" | "text" | "protection" | "edited">;
 
 export interface ChatPoll {
   readonly question: string;

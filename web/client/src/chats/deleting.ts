@@ -3,6 +3,7 @@ import { RookeryError } from "../errors.js";
 import { isGroup } from "../ids.js";
 import type { StoredEvent } from "../types.js";
 import type { Model } from "./model.js";
+import { markRead } from "./reading.js";
 import { isChannel } from "./rules/kinds.js";
 import { chatEnd, chatStart, localPosition } from "./rules/positions.js";
 import type { Chat, Message, Records } from "./rules/rows.js";
@@ -54,6 +55,10 @@ export async function clearChat(model: Model, id: string): Promise<void> {
     });
   }
   await model.client.recovery.forgetConversation(id);
+
+  // This ends the unread count on the user's other devices too.
+  await model.refresh();
+  await markRead(model, id);
   await model.update(id, (chat, writer) => {
     writer.tables.clear(id);
     noteCleared(chat, model.serverTime());
@@ -61,9 +66,8 @@ export async function clearChat(model: Model, id: string): Promise<void> {
 }
 
 function noteCleared(chat: Chat, now: number): void {
-  // A request cannot be marked as read first.
-  if (chat.stranger) for (const order of chat.unread) markGone(chat, order);
-  chat.unread = [];
+  // A request cannot be marked as read first, and a message may have come since.
+  for (const order of chat.unread) markGone(chat, order);
   chat.starred = chat.calls = chat.unfetched = chat.sentChanges = chat.openReports = undefined;
   chat.hidden = !isGroup(chat.id) || chat.left === true;
 

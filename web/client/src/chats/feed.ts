@@ -6,7 +6,7 @@ import type { Model } from "./model.js";
 import { maySend } from "./rules/permissions.js";
 import { newChat, type Chat, type Message } from "./rules/rows.js";
 import { tickOf } from "./rules/ticks.js";
-import { keepUnchanged, live, messageOf } from "./snapshots.js";
+import { keepUnchanged, live, messageOf, type Surroundings } from "./snapshots.js";
 import { hasMoreOnServer, hasPast } from "./sync/past.js";
 import { coalesce } from "./tasks.js";
 import { MessageWindow, type Slice } from "./window.js";
@@ -18,8 +18,10 @@ export class Feed implements Live<TimelineSnapshot> {
   readonly #setSnapshot: (next: TimelineSnapshot) => void;
   readonly #onWatchers: () => void;
   readonly #subscriptions = new Set<unknown>();
-  /** The public form of each row, and whether the user could send when it was made. */
-  readonly #items = new WeakMap<Message, { item: ChatMessage; canSend: boolean }>();
+  /** The public form of each row, and what else it was made from. */
+  readonly #items = new WeakMap<Message, { item: ChatMessage; canSend: boolean } & Surroundings>();
+  /** The fraction of each upload that is done, by message id. */
+  readonly #uploads = new Map<string, number>();
   #slice: Slice | undefined;
   #fetches = 0;
 
@@ -78,6 +80,11 @@ export class Feed implements Live<TimelineSnapshot> {
     });
   }
 
+  noteUpload(id: string, done: number): void {
+    this.#uploads.set(id, done);
+    this.publish();
+  }
+
   /** The newest page is due at first, and after a gap. */
   fetchIfDue(): void {
     const model = this.#model;
@@ -89,12 +96,15 @@ export class Feed implements Live<TimelineSnapshot> {
   /** Of a chat's row, only the tick and the right to send go into an item. So most items need not be made again. */
   #itemOf(row: Message, chat: Chat): ChatMessage {
     const canSend = maySend(chat);
+    const quoted = this.#slice?.quoted.get(row.replyTo ?? "");
+    const uploaded = this.#uploads.get(row.id);
     const known = this.#items.get(row);
     const sameTick = !known?.item.tick || known.item.tick === tickOf(row, chat);
-    if (known?.canSend === canSend && sameTick) return known.item;
+    const sameSurroundings = known?.quoted === quoted && known?.uploaded === uploaded;
+    if (known?.canSend === canSend && sameTick && sameSurroundings) return known.item;
 
-    const item = messageOf(row, chat, this.#model.me);
-    this.#items.set(row, { item, canSend });
+    const item = messageOf(row, chat, this.#model.me, { quoted, uploaded });
+    this.#items.set(row, { item, canSend, quoted, uploaded });
     return item;
   }
 

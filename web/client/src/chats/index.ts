@@ -9,18 +9,20 @@
 import type { Client } from "../client.js";
 import { invalid } from "../errors.js";
 import { checkName } from "../ids.js";
-import { claimEvents, receivers } from "../receivers.js";
+import { claimEvents, receivers, vaultHistories } from "../receivers.js";
 import type { Chats, ChatsOptions, ChatSummary } from "./api.js";
 import { Model } from "./model.js";
+import { followMutes } from "./mutes.js";
 import { isOnList } from "./rules/kinds.js";
 import { reportFailedChanges } from "./sending/failures.js";
-import { keepUnchanged, live, summaryOf } from "./snapshots.js";
+import { keepUnchanged, live, liveByKey, summaryOf } from "./snapshots.js";
 import { start } from "./start.js";
 import { openStorage } from "./storage/open.js";
 import { markSharer } from "./sync/marks.js";
 import { followRequests } from "./sync/strangers.js";
 import { openTimeline } from "./timeline.js";
 import { Timelines } from "./timelines.js";
+import { typingOf } from "./typing.js";
 
 export type * from "./api.js";
 
@@ -54,17 +56,24 @@ async function open(client: Client, options: ChatsOptions): Promise<Chats> {
   client.on("state", ({ state }) => state.status === "closed" && model.close());
   const list = followList(model);
   reportFailedChanges(model);
-  const { sender } = await start(model, (events) => onEvents?.(events));
+  const started = await start(model, (events) => onEvents?.(events));
   if (client.state.status === "closed") model.close();
 
   followRequests(model);
+  followMutes(model);
   const shareMarks = markSharer(model, () => client.state.synced);
   client.on("state", shareMarks);
 
-  const timelines = new Timelines(model, (feed) => openTimeline(model, sender, shareMarks, feed));
+  const timelines = new Timelines(model, (feed) => openTimeline(model, started, shareMarks, feed));
+  started.sender.held.progress.add(({ chat, id, done }) => done && timelines.feed(chat)?.noteUpload(id, done));
+  const typists = liveByKey((id) => typingOf(model).typists(id), typingOf(model).changed, onError);
+  const vault = () => import("./vault.js");
+  vaultHistories.set(client.recovery, async (signal) => (await vault()).historyForVault(model, signal));
   return {
     list,
     timeline: (id) => timelines.get(checkName("conversation", id)),
+    typists: (id) => typists(checkName("conversation", id)),
+    recover: async (key) => (await vault()).recover(model, key),
     async erase() {
       await client.close();
       await erase();

@@ -1,8 +1,8 @@
 // The public form of the rows.
 import { invalid } from "../errors.js";
-import type { ChatMessage, ChatSummary, Live } from "./api.js";
+import type { ChatMessage, ChatQuote, ChatSummary, Live } from "./api.js";
 import { countReactions } from "./rules/amend.js";
-import { isContent, isStranger, textOf } from "./rules/kinds.js";
+import { isContent, isFile, isStranger, textOf } from "./rules/kinds.js";
 import { mayDelete, mayEdit, maySend } from "./rules/permissions.js";
 import { countVotes, pollOf } from "./rules/polls.js";
 import type { Chat, Message } from "./rules/rows.js";
@@ -16,6 +16,9 @@ export function summaryOf(chat: Chat, me: string): ChatSummary {
     time: chat.time,
     last: chat.last && messageOf(chat.last, chat, me),
     unread: chat.unread.length,
+    mentioned: chat.unread.includes(chat.mentioned ?? -1),
+    muted: chat.mute !== undefined,
+    mutedUntil: chat.mute?.until,
     request: isStranger(chat.id, chat, me),
     canSend: maySend(chat),
     timerSeconds: timerAt(chat),
@@ -23,7 +26,18 @@ export function summaryOf(chat: Chat, me: string): ChatSummary {
   };
 }
 
-export function messageOf(row: Message, chat: Chat, me: string): ChatMessage {
+/** What a timeline knows of a message beside its row. */
+export interface Surroundings {
+  quoted?: Message;
+  uploaded?: number;
+}
+
+export function messageOf(
+  row: Message,
+  chat: Chat,
+  me: string,
+  { quoted, uploaded = 0 }: Surroundings = {},
+): ChatMessage {
   const { id, from, time, body, replyTo, protection, problem } = row;
   const poll = pollOf(row);
   const sentByUser = from === me && (isContent(body) || body.type === "deleted");
@@ -34,11 +48,14 @@ export function messageOf(row: Message, chat: Chat, me: string): ChatMessage {
     content: body,
     text: textOf(body),
     replyTo,
+    quote: quoted && quoteOf(quoted),
+    mentions: row.mentions ?? [],
     protection,
     edited: row.editOrder !== undefined,
     reactions: countReactions(row),
     poll: poll && { question: poll.question, multiple: poll.multiple, votes: countVotes(poll, row.reactions) },
     tick: sentByUser ? tickOf(row, chat) : undefined,
+    progress: row.state === "held" && isFile(body) ? uploaded : undefined,
     error: problem && {
       code: problem.code ?? "internal",
       reason: problem.reason ?? "",
@@ -47,6 +64,10 @@ export function messageOf(row: Message, chat: Chat, me: string): ChatMessage {
     canEdit: mayEdit(row, me) && maySend(chat),
     canDelete: mayDelete(row, chat, me),
   };
+}
+
+function quoteOf({ id, from, body, protection, editOrder }: Message): ChatQuote {
+  return { id, from, content: body, text: textOf(body), protection, edited: editOrder !== undefined };
 }
 
 /** Returns the items, each replaced by its old value if that is equal. */
@@ -89,4 +110,15 @@ export function live<T>(value: T, onError: (error: unknown) => void): [Live<T>, 
     listeners.emit(undefined);
   };
   return [{ subscribe, getSnapshot: () => value }, set];
+}
+
+/** Returns a lookup that makes one live value for each key. `changed` reports the keys to read again. */
+export function liveByKey<T>(read: (key: string) => T, changed: Listeners<string>, onError: (error: unknown) => void) {
+  const values = new Map<string, ReturnType<typeof live<T>>>();
+  changed.add((key) => values.get(key)?.[1](read(key)));
+  return (key: string): Live<T> => {
+    const value = values.get(key) ?? live<T>(Object.freeze(read(key)), onError);
+    values.set(key, value);
+    return value[0];
+  };
 }

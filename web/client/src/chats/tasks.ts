@@ -27,6 +27,11 @@ export async function patiently<T>(request: () => Promise<T>): Promise<T> {
   }
 }
 
+/** Returns a time between a half and one and a half of this one, so that devices which began together drift apart. */
+export function roughly(ms: number): number {
+  return ms * (0.5 + Math.random());
+}
+
 /** Reports whether a chat no longer exists for this user. */
 export function isGone(error: unknown): boolean {
   return hasCode(error, "not_found", "permission_denied");
@@ -39,6 +44,16 @@ export function isFinal(error: unknown): boolean {
 
 export function ignoreFinal(error: unknown): undefined {
   if (!isFinal(error)) throw error;
+}
+
+/** Returns a lookup that makes one value for each model, at its first use. */
+export function perModel<M extends object, T>(create: (model: M) => T): (model: M) => T {
+  const values = new WeakMap<M, T>();
+  return (model) => {
+    const value = values.get(model) ?? create(model);
+    values.set(model, value);
+    return value;
+  };
 }
 
 export class Listeners<T> {

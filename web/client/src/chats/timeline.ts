@@ -3,18 +3,23 @@ import { invalid, RookeryError } from "../errors.js";
 import { isGroup, newId } from "../ids.js";
 import type { Content } from "../types.js";
 import type { Timeline } from "./api.js";
+import { clearChat } from "./deleting.js";
 import type { Feed } from "./feed.js";
+import { attachmentOf, loadFile } from "./files.js";
 import type { Model } from "./model.js";
+import { setMute } from "./mutes.js";
 import { markRead } from "./reading.js";
 import { accept, isRequest } from "./requests.js";
-import { isAmendment, isOnlyHere } from "./rules/kinds.js";
+import { isAmendment, isFile, isOnlyHere } from "./rules/kinds.js";
 import { mayDelete, mayEdit, mayReact, maySend } from "./rules/permissions.js";
 import type { Chat, Message } from "./rules/rows.js";
-import type { Sender } from "./sending/sender.js";
+import type { Started } from "./start.js";
+import { typingOf } from "./typing.js";
 
-export function openTimeline(model: Model, sender: Sender, shareMarks: () => void, feed: Feed): Timeline {
+export function openTimeline(model: Model, { sender, sync }: Started, shareMarks: () => void, feed: Feed): Timeline {
   const { me, client } = model;
   const conversation = feed.id;
+  const typing = (on = true) => void typingOf(model).report(conversation, on);
 
   /** Resolves once the snapshots show the work's result. */
   async function shown(work: Promise<void>): Promise<void> {
@@ -44,9 +49,22 @@ export function openTimeline(model: Model, sender: Sender, shareMarks: () => voi
     async send(given, { replyTo } = {}) {
       const content = typeof given === "string" ? ({ type: "text", text: given } as const) : given;
       checkContent(content);
+      typing(false);
       const id = newId();
       await shown(sender.send({ conversation, id, content, replyTo }));
       return id;
+    },
+    async sendFile(file, options) {
+      const attachment = attachmentOf(file, options);
+      typing(false);
+      const id = newId();
+      await shown(sender.sendFile(conversation, attachment, options.replyTo, id));
+      return id;
+    },
+    async file(id, options) {
+      const message = await target(id, "open", () => true);
+      if (!isFile(message.body)) throw new RookeryError("failed_precondition", `the message ${id} has no file`);
+      return loadFile(model, message, message.body.media, options);
     },
     async edit(id, text) {
       checkString("text", text);
@@ -57,6 +75,12 @@ export function openTimeline(model: Model, sender: Sender, shareMarks: () => voi
       const message = await target(id, "delete", (row, chat) => mayDelete(row, chat, me));
       await shown(isOnlyHere(message) ? sender.remove(message) : sender.amend(message, { type: "delete" }));
     },
+    async deleteForMe(id) {
+      // The outbox cannot take a message back, because the server may have it already.
+      await shown(sender.remove(await target(id, "delete", ({ state }) => state !== "queued")));
+      void sync.run();
+    },
+    clear: () => shown(clearChat(model, conversation)),
     async react(id, emoji) {
       checkString("emoji", emoji);
       const message = await target(id, "react to", mayReact);
@@ -75,6 +99,9 @@ export function openTimeline(model: Model, sender: Sender, shareMarks: () => voi
       await shown(accept(model, conversation, (user) => client.contacts.add(user)));
       if (isGroup(conversation)) shareMarks();
     },
+    typing,
+    mute: (until) => shown(setMute(model, conversation, { until })).then(shareMarks),
+    unmute: () => shown(setMute(model, conversation, undefined)).then(shareMarks),
   };
 }
 

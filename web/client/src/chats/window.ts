@@ -1,6 +1,7 @@
 // A chat may have any length, so a view holds only a window of it, which moves or grows as the user scrolls.
 import type { Outgoing } from "../types.js";
 import type { Model } from "./model.js";
+import { QuoteCache } from "./quotes.js";
 import { withWaitingChanges } from "./rules/amend.js";
 import { isAmendment } from "./rules/kinds.js";
 import type { Side } from "./rules/pages.js";
@@ -15,6 +16,8 @@ export const windowStep = 80;
 
 export interface Slice {
   messages: Message[];
+  /** The messages that they reply to, by id. */
+  quoted: Map<string, Message>;
   /** Whether this device has more. */
   hasOlder: boolean;
   hasNewer: boolean;
@@ -33,6 +36,7 @@ export class MessageWindow {
   readonly #chat: string;
   readonly #options: WindowOptions;
   readonly #rows: RowCache;
+  readonly #quotes: QuoteCache;
   /** The position of the first message. Without one, the window follows the end. */
   #start: string | undefined;
   /** Set by the first `load`. Until then, the view may still be choosing where to start. */
@@ -44,6 +48,7 @@ export class MessageWindow {
     this.#chat = chat;
     this.#options = options;
     this.#rows = new RowCache(chat);
+    this.#quotes = new QuoteCache(chat);
   }
 
   get following(): boolean {
@@ -53,6 +58,7 @@ export class MessageWindow {
   /** Reads these messages of the chat again, or all without ids. */
   noteChanged(ids?: string[]): void {
     this.#rows.invalidate(ids);
+    this.#quotes.invalidate(ids);
     if (this.#begun) this.#model.attempt(this.load());
   }
 
@@ -70,17 +76,19 @@ export class MessageWindow {
     const queued = client.outbox.filter(
       ({ conversation, content }) => conversation === this.#chat && isAmendment(content),
     );
-    const { chat, start, rows } = await storage.read(async (tables) => {
+    const { chat, start, rows, quotes } = await storage.read(async (tables) => {
       const chat = await tables.chat(this.#chat);
       const start = this.#start ?? (await tables.positionBefore(this.#chat, chatEnd, windowStep));
-      return { chat, start, rows: await this.#rows.since(tables, start, capacity && capacity + 1) };
+      const rows = await this.#rows.since(tables, start, capacity && capacity + 1);
+      return { chat, start, rows, quotes: await this.#quotes.quotedBy(tables, rows) };
     });
     // The user has scrolled away from the end, or to it, meanwhile.
     if (following !== this.following) return this.#model.attempt(this.load());
 
     const waiting = [...queued, ...(chat?.heldChanges ?? [])];
     const messages = rows.slice(0, capacity).map((row) => withWaitingChanges(row, waiting, chat, me));
-    this.#slice = { messages, hasOlder: start !== chatStart, hasNewer: rows.length > messages.length };
+    const quoted = new Map(quotes.map((row) => [row.id, withWaitingChanges(row, waiting, chat, me)]));
+    this.#slice = { messages, quoted, hasOlder: start !== chatStart, hasNewer: rows.length > messages.length };
     this.#options.onSlice(this.#slice);
   });
 

@@ -24,6 +24,7 @@ export class FakeClient {
   };
 
   readonly history = { page: async () => ({ events: this.server.entries }) };
+  readonly recovery = {};
   readonly contacts = { list: async () => [], add: async () => undefined };
   readonly account = { blocked: async () => [], devices: async () => [], profile: async () => ({}) };
   readonly groups = {

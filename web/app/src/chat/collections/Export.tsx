@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { withoutLocation } from "../../../../client/src/chats/vault";
 import { model } from "../../history/database";
 import { isFile, spanAt, type Message } from "../../history/model";
 import { chatTitle } from "../../state/chats";
@@ -8,7 +9,7 @@ import { plural, t } from "../../text/language";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { Spinner } from "../../ui/Panel";
 import { toast } from "../../ui/toast";
-import { loadFile, saveBlob, withoutLocation } from "../files";
+import { loadFile, saveBlob } from "../files";
 import { newestMessages } from "./stored";
 import { transcriptEntry } from "./transcript";
 import { zip, type Entry } from "./zip";

@@ -86,6 +86,8 @@ export interface Listing {
   stranger?: boolean;
   /** The stranger who has added the user to this group. */
   addedBy?: string;
+  /** A copy of the server's mute. Without `until`, it does not end. */
+  mute?: { until?: number };
 }
 
 /** How far the user has read, in the orders of others' messages; see unread.ts. */

@@ -14,7 +14,7 @@ const absenceRecheckMs = 5000;
 
 export class Held {
   /** Reports the fraction of a message's upload that is done, and none at its end. */
-  readonly progress = new Listeners<{ id: string; done?: number }>();
+  readonly progress = new Listeners<{ chat: string; id: string; done?: number }>();
   /** An app that can compress videos replaces this. */
   fitVideo: FitVideo = (file) => Promise.resolve(file);
   readonly #model: Model;
@@ -133,12 +133,12 @@ export class Held {
   /** A file that was uploaded may have expired while its message waited. */
   async #withFileOnServer(message: Message, body: MediaContent): Promise<MediaContent> {
     if (await patiently(() => renew(this.#model, body.media.id))) return body;
-    const { id } = message;
+    const { chat, id } = message;
     try {
-      const onProgress = (done: number) => this.progress.emit({ id, done });
+      const onProgress = (done: number) => this.progress.emit({ chat, id, done });
       return { ...body, ...(await upload(this.#model, message, body, this.fitVideo, onProgress)) };
     } finally {
-      this.progress.emit({ id });
+      this.progress.emit({ chat, id });
     }
   }
 }

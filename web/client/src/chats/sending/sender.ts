@@ -45,10 +45,11 @@ export class Sender {
   }
 
   /** The file is stored before its upload starts, so a reload continues it. */
-  sendFile(conversation: string, { type, file, forwarded, ...details }: Attachment, replyTo?: string): Promise<void> {
+  sendFile(conversation: string, attachment: Attachment, replyTo?: string, id = newId()): Promise<void> {
+    const { type, file, forwarded, ...details } = attachment;
     const media = { id: "", sha256: "", contentType: file.type, size: file.size, ...details };
     const content: MediaContent = { type, media, ...(forwarded && { forwarded }) };
-    return this.#inOrder(() => this.#hold({ conversation, id: newId(), content, replyTo }, file));
+    return this.#inOrder(() => this.#hold({ conversation, id, content, replyTo }, file));
   }
 
   /** Sends a message's content again, with a new id. Its mentions belong to its own chat. */
