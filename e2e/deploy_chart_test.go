@@ -16,10 +16,14 @@ import (
 // chartObject has the fields that the test reads from any of the chart's objects.
 type chartObject struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Spec     struct {
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Data map[string]string
+	Spec struct {
 		PublishNotReadyAddresses bool
+		TTLSecondsAfterFinished  int
 		Template                 struct {
 			Spec struct{ Containers []podContainer }
 		}
@@ -66,6 +70,24 @@ func renderChart(t *testing.T) map[string]chartObject {
 		}
 	}
 	return objects
+}
+
+// helm uninstall does not delete hooks, so the upgrade check must go by itself, and show its log before it does.
+func TestDeployChartLeavesNoJob(t *testing.T) {
+	job := renderChart(t)["Job"]
+
+	deletedWhen := strings.Split(job.Metadata.Annotations["helm.sh/hook-delete-policy"], ",")
+	for _, outcome := range []string{"hook-succeeded", "hook-failed"} {
+		if !slices.Contains(deletedWhen, outcome) {
+			t.Errorf("the delete policy %q lacks %s", deletedWhen, outcome)
+		}
+	}
+	if policy := job.Metadata.Annotations["helm.sh/hook-output-log-policy"]; policy != "hook-failed" {
+		t.Errorf("the log policy is %q, so the cause of a failure is deleted with the Job", policy)
+	}
+	if job.Spec.TTLSecondsAfterFinished == 0 {
+		t.Error("the Job stays for ever if helm is interrupted")
+	}
 }
 
 // pod does for a container what the kubelet would.

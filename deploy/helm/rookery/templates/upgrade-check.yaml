@@ -10,9 +10,13 @@ metadata:
   name: {{ include "rookery.name" . }}-check
   annotations:
     helm.sh/hook: pre-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- /* helm uninstall does not delete hooks. So Helm deletes a failed Job too, and first prints its log. */}}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
+  {{- /* For a Job that an interrupted helm leaves behind. */}}
+  ttlSecondsAfterFinished: 600
   template:
     metadata:
       labels: { {{- include "rookery.labels" . }}, app.kubernetes.io/component: check}
