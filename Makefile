@@ -251,7 +251,7 @@ web-build: web-wasm web/node_modules ## build the web app and the operator's pag
 
 .PHONY: web-lint
 web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, tsc on its source, and Prettier on the model of a chat (needs Node.js)
-	cd web && npx prettier --check "client/{src,test}/chats/**/*.ts" client/test/chats.test.ts
+	cd web && npx prettier --check "client/{src,test}/chats/**/*.ts" client/test/chat*.test.ts
 	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
 	cd web && for project in */tsconfig.json; do npx tsc -p $$project || exit 1; done

@@ -1,9 +1,13 @@
 // What a chat screen needs beside texts, through the model's public API and against real nodes.
 import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { startNode, until, type TestNode } from "../../test/node.js";
 import { openChats, type Timeline } from "../src/chats/index.js";
 import { Client, decodeHistory, register, type ClientOptions } from "../src/index.js";
+import { fileStore } from "../src/node.js";
 
 const password = "correct horse";
 const args = ["--shards", "2", "--rate-login", "1000/1000", "--history", "24h"];
@@ -180,8 +184,53 @@ test("a mute reaches the user's other devices, and runs out", async (t) => {
   await until("its end on the first", () => ann.first()?.muted === false);
   assert.equal(ann.list.getSnapshot().length, 1);
 
-  await hers.mute(Date.now() + 1000);
+  await hers.mute(later);
+  const justBeforeItsEnd = later - 500 - Date.now();
+  t.mock.getter(ann.client, "serverAhead", () => justBeforeItsEnd);
+  await hers.send("an hour later");
   await until("its end in time", () => ann.first()?.muted === false);
+});
+
+test("names cost a new device no request for each chat, and a start only a few", async (t) => {
+  const ann = await signUp(t);
+  const friends = await Promise.all(Array.from({ length: 6 }, () => signUp(t)));
+  for (const { client, user } of friends) {
+    await client.account.update({ name: `Friend ${user}` });
+    await ann.client.send(user, "hello");
+  }
+  const folder = await mkdtemp(join(tmpdir(), "rookery-names-"));
+  t.after(() => rm(folder, { recursive: true, force: true }));
+
+  async function startDevice() {
+    const sender = await signUp(t);
+    await sender.client.account.update({ name: "Not on the list" });
+    const device = await logIn(t, ann.user, { store: fileStore(join(folder, "device")) });
+    const requests = t.mock.method(device.client.account, "profile").mock;
+    await until("the list", () => device.list.getSnapshot().length === friends.length);
+    for (const { user } of friends) assert.equal(device.profile(user).getSnapshot().name, `Friend ${user}`);
+
+    // Requests take turns, so all others have been made once this name is there.
+    assert.equal(device.profile(sender.user).getSnapshot().name, sender.user);
+    await until("the unknown name", () => device.profile(sender.user).getSnapshot().name === "Not on the list");
+    await device.client.close();
+    return requests.callCount() - 1;
+  }
+  assert.deepEqual([await startDevice(), await startDevice()], [0, 4]);
+});
+
+test("a name follows a user who writes, and a group's its settings", async (t) => {
+  const { ann, bob, his } = await pair(t);
+  await bob.client.account.update({ name: "Bob" });
+  const profile = ann.profile(bob.user);
+  await until("the name", () => profile.getSnapshot().name === "Bob");
+  await bob.client.account.update({ name: "Robert" });
+  await his.send("call me Robert");
+  await until("the new name", () => profile.getSnapshot().name === "Robert");
+
+  const { group } = await ann.client.groups.create({ name: "Walk" });
+  await until("the group's name", () => ann.profile(group).getSnapshot().name === "Walk");
+  await ann.client.groups.update(group, { name: "Hike" });
+  await until("its new name", () => ann.profile(group).getSnapshot().name === "Hike");
 });
 
 test("a vault holds the chats from before its key, and a new device gets them back", async (t) => {

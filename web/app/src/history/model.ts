@@ -18,14 +18,3 @@ export * from "../../../client/src/chats/rules/timers";
 export * from "../../../client/src/chats/rules/unfetched";
 export * from "../../../client/src/chats/rules/unread";
 export * from "../../../client/src/chats/rules/unsent";
-
-export interface Person {
-  user: string;
-  name?: string;
-  picture?: string;
-  about?: string;
-  bot?: boolean;
-  /** The server has no such user. */
-  missing?: boolean;
-  fetchedAt?: number;
-}

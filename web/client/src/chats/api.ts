@@ -25,12 +25,21 @@ export interface Chats {
   readonly list: Live<readonly ChatSummary[]>;
   /** Returns the same timeline for one id, while the program holds or watches it. The conversation need not exist yet. */
   timeline(conversation: Conversation): Timeline;
+  /** The name and picture of a user or a group, as this device last saw them. An unknown user's are fetched. */
+  profile(id: string): Live<ChatProfile>;
   /** The ids of the other users who are typing in a chat. */
   typists(conversation: Conversation): Live<readonly string[]>;
   /** Is `client.recovery.recover`, and adds the vault's chats to these. Repeat it if it was interrupted. */
   recover(key: string): Promise<RecoveredChats>;
   /** Closes the client, and deletes its chats from this device. Call it after `client.logout()`. */
   erase(): Promise<void>;
+}
+
+export interface ChatProfile {
+  /** The id, if there is no name or it is not known yet. */
+  readonly name: string;
+  /** An id for `client.media.downloadPicture`, or empty. */
+  readonly picture: string;
 }
 
 export interface RecoveredChats {
@@ -68,7 +77,7 @@ export interface Timeline extends Live<TimelineSnapshot> {
   send(content: string | MessageContent, options?: { replyTo?: string }): Promise<string>;
   /** Saves a file, and uploads it when the client is online. The chat's later messages wait for it. */
   sendFile(file: Blob | Uint8Array, options: FileOptions): Promise<string>;
-  /** A message's file, from this device or else from the server. The device keeps it as long as the message. */
+  /** A message's file, from this device or else from the server. */
   file(id: string, options?: TransferOptions): Promise<Blob>;
   /** Replaces the text or caption of a message that has `canEdit`. */
   edit(id: string, text: string): Promise<void>;

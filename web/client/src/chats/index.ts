@@ -13,6 +13,7 @@ import { claimEvents, receivers, vaultHistories } from "../receivers.js";
 import type { Chats, ChatsOptions, ChatSummary } from "./api.js";
 import { Model } from "./model.js";
 import { followMutes } from "./mutes.js";
+import { followProfiles } from "./people.js";
 import { isOnList } from "./rules/kinds.js";
 import { reportFailedChanges } from "./sending/failures.js";
 import { keepUnchanged, live, liveByKey, summaryOf } from "./snapshots.js";
@@ -67,11 +68,13 @@ async function open(client: Client, options: ChatsOptions): Promise<Chats> {
   const timelines = new Timelines(model, (feed) => openTimeline(model, started, shareMarks, feed));
   started.sender.held.progress.add(({ chat, id, done }) => done && timelines.feed(chat)?.noteUpload(id, done));
   const typists = liveByKey((id) => typingOf(model).typists(id), typingOf(model).changed, onError);
+  const profiles = followProfiles(model);
   const vault = () => import("./vault.js");
   vaultHistories.set(client.recovery, async (signal) => (await vault()).historyForVault(model, signal));
   return {
     list,
     timeline: (id) => timelines.get(checkName("conversation", id)),
+    profile: (id) => profiles(checkName("id", id)),
     typists: (id) => typists(checkName("conversation", id)),
     recover: async (key) => (await vault()).recover(model, key),
     async erase() {

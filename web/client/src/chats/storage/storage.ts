@@ -56,9 +56,11 @@ export interface Storage {
  *
  * - `serverAhead`, `serverHistory`: what the server last said, for a start without a connection;
  * - `backfilled`, `listed`, `ticksListed`: that a step of the first sync is done;
- * - `historyGap`: that the chats are a former device's, until they have noted it.
+ * - `historyGap`: that the chats are a former device's, until they have noted it;
+ * - `person/` and an id: that user's profile.
  */
-export type Note = "serverAhead" | "serverHistory" | "backfilled" | "listed" | "ticksListed" | "historyGap";
+export type Note =
+  "serverAhead" | "serverHistory" | "backfilled" | "listed" | "ticksListed" | "historyGap" | `person/${string}`;
 
 export interface Notes {
   get(name: Note): string | undefined;

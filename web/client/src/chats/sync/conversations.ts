@@ -1,6 +1,7 @@
-// Takes from the server's list what a new device has missed: the ticks and, with history, the chats themselves.
+// Takes from the server's list what a new device has missed: the names, the ticks and, with history, the chats themselves.
 import type { ConversationSummary, GroupTimer, InboxItem } from "../../types.js";
 import type { Model } from "../model.js";
+import { peopleOf } from "../people.js";
 import { recordFetched } from "../rules/pages.js";
 import { chatStart } from "../rules/positions.js";
 import { recordReceipt } from "../rules/receipts.js";
@@ -17,6 +18,7 @@ export async function adoptConversations(model: Model): Promise<void> {
   if (!needsChats && notes.get("ticksListed")) return;
 
   const { conversations } = await client.conversations.inbox();
+  await peopleOf(model).adopt(conversations).catch(model.onError);
   await model.write((writer) => adoptTicks(writer, conversations));
   notes.set("ticksListed", "yes");
   if (!needsChats) return;
