@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync, randomBytes, sign, type KeyObject } from "node:crypto";
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,6 +20,7 @@ import * as nodeSdk from "../src/index.js";
 declare const sdk: typeof nodeSdk;
 declare const client: nodeSdk.Client;
 declare const openChats: typeof model.openChats;
+declare const runInIndexedDB: (files: string[][]) => Promise<void>;
 declare const chats: model.Chats;
 declare const handled: string[];
 declare const heard: string[];
@@ -38,9 +39,10 @@ before(async () => {
     import * as sdk from "src/index.ts";
     import { openChats } from "src/chats/index.ts";
     import { leasingStores } from "src/lease.ts";
-    Object.assign(window, { sdk, openChats, leasingStores });
+    import { runInIndexedDB } from "test/chats/scenario-page.ts";
+    Object.assign(window, { sdk, openChats, leasingStores, runInIndexedDB });
   </script>`);
-  const alias = { src: fileURLToPath(new URL("../src", import.meta.url)) };
+  const alias = { src: fileURLToPath(new URL("../src", import.meta.url)), test: fileURLToPath(new URL(".", import.meta.url)) };
   await build({ root, configFile: false, logLevel: "error", resolve: { alias } });
   server = await preview({ root, configFile: false, preview: { host: "127.0.0.1", port, strictPort: true, allowedHosts: true } });
   node = await startNode({ args: ["--shards", "2", "--cors-origin", "*"] });
@@ -391,4 +393,18 @@ test("in IndexedDB, a new device keeps the account's chats, and the name's next 
   await page.evaluate((password) => client.account.delete(password), password);
   await nodeSdk.register(account);
   assert.deepEqual(await logIn(), []);
+});
+
+test("the model follows its scenarios in IndexedDB, with restarts and a second tab", async (t) => {
+  const folder = new URL("../../../sdk/conformance/chats/", import.meta.url);
+  const names = (await readdir(folder)).filter((name) => name.endsWith(".txt"));
+  const files = await Promise.all(names.map(async (name) => [name, await readFile(new URL(name, folder), "utf8")]));
+  const context = await browser.newContext();
+  t.after(() => context.close());
+  const page = await context.newPage();
+  const errors: Error[] = [];
+  page.on("pageerror", (error) => errors.push(error));
+  await page.goto(`http://127.0.0.1:${port}/`);
+  await page.evaluate((files) => runInIndexedDB(files), files);
+  assert.deepEqual(errors, []);
 });

@@ -1,21 +1,39 @@
-// A client of the user "me" whose events and answers a test chooses. The model on it is the real one, in memory.
-import { setImmediate } from "node:timers/promises";
-import { openChats } from "../../src/chats/index.js";
+// A client of the user "me" whose events and answers a test chooses. The model on it is the real one. It also runs in a browser.
+import { openChats, type ChatsOptions } from "../../src/chats/index.js";
 import type * as sdk from "../../src/index.js";
+import { devices } from "../../src/login.js";
 
 type Entries = sdk.MessagePage["events"];
 
-/** The model's work in memory is all promises, so it has ended by the next turn of the event loop. */
-export const settled = () => setImmediate();
+const underWay = new Set<Promise<unknown>>();
+
+/** Makes `settled` wait for a call of a store or a database. */
+export function track<T>(call: Promise<T>): Promise<T> {
+  const ended = call.catch(() => undefined).then(() => underWay.delete(ended));
+  underWay.add(ended);
+  return call;
+}
+
+function nextTurn(): Promise<unknown> {
+  return new Promise((resolve) => (globalThis.setImmediate ?? scheduler.postTask.bind(scheduler))(resolve));
+}
+
+/** The rest of the model's work is all promises, so it has ended by the next turn of the event loop. */
+export async function settled(): Promise<void> {
+  do {
+    await Promise.all(underWay);
+    await nextTurn();
+  } while (underWay.size > 0);
+}
 
 export class FakeClient {
   readonly user = "me";
-  readonly device = 1;
+  device = 1;
   state: sdk.ConnectionState = { status: "online", synced: false, history: true };
   outbox: sdk.Outgoing[] = [];
 
   /** What the server has. `entries` are both its newest page and its groups' log. */
-  readonly server = {
+  server = {
     time: 0,
     entries: [] as Entries,
     inbox: [] as sdk.InboxItem[],
@@ -26,7 +44,7 @@ export class FakeClient {
   readonly history = { page: async () => ({ events: this.server.entries }) };
   readonly recovery = {};
   readonly contacts = { list: async () => [], add: async () => undefined };
-  readonly account = { blocked: async () => [], devices: async () => [], profile: async () => ({}) };
+  readonly account = { blocked: async () => [], devices: async () => [{ device: 1 }], profile: async () => ({}) };
   readonly groups = {
     list: async () => this.server.groups,
     get: async () => this.server.groups[0],
@@ -41,6 +59,10 @@ export class FakeClient {
 
   readonly #listeners: [string, (event: sdk.ClientEvent) => void][] = [];
   #handler?: (events: sdk.StoredEvent[]) => unknown;
+
+  constructor(store?: sdk.Store) {
+    if (store) devices.set(this, { store });
+  }
 
   /** The half second keeps the time from falling below a whole one between two readings of the device's clock. */
   get serverAhead() {
@@ -66,9 +88,13 @@ export class FakeClient {
     return message;
   }
 
-  open() {
+  onAny(listener: (event: sdk.ClientEvent) => void) {
+    this.#listeners.push(["any", listener]);
+  }
+
+  open(options: ChatsOptions = {}) {
     const onError = (error: unknown) => void Promise.reject(error); // which fails the test
-    return openChats(this as unknown as sdk.Client, { onError });
+    return openChats(this as unknown as sdk.Client, { onError, ...options });
   }
 
   close() {
@@ -82,7 +108,13 @@ export class FakeClient {
   }
 
   async deliver(...events: sdk.StoredEvent[]) {
-    await this.#handler?.(structuredClone(events));
+    const copies = structuredClone(events);
+    await this.#handler?.(copies);
+    await this.hear(...copies);
+  }
+
+  /** Every tab hears the events that one has handled. */
+  async hear(...events: sdk.StoredEvent[]) {
     for (const event of events) {
       if (event.type === "sent" || event.type === "failed")
         this.outbox = this.outbox.filter(({ id }) => id !== event.message.id);
@@ -99,6 +131,6 @@ export class FakeClient {
   }
 
   #emit(event: sdk.ClientEvent) {
-    for (const [type, listener] of this.#listeners) if (type === event.type) listener(event);
+    for (const [type, listener] of this.#listeners) if (type === event.type || type === "any") listener(event);
   }
 }

@@ -1,0 +1,191 @@
+// What the chats cost in a client's store, how they fail there, and what chats in memory refuse to keep.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test, type TestContext } from "node:test";
+import type { Chats, ChatsOptions } from "../../src/chats/index.js";
+import { decodeRow, encodeRow } from "../../src/chats/storage/encoding.js";
+import { problem } from "../../src/errors.js";
+import type { RookeryError, Store } from "../../src/index.js";
+import { devices } from "../../src/login.js";
+import { memoryStore } from "../../src/store.js";
+import { FakeClient, settled } from "./fake-client.js";
+import { ownStore, tabsInMemory } from "./stores.js";
+import { from, stamp, text } from "./testing.js";
+
+const says = (user: string, order: number) => from(user, order, text(`${user} ${order}`), undefined, user);
+const loggedOut = problem("failed_precondition", "logged out", { reason: "no_readable_device" });
+const offline = { state: { status: "offline", synced: false } };
+
+async function open(t: TestContext, store: Store, fields: object = {}, options: ChatsOptions = {}) {
+  const encryption = { safety: async () => ({ number: "1" }), hasReader: async () => false };
+  const client = Object.assign(new FakeClient(store), { encryption }, fields);
+  t.after(() => client.close());
+  const errors: RookeryError[] = [];
+  const chats = await client.open({ onError: (error) => errors.push(error as RookeryError), ...options });
+  await settled();
+  return { client, chats, errors };
+}
+
+async function shown(chats: Chats, chat: string) {
+  const timeline = chats.timeline(chat);
+  await settled();
+  return timeline.getSnapshot().messages.map(({ text, tick, error }) => [text, tick, error?.reason].join(" ").trim());
+}
+
+test("a message writes two records, and a start reads no message", async (t) => {
+  const store = ownStore();
+  const { client } = await open(t, store);
+  await client.deliver(...Array.from({ length: 100 }, (_, i) => says("ann", i + 1)), says("bob", 1));
+  store.written.length = 0;
+  await client.deliver(says("ann", 101));
+  assert.deepEqual(store.written.map(Object.keys), [['chats/message/"ann""m101"', 'chats/chat/"ann"']]);
+  await client.close();
+
+  store.listed.length = 0;
+  const { chats } = await open(t, store, offline);
+  assert.equal(chats.list.getSnapshot().length, 2);
+  assert.deepEqual(await shown(chats, "bob"), ["bob 1"]);
+  assert.deepEqual(store.listed.filter((key) => key.includes("/message/")), ['chats/message/"bob""m1"']);
+});
+
+test("a write that fails is not acked, and leaves nothing behind", async (t) => {
+  const records = memoryStore();
+  const { client, chats } = await open(t, ownStore(records));
+  const { mock } = t.mock.method(records, "write", () => Promise.reject(new Error("the disk is full")));
+  await assert.rejects(client.deliver(says("ann", 1)), /the disk is full/);
+  assert.deepEqual(await shown(chats, "ann"), []);
+
+  mock.restore();
+  await client.deliver(says("ann", 1));
+  await client.close();
+  assert.deepEqual(await shown((await open(t, ownStore(records))).chats, "ann"), ["ann 1"]);
+});
+
+test("a message disappears from a chat that is not opened after a restart", async (t) => {
+  const store = ownStore();
+  const { client } = await open(t, store);
+  await client.deliver(from("ann", 1, { type: "timer", seconds: 60 }, undefined, "ann"), says("ann", 2));
+  await client.close();
+  assert.match(String(await store.list("")), /ann 2/);
+
+  await open(t, store, { server: { ...client.server, time: 100_000 } });
+  assert.doesNotMatch(String(await store.list("")), /ann 2|chats\/due/);
+});
+
+test("a file stays in the store until it is sent, and is read only for its upload", async (t) => {
+  const store = ownStore();
+  const bytes = Uint8Array.from({ length: 30_001 }, (_, i) => i * 7);
+  const first = await open(t, store, offline);
+  const id = await first.chats.timeline("bob").sendFile(new Blob([bytes], { type: "application/x-test; a=b" }));
+  await first.client.close();
+  store.listed.length = 0;
+
+  const uploads: Blob[] = [];
+  const media = { id: "f1", sha256: "", name: "", contentType: "", size: bytes.length };
+  const upload = async (file: Blob) => uploads.push(file) && { type: "document", media };
+  const { client } = await open(t, store, { ...offline, media: { upload } });
+  assert.ok(!store.listed.some((key) => key.includes("/file/")));
+  await client.setState({ status: "online" });
+  assert.deepEqual([uploads[0]?.type, await uploads[0]?.bytes()], ["application/x-test; a=b", bytes]);
+
+  const message = { ...client.outbox[0], ...stamp(1), id, order: 1, from: { user: "me", device: 1 } };
+  await client.deliver({ type: "sent", message });
+  assert.deepEqual(await store.list("chats/file/"), []);
+});
+
+test("bytes, and texts that look like stored bytes, come back as they were", () => {
+  const row = { bytes: Uint8Array.of(0, 255), none: new Uint8Array(), texts: ["$", "$$", "$AP8=", '"$', "\ud800"] };
+  assert.deepEqual(decodeRow(encodeRow(row)), row);
+  assert.deepEqual(decodeRow(encodeRow([Buffer.of(1)])), [Uint8Array.of(1)]);
+});
+
+// The fixture has the records that its commit wrote. Never write it again.
+test("the stored records of the first format open", async (t) => {
+  const store = ownStore();
+  await store.write(JSON.parse(readFileSync(new URL("testdata/store.json", import.meta.url), "utf8")), true);
+  const { chats, client } = await open(t, store, offline);
+  assert.deepEqual(await shown(chats, "ann"), ["ann 1", "$5", ""]);
+  assert.deepEqual(chats.list.getSnapshot().at(-1)?.last?.content, { type: "raw", kind: "CUSTOM", payload: Uint8Array.of(1, 2) });
+
+  const uploads: Blob[] = [];
+  Object.assign(client, { media: { upload: (file: Blob) => new Promise(() => uploads.push(file)) } });
+  await client.setState({ status: "online" });
+  assert.equal(await uploads[0]?.text(), "a file");
+});
+
+/** Returns a store whose chats have a message that waits for a logged-out user. */
+async function withWaitingMessage(t: TestContext, store: Store = ownStore(), options: ChatsOptions = {}) {
+  const tab = await open(t, store, {}, options);
+  await tab.chats.timeline("bob").send("later");
+  await tab.client.deliver({ type: "failed", message: tab.client.outbox[0], error: loggedOut });
+  return { ...tab, store };
+}
+
+test("chats that may be another account's are deleted, and onError hears of what was unsent", async (t) => {
+  const { store, client } = await withWaitingMessage(t);
+  await client.close();
+  const next = (devices: () => Promise<unknown>) => open(t, store, { device: 2, account: { devices } });
+
+  await assert.rejects(next(() => Promise.reject(new Error("no network"))), /no network/);
+  assert.match(String(await store.list("")), /later/);
+
+  const { errors } = await next(async () => [{ device: 2 }]);
+  assert.deepEqual(errors.map(({ reason }) => reason), ["unsent_lost"]);
+  assert.doesNotMatch(String(await store.list("")), /later/);
+});
+
+test("a lost device's successor keeps the chats, and the same number on another server does not", async (t) => {
+  const store = ownStore();
+  async function countChats(device: number, facts: object) {
+    const client = Object.assign(new FakeClient(), { device });
+    client.account.devices = async () => [{ device }];
+    devices.set(client, { store, ...facts });
+    const count = (await client.open()).list.getSnapshot().length;
+    t.after(() => client.close());
+    await client.deliver(says("ann", 1));
+    await client.close();
+    return count;
+  }
+  assert.equal(await countChats(1, {}), 0);
+  assert.equal(await countChats(1, { serverId: "a" }), 1);
+  assert.equal(await countChats(2, { serverId: "a", replaced: 1 }), 1);
+  assert.equal(await countChats(2, { serverId: "b" }), 0);
+});
+
+test("a message fails if it has ended with a former device's outbox", async (t) => {
+  const store = ownStore();
+  const { client, chats } = await open(t, store);
+  for (const text of ["lost", "kept"]) await chats.timeline("bob").send(text);
+  await settled();
+  await client.close();
+  const next = await open(t, store, { device: 2, outbox: client.outbox.slice(1) });
+  assert.deepEqual(await shown(next.chats, "bob"), ["lost failed unsent_lost", "kept waiting"]);
+});
+
+test("where everything is in memory, a message waits, and closing reports it", async (t) => {
+  const { client, chats, errors } = await withWaitingMessage(t, memoryStore());
+  assert.deepEqual(await shown(chats, "bob"), ["later waiting"]);
+  await client.close();
+  assert.deepEqual(errors.map(({ reason }) => reason), ["unsent_lost"]);
+});
+
+test("without a database, neither a message, a change nor a file waits", async (t) => {
+  const { client, chats, errors } = await withWaitingMessage(t, ownStore(), { database: false });
+  const change = { conversation: "bob", id: "e", replyTo: "m", content: { type: "delete" }, queuedAt: 1 } as const;
+  await client.deliver({ type: "failed", message: change, error: loggedOut });
+  assert.deepEqual(errors.map(({ cause }) => cause), [change]);
+
+  Object.assign(client, offline, { media: { upload: () => Promise.reject({ reason: "no_network" }) } });
+  await chats.timeline("cat").sendFile(new Blob(["a file"]));
+  assert.deepEqual(await shown(chats, "bob"), ["later failed no_readable_device"]);
+  assert.deepEqual(await shown(chats, "cat"), ["failed no_network"]);
+});
+
+test("without a database, a second tab shows what the connected one has handled", async (t) => {
+  const store = ownStore(memoryStore(), tabsInMemory());
+  const { client, chats } = await open(t, store, {}, { database: false });
+  const id = await chats.timeline("ann").send("mine");
+  const message = { ...client.outbox[0], ...stamp(2), id, order: 1, from: { user: "me", device: 1 } };
+  await client.hear(says("ann", 1), { type: "sent", message });
+  assert.deepEqual(await shown(chats, "ann"), ["ann 1", "mine sent"]);
+});
