@@ -60,11 +60,14 @@ export function fileStore(path: string): Store {
     }
   }
 
+  function uncachedKeys(prefix: string): string[] {
+    const mayMatch = prefix.startsWith(keys.chats) || keys.chats.startsWith(prefix);
+    return mayMatch ? [...uncached].filter((key) => key.startsWith(prefix)) : [];
+  }
+
   async function list(prefix: string): Promise<[string, string][]> {
     const records = await cache.list(prefix);
-    if (!prefix.startsWith(keys.chats) && !keys.chats.startsWith(prefix)) return records;
-
-    const wanted = [...uncached].filter((key) => key.startsWith(prefix));
+    const wanted = uncachedKeys(prefix);
     for (let i = 0; i < wanted.length; i += filesAtOnce) records.push(...(await Promise.all(wanted.slice(i, i + filesAtOnce).map(readRecord))));
     return records.sort(([a], [b]) => (a < b ? -1 : 1));
   }
@@ -145,6 +148,7 @@ export function fileStore(path: string): Store {
       };
     },
     list: (prefix) => withRecords(() => list(prefix)),
+    keys: (prefix) => withRecords(async () => [...(await cache.list(prefix)).map(([key]) => key), ...uncachedKeys(prefix)]),
     write: (changes, durable) =>
       withRecords(async () => {
         const entries = Object.entries(changes);

@@ -8,6 +8,8 @@ export type Changes = Record<string, string | undefined>;
 export interface Store {
   /** Returns the records whose keys start with the prefix, in order of key. */
   list(prefix: string): Promise<[key: string, value: string][]>;
+  /** Returns only the keys of `list`, in any order. With it, a login and a logout need not read the files of the chats. */
+  keys?(prefix: string): Promise<string[]>;
   /** A durable write resolves only once it would survive a power cut, and a crash leaves all of its changes or none. */
   write(changes: Changes, durable: boolean): Promise<void>;
   /** Reserves the store for one client, or rejects. The client calls the result when it begins to close, with a promise of its last use. */
@@ -50,8 +52,12 @@ export async function get(store: Store, key: string): Promise<string | undefined
   return (await store.list(key)).find(([k]) => k === key)?.[1];
 }
 
-export async function clear(store: Store): Promise<void> {
-  await store.write(Object.fromEntries((await store.list("")).map(([key]) => [key, undefined])), true);
+export async function listKeys(store: Store, prefix: string): Promise<string[]> {
+  return store.keys ? store.keys(prefix) : (await store.list(prefix)).map(([key]) => key);
+}
+
+export async function clear(store: Store, prefix = ""): Promise<void> {
+  await store.write(Object.fromEntries((await listKeys(store, prefix)).map((key) => [key, undefined])), true);
 }
 
 /** The records of ForSuccessor in client/internal/e2ee, under the prefix that `cipherKeys` gives. */
@@ -63,11 +69,13 @@ const inherited = /^e2ee\/[^/]+\/\d+\/(m\/(?:peer|group)\/.+)$/;
  */
 export async function handOver(store: Store, { user, device }: { user: string; device: number }): Promise<Changes> {
   const sameUser = (await get(store, keys.owner)) === user;
+  const kept = sameUser ? [keys.outbox, keys.encrypt, keys.chats] : [];
   const changes: Changes = {};
-  for (const [key, value] of await store.list("")) {
-    if (sameUser && [keys.outbox, keys.encrypt, keys.chats].some((kept) => key.startsWith(kept))) continue;
-    changes[key] ??= undefined;
-    const name = sameUser && inherited.exec(key)?.[1];
+  for (const key of await listKeys(store, "")) {
+    if (!kept.some((prefix) => key.startsWith(prefix))) changes[key] = undefined;
+  }
+  for (const [key, value] of sameUser ? await store.list(keys.cipher) : []) {
+    const name = inherited.exec(key)?.[1];
     if (name) changes[`${keys.cipher}${user}/${device}/${name}`] = value;
   }
   return changes;

@@ -115,7 +115,9 @@ test("a logout and erase each leave nothing of the chats", async (t) => {
     await chats.timeline("gus").send("a note");
     await until("the server's answer", () => last("gus")?.canEdit);
     assert.notDeepEqual(await store.list("chats/"), []);
+    const { mock } = t.mock.method(store, "list");
     await (logOut ? client.logout() : chats.erase());
+    assert.ok(!mock.calls.some(({ arguments: [prefix] }) => "chats/file/".startsWith(prefix)), "no file is read");
     assert.deepEqual(await store.list("chats/"), []);
     assert.equal((await store.list("login")).length, logOut ? 0 : 1);
   }

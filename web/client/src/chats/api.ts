@@ -3,7 +3,7 @@ import type { Content, Conversation, Group, GroupChange, MediaType, Protection, 
 import type { TransferOptions, UploadOptions } from "../types.js";
 
 export interface ChatsOptions {
-  /** Begins the names of the IndexedDB databases; `rookery-chats` by default. With false, and in Node, the chats are in memory. */
+  /** Begins the names of the IndexedDB databases; `rookery-chats` by default. Without IndexedDB, the chats are in the client's store. With false, they are in memory. */
   database?: string | false;
   /** Takes the place of `client.receiveBatch`. It runs after the events are saved, and before they are acked. */
   onEvents?: (events: StoredEvent[]) => unknown;

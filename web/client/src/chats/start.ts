@@ -5,8 +5,9 @@ import { noteRemovals, startExpiry } from "./deleting.js";
 import type { Model } from "./model.js";
 import { startDismissing } from "./reading.js";
 import { changeMark } from "./rules/marks.js";
-import { record } from "./rules/record.js";
+import { record, recordedTypes } from "./rules/record.js";
 import type { Chat, Message, Records } from "./rules/rows.js";
+import { failOrphans } from "./rules/unsent.js";
 import { Sender } from "./sending/sender.js";
 import { Sync } from "./sync/sync.js";
 
@@ -26,8 +27,10 @@ export async function start(model: Model, onStored: OnStored): Promise<Started> 
 
   const sender = new Sender(model);
   const sync = new Sync(model, (group) => sender.queue.offerTimer(group));
+  const handled = model.storage.endsEarly ? hearOtherTabs(model) : undefined;
   receivers.delete(model.client); // the claim of openChats would refuse this handler too
   model.client.receiveBatch(async (events) => {
+    for (const event of events) handled?.add(event);
     const unread = await inTurn(model, () => storeEvents(model, events));
     sync.follow(events);
     await onStored(events, unread);
@@ -35,6 +38,17 @@ export async function start(model: Model, onStored: OnStored): Promise<Started> 
   receivers.set(model.client, "chats");
   startDismissing(model);
   return { sender, sync };
+}
+
+/** Tabs share no chats in memory, so each records what the connected one has handled. The result takes this tab's own events. */
+function hearOtherTabs(model: Model): WeakSet<StoredEvent> {
+  const handled = new WeakSet<StoredEvent>();
+  for (const type of recordedTypes) {
+    model.client.on(type, (event) => {
+      if (!handled.has(event)) model.attempt(model.write((writer) => record(writer, [event], "live")));
+    });
+  }
+  return handled;
 }
 
 /** New events and a restored history take turns. A repaired edit could otherwise come before its target, and be dropped. */
@@ -70,6 +84,7 @@ async function noteSuccession(model: Model): Promise<void> {
       const chat = await writer.chat(id);
       noteGap(chat);
       chat.timerOwed = chat.timerKnown = chat.listed = undefined;
+      await failOrphans(writer, id, model.client.outbox);
     }
   });
   for (const note of ["listed", "ticksListed", "historyGap"] as const) model.notes.set(note, undefined);

@@ -88,10 +88,6 @@ export class FakeClient {
     return message;
   }
 
-  onAny(listener: (event: sdk.ClientEvent) => void) {
-    this.#listeners.push(["any", listener]);
-  }
-
   open(options: ChatsOptions = {}) {
     const onError = (error: unknown) => void Promise.reject(error); // which fails the test
     return openChats(this as unknown as sdk.Client, { onError, ...options });
@@ -131,6 +127,6 @@ export class FakeClient {
   }
 
   #emit(event: sdk.ClientEvent) {
-    for (const [type, listener] of this.#listeners) if (type === event.type || type === "any") listener(event);
+    for (const [type, listener] of this.#listeners) if (type === event.type) listener(event);
   }
 }

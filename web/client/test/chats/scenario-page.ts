@@ -8,7 +8,12 @@ import { runScenarios, type Setup } from "./scenario.js";
 const setups: Record<string, () => Setup> = {
   indexedDBStore() {
     const database = newId();
-    return { newClient: () => new FakeClient(indexedDBStore(database)), options: { database }, lasts: true, shared: true };
+    return {
+      newClient: () => new FakeClient(indexedDBStore(database)),
+      options: { database },
+      lasts: true,
+      shared: true,
+    };
   },
   // Each run is a new device.
   memoryStore() {

@@ -66,8 +66,7 @@ function commandsOf(
   const timeline = chats.timeline(conversation);
   const idOf = (name = "") => ids.get(name) ?? name;
   const nameOf = (id: string) => [...ids].find((entry) => entry[1] === id)?.[0] ?? id;
-  const queued = (name?: string) =>
-    client.outbox.find(({ id }) => id === idOf(name)) ?? fail(`${name} is not queued`);
+  const queued = (name?: string) => client.outbox.find(({ id }) => id === idOf(name)) ?? fail(`${name} is not queued`);
   const shown = (name?: string) => timeline.getSnapshot().messages.filter(({ id }) => !name || id === idOf(name));
 
   const eventOf = (args: Args): IncomingEvent => ({

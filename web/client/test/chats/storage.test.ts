@@ -14,6 +14,7 @@ import { from, stamp, text } from "./testing.js";
 
 const says = (user: string, order: number) => from(user, order, text(`${user} ${order}`), undefined, user);
 const loggedOut = problem("failed_precondition", "logged out", { reason: "no_readable_device" });
+const document = { type: "document" } as const;
 const offline = { state: { status: "offline", synced: false } };
 
 async function open(t: TestContext, store: Store, fields: object = {}, options: ChatsOptions = {}) {
@@ -45,7 +46,10 @@ test("a message writes two records, and a start reads no message", async (t) => 
   const { chats } = await open(t, store, offline);
   assert.equal(chats.list.getSnapshot().length, 2);
   assert.deepEqual(await shown(chats, "bob"), ["bob 1"]);
-  assert.deepEqual(store.listed.filter((key) => key.includes("/message/")), ['chats/message/"bob""m1"']);
+  assert.deepEqual(
+    store.listed.filter((key) => key.includes("/message/")),
+    ['chats/message/"bob""m1"'],
+  );
 });
 
 test("a write that fails is not acked, and leaves nothing behind", async (t) => {
@@ -72,25 +76,29 @@ test("a message disappears from a chat that is not opened after a restart", asyn
   assert.doesNotMatch(String(await store.list("")), /ann 2|chats\/due/);
 });
 
-test("a file stays in the store until it is sent, and is read only for its upload", async (t) => {
+test("a file outlasts a restart, is read only when needed, and goes with its chat", async (t) => {
   const store = ownStore();
   const bytes = Uint8Array.from({ length: 30_001 }, (_, i) => i * 7);
   const first = await open(t, store, offline);
-  const id = await first.chats.timeline("bob").sendFile(new Blob([bytes], { type: "application/x-test; a=b" }));
+  const id = await first.chats.timeline("bob").sendFile(new Blob([bytes], { type: "application/x-test" }), document);
   await first.client.close();
   store.listed.length = 0;
 
   const uploads: Blob[] = [];
   const media = { id: "f1", sha256: "", name: "", contentType: "", size: bytes.length };
   const upload = async (file: Blob) => uploads.push(file) && { type: "document", media };
-  const { client } = await open(t, store, { ...offline, media: { upload } });
+  const { client, chats } = await open(t, store, { ...offline, media: { upload } });
   assert.ok(!store.listed.some((key) => key.includes("/file/")));
   await client.setState({ status: "online" });
-  assert.deepEqual([uploads[0]?.type, await uploads[0]?.bytes()], ["application/x-test; a=b", bytes]);
+  assert.deepEqual([uploads[0]?.type, await uploads[0]?.bytes()], ["application/x-test", bytes]);
 
   const message = { ...client.outbox[0], ...stamp(1), id, order: 1, from: { user: "me", device: 1 } };
   await client.deliver({ type: "sent", message });
-  assert.deepEqual(await store.list("chats/file/"), []);
+  assert.equal((await store.list("chats/file/")).length, 1);
+  Object.assign(client.history, { clear: async () => undefined });
+  Object.assign(client, { recovery: { forgetConversation: async () => undefined } });
+  await chats.timeline("bob").clear();
+  assert.doesNotMatch(String(await store.list("")), /chats\/(file|message)/);
 });
 
 test("bytes, and texts that look like stored bytes, come back as they were", () => {
@@ -105,7 +113,11 @@ test("the stored records of the first format open", async (t) => {
   await store.write(JSON.parse(readFileSync(new URL("testdata/store.json", import.meta.url), "utf8")), true);
   const { chats, client } = await open(t, store, offline);
   assert.deepEqual(await shown(chats, "ann"), ["ann 1", "$5", ""]);
-  assert.deepEqual(chats.list.getSnapshot().at(-1)?.last?.content, { type: "raw", kind: "CUSTOM", payload: Uint8Array.of(1, 2) });
+  assert.deepEqual(chats.list.getSnapshot().at(-1)?.last?.content, {
+    type: "raw",
+    kind: "CUSTOM",
+    payload: Uint8Array.of(1, 2),
+  });
 
   const uploads: Blob[] = [];
   Object.assign(client, { media: { upload: (file: Blob) => new Promise(() => uploads.push(file)) } });
@@ -126,11 +138,17 @@ test("chats that may be another account's are deleted, and onError hears of what
   await client.close();
   const next = (devices: () => Promise<unknown>) => open(t, store, { device: 2, account: { devices } });
 
-  await assert.rejects(next(() => Promise.reject(new Error("no network"))), /no network/);
+  await assert.rejects(
+    next(() => Promise.reject(new Error("no network"))),
+    /no network/,
+  );
   assert.match(String(await store.list("")), /later/);
 
   const { errors } = await next(async () => [{ device: 2 }]);
-  assert.deepEqual(errors.map(({ reason }) => reason), ["unsent_lost"]);
+  assert.deepEqual(
+    errors.map(({ reason }) => reason),
+    ["unsent_lost"],
+  );
   assert.doesNotMatch(String(await store.list("")), /later/);
 });
 
@@ -166,17 +184,23 @@ test("where everything is in memory, a message waits, and closing reports it", a
   const { client, chats, errors } = await withWaitingMessage(t, memoryStore());
   assert.deepEqual(await shown(chats, "bob"), ["later waiting"]);
   await client.close();
-  assert.deepEqual(errors.map(({ reason }) => reason), ["unsent_lost"]);
+  assert.deepEqual(
+    errors.map(({ reason }) => reason),
+    ["unsent_lost"],
+  );
 });
 
 test("without a database, neither a message, a change nor a file waits", async (t) => {
   const { client, chats, errors } = await withWaitingMessage(t, ownStore(), { database: false });
   const change = { conversation: "bob", id: "e", replyTo: "m", content: { type: "delete" }, queuedAt: 1 } as const;
   await client.deliver({ type: "failed", message: change, error: loggedOut });
-  assert.deepEqual(errors.map(({ cause }) => cause), [change]);
+  assert.deepEqual(
+    errors.map(({ cause }) => cause),
+    [change],
+  );
 
   Object.assign(client, offline, { media: { upload: () => Promise.reject({ reason: "no_network" }) } });
-  await chats.timeline("cat").sendFile(new Blob(["a file"]));
+  await chats.timeline("cat").sendFile(new Blob(["a file"]), document);
   assert.deepEqual(await shown(chats, "bob"), ["later failed no_readable_device"]);
   assert.deepEqual(await shown(chats, "cat"), ["failed no_network"]);
 });

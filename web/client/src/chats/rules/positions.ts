@@ -6,6 +6,8 @@ import type { Message } from "./rows.js";
 /** These sort before and after every position and clock. */
 export const chatStart = "";
 export const chatEnd = "~";
+/** This sorts after every clock, and before all that waits. */
+export const waitingStart = "w";
 
 const hex = (value: number | bigint, digits: number) => value.toString(16).padStart(digits, "0");
 
@@ -27,7 +29,7 @@ export function localPosition(time: number): string {
 
 /** A message or a change sorts after all clocks until the server has it. */
 export function waitingPosition({ id, queuedAt }: Outgoing): string {
-  return `w${localPosition(queuedAt)}${id}`;
+  return waitingStart + localPosition(queuedAt) + id;
 }
 
 export function byPosition(a: Pick<Message, "position">, b: Pick<Message, "position">): number {

@@ -3,7 +3,7 @@
 import { isGroup } from "../../ids.js";
 import type { Outgoing } from "../../types.js";
 import { isAmendment } from "./kinds.js";
-import { localPosition, waitingPosition } from "./positions.js";
+import { localPosition, waitingPosition, waitingStart } from "./positions.js";
 import type { Absence, Chat, Message, Records } from "./rows.js";
 
 /** Why a message that has waited needs its sender's consent. */
@@ -11,6 +11,13 @@ export const resetProblem = {
   code: "failed_precondition",
   reason: "reset_while_waiting",
   message: "the safety number changed while the message waited",
+};
+
+/** Why a message will never be sent by itself. */
+export const lostProblem = {
+  code: "failed_precondition",
+  reason: "unsent_lost",
+  message: "the device that was to send the message has ended",
 };
 
 /** The row of a message in the outbox. An amendment has none. */
@@ -91,6 +98,14 @@ export async function holdChange(records: Records, change: Outgoing): Promise<vo
 export async function failHeld(records: Records, { chat, id }: Message, error: unknown): Promise<void> {
   const message = await records.get(chat, id);
   if (message?.state === "held") await records.put(failed(message, error));
+}
+
+/** Fails the messages that were in a former device's outbox, and are not in this one's. */
+export async function failOrphans(records: Records, chat: string, outbox: Outgoing[]): Promise<void> {
+  for (const message of await records.since(chat, waitingStart)) {
+    if (message.state !== "queued" || outbox.some(({ id }) => id === message.id)) continue;
+    await records.put(failed(message, lostProblem));
+  }
 }
 
 /** Ends the wait for a user who is back with this safety number. `held` are the chat's held messages. */

@@ -117,7 +117,7 @@ export class Held {
     if (message?.state !== "held" || !isContent(message.body) || queued) return true;
 
     const { body, replyTo, mentions } = message;
-    const mustWait = () => isFile(body) && !model.online;
+    const mustWait = () => isFile(body) && !model.online && !model.storage.endsEarly;
     if (mustWait()) return false;
     try {
       const content = isFile(body) ? await this.#withFileOnServer(message, body) : body;

@@ -3,11 +3,12 @@ import type { Client } from "../../client.js";
 import { RookeryError } from "../../errors.js";
 import { indexedDBStore } from "../../indexeddb.js";
 import { devices, type DeviceFacts } from "../../login.js";
-import { clear, get, keys, memoryStore, memoryStores, type Store } from "../../store.js";
+import { clear, get, keys, listKeys, memoryStore, memoryStores, type Store } from "../../store.js";
+import { lostProblem } from "../rules/unsent.js";
 import { isSameAccount, isSameServer, type Owner } from "./account.js";
 import { IndexedDBStorage } from "./indexeddb.js";
 import { memoryStorage } from "./memory.js";
-import type { Notes, Storage } from "./storage.js";
+import type { Notes, Storage, Tables } from "./storage.js";
 import { locked, storeStorage } from "./store.js";
 
 type OnError = (error: unknown) => void;
@@ -22,7 +23,7 @@ interface Place {
 
 export async function openStorage(client: Client, database: string | false, onError: OnError) {
   const device = devices.get(client) ?? { store: memoryStore() };
-  const place = choosePlace(client, device.store, database);
+  const place = choosePlace(client, device.store, database, onError);
   if (!(await isOwner(client, device, place.noteStore))) {
     await locked(place.noteStore.tabs, "owner", () => takeOver(client, device, place, onError));
   }
@@ -31,15 +32,33 @@ export async function openStorage(client: Client, database: string | false, onEr
   return { storage: place.storage, notes: await loadNotes(place.noteStore, onNoteError), erase: place.erase };
 }
 
-function choosePlace(client: Client, store: Store, database: string | false): Place {
+function choosePlace(client: Client, store: Store, database: string | false, onError: OnError): Place {
   if (database !== false && typeof indexedDB !== "undefined") {
     // The user is part of the name, so that the next one in this browser sees nothing of the last.
     const name = `${database} ${client.user}`;
     return apart(new IndexedDBStorage(name), indexedDBStore(`${name}-notes`));
   }
-  if (memoryStores.has(store)) return apart(memoryStorage(), memoryStore());
-  if (database === false) return apart({ ...memoryStorage(), endsEarly: true }, memoryStore());
-  return inStore(client, store);
+  const storeLasts = !memoryStores.has(store);
+  if (database !== false && storeLasts) return inStore(client, store);
+
+  const storage = { ...memoryStorage(), endsEarly: storeLasts };
+  client.on("state", ({ state }) => {
+    if (state.status !== "closed") return;
+    const report = (count: number) => reportLost(count, "the chats were only in memory", onError);
+    void storage.read(countUnsent).then(report);
+  });
+  return apart(storage, memoryStore());
+}
+
+/** Counts the messages and changes of which the client's outbox has no copy. */
+async function countUnsent(tables: Tables): Promise<number> {
+  const [held, chats] = await Promise.all([tables.held(), tables.chats()]);
+  return chats.reduce((count, { heldChanges = [] }) => count + heldChanges.length, held.length);
+}
+
+function reportLost(count: number, cause: string, onError: OnError): void {
+  if (count === 0) return;
+  onError(new RookeryError(lostProblem.code, `unsent messages are lost (${count}), because ${cause}`, lostProblem));
 }
 
 function apart(storage: Storage, noteStore: Store): Place {
@@ -51,6 +70,7 @@ function inStore(client: Client, store: Store): Place {
   const whileOpen: Store = {
     tabs: store.tabs,
     list: (prefix) => store.list(prefix),
+    keys: (prefix) => listKeys(store, prefix),
     async write(changes, durable) {
       if (client.state.status === "closed") throw new RookeryError("closed", "the client is closed");
       await store.write(changes, durable);
@@ -92,14 +112,11 @@ async function takeOver(client: Client, device: DeviceFacts, { storage, noteStor
   // Another tab was faster, or the server is not noted yet.
   if (owner.device === client.device && isSameServer(owner, device)) return noteStore.write({ serverId }, false);
 
-  const [chats, held] = await storage.read((tables) => Promise.all([tables.chats(), tables.held()]));
+  const [chats, unsent] = await storage.read((tables) => Promise.all([tables.chats(), countUnsent(tables)]));
   if (chats.length === 0 || !(await isSameAccount(client, device, owner, chats))) {
     await storage.erase();
     await clear(noteStore);
-    if (held.length > 0) {
-      const text = `a former device's chats may be another account's, and were deleted with ${held.length} unsent messages`;
-      onError(new RookeryError("failed_precondition", text, { reason: "unsent_lost" }));
-    }
+    reportLost(unsent, "a former device's chats may be another account's", onError);
   }
   await noteStore.write({ device: String(client.device), serverId, historyGap: "yes" }, true);
 }

@@ -1,7 +1,7 @@
 // The chats in a client's store. Each row is one record, and a transaction is one durable write of those that it changes.
 // The queries run on a copy in memory, which gets a chat's messages when they are first needed.
 import { newId } from "../../ids.js";
-import { get, keys, type Changes, type Store, type Tabs } from "../../store.js";
+import { clear, get, keys, type Changes, type Store, type Tabs } from "../../store.js";
 import { isFile } from "../rules/kinds.js";
 import { byPosition, chatStart } from "../rules/positions.js";
 import type { Chat, Message } from "../rules/rows.js";
@@ -12,7 +12,6 @@ import type { Storage, Tables } from "./storage.js";
 const prefixes = {
   chat: `${keys.chats}chat/`,
   message: `${keys.chats}message/`,
-  /** Only while its message is unsent. A store can be listed only with its values, so it must not collect files. */
   file: `${keys.chats}file/`,
   /** Names a chat that may have held or disappearing messages, which a start must load. */
   due: `${keys.chats}due/`,
@@ -62,8 +61,7 @@ export function storeStorage(store: Store): Storage {
     erase: () =>
       alone(async () => {
         copy = undefined;
-        const records = await store.list(keys.chats);
-        await store.write(Object.fromEntries(records.map(([key]) => [key, undefined])), true);
+        await clear(store, keys.chats);
       }),
   };
 }
@@ -121,9 +119,9 @@ class Copy {
 
     putChat: (chat) => void this.#step(() => this.#putChat(chat)),
     putMessage: (message) => void this.#inChat(message.chat, () => this.#putMessage(message)),
-    putFile: (chat, id, file) => void this.#inChat(chat, () => this.#putFile(chat, id, file)),
+    putFile: (chat, id, file) => void this.#step(() => this.#putFile(chat, id, file)),
     deleteMessage: (chat, id) => void this.#inChat(chat, () => this.#deleteMessage(chat, id)),
-    deleteFile: (chat, id) => void this.#inChat(chat, () => this.#deleteFile(chat, id)),
+    deleteFile: (chat, id) => void this.#step(() => this.#deleteFile(chat, id)),
     clear: (chat) => void this.#inChat(chat, () => this.#clear(chat)),
   };
 
@@ -170,9 +168,8 @@ class Copy {
     if (isDone && this.#due.delete(chat.id)) this.#changes[keyOf("due", chat.id)] = undefined;
   }
 
-  async #putMessage(message: Message): Promise<void> {
+  #putMessage(message: Message): void {
     const { chat, id } = message;
-    if (!message.state) await this.#deleteFile(chat, id);
     this.#rows.putMessage(message);
     this.#changes[keyOf("message", chat, id)] = encodeRow(message);
 
@@ -181,26 +178,23 @@ class Copy {
     this.#changes[keyOf("due", chat)] = chat;
   }
 
-  async #deleteMessage(chat: string, id: string): Promise<void> {
-    await this.#deleteFile(chat, id);
+  #deleteMessage(chat: string, id: string): void {
     this.#rows.deleteMessage(chat, id);
     this.#changes[keyOf("message", chat, id)] = undefined;
   }
 
-  async #keepsFile(chat: string, id: string): Promise<boolean> {
-    const message = await this.#rows.message(chat, id);
-    return message?.state !== undefined && isFile(message.body);
-  }
-
   async #putFile(chat: string, id: string, file: Blob): Promise<void> {
-    if (await this.#keepsFile(chat, id)) this.#changes[keyOf("file", chat, id)] = await encodeFile(file);
+    this.#changes[keyOf("file", chat, id)] = await encodeFile(file);
   }
 
-  async #deleteFile(chat: string, id: string): Promise<void> {
-    if (await this.#keepsFile(chat, id)) this.#changes[keyOf("file", chat, id)] = undefined;
+  #deleteFile(chat: string, id: string): void {
+    this.#changes[keyOf("file", chat, id)] = undefined;
   }
 
   async #clear(chat: string): Promise<void> {
-    for (const { id } of (await this.#rows.since(chat, chatStart)).reverse()) await this.#deleteMessage(chat, id);
+    for (const { id, body } of (await this.#rows.since(chat, chatStart)).reverse()) {
+      this.#deleteMessage(chat, id);
+      if (isFile(body)) this.#deleteFile(chat, id);
+    }
   }
 }
