@@ -5,7 +5,7 @@ import { mkdir, open, readdir, readFile, realpath, rename, rm } from "node:fs/pr
 import { join, resolve } from "node:path";
 import { RookeryError } from "./errors.js";
 import { lock, type Unlock } from "./lock.js";
-import { keys, memoryStore, type Changes, type Store } from "./store.js";
+import { keyListers, keys, listKeys, memoryStore, type Changes, type Store } from "./store.js";
 
 /** The longest key, in bytes, whose hexadecimal form fits a file name. */
 const longestKey = 120;
@@ -131,7 +131,7 @@ export function fileStore(path: string): Store {
     });
   }
 
-  return {
+  const store: Store = {
     async claim() {
       await inTurn(locate);
       await closing.get(directory);
@@ -148,7 +148,6 @@ export function fileStore(path: string): Store {
       };
     },
     list: (prefix) => withRecords(() => list(prefix)),
-    keys: (prefix) => withRecords(async () => [...(await cache.list(prefix)).map(([key]) => key), ...uncachedKeys(prefix)]),
     write: (changes, durable) =>
       withRecords(async () => {
         const entries = Object.entries(changes);
@@ -165,6 +164,8 @@ export function fileStore(path: string): Store {
         await remember(changes);
       }),
   };
+  keyListers.set(store, (prefix) => withRecords(async () => [...(await listKeys(cache, prefix)), ...uncachedKeys(prefix)]));
+  return store;
 }
 
 function isLong(key: string): boolean {

@@ -8,8 +8,6 @@ export type Changes = Record<string, string | undefined>;
 export interface Store {
   /** Returns the records whose keys start with the prefix, in order of key. */
   list(prefix: string): Promise<[key: string, value: string][]>;
-  /** Returns only the keys of `list`, in any order. With it, a login and a logout need not read the files of the chats. */
-  keys?(prefix: string): Promise<string[]>;
   /** A durable write resolves only once it would survive a power cut, and a crash leaves all of its changes or none. */
   write(changes: Changes, durable: boolean): Promise<void>;
   /** Reserves the store for one client, or rejects. The client calls the result when it begins to close, with a promise of its last use. */
@@ -52,8 +50,14 @@ export async function get(store: Store, key: string): Promise<string | undefined
   return (await store.list(key)).find(([k]) => k === key)?.[1];
 }
 
+/**
+ * The stores that can list keys without their values, so that a login and a logout need not read the chats' files.
+ * A program's wrapper around one is not among them, because it may change the keys.
+ */
+export const keyListers = new WeakMap<Store, (prefix: string) => Promise<string[]>>();
+
 export async function listKeys(store: Store, prefix: string): Promise<string[]> {
-  return store.keys ? store.keys(prefix) : (await store.list(prefix)).map(([key]) => key);
+  return keyListers.get(store)?.(prefix) ?? (await store.list(prefix)).map(([key]) => key);
 }
 
 export async function clear(store: Store, prefix = ""): Promise<void> {

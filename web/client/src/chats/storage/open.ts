@@ -3,7 +3,7 @@ import type { Client } from "../../client.js";
 import { RookeryError } from "../../errors.js";
 import { indexedDBStore } from "../../indexeddb.js";
 import { devices, type DeviceFacts } from "../../login.js";
-import { clear, get, keys, listKeys, memoryStore, memoryStores, type Store } from "../../store.js";
+import { clear, get, keyListers, keys, listKeys, memoryStore, memoryStores, type Store } from "../../store.js";
 import { lostProblem } from "../rules/unsent.js";
 import { isSameAccount, isSameServer, type Owner } from "./account.js";
 import { IndexedDBStorage } from "./indexeddb.js";
@@ -70,12 +70,12 @@ function inStore(client: Client, store: Store): Place {
   const whileOpen: Store = {
     tabs: store.tabs,
     list: (prefix) => store.list(prefix),
-    keys: (prefix) => listKeys(store, prefix),
     async write(changes, durable) {
       if (client.state.status === "closed") throw new RookeryError("closed", "the client is closed");
       await store.write(changes, durable);
     },
   };
+  keyListers.set(whileOpen, (prefix) => listKeys(store, prefix));
   const noteStore = below(`${keys.chats}note/`, whileOpen);
 
   async function erase(): Promise<void> {
