@@ -8,12 +8,13 @@ import { serviceWorker } from "./worker-plugin.ts";
 
 // `vite` and `vite preview` pass the API on to a running node.
 const proxy = { "/v1": { target: process.env["ROOKERY_URL"] ?? "http://127.0.0.1:8080", ws: true } };
+const source = (file: string) => fileURLToPath(new URL(`../client/src/${file}`, import.meta.url));
 
 export default defineConfig({
   // A proxy may serve the app under any path.
   base: "./",
   plugins: [smallCatalogues(), smallEmoji(), elementLoader(), preloadMain(), serviceWorker()],
-  resolve: { alias: { "@rookery/client": fileURLToPath(new URL("../client/src/index.ts", import.meta.url)) } },
+  resolve: { alias: { "@rookery/client/chats": source("chats/index.ts"), "@rookery/client": source("index.ts") } },
   build: {
     outDir: "../../transport/webapp/dist",
     emptyOutDir: true,

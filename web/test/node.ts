@@ -77,8 +77,8 @@ export async function freeAddress(): Promise<string> {
 }
 
 /** Starts a node with further flags of `rookery serve`, and waits until it is ready. */
-export async function startNode({ args = [], ...given }: { args?: string[]; listen?: string } = {}): Promise<TestNode> {
-  if (!existsSync(binary)) throw new Error(`${binary} is missing; run make build`);
+export async function startNode({ args = [], program = binary, ...given }: { args?: string[]; listen?: string; program?: string } = {}): Promise<TestNode> {
+  if (!existsSync(program)) throw new Error(`${program} is missing; run make build`);
   const data = await mkdtemp(join(tmpdir(), "rookery-web-"));
   const [listen, admin] = [given.listen ?? (await freeAddress()), await freeAddress()];
   let child: ChildProcess | undefined;
@@ -91,7 +91,7 @@ export async function startNode({ args = [], ...given }: { args?: string[]; list
     data: join(data, "node"),
     log: () => log,
     async start() {
-      child = spawn(binary, ["serve", "--data", join(data, "node"), "--listen", listen, "--admin", admin, ...args], { stdio: ["ignore", "pipe", "pipe"] });
+      child = spawn(program, ["serve", "--data", join(data, "node"), "--listen", listen, "--admin", admin, ...args], { stdio: ["ignore", "pipe", "pipe"] });
       for (const stream of [child.stdout, child.stderr]) stream?.on("data", (text: Buffer) => (log += text.toString()));
       await until("the node to be ready", async () => {
         if (!running()) throw new Error(`the node has exited:\n${log}`);
@@ -100,11 +100,11 @@ export async function startNode({ args = [], ...given }: { args?: string[]; list
     },
     async backUp() {
       const file = join(await mkdtemp(join(data, "backup-")), "backup");
-      await promisify(execFile)(binary, ["ctl", "backup", "--to", file, "--admin", admin]);
+      await promisify(execFile)(program, ["ctl", "backup", "--to", file, "--admin", admin]);
       return async () => {
         await node.kill();
         await rm(node.data, { recursive: true });
-        await promisify(execFile)(binary, ["restore", "--from", file, "--data", node.data]);
+        await promisify(execFile)(program, ["restore", "--from", file, "--data", node.data]);
       };
     },
     async kill() {

@@ -1,7 +1,7 @@
 import { register, RookeryError } from "@rookery/client";
 import type { InputHTMLAttributes } from "preact";
 import { useEffect, useId, useState } from "preact/hooks";
-import { isUserId } from "./history/model";
+import { isUserId } from "../../client/src/internal";
 import { linkDevice, type Enter } from "./login/link";
 import { appUrl, logo, site } from "./site";
 import { navigate, route } from "./state/navigation";

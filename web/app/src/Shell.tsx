@@ -33,7 +33,7 @@ export function Shell() {
   const hasChats = useComputed(() => chatList.value.length > 0).value;
 
   useSignalEffect(() => {
-    const unread = chatList.value.filter((chat) => isUnread(chat) && !plugins.isMuted(chat.id)).length;
+    const unread = chatList.value.filter((chat) => isUnread(chat) && !chat.mute).length;
     document.title = unread > 0 ? `(${unread}) ${site.name}` : site.name;
   });
   useEffect(() => {

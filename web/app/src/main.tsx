@@ -6,6 +6,7 @@ import { acceptHistories } from "./encryption/inbox";
 import { startEncryption } from "./encryption/state";
 import { dataCleared } from "./history/database";
 import { Login } from "./Login";
+import { setContact } from "./panels/lists";
 import { installWorker } from "./panels/notifications";
 import { plugins } from "./plugins";
 import { resumeRestore } from "./recovery/beginRestore";
@@ -16,9 +17,8 @@ import { host, site } from "./site";
 import { startChats } from "./state/chats";
 import { startFetching } from "./state/fetching";
 import { startsAtLogin } from "./state/lostDevice";
-import { answerMarks, startMarks } from "./state/marks";
+import { answerMarks, mayShareMarks, startMarks } from "./state/marks";
 import { guardPageCache } from "./state/pageCache";
-import { startPeople } from "./state/people";
 import { noteCreated } from "./state/requests";
 import { startSending } from "./state/sending";
 import { clearedNotice, client, openSession, type Credentials } from "./state/session";
@@ -51,12 +51,16 @@ async function enter(credentials?: Credentials): Promise<void> {
 }
 
 async function start(): Promise<void> {
-  await startPeople();
-  const started = await startChats((events) => {
-    acceptHistories(events);
-    answerMarks(events);
-  }, plugins.onMessage);
-  startSending(started);
+  await startChats({
+    onStored(events) {
+      acceptHistories(events);
+      answerMarks(events);
+    },
+    onUnread: plugins.onMessage,
+    mayShareMarks,
+    addContact: (user) => setContact(user, true),
+  });
+  startSending();
   startFetching();
   guardUnload();
   startStreams();

@@ -2,13 +2,13 @@
 // part of the first load, so it loads anything large with `lazy`.
 import { effect, signal, untracked } from "@preact/signals";
 import type { VNode } from "preact";
+import { isGroup, isSuspect, type Message } from "../../client/src/internal";
 import { checkLock, isRefusal } from "./encryption/state";
-import { isGroup, isSuspect, type Message } from "./history/model";
 import { logReportedCall } from "./panels/calls/log";
-import { blocked, contacts, followLists, muted, setBlocked, setMuted } from "./panels/lists";
+import { blocked, contacts, followLists, setBlocked } from "./panels/lists";
 import { followNotices, notifyOf } from "./panels/notices";
 import { followNotifications, turnNotificationsOff } from "./panels/notifications";
-import { chatOf, isChannel, isStranger, markAccepted } from "./state/chats";
+import { chatOf, isChannel, isMuted, isStranger, markAccepted, timelineOf } from "./state/chats";
 import { closePanel, navigate, openDetails, openPanel, panels, route } from "./state/navigation";
 import { profileOf } from "./state/people";
 import { isRequest, recheckStrangers, startRequests } from "./state/requests";
@@ -42,8 +42,6 @@ interface Plugins {
   ChatButtons: (props: { chat: string }) => VNode | null;
   /** Always rendered while the user is logged in. */
   Overlays: () => VNode | null;
-  /** May read signals. */
-  isMuted: (chat: string) => boolean;
   /** Replaces the composer if it returns something. May read signals. */
   composerNotice: (chat: string) => VNode | undefined;
   /** Replaces a message's text if it returns something. May read signals. */
@@ -127,7 +125,7 @@ export const plugins: Plugins = {
   ],
   chatMenu(chat) {
     if (chat === me() || isChannel(chat) || chatOf(chat)?.left) return [];
-    if (muted.value.includes(chat)) return [{ label: t("Unmute"), icon: "bell", run: () => attempt(setMuted(chat, false)) }];
+    if (isMuted(chat)) return [{ label: t("Unmute"), icon: "bell", run: () => attempt(timelineOf(chat).unmute()) }];
     return [{ label: t("Mute notifications"), icon: "bellOff", run: () => showDialog(<MuteDialog chat={chat} />) }];
   },
   ListButtons: () => (
@@ -147,7 +145,6 @@ export const plugins: Plugins = {
     const CallView = calls.value?.CallView;
     return CallView ? <CallView /> : null;
   },
-  isMuted: (chat) => muted.value.includes(chat),
   composerNotice: (chat) =>
     blocked.value.includes(chat) ? (
       <>

@@ -1,8 +1,9 @@
 import { useComputed } from "@preact/signals";
 import { useState } from "preact/hooks";
+import type { Tick } from "@rookery/client/chats";
+import { choicesIn, countReactions, isFile, isGroup, isImageOrVideo, isMentioned, isNotice, isPlaceholder, isQuiet, isSuspect, pollOf, textOf, type Message } from "../../../client/src/internal";
 import { PlainMark, showEncryption, Warning } from "../encryption/marks";
 import { LostChanges, Outlook, Unreadable } from "../encryption/unreadable";
-import { choicesIn, countReactions, isFile, isGroup, isImageOrVideo, isMentioned, isNotice, isPlaceholder, isQuiet, isSuspect, pollOf, textOf, type Message, type Tick } from "../history/model";
 import { plugins } from "../plugins";
 import { chatOf, isChannel, summaryOf, whyReadOnly } from "../state/chats";
 import { openChat, wantedMessage } from "../state/navigation";

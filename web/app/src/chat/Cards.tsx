@@ -1,5 +1,5 @@
 import type { Content } from "@rookery/client";
-import { isUserId } from "../history/model";
+import { isUserId } from "../../../client/src/internal";
 import { openChat } from "../state/navigation";
 import { formatUnit } from "../text/format";
 import { t } from "../text/language";

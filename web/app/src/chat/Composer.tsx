@@ -1,17 +1,16 @@
 import { signal, type Signal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { typingOf } from "../../../client/src/chats/typing";
+import { mayEdit, textOf, typingOf } from "../../../client/src/internal";
 import { checkLock } from "../encryption/state";
 import { model } from "../history/database";
-import { mayEdit, textOf } from "../history/model";
 import { getMessage, messagesFrom, positionBefore } from "../history/queries";
 import { host } from "../site";
-import { isChannel, markAccepted } from "../state/chats";
+import { isChannel, markAccepted, timelineOf } from "../state/chats";
 import { draftOf, sendDraft, updateDraft } from "../state/drafts";
 import { recordings } from "../state/recordings";
 import { isRequest } from "../state/requests";
-import { amendMessage, send } from "../state/sending";
+import { send } from "../state/sending";
 import { me } from "../state/session";
 import { t } from "../text/language";
 import { typedMention } from "../text/mentions";
@@ -74,7 +73,7 @@ async function saveEdit(chat: string, id: string, text: string): Promise<void> {
   const message = await getMessage(chat, id);
   if (!message || !mayEdit(message, me())) throw new Error(t("the message that you are editing is gone"));
   if (text === "" && message.body.type === "text") throw new Error(t("a message cannot be empty. To remove it, choose Delete in its menu"));
-  if (text !== textOf(message.body)) await amendMessage(message, { type: "edit", text });
+  if (text !== textOf(message.body)) await timelineOf(chat).edit(id, text);
   updateDraft(chat, { edit: undefined });
 }
 

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
+import { isGroup, timerAt } from "../../../client/src/internal";
 import { LockButton, Refusal } from "../encryption/marks";
 import { ReportBar } from "../encryption/unreadable";
-import { isGroup, timerAt } from "../history/model";
 import { ChatSearch } from "../list/Search";
 import { plugins } from "../plugins";
 import { useBack } from "../state/back";

@@ -1,7 +1,7 @@
 import { useComputed } from "@preact/signals";
 import type { Media, MediaContent } from "@rookery/client";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { mostFetchedBytes, type Message } from "../history/model";
+import { mostFetchedBytes, type Message } from "../../../client/src/internal";
 import { isStranger } from "../state/chats";
 import { removeMessage, uploadProgress } from "../state/sending";
 import { online } from "../state/session";

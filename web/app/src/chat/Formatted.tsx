@@ -1,5 +1,5 @@
 import { h, type ComponentChild } from "preact";
-import { parseMarks, type Part } from "../history/model";
+import { parseMarks, type Part } from "../../../client/src/internal";
 import { RichText } from "../ui/RichText";
 
 /** A message's text, with its marks applied. */

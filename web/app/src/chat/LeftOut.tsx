@@ -1,8 +1,8 @@
 import { RookeryError, type Media } from "@rookery/client";
 import { useEffect, useRef, useState } from "preact/hooks";
+import type { Message } from "../../../client/src/internal";
 import { serverTime } from "../history/clock";
 import { onChange } from "../history/database";
-import type { Message } from "../history/model";
 import { patiently } from "../state/past";
 import { client, online } from "../state/session";
 import { formatMoment } from "../text/format";

@@ -1,6 +1,6 @@
 import type { RefObject } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { Message } from "../history/model";
+import type { Message } from "../../../client/src/internal";
 import { unreadMentions } from "../history/queries";
 import { chatOf } from "../state/chats";
 import { wantedMessage } from "../state/navigation";

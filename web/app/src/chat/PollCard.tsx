@@ -1,6 +1,6 @@
 import { useRef, useState } from "preact/hooks";
-import { choicesIn, countVotes, mayLackVotes, type Message, type Poll } from "../history/model";
-import { amendMessage } from "../state/sending";
+import { choicesIn, countVotes, mayLackVotes, type Message, type Poll } from "../../../client/src/internal";
+import { timelineOf } from "../state/chats";
 import { me } from "../state/session";
 import { plural, t } from "../text/language";
 import { attempt } from "../ui/toast";
@@ -20,7 +20,7 @@ export function PollCard({ message, poll, writable }: { message: Message; poll: 
     queuing.current++;
     // A vote that is refused at once never shows in the message, so the wait for that is bounded.
     const settle = () => setTimeout(() => --queuing.current === 0 && setCast(undefined), 1000);
-    attempt(amendMessage(message, { type: "reaction", emoji }).finally(settle));
+    attempt(timelineOf(message.chat).react(message.id, emoji).finally(settle));
   };
   return (
     <div class="poll" role="group" aria-label={poll.question}>

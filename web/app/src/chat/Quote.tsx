@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
+import { isFile, type Message } from "../../../client/src/internal";
 import { onChange } from "../history/database";
-import { isFile, type Message } from "../history/model";
 import { getMessage } from "../history/queries";
 import { nameOf } from "../state/people";
 import { me, serverHistory } from "../state/session";
@@ -21,7 +21,7 @@ export function Quote({ chat, id }: { chat: string; id: string }) {
     };
     const load = () => attempt(getMessage(chat, id).then(show));
     load();
-    return onChange((chats) => chats.includes(chat) && load());
+    return onChange((chats) => chats.includes(chat) && (chats.messages?.get(chat)?.includes(id) ?? true) && load());
   }, [chat, id]);
   const thumbnail = useThumbnail(typeof message === "object" && isFile(message.body) ? message.body.media : undefined);
   if (typeof message !== "object") return <span class="quote">{message && <span class="muted">{serverHistory.value ? t("An earlier message") : t("The original message is not on this device")}</span>}</span>;

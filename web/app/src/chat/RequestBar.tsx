@@ -1,4 +1,4 @@
-import { isGroup } from "../history/model";
+import { isGroup } from "../../../client/src/internal";
 import { setBlocked } from "../panels/lists";
 import { showReport } from "../panels/showReport";
 import { chatOf } from "../state/chats";

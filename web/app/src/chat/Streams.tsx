@@ -1,4 +1,4 @@
-import { isGroup, type Message } from "../history/model";
+import { isGroup, type Message } from "../../../client/src/internal";
 import { nameOf } from "../state/people";
 import { streams } from "../state/streams";
 import { colorOf } from "../text/format";

@@ -1,5 +1,6 @@
+import type { Tick } from "@rookery/client/chats";
+import { isPlaceholder, isSuspect, type Body, type Message } from "../../../client/src/internal";
 import { whoCouldNotRead } from "../encryption/reports";
-import { isPlaceholder, isSuspect, type Body, type Message, type Tick } from "../history/model";
 import { summaryOf } from "../state/chats";
 import { describeWarning } from "../text/describe";
 import { t } from "../text/language";

@@ -1,10 +1,10 @@
 import { useSignal, useSignalEffect } from "@preact/signals";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { isNotice, tickOf, type Message } from "../history/model";
+import { hasCode, isNotice, type AppSnapshot } from "../../../client/src/internal";
 import { firstUnread, getMessage } from "../history/queries";
-import { chatOf, markRead } from "../state/chats";
+import { chatOf, parts, timelineOf } from "../state/chats";
 import { wantedMessage } from "../state/navigation";
-import { fetchAround, hasMoreOnServer } from "../state/past";
+import { reach } from "../state/past";
 import { sendCount } from "../state/sending";
 import { me, online } from "../state/session";
 import { formatDay, startOfDay } from "../text/format";
@@ -17,9 +17,8 @@ import { Bubble } from "./Bubble";
 import { MentionButton } from "./MentionButton";
 import { Scroller, type Place } from "./scroller";
 import { Streams } from "./Streams";
-import { openWindow } from "./window";
 
-/** The window moves when the user is this many pixels from its edge. */
+/** The next page is loaded when the user is this many pixels from the timeline's edge. */
 const preloadDistance = 900;
 /** Messages of one sender within this time are drawn as one run. */
 const runMs = 5 * 60_000;
@@ -35,37 +34,41 @@ function placeToResume(chat: string): Place | undefined {
 }
 
 export function Timeline({ chat }: { chat: string }) {
-  const view = useMemo(() => openWindow(chat), [chat]);
+  const timeline = useMemo(() => timelineOf(chat), [chat]);
+  /** Empty until the timeline is at the place where the chat opens. */
+  const snapshot = useSignal<AppSnapshot | undefined>(undefined);
   const box = useRef<HTMLDivElement>(null);
   const scroller = useRef<Scroller | undefined>(undefined);
   const moving = useRef(false);
   const atEnd = useSignal(true);
   const [divider, setDivider] = useState<{ id: string; count: number }>();
   const [target, setTarget] = useState<{ id: string; flash: boolean; offset?: number }>();
-  const slice = view.slice.value;
+  const shown = snapshot.value;
   const summary = chatOf(chat);
-  const moreOnServer = hasMoreOnServer(summary, slice?.messages[0]?.position);
 
   const readIfSeen = () => {
-    if (view.slice.peek() && scroller.current?.pinned && scroller.current.visible && document.hasFocus()) attempt(markRead(chat));
+    if (snapshot.peek() && scroller.current?.pinned && scroller.current.visible && document.hasFocus()) attempt(timeline.markRead());
   };
   useEffect(readIfSeen, [summary?.stranger]);
   const followScroller = () => {
     atEnd.value = scroller.current?.pinned ?? true;
-    if (atEnd.peek()) view.follow();
-    else view.hold();
+    parts().pin(chat, atEnd.peek());
   };
-  const showMessage = async (message: Message, flash: boolean, offset?: number) => {
-    if (scroller.current) scroller.current.pinned = false;
+  const setPinned = (pinned: boolean) => {
+    if (scroller.current) scroller.current.pinned = pinned;
+  };
+  const showMessage = async (id: string, flash: boolean, offset?: number) => {
+    setPinned(false);
     moving.current = true;
-    if (message.fetched) for (const side of ["before", "after"] as const) await view.fetch(message.position, side);
-    await view.moveTo(message.position).finally(() => (moving.current = false));
-    setTarget({ id: message.id, flash, offset });
+    await timeline.jumpTo(id).finally(() => (moving.current = false));
+    snapshot.value = timeline.getSnapshot();
+    setTarget({ id, flash, offset });
   };
-  const toEnd = () => {
-    if (scroller.current) scroller.current.pinned = true;
+  const toEnd = async () => {
+    setPinned(true);
     followScroller();
-    attempt(view.load());
+    await timeline.jumpToEnd();
+    snapshot.value = timeline.getSnapshot();
   };
 
   useLayoutEffect(() => {
@@ -82,42 +85,38 @@ export function Timeline({ chat }: { chat: string }) {
     const wanted = wantedMessage.peek();
     const open = async () => {
       // The unread messages may reach back beyond what has been fetched.
-      if (summary?.last?.fetched && summary.unread.length > 0) await view.fetch("~", "before", summary.unread.length);
+      if (summary?.last?.fetched && summary.unread.length > 0) await reach(chat, "~", "before", summary.unread.length).catch(() => undefined);
       const first = summary && (await firstUnread(summary, me()));
       if (first) setDivider({ id: first.id, count: summary.unread.length });
 
       const place = wanted ? undefined : placeToResume(chat);
       const resumed = place && (await getMessage(chat, place.id));
-      if (resumed) return showMessage(resumed, false, place.offset);
-      if (!wanted) await (first ? showMessage(first, false) : view.load());
-      if (document.hasFocus()) await markRead(chat);
+      if (resumed) return showMessage(resumed.id, false, place.offset);
+      if (!wanted) await (first ? showMessage(first.id, false) : toEnd());
+      if (document.hasFocus()) await timeline.markRead();
     };
     attempt(open());
 
     addEventListener("focus", readIfSeen);
     const stops = [
-      view.watch(),
-      () => view.slice.peek() && leftAt.set(chat, { place: scroller.current?.place, sends: sendCount(chat).peek() }),
+      timeline.subscribe(() => snapshot.peek() && (snapshot.value = timeline.getSnapshot())),
+      () => snapshot.peek() && leftAt.set(chat, { place: scroller.current?.place, sends: sendCount(chat).peek() }),
       () => resizes.disconnect(),
       () => removeEventListener("focus", readIfSeen),
     ];
     return () => stops.forEach((stop) => stop());
   }, []);
 
-  useEffect(() => void view.fetch(), [online.value, summary?.spans === undefined]);
-
   useSignalEffect(() => {
     const id = wantedMessage.value;
     if (!id) return;
     wantedMessage.value = undefined;
-    const show = async () => {
-      if (!(await getMessage(chat, id))) await fetchAround(chat, id).catch(toastError);
-      const message = await getMessage(chat, id);
-      if (message) return showMessage(message, true);
-      toast(t("That message is not on this device."));
-      await view.load();
+    const stay = async (error: unknown) => {
+      if (hasCode(error, "not_found")) toast(t("That message is not on this device."));
+      else toastError(error);
+      if (atEnd.peek()) await toEnd();
     };
-    attempt(show());
+    attempt(showMessage(id, true).catch(stay));
   });
 
   // The page still shows the previous render here.
@@ -125,66 +124,66 @@ export function Timeline({ chat }: { chat: string }) {
   useLayoutEffect(() => scroller.current?.restore());
   useLayoutEffect(() => {
     if (!target) return;
-    const element = scroller.current?.reveal(target.id, view.slice.peek()?.hasNewer ?? false, target.offset);
+    const element = scroller.current?.reveal(target.id, snapshot.peek()?.hasNewer ?? false, target.offset);
     if (box.current?.querySelector(".quote-button:focus-visible")) element?.querySelector<HTMLElement>(".message-menu")?.focus({ preventScroll: true });
     if (target.flash) element?.animate({ backgroundColor: ["#2fb59c66", "#2fb59c66", "transparent"] }, 1800);
     followScroller();
   }, [target]);
-  useEffect(readIfSeen, [summary?.received, summary?.seen, atEnd.value, slice === undefined]);
+  useEffect(readIfSeen, [summary?.received, summary?.seen, atEnd.value, shown === undefined]);
 
   // The user's new message brings the view to the end.
   const sends = sendCount(chat).value;
   useEffect(() => {
-    if (!slice) return;
+    if (!shown) return;
     setDivider(undefined);
-    toEnd();
+    attempt(toEnd());
   }, [sends]);
 
   const onScroll = () => {
     const { current } = scroller;
-    if (!current || !slice) return;
-    current.scrolled(slice.hasNewer);
+    if (!current || !shown) return;
+    current.scrolled(shown.hasNewer);
     if (moving.current) return;
     followScroller();
-    const up = (slice.hasOlder || (moreOnServer && view.fetching.peek() === "done")) && current.toTop < preloadDistance;
-    if (current.pinned || !(up || (slice.hasNewer && current.toEnd < preloadDistance))) return;
+    const up = (shown.hasOlderHere || (shown.hasOlder && !shown.loading && !shown.failed)) && current.toTop < preloadDistance;
+    if (current.pinned || !(up || (shown.hasNewer && current.toEnd < preloadDistance))) return;
     moving.current = true;
-    attempt((up ? view.older() : view.newer()).finally(() => (moving.current = false)));
+    attempt((up ? timeline.loadOlder() : timeline.loadNewer()).finally(() => (moving.current = false)));
   };
 
+  const messages = useMemo(() => shown?.messages.map(({ row }) => row), [shown?.messages]);
   const rows: Row[] = [];
   // Tab leads to this one, and the arrow keys to the others.
-  const lastBubble = slice?.messages.findLast(({ body }) => !isNotice(body));
+  const lastBubble = messages?.findLast(({ body }) => !isNotice(body));
   // One notice stands for all that the server has encrypted.
   let sealed = summary?.sealed?.at(-1)?.clock;
-  slice?.messages.forEach((message, i) => {
-    const previous = slice.messages[i - 1];
+  shown?.messages.forEach(({ row: message, tick }, i) => {
+    const previous = messages?.[i - 1];
     if (sealed && sealed < message.position) {
-      if (previous ?? !slice.hasOlder) rows.push(<Label key="sealed" text={sealedText} />);
+      if (previous ?? !shown.hasOlderHere) rows.push(<Label key="sealed" text={sealedText} />);
       sealed = undefined;
     }
     const newDay = !previous || startOfDay(previous.time) !== startOfDay(message.time);
     if (newDay) rows.push(<Label key={`day ${message.id}`} text={formatDay(message.time)} />);
     if (message.id === divider?.id) rows.push(<Label key="unread" text={plural(divider.count, "{count} unread message", "{count} unread messages")} class="divider" />);
     const first = newDay || previous.from !== message.from || isNotice(previous.body) || message.time - previous.time > runMs;
-    const tick = message.from === me() ? tickOf(message, summary) : undefined;
     addBubble(rows, <Bubble key={message.id} message={message} first={first} last={message === lastBubble} tick={tick} />, message, previous);
   });
-  if (sealed && slice && !slice.hasNewer) rows.push(<Label key="sealed" text={sealedText} />);
+  if (sealed && shown && !shown.hasNewer) rows.push(<Label key="sealed" text={sealedText} />);
   const unread = summary?.unread.length ?? 0;
 
   return (
     <div class="timeline">
       <div ref={box} class="scroller" role="log" aria-label={t("Messages")} aria-live="off" tabIndex={0} onScroll={onScroll} onKeyDown={stepThroughMessages}>
         <div class="messages">
-          {slice && !slice.hasOlder && (moreOnServer ? <Earlier view={view} /> : rows.length === 0 && <Label text={t("No messages here yet.")} />)}
+          {shown && !shown.hasOlderHere && (shown.hasOlder ? <Earlier shown={shown} load={() => attempt(timeline.loadOlder())} /> : rows.length === 0 && <Label text={t("No messages here yet.")} />)}
           {rows.map(renderRow)}
-          {slice && !slice.hasNewer && <Streams chat={chat} shown={slice.messages} />}
+          {messages && !shown?.hasNewer && <Streams chat={chat} shown={messages} />}
         </div>
       </div>
-      <MentionButton chat={chat} box={box} shown={slice?.messages} />
+      <MentionButton chat={chat} box={box} shown={messages} />
       {!atEnd.value && (
-        <button type="button" class="icon-button to-end" aria-label={t("Go to the newest message")} onClick={toEnd}>
+        <button type="button" class="icon-button to-end" aria-label={t("Go to the newest message")} onClick={() => attempt(toEnd())}>
           <Icon name="down" />
           {unread > 0 && <span class="badge">{unread}</span>}
         </button>
@@ -193,14 +192,14 @@ export function Timeline({ chat }: { chat: string }) {
   );
 }
 
-function Earlier({ view }: { view: ReturnType<typeof openWindow> }) {
+function Earlier({ shown, load }: { shown: AppSnapshot; load: () => void }) {
   if (!online.value) return <Label text={t("Earlier messages need a connection.")} />;
-  if (view.fetching.value === "running") return <Label text={t("Loading earlier messages…")} />;
+  if (shown.loading) return <Label text={t("Loading earlier messages…")} />;
   return (
     <div class="notice">
       <span>
-        {view.fetching.value === "failed" && `${t("The server did not send the history.")} `}
-        <button type="button" class="link-button" onClick={() => attempt(view.older())}>{t("Load earlier messages")}</button>
+        {shown.failed && `${t("The server did not send the history.")} `}
+        <button type="button" class="link-button" onClick={load}>{t("Load earlier messages")}</button>
       </span>
     </div>
   );

@@ -1,5 +1,5 @@
+import { resetProblem } from "../../../client/src/internal";
 import { isRefusal, lockOf } from "../encryption/state";
-import { resetProblem } from "../history/model";
 import { chatOf, chatTitle } from "../state/chats";
 import { settleRefusedChanges } from "../state/sending";
 import { describeError } from "../text/errors";

@@ -1,15 +1,15 @@
 // The menus of a conversation and of a message.
+import { isFile, isUserId, mayEdit, pollOf, textOf, timerAt, type Message } from "../../../client/src/internal";
 import { checkLock } from "../encryption/state";
-import { isFile, isUserId, mayEdit, pollOf, textOf, timerAt, type Message } from "../history/model";
 import { getMessage } from "../history/queries";
 import { arrangeMenu } from "../list/arrange";
 import { showReport } from "../panels/showReport";
 import { plugins } from "../plugins";
 import { vault } from "../recovery/state";
-import { chatOf, clearChat, isChannel, whyReadOnly } from "../state/chats";
+import { chatOf, clearChat, isChannel, timelineOf, whyReadOnly } from "../state/chats";
 import { draftOf, updateDraft, type Draft } from "../state/drafts";
 import { closeChat, openChatId } from "../state/navigation";
-import { amendMessage, removeMessage, send } from "../state/sending";
+import { removeMessage, send, sendChange } from "../state/sending";
 import { checkHistory, patiently } from "../state/past";
 import { client, me, requireConnection, serverHistory } from "../state/session";
 import { isStarred, setStarred } from "../state/stars";
@@ -76,7 +76,7 @@ function chooseTimer(chat: string): void {
 /** Sets the user's reaction, or removes it if it is this emoji already. */
 export function react(message: Message, emoji: string): void {
   const same = message.reactions?.some((reaction) => reaction.user === me() && reaction.emoji === emoji);
-  attempt(amendMessage(message, { type: "reaction", emoji: same ? "" : emoji }));
+  attempt(timelineOf(message.chat).react(message.id, same ? "" : emoji));
 }
 
 export function mayForward({ state, body }: Message): boolean {
@@ -172,13 +172,13 @@ function askToRemove({ length }: Message[]): Promise<boolean> {
 }
 
 async function deleteEverywhere(message: Message): Promise<void> {
-  if (message.from === me()) return amendMessage(message, { type: "delete" });
+  if (message.from === me()) return timelineOf(message.chat).delete(message.id);
   requireConnection();
   const lock = await checkLock(message.chat);
   if (!lock) throw new Error(t("the app could not get the keys for this chat. Try again later"));
   if (lock === "plain") return client().history.remove(message.chat, message.id);
   // In an encrypted chat, devices obey only the admin's own message.
-  await amendMessage(message, { type: "delete" });
+  await sendChange(message, { type: "delete" });
   await client().recovery.forgetMessages(message.chat, [message.id]);
 }
 

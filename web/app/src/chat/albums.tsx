@@ -1,6 +1,6 @@
 // Shows photos that were sent together as one grid. Each stays a message, with its own menu and reactions.
 import type { VNode } from "preact";
-import { isSuspect, textOf, type Message } from "../history/model";
+import { isSuspect, textOf, type Message } from "../../../client/src/internal";
 import "./albums.css";
 
 /** Each photo is sent once it is uploaded, so those of one album have different times. */

@@ -1,8 +1,7 @@
-import { isGroup, isSuspect } from "../history/model";
+import { isGroup, isSuspect } from "../../../client/src/internal";
 import { getMessage } from "../history/queries";
-import { plugins } from "../plugins";
 import { onArrival } from "../state/arrivals";
-import { chatTitle, isChannel, isStranger, summaryOf } from "../state/chats";
+import { chatTitle, isChannel, isMuted, isStranger, summaryOf } from "../state/chats";
 import { openChatId } from "../state/navigation";
 import { loadNames, nameOf } from "../state/people";
 import { describeWarning } from "../text/describe";
@@ -12,7 +11,7 @@ import { attempt } from "../ui/toast";
 
 async function announceMessage(chat: string, id: string): Promise<void> {
   const open = chat === openChatId.value;
-  if (document.hidden || (!open && (plugins.isMuted(chat) || isChannel(chat)))) return;
+  if (document.hidden || (!open && (isMuted(chat) || isChannel(chat)))) return;
   const message = await getMessage(chat, id);
   if (!message || message.body.type === "deleted") return;
   await loadNames([message.from, ...(message.mentions ?? [])]);

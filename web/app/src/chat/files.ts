@@ -1,9 +1,8 @@
 import type { Media } from "@rookery/client";
 import { useEffect, useMemo } from "preact/hooks";
-import { downloadFile } from "../../../client/src/chats/files";
+import { downloadFile, type Message } from "../../../client/src/internal";
 import { model } from "../history/database";
 import { getFile } from "../history/queries";
-import type { Message } from "../history/model";
 import { keyedSignals } from "../state/keyed";
 import { safeBlob } from "../text/files";
 import { t } from "../text/language";

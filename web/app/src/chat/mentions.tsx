@@ -1,5 +1,5 @@
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import { isGroup } from "../history/model";
+import { isGroup } from "../../../client/src/internal";
 import { isChannel } from "../state/chats";
 import { knownName, nameOf } from "../state/people";
 import { client, me } from "../state/session";

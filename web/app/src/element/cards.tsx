@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { isSuspect, type Message } from "../history/model";
+import { isSuspect, type Message } from "../../../client/src/internal";
 import { host } from "../site";
 import { t } from "../text/language";
 import type { CustomMessage, Renderer, Renderers } from "./contract";

@@ -1,9 +1,7 @@
 // The element's device. All elements and tabs of one site share one for each user.
 import { Client, RookeryError, type Credentials } from "@rookery/client";
-import { readMessages, storeNames, tablesOf } from "../../../client/src/chats/storage/indexeddb";
-import { saveChat } from "../../../client/src/chats/storage/writer";
+import { newChat, readMessages, saveChat, storeNames, tablesOf } from "../../../client/src/internal";
 import { storage } from "../history/database";
-import { newChat } from "../history/model";
 import { draftPrefix } from "../state/drafts";
 import { lostDevice } from "../state/lostDevice";
 import { accountPrefix, deletionsKey, eraseAccount, followClient, isUnlinked, store } from "../state/session";

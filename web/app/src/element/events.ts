@@ -1,6 +1,6 @@
 // Tells the page what happens in the user's conversations.
 import { computed } from "@preact/signals";
-import { isAmendment, isSuspect, waitsForRecipient } from "../history/model";
+import { isAmendment, isSuspect, waitsForRecipient } from "../../../client/src/internal";
 import { chatList } from "../state/chats";
 import { client } from "../state/session";
 import type { Host } from "./contract";

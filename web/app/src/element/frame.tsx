@@ -1,6 +1,7 @@
 // Starts the app inside an element's frame, and serves the element's calls.
 import { signal } from "@preact/signals";
-import { isGroup, newId, RookeryError, type Content } from "@rookery/client";
+import { isGroup, RookeryError } from "@rookery/client";
+import type { MessageContent } from "@rookery/client/chats";
 import type { VNode } from "preact";
 import { preloadChats } from "../chat/preload";
 import { getMessage } from "../history/queries";
@@ -8,7 +9,7 @@ import { Shell } from "../Shell";
 import { host, site } from "../site";
 import { chatOf, refreshGroup } from "../state/chats";
 import { closeChat } from "../state/navigation";
-import { amendMessage, send } from "../state/sending";
+import { send, sendChange } from "../state/sending";
 import { client, connection, forgetAccount, logout, mayBeLifted, me, storageFull, store } from "../state/session";
 import { describeUnsent } from "../state/unsent";
 import { describeError } from "../text/errors";
@@ -44,10 +45,9 @@ export function embed(start: () => Promise<void>): VNode {
   owner.attach({
     update: () => update(owner),
     async send(content, conversation) {
-      const [checked, id] = [contentOf(content), newId()];
+      const checked = contentOf(content);
       await entered;
-      await send(conversation, checked, undefined, id);
-      return id;
+      return send(conversation, checked);
     },
     async edit(id, content, conversation) {
       const checked = contentOf(content);
@@ -144,16 +144,16 @@ async function leave(): Promise<void> {
 }
 
 /** Other devices would ignore an edit of anybody else's message, or one that overtakes its target. */
-async function replaceCustom(conversation: string, id: string, content: Content): Promise<void> {
+async function replaceCustom(conversation: string, id: string, content: MessageContent): Promise<void> {
   if (content.type !== "text" || !content.custom) throw new RookeryError("invalid_argument", "content must be an object with the strings type and text");
   const target = await getMessage(conversation, id);
   const isCustom = target?.body.type === "text" && target.body.custom;
   if (!isCustom || target.from !== me()) throw new RookeryError("invalid_argument", "id must name the user's own custom message in this conversation");
   if (target.state && target.state !== "queued") throw new RookeryError("failed_precondition", "the message has not been sent");
-  await amendMessage(target, { type: "edit", text: content.text, custom: content.custom });
+  await sendChange(target, { type: "edit", text: content.text, custom: content.custom });
 }
 
-function contentOf(content: string | Custom): Content {
+function contentOf(content: string | Custom): MessageContent {
   if (typeof content === "string" && content.trim()) return { type: "text", text: content };
   // The copy keeps the page's later changes out of the message.
   const { type, data, text } = Object(JSON.parse(JSON.stringify(content ?? null))) as Partial<Custom>;

@@ -1,6 +1,6 @@
 // The dialogs that approve devices and compare safety numbers.
 import { useRef, useState } from "preact/hooks";
-import { isGroup } from "../history/model";
+import { isGroup } from "../../../client/src/internal";
 import { Check, copy, Form, Pending, useLoad } from "../panels/parts";
 import { QrCode } from "../panels/QrCode";
 import { askForKey } from "../recovery/beginRestore";

@@ -2,7 +2,7 @@
 import { useComputed } from "@preact/signals";
 import type { Protection } from "@rookery/client";
 import { useEffect } from "preact/hooks";
-import { isSuspect, type Message } from "../history/model";
+import { isSuspect, type Message } from "../../../client/src/internal";
 import { chatOf, everyChat } from "../state/chats";
 import { client, me } from "../state/session";
 import { describeWarning } from "../text/describe";

@@ -1,5 +1,5 @@
 // Who could not read what the user has sent, as the list of chats says it too.
-import { nobody, type Chat, type Message } from "../history/model";
+import { nobody, type Chat, type Message } from "../../../client/src/internal";
 import { nameOf, profileOf } from "../state/people";
 import { me } from "../state/session";
 import { listUsers, maxReaders } from "../text/describe";

@@ -1,8 +1,8 @@
 // What this tab knows about encryption. The answers come from the client, which may have to wait for the server.
 import { computed, effect, signal, untracked } from "@preact/signals";
 import { RookeryError, type EncryptionStatus } from "@rookery/client";
+import { isGroup } from "../../../client/src/internal";
 import { write } from "../history/database";
-import { isGroup } from "../history/model";
 import { messagesFrom } from "../history/queries";
 import { chatOf, everyChat, isChannel } from "../state/chats";
 import { coalesce, keyedSignals } from "../state/keyed";

@@ -1,12 +1,12 @@
 // What both sides see of a message or a change that its recipient could not read.
 import { RookeryError } from "@rookery/client";
 import { useState } from "preact/hooks";
+import { closeReports, isContent, isGroup, lostChanges, pollOf, textOf, timerAt, type Amendment, type Message, type SentChange } from "../../../client/src/internal";
 import { write } from "../history/database";
-import { closeReports, isContent, isGroup, lostChanges, pollOf, textOf, timerAt, type Amendment, type Message, type SentChange } from "../history/model";
 import { chatOf } from "../state/chats";
 import { wantedMessage } from "../state/navigation";
 import { nameOf } from "../state/people";
-import { amendMessage, sendCopy } from "../state/sending";
+import { sendChange, sendCopy } from "../state/sending";
 import { client, me, requireConnection } from "../state/session";
 import { listUsers } from "../text/describe";
 import { t } from "../text/language";
@@ -86,7 +86,7 @@ export function LostChanges({ message }: { message: Message }) {
     return (
       <p key={id} class="failure">
         {users ? whoLacksChange(type, users, message) : t("Your change to this message was not delivered")}.{" "}
-        <Action label={t("Send again")} run={() => attempt(amendMessage(message, currentChange(type, message)))} />
+        <Action label={t("Send again")} run={() => attempt(sendChange(message, currentChange(type, message)))} />
       </p>
     );
   });

@@ -1,9 +1,6 @@
 // The app's database, and the SDK's model on it.
 import { signal } from "@preact/signals";
-import type { Model } from "../../../client/src/chats/model";
-import { IndexedDBStorage, type StoreName } from "../../../client/src/chats/storage/indexeddb";
-import type { Writer } from "../../../client/src/chats/storage/writer";
-import { resultOf } from "../../../client/src/indexeddb";
+import { IndexedDBStorage, resultOf, type Model, type StoreName, type Writer, type Written } from "../../../client/src/internal";
 import { scoped } from "../site";
 
 /** This page found no history, and began one. */
@@ -46,7 +43,7 @@ export async function reloadOtherTabs(): Promise<void> {
 }
 
 /** Reports the conversations that any tab has changed. It returns a function that stops this. */
-export function onChange(listener: (chats: string[]) => void): () => void {
+export function onChange(listener: (chats: Written) => void): () => void {
   return model().written.add(listener);
 }
 

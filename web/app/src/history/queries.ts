@@ -1,9 +1,6 @@
 // What the views ask of the stored messages.
-import { readMessage, type StoredMessage } from "../../../client/src/chats/storage/format";
-import { within } from "../../../client/src/chats/storage/indexeddb";
-import { resultOf } from "../../../client/src/indexeddb";
+import { canBeUnread, chatEnd, isMentioned, isWorthKeeping, readMessage, resultOf, within, type Chat, type Message, type StoredMessage } from "../../../client/src/internal";
 import { request, storage } from "./database";
-import { canBeUnread, chatEnd, isMentioned, isWorthKeeping, type Chat, type Message } from "./model";
 
 export const storedChats = () => storage.read((tables) => tables.chats());
 export const getMessage = (chat: string, id: string) => storage.read((tables) => tables.message(chat, id));

@@ -1,8 +1,7 @@
 import { useComputed } from "@preact/signals";
+import { hasMark, isGroup, isNotice, tickOf, type Chat } from "../../../client/src/internal";
 import { Summary, Ticks } from "../chat/Summary";
 import { openReport } from "../encryption/reports";
-import { hasMark, isGroup, isNotice, tickOf, type Chat } from "../history/model";
-import { plugins } from "../plugins";
 import { chatTitle, isChannel } from "../state/chats";
 import { draftOf } from "../state/drafts";
 import { openChat, openChatId } from "../state/navigation";
@@ -20,7 +19,7 @@ import { isUnread } from "./arrange";
 export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
   const { id, time } = chat;
   const unread = chat.unread.length;
-  const muted = plugins.isMuted(id);
+  const muted = chat.mute !== undefined;
   const report = openReport(chat);
   // Opening a chat renders two rows, and not all.
   const current = useComputed(() => openChatId.value === id).value;

@@ -1,4 +1,4 @@
-import { hasMark } from "../history/model";
+import { hasMark } from "../../../client/src/internal";
 import { chatList } from "../state/chats";
 import { plural, t } from "../text/language";
 import { filter, isUnread, setFilter } from "./arrange";

@@ -1,4 +1,4 @@
-import type { Chat } from "../history/model";
+import type { Chat } from "../../../client/src/internal";
 import { openPanel } from "../state/navigation";
 import { requests } from "../state/requests";
 import { t } from "../text/language";

@@ -1,7 +1,7 @@
 import { RookeryError, type Message as Accepted } from "@rookery/client";
 import { useEffect, useState } from "preact/hooks";
+import { isSuspect, isUserId, type Message } from "../../../client/src/internal";
 import { onChange } from "../history/database";
-import { isSuspect, isUserId, type Message } from "../history/model";
 import { searchMessages } from "../history/queries";
 import { searchText } from "../text/searchText";
 import { chatList, chatSearchText, chatTitle } from "../state/chats";

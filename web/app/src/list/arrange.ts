@@ -1,6 +1,6 @@
 // Which chats the list shows, in which order, and the menu items that change that.
 import { computed, signal } from "@preact/signals";
-import { hasMark, type Chat } from "../history/model";
+import { hasMark, type Chat } from "../../../client/src/internal";
 import { chatList, isStranger, markRead } from "../state/chats";
 import { setMarks } from "../state/marks";
 import { closeChat, openChatId } from "../state/navigation";

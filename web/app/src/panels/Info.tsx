@@ -1,5 +1,5 @@
+import { isGroup } from "../../../client/src/internal";
 import { showEncryption } from "../encryption/marks";
-import { isGroup } from "../history/model";
 import { nameOf, presenceText, profileOf } from "../state/people";
 import { client, may, me } from "../state/session";
 import { t } from "../text/language";

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
 import { serverTime } from "../history/clock";
 import { formatUnit } from "../text/format";
+import { isMuted, timelineOf } from "../state/chats";
 import { t } from "../text/language";
 import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
-import { muted, setMuted } from "./lists";
 import { ActionRow, Choices, Form } from "./parts";
 
 const HOUR_MS = 3_600_000;
@@ -12,7 +12,7 @@ const periods = { hour: HOUR_MS, day: 8 * HOUR_MS, week: 168 * HOUR_MS, always: 
 
 export function MuteDialog({ chat }: { chat: string }) {
   const [period, setPeriod] = useState<keyof typeof periods>("day");
-  const submit = () => setMuted(chat, true, periods[period] ? serverTime() + periods[period] : undefined).then(closeDialog);
+  const submit = () => timelineOf(chat).mute(periods[period] ? serverTime() + periods[period] : undefined).then(closeDialog);
   return (
     <Dialog title={t("Mute notifications")}>
       <Form action={t("Mute")} submit={submit}>
@@ -23,8 +23,8 @@ export function MuteDialog({ chat }: { chat: string }) {
 }
 
 export function MuteRow({ chat }: { chat: string }) {
-  return muted.value.includes(chat) ? (
-    <ActionRow icon="bellOff" label={t("Unmute")} hint={t("Notifications are muted")} run={() => attempt(setMuted(chat, false))} />
+  return isMuted(chat) ? (
+    <ActionRow icon="bellOff" label={t("Unmute")} hint={t("Notifications are muted")} run={() => attempt(timelineOf(chat).unmute())} />
   ) : (
     <ActionRow icon="bell" label={t("Mute notifications")} run={() => showDialog(<MuteDialog chat={chat} />)} />
   );

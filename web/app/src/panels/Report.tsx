@@ -1,5 +1,5 @@
 import type { Content } from "@rookery/client";
-import { isContent, isFile, isNotice, isPlaceholder, type Message } from "../history/model";
+import { isContent, isFile, isNotice, isPlaceholder, type Message } from "../../../client/src/internal";
 import { messagesFrom, positionBefore } from "../history/queries";
 import { summaryOf } from "../state/chats";
 import { nameOf } from "../state/people";

@@ -1,17 +1,16 @@
-// The user's contacts, blocks and mutes. The server announces no changes to them, so the
+// The user's contacts and blocks. The server announces no changes to them, so the
 // app fetches them after it connects, when the user returns to it, and when another tab or device has marked a change.
 import { computed, effect, signal, type Signal } from "@preact/signals";
-import { chatOf } from "../state/chats";
+import { chatOf, parts } from "../state/chats";
 import { coalesce } from "../state/keyed";
 import { setMarks } from "../state/marks";
 import { patiently } from "../state/past";
-import { afterConnecting, roughly } from "../state/reconnects";
+import { afterConnecting } from "../state/reconnects";
 import { client, me, online } from "../state/session";
 import { attempt } from "../ui/toast";
 
 export const contacts = signal<string[]>([]);
 export const blocked = signal<string[]>([]);
-export const muted = signal<string[]>([]);
 /** The users whose messages this user has read or answered, on any device. */
 export const accepted = signal<string[]>([]);
 
@@ -32,12 +31,10 @@ function fetchInto(list: Signal<string[]>, request: Promise<string[]>): Promise<
 export const refreshLists = coalesce(async () => {
   refreshedAt = Date.now();
   const conversations = patiently(() => client().conversations.list({ last: false }));
-  const having = async (mark: "muted" | "accepted") => (await conversations).filter((c) => c[mark]).map((c) => c.conversation);
   await Promise.all([
     fetchInto(contacts, patiently(() => client().contacts.list())),
     fetchInto(blocked, patiently(() => client().account.blocked())),
-    fetchInto(muted, having("muted")),
-    fetchInto(accepted, having("accepted")),
+    fetchInto(accepted, conversations.then((all) => all.filter((c) => c.accepted).map((c) => c.conversation))),
   ]);
 });
 
@@ -47,12 +44,11 @@ export function followLists(): void {
   effect(() => {
     if (version.value && online.peek()) void refreshLists();
   });
-  const refreshIfOld = () => {
-    if (online.peek() && Date.now() - refreshedAt >= REFRESH_AFTER_MS) void refreshLists();
-  };
-  addEventListener("focus", refreshIfOld);
-  // A mute may run out while the app stays in the background.
-  setInterval(() => muted.peek().length > 0 && refreshIfOld(), roughly(5 * REFRESH_AFTER_MS));
+  addEventListener("focus", () => {
+    if (!online.peek() || Date.now() - refreshedAt < REFRESH_AFTER_MS) return;
+    void refreshLists();
+    parts().refreshMutes();
+  });
 }
 
 function put(list: Signal<string[]>, id: string, on: boolean): void {
@@ -68,9 +64,4 @@ export async function setContact(user: string, on: boolean): Promise<void> {
 export async function setBlocked(user: string, on: boolean): Promise<void> {
   await (on ? client().account.block(user) : client().account.unblock(user));
   put(blocked, user, on);
-}
-
-export async function setMuted(chat: string, on: boolean, until?: number): Promise<void> {
-  await (on ? client().conversations.mute(chat, until) : client().conversations.unmute(chat));
-  put(muted, chat, on);
 }

@@ -1,19 +1,18 @@
 // A chat's notification shows its newest unread message, as that is now.
+import { isGroup, isMentioned, isSuspect, type Message } from "../../../client/src/internal";
 import type { Notice } from "../../../worker/src/messages";
 import { onChange } from "../history/database";
-import { isGroup, isMentioned, isSuspect, type Message } from "../history/model";
 import { lastUnread } from "../history/queries";
-import { chatTitle, isChannel, summaryOf } from "../state/chats";
+import { chatTitle, isChannel, isMuted, summaryOf } from "../state/chats";
 import { coalesce } from "../state/keyed";
 import { loadNames, nameOf } from "../state/people";
 import { me } from "../state/session";
 import { describeWarning } from "../text/describe";
 import { attempt } from "../ui/toast";
-import { muted } from "./lists";
 import { notifiedChats, notify, tellWorker, wanted } from "./notifications";
 
 function notifies({ chat, mentions }: Message): boolean {
-  return !isChannel(chat) && (!muted.value.includes(chat) || (isGroup(chat) && isMentioned(me(), mentions)));
+  return !isChannel(chat) && (!isMuted(chat) || (isGroup(chat) && isMentioned(me(), mentions)));
 }
 
 function noticeOf(message: Message): Notice {

@@ -6,7 +6,6 @@ import { chatList } from "../state/chats";
 import { openChat, openChatId } from "../state/navigation";
 import { accountPrefix, client, online } from "../state/session";
 import { t } from "../text/language";
-import { muted } from "./lists";
 
 const supported = "serviceWorker" in navigator && "Notification" in globalThis;
 
@@ -54,7 +53,7 @@ let closing = false;
 
 export function followNotifications(): void {
   if (!supported) return;
-  effect(() => setBadge(chatList.value.reduce((sum, { id, unread }) => sum + (muted.value.includes(id) ? 0 : unread.length), 0)));
+  effect(() => setBadge(chatList.value.reduce((sum, { mute, unread }) => sum + (mute ? 0 : unread.length), 0)));
   navigator.serviceWorker.addEventListener("message", (event: MessageEvent<{ open: string }>) => openChat(event.data.open));
   if (wanted()) notifications.value = "page";
   if (wanted() || localStorage.getItem(answeredKey)) answerOffer();

@@ -1,7 +1,7 @@
 // Finding and choosing users.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { isGroup } from "../history/model";
+import { isGroup } from "../../../client/src/internal";
 import { site } from "../site";
 import { chatList, markAccepted } from "../state/chats";
 import { openChat } from "../state/navigation";

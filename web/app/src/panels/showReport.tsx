@@ -1,4 +1,4 @@
-import type { Message } from "../history/model";
+import type { Message } from "../../../client/src/internal";
 import { closeDialog, showDialog } from "../ui/Dialog";
 import { lazy } from "../ui/Panel";
 

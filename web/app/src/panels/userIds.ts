@@ -1,4 +1,4 @@
-import { isUserId } from "../history/model";
+import { isUserId } from "../../../client/src/internal";
 import { plainCode } from "../text/typed";
 
 /** The user ids that typed text may mean, the most literal first. Ids are case-sensitive, and keyboards capitalise. */

@@ -1,8 +1,7 @@
 // Finds out what a logout would erase the last copy of.
 import { signal } from "@preact/signals";
 import type { LinkedDevice, VaultStatus } from "@rookery/client";
-import { hasCode } from "../../../client/src/errors";
-import { isFile, type Message } from "../history/model";
+import { hasCode, isFile, type Message } from "../../../client/src/internal";
 import { patiently } from "../state/past";
 import { client } from "../state/session";
 import { exported } from "../transfer/history";

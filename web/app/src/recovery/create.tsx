@@ -1,6 +1,6 @@
 // Makes a recovery key, and shows it once.
 import { useState } from "preact/hooks";
-import { storedHistory, uploadExpiredFiles } from "../../../client/src/chats/vault";
+import { storedHistory, uploadExpiredFiles } from "../../../client/src/internal";
 import { saveBlob } from "../chat/files";
 import { model } from "../history/database";
 import { copy, Form } from "../panels/parts";

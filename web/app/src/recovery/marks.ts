@@ -1,7 +1,7 @@
 // Keeps pins, stars and ticks in the vault.
 import { computed, effect } from "@preact/signals";
+import { lastingEntries } from "../../../client/src/internal";
 import { storedChats } from "../history/queries";
-import { lastingEntries } from "../history/model";
 import { coalesce } from "../state/keyed";
 import { client } from "../state/session";
 import { vault } from "./state";

@@ -2,7 +2,7 @@
 import { decodeHistory, RookeryError } from "@rookery/client";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { trustChanged } from "../encryption/state";
-import { inTurn } from "../../../client/src/chats/start";
+import { inTurn } from "../../../client/src/internal";
 import { model } from "../history/database";
 import { getFile } from "../history/queries";
 import { Field, Form } from "../panels/parts";

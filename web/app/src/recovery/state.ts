@@ -1,9 +1,10 @@
 // What this tab knows about the vault, and the steps with a recovery key that a reload can interrupt.
 import { effect, signal, type Signal } from "@preact/signals";
 import type { VaultStatus } from "@rookery/client";
+import { roughly } from "../../../client/src/internal";
 import { deviceStatus } from "../encryption/state";
 import { coalesce } from "../state/keyed";
-import { afterConnecting, roughly } from "../state/reconnects";
+import { afterConnecting } from "../state/reconnects";
 import { accountPrefix, client } from "../state/session";
 
 export const vault = signal<VaultStatus | undefined>(undefined);

@@ -1,7 +1,7 @@
 // Tells every tab which messages have just arrived. What was sent before the connection began is a backlog, and is left out.
 import { effect } from "@preact/signals";
+import type { Message } from "../../../client/src/internal";
 import { serverTime } from "../history/clock";
-import type { Message } from "../history/model";
 import { scoped } from "../site";
 import { online } from "./session";
 

@@ -1,32 +1,43 @@
-// The conversations, as this tab sees them: the SDK's model as signals.
+// The conversations, as this tab sees them: the SDK's chats as signals.
 import { batch, computed, signal } from "@preact/signals";
 import type { StoredEvent } from "@rookery/client";
-import * as deleting from "../../../client/src/chats/deleting";
-import * as reading from "../../../client/src/chats/reading";
-import * as requests from "../../../client/src/chats/requests";
-import * as kinds from "../../../client/src/chats/rules/kinds";
-import { start, type Started } from "../../../client/src/chats/start";
-import * as groups from "../../../client/src/chats/sync/groups";
-import { serverTime } from "../history/clock";
-import { model, write } from "../history/database";
-import { isGroup, isOnList, localPosition, maySend, type Chat, type Message } from "../history/model";
+import { openChats, type Chats, type ChatSummary } from "@rookery/client/chats";
+import { appSetup, isGroup, isOnList, localPosition, maySend, partsOf, type AppOptions, type AppSetup, type AppTimeline, type Chat, type Message, type Model, type Parts } from "../../../client/src/internal";
+import * as sdk from "../../../client/src/internal";
+import { followClock, serverTime } from "../history/clock";
+import { model, setModel, storage, write } from "../history/database";
 import { describeMessage } from "../text/describe";
 import { t } from "../text/language";
-import { attempt, toast } from "../ui/toast";
+import { attempt, toast, toastError } from "../ui/toast";
 import { reportArrivals } from "./arrivals";
 import { draftOf, updateDraft } from "./drafts";
 import { keyedSignals } from "./keyed";
-import { mentionName, nameOf } from "./people";
-import { client, deletionsKey, me } from "./session";
+import { mentionName, nameOf, startPeople } from "./people";
+import { client, deletionsKey, eraseAccount, me, notes } from "./session";
 
+let opened: Chats | undefined;
+const listed = signal<readonly ChatSummary[]>([]);
+/** The stored rows, also of the conversations that are not listed. */
 const chats = keyedSignals<Chat | undefined>(() => undefined);
 const ids = signal<string[]>([]);
 
 /** The conversations of the list, newest first. Those that have only a draft come before all. */
 export const chatList = computed(() => {
   const drafted = everyChat().filter((chat) => !isOnList(chat) && !chat.stranger && draftOf(chat.id).text.trim());
-  return [...drafted, ...everyChat().filter(isOnList).sort((a, b) => b.time - a.time)];
+  return [...drafted, ...listed.value.flatMap(({ id }) => chatOf(id) ?? [])];
 });
+
+export function timelineOf(id: string): AppTimeline {
+  if (!opened) throw new Error("no user is logged in");
+  return opened.timeline(id) as AppTimeline;
+}
+
+/** For what the public API does not offer. */
+export function parts(): Parts {
+  const found = opened && partsOf.get(opened);
+  if (!found) throw new Error("no user is logged in");
+  return found;
+}
 
 /** The hidden conversations too. */
 export function everyChat(): Chat[] {
@@ -39,11 +50,15 @@ export function chatOf(id: string): Chat | undefined {
 
 /** Reports whether the user has yet to accept another user or a group, who until then learns nothing of the user's reading or typing, and cannot call. */
 export function isStranger(id: string): boolean {
-  return kinds.isStranger(id, chatOf(id), me());
+  return sdk.isStranger(id, chatOf(id), me());
 }
 
 export function isChannel(id: string): boolean {
-  return kinds.isChannel(chatOf(id));
+  return sdk.isChannel(chatOf(id));
+}
+
+export function isMuted(id: string): boolean {
+  return chatOf(id)?.mute !== undefined;
 }
 
 export function chatTitle(id: string): string {
@@ -77,12 +92,12 @@ function show(loaded: Chat[]): void {
   });
 }
 
-export const markAccepted = (users: string[]) => requests.markAccepted(model(), users);
-export const markRead = (id: string) => reading.markRead(model(), id);
-export const refreshGroup = (id: string) => groups.refreshGroup(model(), id);
+export const markAccepted = (users: string[]) => sdk.markAccepted(model(), users);
+export const markRead = (id: string) => timelineOf(id).markRead();
+export const refreshGroup = (id: string) => sdk.refreshGroup(model(), id);
 
 export async function clearChat(id: string): Promise<void> {
-  await deleting.clearChat(model(), id);
+  await timelineOf(id).clear();
   // A draft would keep a deleted chat on the list.
   if (!isGroup(id) || chatOf(id)?.left) updateDraft(id, { text: "", replyTo: undefined, edit: undefined });
 }
@@ -95,17 +110,34 @@ async function closePast(): Promise<void> {
   localStorage.setItem(deletionsKey, "yes");
 }
 
-/** Loads the conversations, and stores what arrives. The callbacks run in the one tab that holds the connection, `onStored` before the ack. */
-export async function startChats(onStored: (events: StoredEvent[]) => void, onUnread: (message: Message) => void): Promise<Started> {
-  model().loaded.add(show);
+async function prepare(created: Model): Promise<void> {
+  setModel(created);
+  followClock(created.serverTime);
+  created.loaded.add(show);
+  await startPeople();
   if (!localStorage.getItem(deletionsKey)) await closePast();
-  client().on("skipped", () => toast(t("This device was away for so long that some messages reached only your other devices.")));
+}
 
-  return start(model(), (events, unread) => {
+interface Callbacks extends Pick<AppSetup, "mayShareMarks" | "addContact"> {
+  /** These two run in the one tab that holds the connection, `onStored` before the ack. */
+  onStored: (events: StoredEvent[]) => void;
+  onUnread: (message: Message) => void;
+}
+
+/** Loads the conversations, and stores what arrives. */
+export async function startChats({ onStored, onUnread, ...callbacks }: Callbacks): Promise<void> {
+  client().on("skipped", () => toast(t("This device was away for so long that some messages reached only your other devices.")));
+  const followStored = (events: StoredEvent[], unread: Message[]) => {
     onStored(events);
     reportArrivals(unread);
     // A later event of the batch may have deleted a message, or marked it as read.
     const stillUnread = ({ chat, order }: Message) => chats(chat).peek()?.unread.includes(order);
     attempt(model().refresh().then(() => unread.filter(stillUnread).forEach(onUnread)));
-  });
+  };
+
+  const options: AppOptions = { onError: toastError, [appSetup]: { storage, notes, erase: eraseAccount, prepare, onStored: followStored, ...callbacks } };
+  opened = await openChats(client(), options);
+  const { list } = opened;
+  list.subscribe(() => (listed.value = list.getSnapshot()));
+  listed.value = list.getSnapshot();
 }

@@ -36,7 +36,7 @@ export function updateDraft(chat: string, change: Partial<Draft>): void {
 }
 
 /** Empties the composer at once, but keeps the stored draft until `send` has the message. A failure restores it. */
-export async function sendDraft(chat: string, send: (draft: Draft) => Promise<void>): Promise<void> {
+export async function sendDraft(chat: string, send: (draft: Draft) => Promise<unknown>): Promise<void> {
   const draft = drafts(chat).peek();
   drafts(chat).value = { text: "" };
   try {

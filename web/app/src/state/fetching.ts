@@ -1,9 +1,8 @@
 // Fetches files as they arrive, because the server deletes them after a while, whether or not their chat was opened.
 import { effect } from "@preact/signals";
 import { RookeryError } from "@rookery/client";
-import { inOneTab } from "../../../client/src/tab-lock";
+import { dueFiles, forgetUnfetched, inOneTab, isFile } from "../../../client/src/internal";
 import { request, write } from "../history/database";
-import { dueFiles, forgetUnfetched, isFile } from "../history/model";
 import { getMessage } from "../history/queries";
 import { host, scoped } from "../site";
 import { attempt } from "../ui/toast";

@@ -10,4 +10,4 @@ export function keyedSignals<T>(initial: (key: string) => T): (key: string) => S
   };
 }
 
-export { coalesce } from "../../../client/src/chats/tasks";
+export { coalesce } from "../../../client/src/internal";

@@ -1,19 +1,19 @@
 // Changes marks, and sends them to the user's other devices.
 import { computed, effect, untracked } from "@preact/signals";
 import type { StoredEvent } from "@rookery/client";
-import { markSharer } from "../../../client/src/chats/sync/marks";
+import { changeMark, hasMark, marksId, type Mark } from "../../../client/src/internal";
 import { deviceStatus } from "../encryption/state";
-import { model, write } from "../history/database";
-import { changeMark, hasMark, marksId, type Mark } from "../history/model";
+import { write } from "../history/database";
 import { startKeepingMarks, tryKeepMarks } from "../recovery/marks";
 import { attempt } from "../ui/toast";
-import { chatOf } from "./chats";
+import { chatOf, parts } from "./chats";
 import { openChatId } from "./navigation";
 import { client, connection, may, me } from "./session";
 
 let share = (): void => undefined;
 
 const canShare = computed(() => connection.value.synced && (deviceStatus.value?.approved === true || !may("encrypt")));
+export const mayShareMarks = () => canShare.peek();
 
 export async function setMarks(id: string, marks: Partial<Record<Mark, boolean>>): Promise<void> {
   await write(async (writer) => {
@@ -35,7 +35,7 @@ export function answerMarks(events: StoredEvent[]): void {
 }
 
 export function startMarks(): void {
-  share = markSharer(model(), () => canShare.peek());
+  share = parts().shareMarks;
   startKeepingMarks();
   const ask = `ask:${client().device}` as const;
   effect(() => {

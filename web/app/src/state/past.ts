@@ -1,12 +1,11 @@
 // What the views need of the server's history.
 import type { Message as Accepted } from "@rookery/client";
-import { fetchedMessage, type Side } from "../../../client/src/chats/rules/pages";
-import * as past from "../../../client/src/chats/sync/past";
+import { fetchedMessage, type Chat, type Message, type Side } from "../../../client/src/internal";
+import * as past from "../../../client/src/internal";
 import { model } from "../history/database";
-import type { Chat, Message } from "../history/model";
 import { client, online, serverHistory } from "./session";
 
-export { patiently } from "../../../client/src/chats/tasks";
+export { patiently } from "../../../client/src/internal";
 
 // These two read the signal, so that a view follows it.
 export const hasPast = (chat: Chat | undefined) => serverHistory.value && past.hasPast(model(), chat);
@@ -14,7 +13,6 @@ export const hasMoreOnServer = (chat: Chat | undefined, position?: string) => se
 
 export const noteHistoryOff = (error: unknown) => past.noteHistoryOff(model(), error);
 export const reach = (id: string, position: string, side: Side, count: number) => past.reach(model(), id, position, side, count);
-export const fetchAround = (chat: string, id: string) => past.fetchAround(model(), chat, id);
 
 /** Asks whether the history was turned on during this connection, so that a deletion also reaches the server's copy. */
 export async function checkHistory(): Promise<void> {

@@ -1,10 +1,8 @@
 // Profiles, presence and typing of other users.
 import { effect } from "@preact/signals";
 import type { Presence } from "@rookery/client";
-import { peopleOf, type Person } from "../../../client/src/chats/people";
-import { typingOf } from "../../../client/src/chats/typing";
+import { isUserId, peopleOf, typingOf, type Person } from "../../../client/src/internal";
 import { model, request } from "../history/database";
-import { isUserId } from "../history/model";
 import { daysAgo, formatDay, formatTime } from "../text/format";
 import { plural, t } from "../text/language";
 import { keyedSignals } from "./keyed";

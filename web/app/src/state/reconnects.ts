@@ -1,9 +1,7 @@
 // Spreads the requests that follow a reconnect. After a server's restart, all its tabs connect at the same time.
 import { effect, untracked } from "@preact/signals";
-import { roughly } from "../../../client/src/chats/tasks";
+import { roughly } from "../../../client/src/internal";
 import { online } from "./session";
-
-export { roughly };
 
 /** After a longer gap, much may have changed, and the client's backoff has spread the tabs already. */
 const shortGapMs = 2 * 60_000;

@@ -1,12 +1,12 @@
 // Message requests, with the app's lists of contacts and blocks.
 import { computed, effect, untracked } from "@preact/signals";
-import * as rules from "../../../client/src/chats/requests";
+import { isGroup } from "../../../client/src/internal";
+import * as rules from "../../../client/src/internal";
 import { model } from "../history/database";
-import { isGroup } from "../history/model";
-import { accepted, blocked, contacts, refreshLists, setContact } from "../panels/lists";
+import { accepted, blocked, contacts, refreshLists } from "../panels/lists";
 import { scoped } from "../site";
 import { attempt } from "../ui/toast";
-import { chatList, chatOf, isStranger, markAccepted } from "./chats";
+import { chatList, chatOf, isStranger, markAccepted, timelineOf } from "./chats";
 import { coalesce } from "./keyed";
 import { publishMarks } from "./marks";
 import { profileOf } from "./people";
@@ -26,7 +26,7 @@ export function isRequest(chat: string): boolean {
 export const acceptsAsContact = (user: string) => rules.acceptsAsContact(chatOf(user));
 
 export async function accept(chat: string): Promise<void> {
-  await rules.accept(model(), chat, (user) => setContact(user, true));
+  await timelineOf(chat).accept();
   if (isGroup(chat)) publishMarks();
 }
 

@@ -1,19 +1,14 @@
 // Sends through the SDK's model, and tells the user how that goes.
-import { newId, type Content } from "@rookery/client";
-import type { Attachment } from "../../../client/src/chats/sending/sender";
-import type { Started } from "../../../client/src/chats/start";
-import { isAmendment, marksId, waitsForRecipient, type Amendment, type Message } from "../history/model";
+import type { MessageContent } from "@rookery/client/chats";
+import { isAmendment, marksId, waitsForRecipient, type Amendment, type Attachment, type Message } from "../../../client/src/internal";
 import { describeError } from "../text/errors";
 import { t } from "../text/language";
 import { toast } from "../ui/toast";
-import { chatTitle } from "./chats";
+import { chatTitle, parts, timelineOf } from "./chats";
 import { keyedSignals } from "./keyed";
 import { client } from "./session";
 
 export type { Attachment };
-
-let sender: Started["sender"];
-let sync: Started["sync"];
 
 /** The fraction of an upload that is done, by message id. */
 export const uploadProgress = keyedSignals<number | undefined>(() => undefined);
@@ -21,30 +16,27 @@ export const uploadProgress = keyedSignals<number | undefined>(() => undefined);
 /** Counts the messages that the user has sent to a conversation from this tab. */
 export const sendCount = keyedSignals(() => 0);
 
-async function counted(chat: string, sending: Promise<void>): Promise<void> {
-  await sending;
+async function counted<T>(chat: string, sending: Promise<T>): Promise<T> {
+  const result = await sending;
   sendCount(chat).value++;
+  return result;
 }
 
-export function send(chat: string, content: Content, replyTo?: string, id = newId(), mentions?: string[]): Promise<void> {
-  return counted(chat, sender.send({ conversation: chat, id, content, replyTo, mentions }));
-}
-
-export const sendFile = (chat: string, file: Attachment, replyTo?: string) => counted(chat, sender.sendFile(chat, file, replyTo));
-export const sendCopy = (message: Message, chat: string, replyTo?: string) => counted(chat, sender.sendCopy(message, chat, replyTo));
-export const retry = (message: Message) => counted(message.chat, sender.retry(message));
-export const amendMessage = (target: Message, change: Amendment) => sender.amend(target, change);
-export const settleRefusedChanges = (chat: string, decision: "send" | "discard") => sender.settleRefusedChanges(chat, decision);
-export const isStoring = () => sender.storing;
+/** Resolves to the message's id. */
+export const send = (chat: string, content: MessageContent, replyTo?: string) => counted(chat, timelineOf(chat).send(content, { replyTo }));
+export const retry = ({ chat, id }: Message) => counted(chat, timelineOf(chat).retry(id));
+export const sendFile = (chat: string, { file, name = "", ...details }: Attachment, replyTo?: string) => counted(chat, timelineOf(chat).sendFile(file, { ...details, name, replyTo }));
+export const sendCopy = (message: Message, chat: string, replyTo?: string) => counted(chat, parts().sender.sendCopy(message, chat, replyTo));
+/** Sends a change that a timeline refuses: an admin's removal, a custom message's new data, or a lost change once more. */
+export const sendChange = (target: Message, change: Amendment) => parts().sender.amend(target, change);
+export const settleRefusedChanges = (chat: string, decision: "send" | "discard") => parts().sender.settleRefusedChanges(chat, decision);
+export const isStoring = () => parts().sender.storing;
 
 /** Deletes a message from this device, the vault and the user's history on the server, and stops its upload. */
-export async function removeMessage(message: Message): Promise<void> {
-  await sender.remove(message);
-  void sync.run();
-}
+export const removeMessage = ({ chat, id }: Message) => timelineOf(chat).deleteForMe(id);
 
-export function startSending(started: Started): void {
-  ({ sender, sync } = started);
+export function startSending(): void {
+  const { sender } = parts();
   sender.held.fitVideo = async (...args) => (await import("../video/fit")).fitVideo(...args);
   sender.held.progress.add(({ id, done }) => (uploadProgress(id).value = done));
   // The tab that was uploading may have been closed.

@@ -1,13 +1,10 @@
 import { computed, effect, signal, untracked } from "@preact/signals";
 import { Client, indexedDBStore, RookeryError, type ConnectionState, type Device, type Rule } from "@rookery/client";
-import { Model } from "../../../client/src/chats/model";
-import type { Notes } from "../../../client/src/chats/storage/storage";
-import { get, keys } from "../../../client/src/store";
-import { followClock } from "../history/clock";
-import { createdHistory, dataCleared, model, reloadOtherTabs, setModel, storage } from "../history/database";
+import { get, keys, type Notes } from "../../../client/src/internal";
+import { createdHistory, dataCleared, reloadOtherTabs, storage } from "../history/database";
 import { appUrl, host, scoped, site } from "../site";
 import { t } from "../text/language";
-import { toast, toastError } from "../ui/toast";
+import { toast } from "../ui/toast";
 import { lostDevice, setLostDevice } from "./lostDevice";
 import { askToPersist } from "./persistence";
 
@@ -33,7 +30,7 @@ let leaving = false;
 export const connection = signal<ConnectionState>({ status: "connecting", synced: false });
 export const online = computed(() => connection.value.status === "online");
 
-const notes: Notes = {
+export const notes: Notes = {
   get: (name) => localStorage.getItem(accountPrefix + name) ?? undefined,
   set(name, value) {
     if (leaving) return;
@@ -136,8 +133,6 @@ export async function openSession(credentials?: Credentials): Promise<void> {
 export function followClient(opened: Client): void {
   current = opened;
   if (opened.device > (lostDevice() ?? Infinity)) notes.set("historyGap", "yes");
-  setModel(new Model(opened, storage, notes, toastError));
-  followClock(model().serverTime);
   opened.on("state", ({ state }) => followState(state));
   followState(opened.state);
   followStorage(opened);

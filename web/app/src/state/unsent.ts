@@ -1,6 +1,6 @@
 // The work that only this browser has, because it was never sent.
+import { marksId } from "../../../client/src/internal";
 import { findMessages, storedChats } from "../history/queries";
-import { marksId } from "../history/model";
 import { isolate, locale, plural, t } from "../text/language";
 import { holdsInput } from "../ui/Dialog";
 import { chatTitle } from "./chats";

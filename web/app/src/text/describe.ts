@@ -1,6 +1,6 @@
 // Messages as one line of text, for previews, quotes, notices and notifications.
 import type { GroupChange } from "@rookery/client";
-import { adoptedPrefix, isGroup, pollOf, pollSign, statusAudience, textOf, withoutMarks, type Message, type Readers } from "../history/model";
+import { adoptedPrefix, isGroup, pollOf, pollSign, statusAudience, textOf, withoutMarks, type Message, type Readers } from "../../../client/src/internal";
 import { formatDuration, formatList, formatPeriod } from "./format";
 import { isolate, plural, t } from "./language";
 import { nameMentions } from "./mentions";

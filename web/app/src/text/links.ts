@@ -1,5 +1,5 @@
 import { LinkifyIt } from "linkify-it";
-import { splitMentions } from "../../../client/src/chats/rules/mentions";
+import { splitMentions } from "../../../client/src/internal";
 
 export interface Span {
   text: string;

@@ -1,7 +1,7 @@
 // Marks apply where a person means them, and leave all other text as it was typed.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findMentions, parseMarks, withoutMarks, type Part } from "../history/model";
+import { findMentions, parseMarks, withoutMarks, type Part } from "../../../client/src/internal";
 import { typedMention } from "./mentions";
 
 const draw = (parts: Part[]): string => parts.map((part) => (typeof part === "string" ? part : `${part.tag}${part.number ?? ""}[${draw(part.parts)}]`)).join("");

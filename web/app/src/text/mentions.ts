@@ -1,5 +1,5 @@
 // Mentions as they are typed and shown.
-import { isMentioned, splitMentions } from "../history/model";
+import { isMentioned, splitMentions } from "../../../client/src/internal";
 import { isolate } from "./language";
 
 /** What follows the "@" of a mention that ends the text. A Japanese keyboard writes a wide one. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { pollText } from "../history/model";
+import { pollText } from "../../../client/src/internal";
 import { searchText } from "./searchText";
 
 test("a search finds only the words that a poll shows", () => {

@@ -1,4 +1,4 @@
-import { isFile, pollOf, pollSign, textOf, type Body } from "../history/model";
+import { isFile, pollOf, pollSign, textOf, type Body } from "../../../client/src/internal";
 
 /** Everything in a message that a search should find. */
 export function searchText(body: Body): string {

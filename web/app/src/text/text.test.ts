@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { findMentions } from "../../../client/src/internal";
 import { parseCoordinates } from "./coordinates";
 import { describeError } from "./errors";
 import { previewSize, safeBlob } from "./files";
 import { formatDuration, formatPeriod, formatSize, initials, isOnlyEmoji, opening } from "./format";
 import { findLinks } from "./links";
-import { findMentions } from "../history/model";
 import { nameMentions } from "./mentions";
 import { findPhones } from "./phones";
 import { excerpt, matches, searchWords } from "./search";

@@ -1,8 +1,8 @@
 // Turns stored messages into those of a history file, and back.
 import type { decodeHistory } from "@rookery/client";
-import * as histories from "../../../client/src/chats/histories";
+import type { Message } from "../../../client/src/internal";
+import * as histories from "../../../client/src/internal";
 import { model } from "../history/database";
-import type { Message } from "../history/model";
 import { sendings } from "./state";
 
 export type History = ReturnType<typeof decodeHistory>;

@@ -1,5 +1,5 @@
 // Counts and names what a device has, and another device or the backup lacks.
-import { isChannel, isFile, isWorthKeeping, type Chat, type Message } from "../history/model";
+import { isChannel, isFile, isWorthKeeping, type Chat, type Message } from "../../../client/src/internal";
 
 /** What a transfer brings along, in this order. */
 export type Stage = "messages" | "files";

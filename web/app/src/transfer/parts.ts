@@ -1,7 +1,7 @@
 // A history of any length moves as numbered parts: first all messages, then the files. Each part is a history file of
 // its own, which older apps can import. docs/internals/encryption.md has the format.
 import type { Media } from "@rookery/client";
-import type { Message } from "../history/model";
+import type { Message } from "../../../client/src/internal";
 import type { Leftover, Stage } from "./leftovers";
 
 export interface Progress {

@@ -1,9 +1,7 @@
 // Imports the history that another device of the user sends, and confirms what is stored.
 import { decodeHistory, RookeryError, type Message as Accepted } from "@rookery/client";
-import { pointTo } from "../../../client/src/chats/vault";
-import { hasCode } from "../../../client/src/errors";
+import { applyTimers, hasCode, pointTo } from "../../../client/src/internal";
 import { model, storage, write } from "../history/database";
-import { applyTimers } from "../history/model";
 import { getFile, getMessage } from "../history/queries";
 import { spaceLeft } from "../state/fetching";
 import { coalesce } from "../state/keyed";

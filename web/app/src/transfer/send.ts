@@ -1,11 +1,8 @@
 // Sends this device's history to another device of the user.
 import { encodeHistory, type Message as Accepted } from "@rookery/client";
-import { keepOnServer } from "../../../client/src/chats/vault";
-import { hasCode } from "../../../client/src/errors";
-import { historyLine } from "../../../client/src/history";
+import { hasCode, historyLine, isFile, isPlaceholder, keepOnServer, markEntries, tickEntries, type Message } from "../../../client/src/internal";
 import { serverTime } from "../history/clock";
 import { model, storage } from "../history/database";
-import { isFile, isPlaceholder, markEntries, tickEntries, type Message } from "../history/model";
 import { everyChat } from "../state/chats";
 import { coalesce } from "../state/keyed";
 import { client, online } from "../state/session";

@@ -1,7 +1,6 @@
 // Reads all that this device stores.
-import { markSharer } from "../../../client/src/chats/sync/marks";
+import { markSharer, type Message } from "../../../client/src/internal";
 import { model, request } from "../history/database";
-import type { Message } from "../history/model";
 import { findMessages } from "../history/queries";
 import { chatOf, everyChat } from "../state/chats";
 import { me, online } from "../state/session";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { newChat, type Chat, type Message } from "../history/model";
+import { newChat, type Chat, type Message } from "../../../client/src/internal";
 import { Tally } from "./leftovers";
 import { afterPart, hasReached, placeOf, stillDue, type Receiving, type Sending } from "./parts";
 

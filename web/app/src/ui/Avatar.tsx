@@ -1,5 +1,5 @@
 import type { Group } from "@rookery/client";
-import { isGroup } from "../history/model";
+import { isGroup } from "../../../client/src/internal";
 import { chatOf } from "../state/chats";
 import { nameOf, profileOf } from "../state/people";
 import { usePicture } from "../state/pictures";

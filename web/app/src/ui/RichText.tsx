@@ -1,9 +1,9 @@
 import { signal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
+import { isMentioned, splitMentions } from "../../../client/src/internal";
 import { mentionedUser, mentionName } from "../state/people";
 import { locale } from "../text/language";
 import { findLinks, type Finder } from "../text/links";
-import { isMentioned, splitMentions } from "../history/model";
 
 const mayHavePhone = /(?:\p{Nd}[^\p{L}\p{Nd}]{0,3}){7}/u;
 const phoneFinder = signal<Finder | undefined>(undefined);

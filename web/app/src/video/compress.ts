@@ -3,7 +3,7 @@ import {
   BlobSource, BufferTarget, Conversion, getFirstEncodableAudioCodec, getFirstEncodableVideoCodec, Input, MATROSKA, MP4, Mp4OutputFormat, Output, QTFF, Quality, WEBM,
   type ConversionAudioOptions, type InputAudioTrack, type VideoSample,
 } from "mediabunny";
-import { canReadCanvas } from "../../../client/src/picture";
+import { canReadCanvas } from "../../../client/src/internal";
 import { pictureFor, totalRate } from "./budget";
 
 export type Obstacle = "too long" | "unsupported";

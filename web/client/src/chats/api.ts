@@ -73,6 +73,12 @@ export interface ChatSummary {
 export interface Timeline extends Live<TimelineSnapshot> {
   /** Adds older messages, from this device or the server's history. */
   loadOlder(): Promise<void>;
+  /** Adds newer messages, while `hasNewer` is set. */
+  loadNewer(): Promise<void>;
+  /** Replaces the messages with those around this one, from this device or the server's history. */
+  jumpTo(id: string): Promise<void>;
+  /** Replaces the messages with the newest. Sending does that too, while `hasNewer` is set. */
+  jumpToEnd(): Promise<void>;
   /** Resolves to the message's id. */
   send(content: string | MessageContent, options?: { replyTo?: string }): Promise<string>;
   /** Saves a file, and uploads it when the client is online. The chat's later messages wait for it. */
@@ -115,6 +121,8 @@ export interface TimelineSnapshot {
   readonly messages: readonly ChatMessage[];
   /** Whether `loadOlder` may find more. */
   readonly hasOlder: boolean;
+  /** After `jumpTo`: the messages end before the chat does, so new ones do not show. */
+  readonly hasNewer: boolean;
   /** Set until the first messages are there, and while a page is on its way. */
   readonly loading: boolean;
 }

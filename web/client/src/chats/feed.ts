@@ -1,10 +1,13 @@
-// Keeps the snapshot of one timeline current. It only grows, so that no message leaves the screen.
+// Keeps the snapshot of one timeline current. It grows until a jump, so that no message leaves the screen.
 //
 // A feed adds no listener to the model or the client, which would keep it in memory. timelines.ts passes it the changes.
 import type { ChatMessage, Live, TimelineSnapshot } from "./api.js";
+import type { AppSnapshot } from "./app.js";
 import type { Model } from "./model.js";
 import { maySend } from "./rules/permissions.js";
+import { chatEnd } from "./rules/positions.js";
 import { newChat, type Chat, type Message } from "./rules/rows.js";
+import { spanAt } from "./rules/spans.js";
 import { tickOf } from "./rules/ticks.js";
 import { keepUnchanged, live, messageOf, type Surroundings } from "./snapshots.js";
 import { hasMoreOnServer, hasPast } from "./sync/past.js";
@@ -24,25 +27,30 @@ export class Feed implements Live<TimelineSnapshot> {
   readonly #uploads = new Map<string, number>();
   #slice: Slice | undefined;
   #fetches = 0;
+  #fetchingNewest = false;
+  #failed = false;
 
-  /** `onWatchers` is called when a subscription has begun or ended. */
+  /** `onWatchers` is called when a subscription has begun or ended. With `forApp`, the snapshot is an `AppSnapshot`. */
   constructor(
     model: Model,
     readonly id: string,
+    readonly forApp: boolean,
     onWatchers: () => void,
   ) {
     this.#model = model;
     this.#onWatchers = onWatchers;
-    const empty = { messages: [], hasOlder: false, loading: true };
+    const empty = { messages: [], hasOlder: false, hasNewer: false, loading: true };
     [this.#snapshot, this.#setSnapshot] = live<TimelineSnapshot>(empty, model.onError);
     this.window = new MessageWindow(model, id, {
+      bounded: forApp,
       onSlice: (slice) => {
         this.#slice = slice;
-        this.window.hold();
+        if (!forApp) this.window.pin(false);
         this.publish();
       },
-      onFetch(state, error) {
-        if (state === "failed" && model.online) model.onError(error);
+      onFetch: (state, error) => {
+        this.#failed = state === "failed";
+        if (this.#failed && model.online && !forApp) model.onError(error);
       },
     });
     this.fetchIfDue();
@@ -68,14 +76,23 @@ export class Feed implements Live<TimelineSnapshot> {
 
   readonly loadOlder = coalesce(() => this.#whileLoading(() => this.window.load().then(() => this.window.older())));
 
+  readonly loadNewer = coalesce(() => this.#whileLoading(() => this.window.newer()));
+
+  jumpTo(id: string): Promise<boolean> {
+    return this.#whileLoading(() => this.window.jumpTo(id));
+  }
+
   publish(): void {
     const slice = this.#slice;
     if (!slice) return;
     const chat = this.#model.chats.get(this.id) ?? newChat(this.id);
     const items = slice.messages.map((row) => this.#itemOf(row, chat));
+    const extras: Partial<AppSnapshot> = this.forApp ? { hasOlderHere: slice.hasOlder, failed: this.#failed } : {};
     this.#setSnapshot({
+      ...extras,
       messages: keepUnchanged(this.getSnapshot().messages, items),
       hasOlder: slice.hasOlder || hasMoreOnServer(this.#model, chat, slice.messages[0]?.position),
+      hasNewer: slice.hasNewer,
       loading: this.#fetches > 0,
     });
   }
@@ -89,8 +106,10 @@ export class Feed implements Live<TimelineSnapshot> {
   fetchIfDue(): void {
     const model = this.#model;
     const chat = model.chats.get(this.id);
-    const due = model.online && hasPast(model, chat) && !chat?.spans;
-    if (due && this.#fetches === 0) model.attempt(this.#whileLoading(() => this.window.fetch()));
+    const due = model.online && hasPast(model, chat) && !spanAt(chat?.spans, chatEnd);
+    if (!due || this.#fetchingNewest) return;
+    this.#fetchingNewest = true;
+    model.attempt(this.#whileLoading(() => this.window.fetch()).finally(() => (this.#fetchingNewest = false)));
   }
 
   /** Of a chat's row, only the tick and the right to send go into an item. So most items need not be made again. */
@@ -104,17 +123,19 @@ export class Feed implements Live<TimelineSnapshot> {
     if (known?.canSend === canSend && sameTick && sameSurroundings) return known.item;
 
     const item = messageOf(row, chat, this.#model.me, { quoted, uploaded });
+    if (this.forApp) Object.assign(item, { row });
     this.#items.set(row, { item, canSend, quoted, uploaded });
     return item;
   }
 
-  async #whileLoading(work: () => Promise<unknown>): Promise<void> {
+  async #whileLoading<T>(work: () => Promise<T>): Promise<T> {
     this.#fetches++;
     this.publish();
     try {
-      await work();
+      const result = await work();
       await this.#model.refresh();
       await this.window.load();
+      return result;
     } finally {
       this.#fetches--;
       this.publish();

@@ -5,19 +5,21 @@
 //   sync/     what must be asked of the server
 //   sending/  the way into the client's outbox
 //
-// Only this file and api.ts are public. The web app is built with the source, and also uses the parts.
+// Only this file and api.ts are public. app.ts has what the web app adds.
 import type { Client } from "../client.js";
 import { invalid } from "../errors.js";
 import { checkName } from "../ids.js";
 import { claimEvents, receivers, vaultHistories } from "../receivers.js";
 import type { Chats, ChatsOptions, ChatSummary } from "./api.js";
+import { appSetup, partsOf, type AppOptions, type AppSetup } from "./app.js";
+import type { Feed } from "./feed.js";
 import { Model } from "./model.js";
 import { followMutes } from "./mutes.js";
 import { followProfiles } from "./people.js";
 import { isOnList } from "./rules/kinds.js";
 import { reportFailedChanges } from "./sending/failures.js";
 import { keepUnchanged, live, liveByKey, summaryOf } from "./snapshots.js";
-import { start } from "./start.js";
+import { start, type Started } from "./start.js";
 import { openStorage } from "./storage/open.js";
 import { markSharer } from "./sync/marks.js";
 import { followRequests } from "./sync/strangers.js";
@@ -48,30 +50,26 @@ function isClient(value: Partial<Client> | undefined): boolean {
   return typeof value?.receiveBatch === "function";
 }
 
-async function open(client: Client, options: ChatsOptions): Promise<Chats> {
+async function open(client: Client, options: AppOptions): Promise<Chats> {
   claimEvents(client, "chats");
-  const { database = "rookery-chats", onEvents, onError = console.error } = options;
-  const { storage, notes, erase } = await openStorage(client, database, onError);
+  const { database = "rookery-chats", onEvents, onError = console.error, [appSetup]: app } = options;
+  const { storage, notes, erase } = app ?? (await openStorage(client, database, onError));
 
   const model = new Model(client, storage, notes, onError);
-  client.on("state", ({ state }) => state.status === "closed" && model.close());
   const list = followList(model);
-  reportFailedChanges(model);
-  const started = await start(model, (events) => onEvents?.(events));
-  if (client.state.status === "closed") model.close();
-
-  followRequests(model);
-  followMutes(model);
-  const shareMarks = markSharer(model, () => client.state.synced);
+  const started = await (app ? startForApp(model, app) : startAlone(model, onEvents));
+  const refreshMutes = followMutes(model);
+  const shareMarks = markSharer(model, app?.mayShareMarks ?? (() => client.state.synced));
   client.on("state", shareMarks);
 
-  const timelines = new Timelines(model, (feed) => openTimeline(model, started, shareMarks, feed));
+  const create = (feed: Feed) => openTimeline(model, started, shareMarks, feed, app?.addContact);
+  const timelines = new Timelines(model, create, app !== undefined);
   started.sender.held.progress.add(({ chat, id, done }) => done && timelines.feed(chat)?.noteUpload(id, done));
   const typists = liveByKey((id) => typingOf(model).typists(id), typingOf(model).changed, onError);
   const profiles = followProfiles(model);
   const vault = () => import("./vault.js");
   vaultHistories.set(client.recovery, async (signal) => (await vault()).historyForVault(model, signal));
-  return {
+  const chats: Chats = {
     list,
     timeline: (id) => timelines.get(checkName("conversation", id)),
     profile: (id) => profiles(checkName("id", id)),
@@ -82,6 +80,28 @@ async function open(client: Client, options: ChatsOptions): Promise<Chats> {
       await erase();
     },
   };
+  partsOf.set(chats, {
+    ...started,
+    shareMarks,
+    refreshMutes,
+    pin: (id, pinned) => timelines.feed(id)?.window.pin(pinned),
+  });
+  return chats;
+}
+
+async function startAlone(model: Model, onEvents: ChatsOptions["onEvents"]): Promise<Started> {
+  const { client } = model;
+  client.on("state", ({ state }) => state.status === "closed" && model.close());
+  reportFailedChanges(model);
+  const started = await start(model, (events) => onEvents?.(events));
+  if (client.state.status === "closed") model.close();
+  followRequests(model);
+  return started;
+}
+
+async function startForApp(model: Model, app: AppSetup): Promise<Started> {
+  await app.prepare(model);
+  return start(model, app.onStored);
 }
 
 function followList(model: Model): Chats["list"] {

@@ -21,8 +21,8 @@ export async function setMute(model: Model, id: string, mute: Listing["mute"]): 
   });
 }
 
-/** Fetches the mutes at the start, after a change on any device, and a while after a reconnect. */
-export function followMutes(model: Model): void {
+/** Fetches the mutes at the start, after a change on any device, and a while after a reconnect. The result fetches them now. */
+export function followMutes(model: Model): () => void {
   /** The version for which the mutes were last requested. */
   let requested: string | undefined;
   let connected = false;
@@ -59,6 +59,7 @@ export function followMutes(model: Model): void {
   });
   model.attempt(endMutes(model));
   followState();
+  return fetchAgain;
 }
 
 /** Changes whenever a device of the user has changed a list. */

@@ -16,8 +16,14 @@ import type { Chat, Message } from "./rules/rows.js";
 import type { Started } from "./start.js";
 import { typingOf } from "./typing.js";
 
-export function openTimeline(model: Model, { sender, sync }: Started, shareMarks: () => void, feed: Feed): Timeline {
-  const { me, client } = model;
+export function openTimeline(
+  model: Model,
+  { sender, sync }: Started,
+  shareMarks: () => void,
+  feed: Feed,
+  addContact = (user: string) => model.client.contacts.add(user),
+): Timeline {
+  const { me } = model;
   const conversation = feed.id;
   const typing = (on = true) => void typingOf(model).report(conversation, on);
 
@@ -27,6 +33,12 @@ export function openTimeline(model: Model, { sender, sync }: Started, shareMarks
     await model.finishWrites();
     await feed.window.load();
     await model.refresh();
+  }
+
+  /** A new message is at the chat's end, which a timeline lacks after a jump. */
+  async function shownAtEnd(work: Promise<void>): Promise<void> {
+    await shown(work);
+    if (feed.getSnapshot().hasNewer) await feed.window.jumpToEnd();
   }
 
   /** Other devices would ignore a change that is not allowed, so it is refused here. */
@@ -46,19 +58,25 @@ export function openTimeline(model: Model, { sender, sync }: Started, shareMarks
     subscribe: feed.subscribe,
     getSnapshot: feed.getSnapshot,
     loadOlder: feed.loadOlder,
+    loadNewer: feed.loadNewer,
+    async jumpTo(id) {
+      checkString("id", id);
+      if (!(await feed.jumpTo(id))) throw new RookeryError("not_found", `the chat has no message ${id}`);
+    },
+    jumpToEnd: () => feed.window.jumpToEnd(),
     async send(given, { replyTo } = {}) {
       const content = typeof given === "string" ? ({ type: "text", text: given } as const) : given;
       checkContent(content);
       typing(false);
       const id = newId();
-      await shown(sender.send({ conversation, id, content, replyTo }));
+      await shownAtEnd(sender.send({ conversation, id, content, replyTo }));
       return id;
     },
     async sendFile(file, options) {
       const attachment = attachmentOf(file, options);
       typing(false);
       const id = newId();
-      await shown(sender.sendFile(conversation, attachment, options.replyTo, id));
+      await shownAtEnd(sender.sendFile(conversation, attachment, options.replyTo, id));
       return id;
     },
     async file(id, options) {
@@ -87,7 +105,7 @@ export function openTimeline(model: Model, { sender, sync }: Started, shareMarks
       await shown(sender.amend(message, { type: "reaction", emoji }));
     },
     async retry(id) {
-      await shown(sender.retry(await target(id, "retry", ({ state }) => state === "failed")));
+      await shownAtEnd(sender.retry(await target(id, "retry", ({ state }) => state === "failed")));
     },
     async markRead() {
       await model.refresh();
@@ -96,7 +114,7 @@ export function openTimeline(model: Model, { sender, sync }: Started, shareMarks
     },
     async accept() {
       if (!isRequest(await model.storedChat(conversation), me)) return shown(markRead(model, conversation));
-      await shown(accept(model, conversation, (user) => client.contacts.add(user)));
+      await shown(accept(model, conversation, addContact));
       if (isGroup(conversation)) shareMarks();
     },
     typing,

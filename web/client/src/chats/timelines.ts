@@ -16,21 +16,22 @@ interface Open {
 export class Timelines {
   readonly #model: Model;
   readonly #create: (feed: Feed) => Timeline;
+  readonly #forApp: boolean;
   readonly #open = new Map<string, { deref(): Open | undefined }>();
   readonly #kept = new Map<string, Open>();
 
-  constructor(model: Model, create: (feed: Feed) => Timeline) {
+  constructor(model: Model, create: (feed: Feed) => Timeline, forApp = false) {
+    this.#forApp = forApp;
     this.#model = model;
     this.#create = create;
 
     watchMessages(model, (chat, ids) => this.feed(chat)?.window.noteChanged(ids));
-    model.client.on("state", () => this.feeds().forEach((feed) => feed.fetchIfDue()));
-    model.loaded.add((rows) => {
-      for (const { id } of rows) {
-        this.feed(id)?.publish();
-        this.feed(id)?.fetchIfDue();
-      }
-    });
+    const update = (feed?: Feed) => {
+      feed?.publish();
+      feed?.fetchIfDue();
+    };
+    model.client.on("state", () => this.feeds().forEach(update));
+    model.loaded.add((rows) => rows.forEach(({ id }) => update(this.feed(id))));
   }
 
   get(id: string): Timeline {
@@ -52,7 +53,7 @@ export class Timelines {
 
   /** The feed's callback refers to `open`, so that lives as long as the program has any function of the timeline. */
   #add(id: string): Open {
-    const feed = new Feed(this.#model, id, () => this.#keep(open));
+    const feed = new Feed(this.#model, id, this.#forApp, () => this.#keep(open));
     const open: Open = { feed, timeline: this.#create(feed) };
     this.#open.set(id, typeof WeakRef === "undefined" ? { deref: () => open } : new WeakRef(open));
     return open;

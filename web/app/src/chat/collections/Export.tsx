@@ -1,7 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { withoutLocation } from "../../../../client/src/chats/vault";
+import { isFile, spanAt, withoutLocation, type Message } from "../../../../client/src/internal";
 import { model } from "../../history/database";
-import { isFile, spanAt, type Message } from "../../history/model";
 import { chatTitle } from "../../state/chats";
 import { hasPast, patiently, reach } from "../../state/past";
 import { describeError } from "../../text/errors";

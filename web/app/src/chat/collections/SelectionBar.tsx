@@ -1,5 +1,5 @@
 import { useLayoutEffect } from "preact/hooks";
-import { textOf, type Message } from "../../history/model";
+import { textOf, type Message } from "../../../../client/src/internal";
 import { useBack } from "../../state/back";
 import { isStarred, setStarred } from "../../state/stars";
 import { plural, t } from "../../text/language";

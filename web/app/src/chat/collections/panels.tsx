@@ -1,7 +1,7 @@
 // The starred messages, and the gallery of a conversation.
 import { useState } from "preact/hooks";
+import { isFile, spanAt, textOf, withoutMarks, type Message } from "../../../../client/src/internal";
 import { Warning } from "../../encryption/marks";
-import { isFile, spanAt, textOf, withoutMarks, type Message } from "../../history/model";
 import { chatOf, chatTitle, everyChat } from "../../state/chats";
 import { openChat, panels } from "../../state/navigation";
 import { hasPast, reach } from "../../state/past";

@@ -1,8 +1,8 @@
 // Reads sets of messages for the selection, the stars, the gallery and the export. None of them keeps a copy.
 import { useEffect, useState } from "preact/hooks";
+import { isNotice, type Message } from "../../../../client/src/internal";
 import { serverTime } from "../../history/clock";
 import { onChange } from "../../history/database";
-import { isNotice, type Message } from "../../history/model";
 import { findMessages, getMessage, positionBefore } from "../../history/queries";
 import { coalesce } from "../../state/keyed";
 import { attempt } from "../../ui/toast";

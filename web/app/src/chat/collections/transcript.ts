@@ -1,4 +1,4 @@
-import { countVotes, isFile, isSuspect, pollOf, textOf, type Message } from "../../history/model";
+import { countVotes, isFile, isSuspect, pollOf, textOf, type Message } from "../../../../client/src/internal";
 import { searchText } from "../../text/searchText";
 import { summaryOf } from "../../state/chats";
 import { knownName } from "../../state/people";

@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { choicesIn, countReactions, countVotes, isGroup, pollOf, tickOf, type Message } from "../../history/model";
+import { choicesIn, countReactions, countVotes, isGroup, pollOf, tickOf, type Message } from "../../../../client/src/internal";
 import { chatOf, isChannel } from "../../state/chats";
 import { knownName, nameOf } from "../../state/people";
 import { client, me } from "../../state/session";

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { longestLine, mostOptions, pollText } from "../../history/model";
+import { longestLine, mostOptions, pollText } from "../../../../client/src/internal";
 import { takeReply } from "../../state/drafts";
 import { send } from "../../state/sending";
 import { t } from "../../text/language";

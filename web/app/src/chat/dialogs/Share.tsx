@@ -1,7 +1,7 @@
 // The dialogs that send a place, a contact card, or a copy of a message.
-import type { Content } from "@rookery/client";
+import type { MessageContent } from "@rookery/client/chats";
 import { useState } from "preact/hooks";
-import { isGroup, type Message } from "../../history/model";
+import { isGroup, type Message } from "../../../../client/src/internal";
 import { plugins } from "../../plugins";
 import { chatList, chatSearchText, chatTitle, whyReadOnly } from "../../state/chats";
 import { takeReply } from "../../state/drafts";
@@ -23,7 +23,7 @@ import { endSelection } from "../selection";
 
 const maxListed = 50;
 
-function share(chat: string, content: Content): void {
+function share(chat: string, content: MessageContent): void {
   closeDialog();
   attempt(send(chat, content, takeReply(chat)));
 }

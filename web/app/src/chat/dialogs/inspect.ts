@@ -1,6 +1,5 @@
 // Every file for a chat enters here. It loses its location, and gets its size in pixels, its length and a video's first picture.
-import { removeLocation } from "../../../../client/src/geotag/index";
-import { canReadCanvas } from "../../../../client/src/picture";
+import { canReadCanvas, removeLocation } from "../../../../client/src/internal";
 import type { Attachment } from "../../state/sending";
 import { mediaTypeOf, safeBlob } from "../../text/files";
 import { isPhotoOrVideo } from "../../text/place";

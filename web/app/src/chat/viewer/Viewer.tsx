@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { isFile, type Message } from "../../../../client/src/internal";
 import { Warning } from "../../encryption/marks";
-import { isFile, type Message } from "../../history/model";
 import { getMessage } from "../../history/queries";
 import { online } from "../../state/session";
 import { describeError } from "../../text/errors";

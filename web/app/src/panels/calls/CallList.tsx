@@ -1,6 +1,6 @@
 import type { FunctionComponent } from "preact";
+import type { CallRecord } from "../../../../client/src/internal";
 import { write } from "../../history/database";
-import type { CallRecord } from "../../history/model";
 import { everyChat } from "../../state/chats";
 import { openChat } from "../../state/navigation";
 import { nameOf } from "../../state/people";

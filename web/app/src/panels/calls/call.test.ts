@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import type { CallRecord } from "../../history/model";
+import type { CallRecord } from "../../../../client/src/internal";
 import { Phone } from "./call";
 import { withCall } from "./records";
 import { DescriptionJoiner, parseSignal } from "./signals";

@@ -1,6 +1,6 @@
 // Stores the list of calls. It is part of the first load, because a message can report a call.
+import { type CallRecord, isGroup, isSuspect, type Message, textOf } from "../../../../client/src/internal";
 import { write } from "../../history/database";
-import { type CallRecord, isGroup, isSuspect, type Message, textOf } from "../../history/model";
 import { attempt } from "../../ui/toast";
 import { withCall } from "./records";
 

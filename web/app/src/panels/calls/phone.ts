@@ -1,8 +1,8 @@
 // Connects calls to the browser and the server.
 import { effect, untracked } from "@preact/signals";
 import { newId } from "@rookery/client";
+import type { CallRecord } from "../../../../client/src/internal";
 import { serverTime } from "../../history/clock";
-import type { CallRecord } from "../../history/model";
 import { nameOf } from "../../state/people";
 import { client } from "../../state/session";
 import { t } from "../../text/language";

@@ -1,4 +1,4 @@
-import type { CallRecord } from "../../history/model";
+import type { CallRecord } from "../../../../client/src/internal";
 
 const MAX_CALLS_PER_CHAT = 50;
 /** The caller's text follows the first ring within this time. */

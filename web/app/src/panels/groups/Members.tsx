@@ -1,9 +1,9 @@
 import { type Group, type Member, type Role, RookeryError } from "@rookery/client";
 import { useState } from "preact/hooks";
+import { storableProblem } from "../../../../client/src/internal";
 import { openChat } from "../../state/navigation";
 import { nameOf } from "../../state/people";
 import { client, may, me } from "../../state/session";
-import { storableProblem } from "../../history/model";
 import { t } from "../../text/language";
 import { closeDialog, confirm, Dialog } from "../../ui/Dialog";
 import { MenuButton, type MenuItem } from "../../ui/Menu";

@@ -1,3 +1,4 @@
+import { storableProblem } from "../../../../client/src/internal";
 import { saveBlob } from "../../chat/files";
 import { showRecovery } from "../../recovery/banners";
 import { vault } from "../../recovery/state";
@@ -5,7 +6,6 @@ import { site } from "../../site";
 import { openPanel } from "../../state/navigation";
 import { nameOf, refreshProfile } from "../../state/people";
 import { client, may, me, serverHistory } from "../../state/session";
-import { storableProblem } from "../../history/model";
 import { language, languages, t } from "../../text/language";
 import { rich } from "../../text/rich";
 import { Avatar } from "../../ui/Avatar";

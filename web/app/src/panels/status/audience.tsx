@@ -1,7 +1,7 @@
 // Who can read the user's status posts.
 import { useEffect } from "preact/hooks";
+import { isQuiet, statusAudience } from "../../../../client/src/internal";
 import { onChange } from "../../history/database";
-import { isQuiet, statusAudience } from "../../history/model";
 import { messagesFrom, positionBefore } from "../../history/queries";
 import { summaryOf } from "../../state/chats";
 import { nameOf } from "../../state/people";

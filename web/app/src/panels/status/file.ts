@@ -1,6 +1,6 @@
 // The photo or video of a new post. A post cannot be a document, so a video that cannot be cleaned or compressed is refused.
 import type { MediaContent } from "@rookery/client";
-import { removeLocation } from "../../../../client/src/geotag/index";
+import { removeLocation } from "../../../../client/src/internal";
 import { client } from "../../state/session";
 import { t } from "../../text/language";
 import { checkVideo, fitVideo } from "../../video/fit";
