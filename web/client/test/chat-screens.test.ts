@@ -5,35 +5,38 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { startNode, until, type TestNode } from "../../test/node.js";
-import { openChats, type Timeline } from "../src/chats/index.js";
+import { openChats, type ChatsOptions, type Timeline } from "../src/chats/index.js";
 import { Client, decodeHistory, register, type ClientOptions } from "../src/index.js";
 import { fileStore } from "../src/node.js";
 
 const password = "correct horse";
-const args = ["--shards", "2", "--rate-login", "1000/1000", "--history", "24h"];
+const args = ["--shards", "2", "--rate-login", "1000/1000"];
+const withHistory = [...args, "--history", "24h"];
 let node: TestNode;
 let users = 0;
 
-before(async () => (node = await startNode({ args })));
+before(async () => (node = await startNode({ args: withHistory })));
 after(() => node.stop());
 
-async function logIn(t: TestContext, user: string, options: Partial<ClientOptions> = {}) {
+type Options = Partial<ClientOptions> & Pick<ChatsOptions, "onError">;
+
+async function logIn(t: TestContext, user: string, { onError = assert.ifError, ...options }: Options = {}) {
   const client = await Client.open({ url: node.url, user, password, logger: false, ...options });
   t.after(() => client.close());
-  const chats = await openChats(client, { onError: assert.ifError });
+  const chats = await openChats(client, { onError });
   await until("the backlog", () => client.state.synced);
   if (options.encrypt) await client.encryption.status();
   return { ...chats, client, user, first: () => chats.list.getSnapshot()[0] };
 }
 
-async function signUp(t: TestContext, options: Partial<ClientOptions> = {}) {
+async function signUp(t: TestContext, options: Options = {}) {
   const user = `user${++users}`;
   await register({ url: options.url ?? node.url, user, password });
   return logIn(t, user, options);
 }
 
 /** Two new users, and their timelines with each other. */
-async function pair(t: TestContext, options: Partial<ClientOptions> = {}) {
+async function pair(t: TestContext, options: Options = {}) {
   const [ann, bob] = [await signUp(t, options), await signUp(t, options)];
   return { ann, bob, hers: ann.timeline(bob.user), his: bob.timeline(ann.user) };
 }
@@ -43,23 +46,32 @@ const texts = (timeline: Timeline) => timeline.getSnapshot().messages.map(({ tex
 const shows = (timeline: Timeline, text: string) => until(`the text ${text}`, () => last(timeline)?.text === text);
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-for (const accepted of [true, false]) {
-  test(`a cleared ${accepted ? "chat" : "request"} leaves the list, the unread count and the history`, async (t) => {
-    const { ann, bob, hers, his } = await pair(t);
-    if (accepted) await his.send("hello");
-    await hers.send("unread");
-    await until("the unread message", () => bob.first()?.unread === 1);
+test("a cleared chat leaves the list, the unread count and the history, until its next message", async (t) => {
+  const { ann, bob, hers, his } = await pair(t);
+  await his.send("hello");
+  await hers.send("unread");
+  await until("the unread message", () => bob.first()?.unread === 1);
 
-    await his.clear();
-    assert.deepEqual([texts(his), bob.list.getSnapshot()], [[], []]);
-    await until("the server's count", async () => (await bob.client.conversations.inbox()).unreadTotal === 0);
-    assert.deepEqual((await bob.client.history.page(ann.user)).events, []);
-    await until("the tick", () => last(hers)?.tick === (accepted ? "read" : "delivered"));
+  await his.clear();
+  assert.deepEqual([texts(his), bob.list.getSnapshot()], [[], []]);
+  assert.deepEqual((await bob.client.history.page(ann.user)).events, []);
+  await until("the blue ticks", () => last(hers)?.tick === "read");
 
-    await hers.send("again");
-    await until("the chat's return", () => bob.first()?.unread === 1 && texts(his).join() === "again");
-  });
-}
+  await hers.send("again");
+  await until("the chat's return", () => bob.first()?.unread === 1 && texts(his).join() === "again");
+});
+
+test("a cleared request leaves the count of a server without history, and the stranger learns nothing", async (t) => {
+  const plain = await startNode({ args });
+  const { bob, hers, his } = await pair(t, { url: plain.url }).finally(() => t.after(() => plain.stop()));
+  const read = t.mock.method(bob.client, "read");
+  await hers.send("unread");
+  await until("the unread message", () => bob.first()?.unread === 1);
+
+  await his.clear();
+  await until("the server's count", async () => (await bob.client.conversations.inbox()).unreadTotal === 0);
+  assert.deepEqual([bob.list.getSnapshot(), read.mock.callCount()], [[], 0]);
+});
 
 test("a message that is deleted for one user stays with the other", async (t) => {
   const { ann, bob, hers, his } = await pair(t);
@@ -73,9 +85,10 @@ test("a message that is deleted for one user stays with the other", async (t) =>
 });
 
 test("a file that is sent offline keeps its place, reports its upload and arrives", async (t) => {
-  const own = await startNode({ args });
+  const own = await startNode({ args: withHistory });
   t.after(() => own.stop());
-  const { ann, hers, his } = await pair(t, { url: own.url });
+  // Killing the node may fail a page that is on its way.
+  const { ann, hers, his } = await pair(t, { url: own.url, onError: () => undefined });
   await own.kill();
   await until("the lost connection", () => ann.client.state.status !== "online");
 
