@@ -161,7 +161,7 @@ test("a mention marks a group until it is read", async (t) => {
   assert.equal(bob.first()?.mentioned, false);
 });
 
-test("typing shows until the message, with few notices, and a stranger learns nothing", async (t) => {
+test("typing shows until a send, with few notices, and a stranger learns nothing", async (t) => {
   const { ann, bob, hers, his } = await pair(t);
   const [told, toldBack] = [t.mock.method(ann.client, "typing"), t.mock.method(bob.client, "typing")];
   const seen: string[] = [];
@@ -179,7 +179,7 @@ test("typing shows until the message, with few notices, and a stranger learns no
   assert.equal(told.mock.callCount(), 1);
   await until("the notice", () => seen.length > 0);
   await hers.send("done");
-  await shows(his, "done");
+  await until("its end", () => seen.length > 1);
   assert.deepEqual(seen, [ann.user, ""]);
 });
 
