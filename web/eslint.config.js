@@ -19,6 +19,15 @@ export default defineConfig(
     rules: { "no-restricted-syntax": ["error", ...literalText.map((selector) => ({ selector, message: "Pass text for people through t(), plural() or rich()." }))] },
   },
   {
+    // These parts of the SDK also run in React Native, where a mistake would show only on a phone.
+    files: ["client/src/**/*.ts"],
+    ignores: ["client/src/server/**", "client/src/wasm.ts"],
+    rules: {
+      "no-restricted-globals": ["error", { name: "Blob", message: "Import it from blob.ts: React Native's Blob takes no bytes." }],
+      "no-restricted-properties": ["error", { property: "toSorted", message: "Hermes does not have it." }],
+    },
+  },
+  {
     // The rules that need types cover what tsc covers: the source.
     files: ["*/src/**/*.{ts,tsx}"],
     ignores: ["**/*.test.{ts,tsx}"],

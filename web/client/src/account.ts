@@ -3,7 +3,7 @@ import { encodeContent } from "./content.js";
 import { Kind } from "./gen/rookery/client/v1/client_pb.js";
 import { checkCount, userSegment } from "./ids.js";
 import type { Login } from "./login.js";
-import type { LinkedDevice, Privacy, Profile, Report } from "./types.js";
+import type { LinkedDevice, Privacy, Profile, PushTarget, Report } from "./types.js";
 
 type ProfileJson = Partial<Omit<Profile, "lastSeen">> & { user: string; lastSeen?: string };
 
@@ -11,7 +11,7 @@ function profileOf({ lastSeen, ...rest }: ProfileJson): Profile {
   return { name: "", picture: "", about: "", online: false, ...rest, ...(lastSeen && { lastSeen: Date.parse(lastSeen) }) };
 }
 
-/** Profiles, the password, devices, blocks and reports. These calls need the server. */
+/** Profiles, the password, devices, push targets, blocks and reports. These calls need the server. */
 export class Account {
   readonly #login: Login;
   readonly #path: string;
@@ -56,6 +56,16 @@ export class Account {
   /** Unlinks another device. For this one, use `Client.logout`. */
   async unlink(device: number): Promise<void> {
     await this.#login.json("DELETE", `/v1/devices/${checkCount("device", device)}`);
+  }
+
+  /** Sets where this device gets notifications. Call it at every start, because tokens change. */
+  async setPushTarget(target: PushTarget): Promise<void> {
+    await this.#login.json("PUT", "/v1/push", target);
+  }
+
+  /** Stops this device's notifications. */
+  async deletePushTarget(): Promise<void> {
+    await this.#login.json("DELETE", "/v1/push");
   }
 
   /** Reports a user to the server's operator, and returns the report's id. The user is not told. */

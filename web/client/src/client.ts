@@ -13,8 +13,9 @@ import type { Handler } from "./inbox.js";
 import { afterSuspension, lastingLease, leasingStores, type Lease } from "./lease.js";
 import type { ClientLog, Logger } from "./log.js";
 import { devices, loggedOut, Login, type LoginOptions } from "./login.js";
+import { canEncrypt } from "./machine.js";
 import { MediaFiles } from "./media.js";
-import { proxyFor } from "./network.js";
+import { proxyFor, webSocketClass } from "./network.js";
 import { newRecord, outgoingOf, type OutboxRecord } from "./outbox-record.js";
 import type { PlaintextCheck, Result } from "./outbox.js";
 import { History } from "./pages.js";
@@ -22,7 +23,7 @@ import { claimEvents } from "./receivers.js";
 import { Recovery } from "./recovery.js";
 import { CipherCaller } from "./remote.js";
 import type { BotMessage } from "./reply.js";
-import { webSocketClass } from "./socket.js";
+import { sleepers } from "./sleep.js";
 import { get, keys, memoryStore, type Changes, type Store, type Tabs } from "./store.js";
 import type { ClientEvent, ConnectionState, Content, Conversation, Message, Outgoing, Presence, SendOptions, StoredEvent } from "./types.js";
 
@@ -42,7 +43,7 @@ export interface ClientOptions extends LoginOptions {
   store?: Store;
   /** Set it to false to use only `url`, and never the cluster's other nodes. */
   failover?: boolean;
-  /** Encrypts end to end wherever the other side has keys. The store remembers it until `logout`. */
+  /** Encrypts end to end wherever the other side has keys. The store remembers it until `logout`. React Native refuses it. */
   encrypt?: boolean;
   /** While encryption is off, runs before each transmission of a message. Give it in every tab. */
   checkPlaintext?: PlaintextCheck;
@@ -52,6 +53,16 @@ export interface ClientOptions extends LoginOptions {
 
 /** What tabs post to each other. `login` keeps a tab from hearing another device. */
 type TabMessage = { login: string } & ({ command: Command } | { notice: Notice });
+
+/** Refuses what React Native lacks, before a device is linked. */
+function checkPlatform({ encrypt }: ClientOptions): void {
+  if (typeof (globalThis.crypto as Partial<Crypto> | undefined)?.getRandomValues !== "function") {
+    throw new RookeryError("failed_precondition", "crypto.getRandomValues is missing; in React Native, set it to that of expo-crypto", { reason: "no_randomness" });
+  }
+  if (encrypt && !canEncrypt) {
+    throw new RookeryError("failed_precondition", "encrypt: end-to-end encryption needs WebAssembly, which React Native does not have", { reason: "no_webassembly" });
+  }
+}
 
 /** One device of one user. It connects, and reconnects, until it is closed. */
 export class Client {
@@ -122,6 +133,7 @@ export class Client {
    * neither a device nor a password, it rejects with `unauthenticated` and the reason `no_device`.
    */
   static async open(options: ClientOptions): Promise<Client> {
+    checkPlatform(options);
     const store = options.store ?? memoryStore();
     const http = new Http(options.url, options.failover ?? true);
     const release = await store.claim?.();
@@ -159,6 +171,7 @@ export class Client {
     client.onAny((event) => client.#loggingOut || client.#log?.event(event));
     await client.#join();
     client.#watchNetwork();
+    sleepers.set(client, () => client.#command({ type: "sleep" }));
     client.#awaitTurn(WebSocketClass, options);
     return client;
   }

@@ -35,6 +35,7 @@ export class Connection {
   readonly #retry = new Timer();
   readonly #renewal = new Timer();
   #stopped = false;
+  #asleep = false;
 
   // Of the current attempt.
   #socket: Socket | undefined;
@@ -66,10 +67,17 @@ export class Connection {
 
   /** Shortens the backoff, or checks the open connection. */
   wake(): void {
+    this.#asleep = false;
     if (this.#socket) return this.#socket.probe();
     // A timer stands still while the computer sleeps, so one that is overdue may be far from its end.
     const [soon, left] = [jitter(), this.#retryAt - Date.now()];
     if (this.#retry.pending && (soon < left || left < 0)) this.#retryIn(soon);
+  }
+
+  /** Ends the open connection, and makes no other until `wake`. */
+  sleep(): void {
+    this.#asleep = true;
+    this.drop("the app is in the background");
   }
 
   /** Ends the open connection. The next one follows the backoff. */
@@ -106,7 +114,8 @@ export class Connection {
     try {
       if (this.#refusedToken === this.#login.token) await this.#login.renew(this.#refusedToken);
       this.#refusedToken = "";
-      if (!this.#stopped) this.#dial();
+      if (this.#asleep) this.#waitForWake();
+      else if (!this.#stopped) this.#dial();
     } catch (e) {
       const error = problemOf(e, "network");
       if (hasCode(e, "unauthenticated", "permission_denied", "store")) this.#listener.failed(error);
@@ -191,8 +200,15 @@ export class Connection {
 
   #wait(ms: number, error: Problem): void {
     if (this.#stopped) return;
+    if (this.#asleep) return this.#waitForWake();
     this.#retryIn(ms);
     this.#listener.changed({ status: "offline", synced: false, retryAt: this.#retryAt, error });
+  }
+
+  #waitForWake(): void {
+    if (this.#stopped) return;
+    this.#retryIn(Infinity);
+    this.#listener.changed({ status: "offline", synced: false });
   }
 
   #retryIn(ms: number): void {

@@ -30,7 +30,7 @@ const closeTimeout = 2000;
  * tab first writes what must last to the store, where the next engine finds it.
  */
 export type Command =
-  | { type: "join" | "wake" | "networkLost" }
+  | { type: "join" | "wake" | "sleep" | "networkLost" }
   | { type: "send"; key: string }
   | { type: "read"; conversation: Conversation; order: number }
   | { type: "subscribe"; group: string; after: number }
@@ -265,6 +265,8 @@ export class Engine implements Context {
         return;
       case "wake":
         return this.#connection.wake();
+      case "sleep":
+        return this.#connection.sleep();
       case "networkLost":
         return this.#connection.drop("the network is gone");
       case "send": {

@@ -1,6 +1,7 @@
 // The file in which one device passes the chat history to another. docs/internals/encryption.md has the format.
 
 import { create, fromJson, toJson, type JsonObject } from "@bufbuild/protobuf";
+import { Blob } from "./blob.js";
 import { damaged, encodeContent } from "./content.js";
 import { incomingOf, wireConversation } from "./convert.js";
 import { DeliverSchema } from "./gen/rookery/client/v1/client_pb.js";

@@ -50,6 +50,13 @@ export function jsonRequest<T>(method: string, path: string, body?: unknown, opt
   };
 }
 
+/** Passes a response's body to `take`, in the parts in which it arrives. */
+export async function readParts(response: Response, take: (part: Uint8Array<ArrayBuffer>) => void): Promise<void> {
+  if (response.body === undefined) throw new RookeryError("failed_precondition", "this fetch cannot stream a response; in React Native, use that of Expo");
+  const reader = response.body?.getReader();
+  for (let part = await reader?.read(); part?.value; part = await reader?.read()) take(part.value);
+}
+
 /** Returns the http or https address of a node, given that or the URL of its WebSocket. */
 export function baseOf(url: string): string | undefined {
   try {

@@ -1,4 +1,5 @@
 // The requests and responses of client/internal/e2ee/wasm, and the way to it. Bytes are base64.
+// In React Native, native/platform.ts replaces this file.
 
 import type { WorkerReply, WorkerRequest } from "./wasm-worker.js";
 import { start, type Entry, type Files } from "./wasm.js";
@@ -181,6 +182,8 @@ export interface Machine {
   run(request: Request & { serverAhead?: number }): Promise<Response>;
   close(): void;
 }
+
+export const canEncrypt = true as boolean;
 
 /** Loads the module: in a worker, so that a page never freezes, or else in this thread. */
 export function loadMachine(): Promise<Machine> {

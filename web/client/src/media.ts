@@ -1,3 +1,4 @@
+import { Blob } from "./blob.js";
 import { bareType, checkMedia, checkMediaId, damaged, isThumbnail, mediaKinds, octetStream, present, safeFileName, utf8 } from "./content.js";
 import { hasCode, invalid, RookeryError } from "./errors.js";
 import { decrypt, encrypt, encryptedSize } from "./filecrypt.js";
@@ -21,6 +22,13 @@ export function safeType(contentType: string): string {
   return /^(image\/(jpeg|png|gif|webp|avif)|(audio|video)\/[\w.-]+)$/.test(type) ? type : octetStream;
 }
 
+/** Returns a program's file as a Blob. React Native's own Blob gives no bytes, and is refused. */
+export function blobOf(file: Blob | Uint8Array, contentType?: string): Blob {
+  if (file instanceof Uint8Array) return new Blob([file as Uint8Array<ArrayBuffer>], { type: contentType });
+  if (file instanceof Blob) return file;
+  throw invalid("file: must be a Uint8Array, or outside React Native a Blob or a File");
+}
+
 /** Uploads and downloads files. A transfer resumes after an interruption, and holds the whole file in memory. */
 export class MediaFiles {
   readonly #login: Login;
@@ -36,8 +44,8 @@ export class MediaFiles {
    * A photo or recording loses its metadata unless `type` is `document`. A damaged one is refused, and a format that cannot be cleaned gets a warning in the log.
    * In a browser a still image is also turned upright, and reduced to 2,048 pixels a side unless it is long.
    */
-  async upload(file: Blob, options: UploadOptions = {}): Promise<MediaContent> {
-    if (!(file instanceof Blob)) throw invalid("file: must be a Blob or a File");
+  async upload(source: Blob | Uint8Array, options: UploadOptions = {}): Promise<MediaContent> {
+    const file = blobOf(source, options.contentType);
     if (file.size > fileBytes) throw new RookeryError("payload_too_large", `the file has ${file.size} bytes, and the limit is ${fileBytes}`);
     if (options.type && !(options.type in mediaKinds)) throw invalid("type: must be image, video, audio or document");
     if (utf8(options.caption ?? "").length > captionBytes) throw invalid(`caption: may have at most ${captionBytes} bytes`);
@@ -88,9 +96,9 @@ export class MediaFiles {
   }
 
   /** Uploads a profile's picture or a group's icon without encryption or metadata, and returns its id. A browser reduces it to 512 pixels a side. */
-  async uploadPicture(image: Blob, options: TransferOptions = {}): Promise<string> {
+  async uploadPicture(image: Blob | Uint8Array, options: TransferOptions = {}): Promise<string> {
     const { prepareImage } = await preparing();
-    const { file } = await prepareImage(image, (long) => pictureSide / long, false);
+    const { file } = await prepareImage(blobOf(image), (long) => pictureSide / long, false);
     return (await upload(this.#login, new Uint8Array(await file.arrayBuffer()), "image", file.type, options)).id;
   }
 

@@ -1,3 +1,5 @@
+// What differs between browsers and Node. In React Native, native/platform.ts replaces this file.
+
 import type { Network } from "./proxy.js";
 
 /** What the SDK uses of Node's `process`, without Node's types. */
@@ -18,4 +20,11 @@ export async function proxyFor(base: string): Promise<Network | undefined> {
   if (!setting(variable)) return undefined;
   const { isExempt, throughProxy } = await import("./proxy.js");
   return isExempt(new URL(base), setting("NO_PROXY")) ? undefined : throughProxy(variable, setting(variable));
+}
+
+/** Returns the platform's WebSocket. Node 20 has none, and uses the package ws. */
+export async function webSocketClass(): Promise<typeof WebSocket> {
+  if (typeof WebSocket !== "undefined") return WebSocket;
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-assertion -- it keeps Node's types out of browser programs
+  return ((await import("ws" as string)) as { WebSocket: typeof WebSocket }).WebSocket;
 }

@@ -1,11 +1,13 @@
 // The messages that the server keeps after their delivery.
 
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
+import { Blob } from "./blob.js";
 import { present } from "./content.js";
 import { groupEventOf, incomingOf } from "./convert.js";
 import type { CipherPort } from "./encryption.js";
 import { messageEntry, protectionOf } from "./envelopes.js";
 import { Kind, ServerFrameSchema } from "./gen/rookery/client/v1/client_pb.js";
+import { readParts } from "./http.js";
 import { checkMessageId, userSegment } from "./ids.js";
 import type { Login } from "./login.js";
 import type { Conversation, GroupEvent, IncomingEvent, Message } from "./types.js";
@@ -98,14 +100,13 @@ export class History {
 
   /** Returns a zip file of all that the server holds about this user. */
   export({ signal }: { signal?: AbortSignal } = {}): Promise<Blob> {
-    const read = ({ body, headers }: Response, progressed: () => void): Promise<Blob> => {
-      const watch = new TransformStream({
-        transform(chunk, output) {
-          progressed();
-          output.enqueue(chunk);
-        },
+    const read = async (response: Response, progressed: () => void): Promise<Blob> => {
+      const parts: Blob[] = []; // a browser may move these to its disk
+      await readParts(response, (part) => {
+        parts.push(new Blob([part]));
+        progressed();
       });
-      return new Response(body?.pipeThrough(watch), { headers }).blob();
+      return new Blob(parts, { type: response.headers.get("Content-Type") ?? "" });
     };
     return this.#login.send({ method: "GET", path: "/v1/export", repeatable: true, timeoutMs: exportTimeout, signal, read });
   }

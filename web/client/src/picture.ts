@@ -1,4 +1,5 @@
 // Prepares a file for its upload. It is loaded on demand.
+import { Blob } from "./blob.js";
 import { bareType, typeFor } from "./content.js";
 import { RookeryError } from "./errors.js";
 import { read } from "./geotag/bytes.js";

@@ -1,6 +1,7 @@
 // The recovery key and its vault. client/internal/vault does the work, and docs/reference/recovery.md describes it.
 
 import { base64Encode } from "@bufbuild/protobuf/wire";
+import { Blob } from "./blob.js";
 import { octetStream, utf8 } from "./content.js";
 import type { CipherPort, WaitOptions } from "./encryption.js";
 import { bytesOf, peerOf } from "./envelopes.js";

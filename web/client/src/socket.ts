@@ -26,13 +26,6 @@ export interface SocketListener {
   ended(code: number, why: string): void;
 }
 
-/** Returns the platform's WebSocket. Node 20 has none, and uses the package ws. */
-export async function webSocketClass(): Promise<typeof WebSocket> {
-  if (typeof WebSocket !== "undefined") return WebSocket;
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-assertion -- it keeps Node's types out of browser programs
-  return ((await import("ws" as string)) as { WebSocket: typeof WebSocket }).WebSocket;
-}
-
 /** One WebSocket connection: its framing and its heartbeat. */
 export class Socket implements Session {
   limits: Limits | undefined;

@@ -4,7 +4,7 @@ import { base64Encode } from "@bufbuild/protobuf/wire";
 import { checkMediaId, damaged, octetStream, utf8 } from "./content.js";
 import { hasCode, RookeryError } from "./errors.js";
 import { sha256, type Bytes } from "./filecrypt.js";
-import type { Request } from "./http.js";
+import { readParts, type Request } from "./http.js";
 import type { Login } from "./login.js";
 import { backoff, sleep } from "./timer.js";
 import type { MediaType, TransferOptions } from "./types.js";
@@ -126,14 +126,13 @@ export async function download(login: Login, id: string, most: number, hash: str
 
   async function read(response: Response, progressed: () => void): Promise<Headers> {
     const total = offset + Number(response.headers.get("Content-Length") ?? most - offset);
-    const reader = response.body?.getReader();
-    for (let part = await reader?.read(); part?.value; part = await reader?.read()) {
-      parts.push(part.value);
-      offset += part.value.length;
+    await readParts(response, (part) => {
+      parts.push(part);
+      offset += part.length;
       if (Math.max(offset, total) > most) throw damaged(`it has more than ${most} bytes`);
       progressed();
       onProgress?.(offset, total);
-    }
+    });
     return response.headers;
   }
 

@@ -432,6 +432,8 @@ export interface TransferOptions {
 export interface UploadOptions extends TransferOptions {
   /** The default follows from the file. A `document` is always sent unchanged. */
   type?: MediaType;
+  /** Of a file that is given as bytes, such as `video/mp4`. A Blob has its own. */
+  contentType?: string;
   /** The default is the name of a `File`. */
   name?: string;
   /** At most 8 KiB. */
@@ -442,6 +444,19 @@ export interface UploadOptions extends TransferOptions {
   /** A JPEG file of at most 16 KiB and 512 pixels a side. In a browser, an image gets one by itself. */
   thumbnail?: Uint8Array;
 }
+
+/** Where a device gets its notifications: one of `webPush`, `apns` and `fcm`. */
+export type PushTarget = (
+  | { webPush: { endpoint: string; keys: { p256dh: string; auth: string } } }
+  /** A development build of the app must set `sandbox`. */
+  | { apns: { token: string; sandbox?: boolean } }
+  | { fcm: { token: string } }
+) & {
+  /** Lets other accounts keep this token. */
+  shared?: boolean;
+  /** Also asks for notifications that only change the badge. */
+  badges?: boolean;
+};
 
 /** What a recovery key has brought back. */
 export interface Recovered {

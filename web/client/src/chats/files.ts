@@ -2,7 +2,7 @@
 import { bareType, mediaKinds, safeFileName } from "../content.js";
 import { invalid } from "../errors.js";
 import { checkMessageId } from "../ids.js";
-import { safeType } from "../media.js";
+import { blobOf, safeType } from "../media.js";
 import type { Media, TransferOptions } from "../types.js";
 import type { FileOptions } from "./api.js";
 import type { Model } from "./model.js";
@@ -13,13 +13,12 @@ import { storedFile } from "./sending/uploads.js";
 
 /** The type is not guessed, because a photo that is taken for a document would keep its location. */
 export function attachmentOf(given: Blob | Uint8Array, options: Partial<FileOptions> = {}): Attachment {
-  if (!(given instanceof Blob || given instanceof Uint8Array)) throw invalid("file: must be a Blob or a Uint8Array");
+  const blob = blobOf(given);
   const { type, name = (given as Partial<File>).name ?? "", caption, width, height, durationMs, thumbnail } = options;
   if (!type || !Object.hasOwn(mediaKinds, type)) throw invalid("type: must be image, video, audio or document");
   if (typeof name !== "string" || typeof (caption ?? "") !== "string") throw invalid("name, caption: must be strings");
   if (options.replyTo) checkMessageId("replyTo", options.replyTo);
 
-  const blob = given instanceof Blob ? given : new Blob([given.slice()]);
   const file = blob.slice(0, blob.size, bareType(options.contentType ?? blob.type));
   return { type, file, name: safeFileName(name), caption, width, height, durationMs, thumbnail };
 }

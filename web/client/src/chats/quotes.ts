@@ -21,7 +21,7 @@ export class QuoteCache {
     const ids = [...new Set(rows.flatMap(({ replyTo }) => replyTo ?? []))];
     this.#reads = new Map(ids.map((id) => [id, this.#reads.get(id) ?? tables.message(this.#chat, id)]));
     try {
-      return (await Promise.all(this.#reads.values())).filter((row) => row !== undefined);
+      return (await Promise.all([...this.#reads.values()])).filter((row) => row !== undefined);
     } catch (error) {
       this.invalidate();
       throw error;

@@ -1,5 +1,6 @@
 // Removes the metadata, and with it the location, from photos and recordings without decoding them.
 // The Go SDK's package geotag has the same rules for files of boxes, and the tests share their files.
+import { Blob } from "../blob.js";
 import { read, textAt, Unreadable } from "./bytes.js";
 import { stripGif, stripJpeg, stripPng, stripWebp } from "./images.js";
 import { overwriteMetadata } from "./overwrite.js";

@@ -1,4 +1,5 @@
 // Overwrites the metadata in a file of boxes. Nothing moves, so every offset in the file stays valid.
+import { Blob } from "../blob.js";
 import { allNamed, children, find, handler, named, topBoxes, type Box, type Span } from "./boxes.js";
 import { bytesOf, check, Fields, read, textAt } from "./bytes.js";
 import { chunks, fragmentRuns } from "./samples.js";

@@ -1,5 +1,6 @@
 // Looks for a location's tag in a recording whose format is not rewritten.
 /* eslint-disable no-control-regex -- the patterns match binary data */
+import { Blob } from "../blob.js";
 import { read, textAt } from "./bytes.js";
 
 const searchedBytes = 1 << 20;

@@ -1,5 +1,6 @@
 // Everything that the user sends. The client's outbox cannot take a message back or let it wait, so the model holds
 // a file until it is uploaded, whatever is for a user who is logged out, and the later messages of such a chat.
+import { Blob } from "../../blob.js";
 import { newId } from "../../ids.js";
 import type { Media, MediaContent, MediaType } from "../../types.js";
 import { removeMessage } from "../deleting.js";

@@ -1,5 +1,6 @@
 // Rows and files as the strings that a client's store holds.
 import { base64Decode, base64Encode } from "@bufbuild/protobuf/wire";
+import { Blob } from "../../blob.js";
 
 /** In JSON, bytes are a dollar sign and base64. A text that begins with a dollar sign gets a second one. */
 export function encodeRow(row: object): string {
