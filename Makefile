@@ -255,7 +255,7 @@ web-lint: web/node_modules ## ESLint and a check for import cycles on all of web
 	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
 	cd web && for project in */tsconfig.json; do npx tsc -p $$project || exit 1; done
-	web/node_modules/.bin/eslint --max-warnings 0 --config web/eslint.config.js --rule 'no-undef: off' examples/marketplace examples/react
+	web/node_modules/.bin/eslint --max-warnings 0 --config web/eslint.config.js --rule 'no-undef: off' examples/marketplace examples/react examples/expo
 	web/node_modules/.bin/tsc -p examples/marketplace
 
 .PHONY: web-app-test
@@ -268,6 +268,10 @@ web-test: web-sdk-test web-browser-test ## the next two (needs Node.js and Chrom
 .PHONY: web-sdk-test
 web-sdk-test: build web-wasm web/node_modules ## the TypeScript SDK, alone and against real nodes
 	cd web && node --import tsx --test --test-concurrency=2 --test-timeout=900000 client/test/*.test.ts
+
+.PHONY: expo-test
+expo-test: build web/node_modules ## install and export examples/expo, and run it with the SDK in Hermes (needs Node.js, on x86-64 Linux or macOS)
+	cd web && node --import tsx --test --test-reporter=spec test/expo/*.test.ts
 
 # A network namespace that has only loopback keeps the packets of a call on this machine.
 ONLY_LOOPBACK = $(if $(filter Linux,$(shell uname -s)),unshare --map-root-user --net sh -c 'ip link set lo up && exec "$$@"' sh)

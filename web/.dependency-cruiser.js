@@ -15,6 +15,7 @@ export default {
   options: {
     tsPreCompilationDeps: true,
     tsConfig: { fileName: "tsconfig.base.json" },
-    exclude: "(^|/)(node_modules|dist|wasm)/",
+    // The files of test/expo/engine are resolved in a copy of examples/expo.
+    exclude: "(^|/)(node_modules|dist|wasm|expo/engine)/",
   },
 };
