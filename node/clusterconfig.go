@@ -30,7 +30,7 @@ type ClusterConfig struct {
 	Roles []string
 	// Zone is the node's failure domain.
 	Zone string
-	// Standby makes a data node lead only the Raft groups that no other replica can.
+	// Standby makes a data node hand the Raft groups that it leads to other replicas, whenever one can take them.
 	Standby bool
 	// Key is the file of the key that encrypts gossip. Cert, CertKey and CA are the
 	// files for TLS between nodes. Without Cert, they default to those in the data directory.

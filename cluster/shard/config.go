@@ -191,7 +191,7 @@ type Config struct {
 	RunLoop func(back func() bool)
 
 	ElectionTicks, HeartbeatTicks int
-	// Standby makes this node's replicas campaign after all others.
+	// Standby delays the campaigns of this node's replicas. One may still win an election.
 	Standby bool
 
 	// SlowSync is the average sync time from which the committer syncs instead of the loop.

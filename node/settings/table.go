@@ -184,7 +184,7 @@ func cluster() []Setting {
 		Name: "zone", Scope: Machine, Doc: "Failure domain, such as a rack. Replicas are spread across zones",
 		kind: text(func(c *Config) *string { return &place(c).Zone }, "up to 64 bytes"),
 	}, {
-		Name: "standby", Scope: Machine, Doc: "Keep replicas and vote, but lead only when no other replica can. For a data node in a far region (see docs/operators/regions.md)",
+		Name: "standby", Scope: Machine, Doc: "Keep replicas and vote, but hand leadership to another replica whenever one can take it. For a data node in a far region (see docs/operators/regions.md)",
 		kind: boolean(func(c *Config) *bool { return &place(c).Standby }),
 	}, {
 		Name: "cluster-secret-file", Scope: Machine, Doc: "Secret shared by all nodes, from which each derives the gossip key and its certificate. At least 32 random characters, as from openssl rand -base64 32",
