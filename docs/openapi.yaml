@@ -401,6 +401,10 @@ paths:
                         linkedAt: { type: string, format: date-time }
                         lastSeen: { type: string, format: date-time, description: "When it was last used, from feature level 9 on." }
                         current: { type: boolean, description: True for the calling device. }
+                  firstDevice:
+                    type: integer
+                    minimum: 1
+                    description: The lowest device id that this account can have had. A lower id belonged to a deleted account of the same name. Absent before release 0.6.
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }

@@ -43,7 +43,7 @@ func TestCalls(t *testing.T) {
 			[]string{credentials, `{"user":"alice","asker":"alice","device":9,"getDevices":{}}`}, 401, `*"reason":"device_unlinked"*`},
 
 		{"GET", "/v1/devices", ``, nil, []string{linked}, 200,
-			`{"devices":[{"device":1,"name":"phone","linkedAt":"1970-01-01T00:00:01Z","current":true},{"device":2,"linkedAt":"1970-01-01T00:00:02Z"}]}`},
+			`{"devices":[{"device":1,"name":"phone","linkedAt":"1970-01-01T00:00:01Z","current":true},{"device":2,"linkedAt":"1970-01-01T00:00:02Z"}],"firstDevice":1}`},
 		{"DELETE", "/v1/devices/2", ``, nil, []string{`{"user":"alice","asker":"alice","device":1,"unlinkDevice":{"device":2}}`}, 204, ``},
 
 		{"POST", "/v1/messages", `{"id":"` + idText + `","to":{"user":"carol"},"payload":"aGVsbG8="}`, nil,

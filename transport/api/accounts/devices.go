@@ -161,8 +161,9 @@ func listDevices(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 		}
 	}
 	return rest.Object(http.StatusOK, struct {
-		Devices []device `json:"devices"`
-	}{devices})
+		Devices     []device `json:"devices"`
+		FirstDevice uint32   `json:"firstDevice"`
+	}{devices, list.GetGeneration() + 1}) // a generation is the last device number of the name's earlier owners
 }
 
 // pathDevice reads a device id from the path.

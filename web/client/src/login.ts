@@ -62,13 +62,14 @@ export interface LoginOptions {
 
 interface Saved extends Credentials {
   savedAt: number;
-  /** The device that this one has replaced, after the server said that its account still exists. */
-  replaced?: number;
 }
 
 /** What `openChats` must know of a client's device. */
-export interface DeviceFacts extends Pick<Saved, "serverId" | "replaced"> {
+export interface DeviceFacts {
   store: Store;
+  serverId?: string;
+  /** Asks the server for the account's lowest device number. Lower ones were a deleted account's, of the same name. */
+  firstDevice(): Promise<number>;
 }
 
 /** By client. It stands outside the class, so that it is no part of the public API. */
@@ -145,10 +146,10 @@ export class Login {
       let saved = await load(store);
       if (saved) await checkOwner(saved, options);
       if (!saved || saved.device === options.replaceDevice || (options.credentials && options.credentials.device !== saved.device)) {
-        const lost = saved && saved.device === options.replaceDevice && (await new Login(http, store, saved, options).#confirmLost());
+        if (saved && saved.device === options.replaceDevice) await new Login(http, store, saved, options).#confirmLost();
         const linked = await link(http, options);
         if (saved && saved.device === options.replaceDevice && saved.user !== linked.user) throw otherOwner(saved.user);
-        saved = { ...linked, savedAt: Date.now(), replaced: lost ? options.replaceDevice : undefined };
+        saved = { ...linked, savedAt: Date.now() };
         await store.write({ ...(await handOver(store, saved)), [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
       }
       return new Login(http, store, saved, options);
@@ -157,15 +158,14 @@ export class Login {
     }
   }
 
-  /** The account may have been deleted since the device was lost, and the name's next owner must inherit nothing. The result is false if that is unknown. */
-  async #confirmLost(): Promise<boolean> {
-    if (!this.#reportLost || !this.#saved.refreshToken) return false;
+  /** The account may have been deleted since the device was lost, and the name's next owner must inherit nothing. */
+  async #confirmLost(): Promise<void> {
+    if (!this.#reportLost || !this.#saved.refreshToken) return;
     try {
       await this.#requestToken();
-      return true;
     } catch (e) {
       if (!hasCode(e, "unauthenticated")) throw e;
-      if (e.reason !== "device_unlinked") return e.reason === "device_lost";
+      if (e.reason !== "device_unlinked") return;
       await this.forget();
       throw e;
     }
@@ -180,7 +180,9 @@ export class Login {
   }
 
   describe(): DeviceFacts {
-    return { store: this.#store, serverId: this.#saved.serverId, replaced: this.#saved.replaced };
+    // A server before 0.6 does not say, so every device counts as the account's.
+    const firstDevice = async () => (await this.json<{ firstDevice?: number }>("GET", "/v1/devices")).firstDevice ?? 1;
+    return { store: this.#store, serverId: this.#saved.serverId, firstDevice };
   }
 
   get token(): string {

@@ -96,6 +96,7 @@ test("a new device of the account keeps the chats, and the name's next owner see
   await until("the answer", () => eve.last("fay")?.text === "two");
   await eve.chats.timeline("fay").markRead();
   await unlink(eve);
+  await fay.client.send("eve", "while you had no device");
   eve = await run(t, "eve");
   assert.deepEqual(eve.listAtStart, ["two"]);
 

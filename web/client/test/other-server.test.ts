@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { binary, startNode, until } from "../../test/node.js";
 import { Client, memoryStore, register, type ClientOptions } from "../src/index.js";
-import { devices } from "../src/login.js";
 
 const account = { user: "alice", password: "correct horse" };
 const rookery = (...args: string[]) => promisify(execFile)(binary, args);
@@ -90,9 +89,8 @@ test("a device and the servers that do not know it", async (t) => {
     await assert.rejects(visit({ ...again, password: "wrong password" }), { code: "unauthenticated" });
     await assert.rejects(visit({ ...again, user: "bob" }), /belongs to alice/);
     assert.deepEqual(await reasons(lost), ["device_lost"]);
-    const [first, second] = [await visit({ ...again, reportLost: true }), await visit(again)];
+    const [first, second] = [await visit(again), await visit(again)];
     assert.deepEqual([first.outcome, second.client.device], ["online", first.client.device]);
-    assert.equal(devices.get(second.client)?.replaced, lost.device, "openChats keeps the lost device's chats");
   });
 
   await t.test("an unlink and a deletion erase it, also after its key is retired and a backup is restored", async (t) => {

@@ -44,7 +44,8 @@ export class FakeClient {
   readonly history = { page: async () => ({ events: this.server.entries }) };
   readonly recovery = {};
   readonly contacts = { list: async () => [], add: async () => undefined };
-  readonly account = { blocked: async () => [], devices: async () => [{ device: 1 }], profile: async () => ({}) };
+  readonly account = { blocked: async () => [], profile: async () => ({}) };
+  firstDevice = async () => 1;
   readonly groups = {
     list: async () => this.server.groups,
     get: async () => this.server.groups[0],
@@ -61,7 +62,7 @@ export class FakeClient {
   #handler?: (events: sdk.StoredEvent[]) => unknown;
 
   constructor(store?: sdk.Store) {
-    if (store) devices.set(this, { store });
+    if (store) devices.set(this, { store, firstDevice: () => this.firstDevice() });
   }
 
   /** The half second keeps the time from falling below a whole one between two readings of the device's clock. */

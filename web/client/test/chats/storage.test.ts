@@ -133,10 +133,10 @@ async function withWaitingMessage(t: TestContext, store: Store = ownStore(), opt
   return { ...tab, store };
 }
 
-test("chats that may be another account's are deleted, and onError hears of what was unsent", async (t) => {
+test("chats that were another account's are deleted, and onError hears of what was unsent", async (t) => {
   const { store, client } = await withWaitingMessage(t);
   await client.close();
-  const next = (devices: () => Promise<unknown>) => open(t, store, { device: 2, account: { devices } });
+  const next = (firstDevice: () => Promise<number>) => open(t, store, { device: 2, firstDevice });
 
   await assert.rejects(
     next(() => Promise.reject(new Error("no network"))),
@@ -144,7 +144,7 @@ test("chats that may be another account's are deleted, and onError hears of what
   );
   assert.match(String(await store.list("")), /later/);
 
-  const { errors } = await next(async () => [{ device: 2 }]);
+  const { errors } = await next(async () => 2);
   assert.deepEqual(
     errors.map(({ reason }) => reason),
     ["unsent_lost"],
@@ -152,12 +152,11 @@ test("chats that may be another account's are deleted, and onError hears of what
   assert.doesNotMatch(String(await store.list("")), /later/);
 });
 
-test("a lost device's successor keeps the chats, and the same number on another server does not", async (t) => {
+test("the account's next device keeps the chats, and the same number on another server does not", async (t) => {
   const store = ownStore();
   async function countChats(device: number, facts: object) {
     const client = Object.assign(new FakeClient(), { device });
-    client.account.devices = async () => [{ device }];
-    devices.set(client, { store, ...facts });
+    devices.set(client, { store, firstDevice: async () => 1, ...facts });
     const count = (await client.open()).list.getSnapshot().length;
     t.after(() => client.close());
     await client.deliver(says("ann", 1));
@@ -166,7 +165,7 @@ test("a lost device's successor keeps the chats, and the same number on another 
   }
   assert.equal(await countChats(1, {}), 0);
   assert.equal(await countChats(1, { serverId: "a" }), 1);
-  assert.equal(await countChats(2, { serverId: "a", replaced: 1 }), 1);
+  assert.equal(await countChats(2, { serverId: "a" }), 1);
   assert.equal(await countChats(2, { serverId: "b" }), 0);
 });
 

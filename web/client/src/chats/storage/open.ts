@@ -22,7 +22,7 @@ interface Place {
 }
 
 export async function openStorage(client: Client, database: string | false, onError: OnError) {
-  const device = devices.get(client) ?? { store: memoryStore() };
+  const device = devices.get(client) ?? { store: memoryStore(), firstDevice: () => Promise.resolve(1) };
   const place = choosePlace(client, device.store, database, onError);
   if (!(await isOwner(client, device, place.noteStore))) {
     await locked(place.noteStore.tabs, "owner", () => takeOver(client, device, place, onError));
@@ -105,7 +105,7 @@ async function isOwner(client: Client, device: DeviceFacts, noteStore: Store): P
   return owner.device === client.device && owner.serverId === device.serverId;
 }
 
-/** Makes the chats this device's. It deletes them first if they may be another account's. */
+/** Makes the chats this device's. It deletes them first if they are another account's. */
 async function takeOver(client: Client, device: DeviceFacts, { storage, noteStore }: Place, onError: OnError) {
   const { serverId } = device;
   const owner = await ownerOf(noteStore);
@@ -113,10 +113,10 @@ async function takeOver(client: Client, device: DeviceFacts, { storage, noteStor
   if (owner.device === client.device && isSameServer(owner, device)) return noteStore.write({ serverId }, false);
 
   const [chats, unsent] = await storage.read((tables) => Promise.all([tables.chats(), countUnsent(tables)]));
-  if (chats.length === 0 || !(await isSameAccount(client, device, owner, chats))) {
+  if (chats.length === 0 || !(await isSameAccount(owner, device))) {
     await storage.erase();
     await clear(noteStore);
-    reportLost(unsent, "a former device's chats may be another account's", onError);
+    reportLost(unsent, "a former device's chats were another account's", onError);
   }
   await noteStore.write({ device: String(client.device), serverId, historyGap: "yes" }, true);
 }
