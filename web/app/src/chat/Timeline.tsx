@@ -86,7 +86,8 @@ export function Timeline({ chat }: { chat: string }) {
     const open = async () => {
       // The unread messages may reach back beyond what has been fetched.
       if (summary?.last?.fetched && summary.unread.length > 0) await reach(chat, "~", "before", summary.unread.length).catch(() => undefined);
-      const first = summary && (await firstUnread(summary, me()));
+      // Without a wait here, `toEnd` shares the timeline's first read.
+      const first = summary && summary.unread.length > 0 && (await firstUnread(summary, me()));
       if (first) setDivider({ id: first.id, count: summary.unread.length });
 
       const place = wanted ? undefined : placeToResume(chat);
