@@ -21,3 +21,16 @@ test("a client, its parts, its chats and a timeline work in Vue's ref", async (t
   assert.equal(chats.value.list.getSnapshot()[0]?.last?.text, "hello");
   assert.equal(await openChats(opened), await openChats(client.value));
 });
+
+test("content from Vue's reactive is stored as plain data, which IndexedDB can clone", async (t) => {
+  const { open, pass } = setUp(t);
+  await pass(1000);
+  const client = await open();
+  t.after(() => client.close());
+  const timeline = (await openChats(client)).timeline("bob");
+  const queue = t.mock.method(client, "queue");
+
+  const place = { type: "location", latitude: 1, longitude: 2 } as const;
+  await timeline.send(reactive({ ...place }));
+  assert.deepEqual(structuredClone(queue.mock.calls[0]?.arguments[1]), place);
+});

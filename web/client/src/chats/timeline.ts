@@ -3,6 +3,7 @@ import { invalid, RookeryError } from "../errors.js";
 import { isGroup, newId } from "../ids.js";
 import type { Content } from "../types.js";
 import type { Timeline } from "./api.js";
+import { copyOf } from "./copy.js";
 import { clearChat } from "./deleting.js";
 import type { Feed } from "./feed.js";
 import { attachmentOf, loadFile } from "./files.js";
@@ -65,7 +66,7 @@ export function openTimeline(
     },
     jumpToEnd: () => feed.window.jumpToEnd(),
     async send(given, { replyTo } = {}) {
-      const content = typeof given === "string" ? ({ type: "text", text: given } as const) : given;
+      const content = typeof given === "string" ? ({ type: "text", text: given } as const) : copyOf(given);
       checkContent(content);
       typing(false);
       const id = newId();

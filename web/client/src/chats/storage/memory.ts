@@ -1,4 +1,5 @@
 // The chats in memory. Transactions take turns. No write can fail, so none is rolled back.
+import { copyOf } from "../copy.js";
 import { chatStart } from "../rules/positions.js";
 import type { Chat, Message } from "../rules/rows.js";
 import type { Storage, Tables } from "./storage.js";
@@ -25,13 +26,6 @@ export function takingTurns(): <T>(work: () => T | Promise<T>) => Promise<T> {
     last = result.catch(() => undefined);
     return result;
   };
-}
-
-/** React Native has no `structuredClone`. Bytes are shared, because no rule changes them. */
-function copyOf<T>(value: T): T {
-  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
-  if (Array.isArray(value)) return value.map(copyOf) as T;
-  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, copyOf(field)])) as T;
 }
 
 export function memoryTables(): Tables {
