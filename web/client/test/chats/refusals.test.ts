@@ -67,3 +67,17 @@ test("the refusal to edit a waiting message says why", async (t) => {
   const { timeline } = await open(t);
   await assert.rejects(timeline.edit(await timeline.send("hello"), "hi"), /still waiting/);
 });
+
+test("two retries at once send the message once", async (t) => {
+  const { client, timeline } = await open(t);
+  const id = await timeline.send("hello");
+  const message = client.outbox[0] ?? assert.fail("nothing was queued");
+  await client.deliver({ type: "failed", message, error: problem("permission_denied", "no") });
+
+  await Promise.all([timeline.retry(id), timeline.retry(id)]);
+  assert.equal(client.outbox.length, 1);
+  assert.deepEqual(
+    timeline.getSnapshot().messages.map(({ text, tick }) => [text, tick]),
+    [["hello", "waiting"]],
+  );
+});

@@ -22,6 +22,8 @@ export class Sender {
   readonly queue: Queue;
   readonly held: Held;
   readonly #model: Model;
+  /** The retries that are under way, by the failed message's id. */
+  readonly #retries = new Map<string, Promise<void>>();
   #lastSend = Promise.resolve();
   #unstored = 0;
 
@@ -70,8 +72,17 @@ export class Sender {
     return this.sendFile(conversation, attachment, replyTo);
   }
 
+  /** A second call, as from a double click, joins the first. */
+  retry(message: Message): Promise<void> {
+    const { id } = message;
+    const retrying = this.#retries.get(id) ?? this.#replace(message).finally(() => this.#retries.delete(id));
+    this.#retries.set(id, retrying);
+    return retrying;
+  }
+
   /** A refused id cannot be used again, so another attempt is a new message. */
-  async retry(message: Message): Promise<void> {
+  async #replace(message: Message): Promise<void> {
+    if (!(await this.#model.message(message.chat, message.id))) return;
     await this.sendCopy(message, message.chat, message.replyTo);
     await this.remove(message);
   }
