@@ -177,3 +177,16 @@ await test("the warning about a member who has left stays, in the past tense", a
     [{ type: "readers", source: "unannounced", users: ["eve"], left: true }],
   );
 });
+
+test("a control message that the device cannot read has no row, and is not unread", async () => {
+  const history = new History();
+  const control = { ...sealed, kind: "CONTROL" } as const;
+  await history.add(said(1), from("me", 2, control), from("ann", 3, control), from("me", 1, control, undefined, "me"));
+  assert.deepEqual((await history.chat("g_1")).unread, [1]);
+
+  await history.add(
+    marked(from("ann", 4, sealed), { protection: "unreadable" }),
+    marked(from("ann", 5, control), { id: "m4", protection: "encrypted", replaces: true }),
+  );
+  assert.deepEqual(history.shown(), ["m1"]);
+});

@@ -39,6 +39,8 @@ export async function recordMessage(records: Records, arrival: Arrival): Promise
     return undefined;
   }
   if (isSuspectTimer(arrival)) return undefined;
+  // Only what this device has sent itself has a row already, which must not stay unsent.
+  if (isUnknownControl(content) && !stored?.state) return undefined;
 
   const taken = stored && !mayReplace(stored, arrival, me);
   const message = taken ? imported : await store(records, chat, arrival, content, stored);
@@ -69,10 +71,10 @@ function noteContent(chat: Chat, arrival: Arrival, me: string): void {
   if (mayBeMissedTimer(arrival)) chat.timerState = "unsure";
 }
 
-/** A change has no row, and a timer that is refused must leave none. */
+/** A change and an unknown control message have no row, and a timer that is refused must leave none. */
 async function endPlaceholder(records: Records, chat: Chat, placeholder: Message, arrival: Arrival): Promise<void> {
   if (placeholder.from !== records.me) markUnseen(chat, placeholder.order);
-  if (changesOthers(arrival.content)) await records.remove(placeholder);
+  if (changesOthers(arrival.content) || isUnknownControl(arrival.content)) await records.remove(placeholder);
 }
 
 async function store(records: Records, chat: Chat, arrival: Arrival, body: Body, stored?: Message): Promise<Message> {
@@ -90,7 +92,7 @@ async function store(records: Records, chat: Chat, arrival: Arrival, body: Body,
   if (expiresAt) message.expiresAt = expiresAt;
 
   const wasOffList = chat.hidden ?? chat.time === 0;
-  chat.hidden = wasOffList && isStrangersControl(chat, arrival, me);
+  chat.hidden = wasOffList && isStrangersTimer(chat, arrival, me);
   if (arrival.source !== "page" && !isChannel(chat)) noteUnfetched(chat, message);
   await records.put(withEarlyEdit(message));
   return message;
@@ -159,7 +161,7 @@ function isFirstDelivery(chat: Chat, stored: Message, { from, order }: Arrival):
 }
 
 function becomesUnread(chat: Chat, message: Message, arrival: Arrival, me: string): boolean {
-  if (arrival.source !== "live" || isStrangersControl(chat, arrival, me)) return false;
+  if (arrival.source !== "live" || isStrangersTimer(chat, arrival, me)) return false;
   return canBeUnread(message, me) && message.order > chat.seen;
 }
 
@@ -178,6 +180,7 @@ function mayBeMissedTimer(arrival: Arrival): boolean {
   return arrival.protection === "unreadable" || isSuspectTimer(arrival);
 }
 
+/** No person writes these. On a device without encryption, they are the others' keys and encrypted changes. */
 function isUnknownControl(content: Content): boolean {
   return content.type === "raw" && content.kind === "CONTROL";
 }
@@ -187,8 +190,7 @@ function acceptsRequest({ from, content }: Arrival, me: string): boolean {
   return from.user === me && !isUnknownControl(content);
 }
 
-/** Control messages can pass the server's rules and limits, so they must not open a request. */
-function isStrangersControl(chat: Chat, { from, content }: Arrival, me: string): boolean {
-  if (!chat.stranger || from.user === me) return false;
-  return content.type === "timer" || isUnknownControl(content);
+/** A timer can pass the server's rules and limits, so it must not open a request. */
+function isStrangersTimer(chat: Chat, { from, content }: Arrival, me: string): boolean {
+  return chat.stranger === true && from.user !== me && content.type === "timer";
 }
