@@ -1,0 +1,1 @@
+import{t}from"./rolldown-runtime-BLXQ4ufn.js";var e=t(((t,e)=>{e.exports=function(){throw Error(`ws does not work in the browser. Browser clients must use the native WebSocket object`)}}));export default e();

@@ -1,1 +1,0 @@
-import{t}from"./account-5sEw3F0d.js";import{Bn as e,Br as r}from"./main-DNuoD4bu.js";import{n,t as i}from"./provider-DNHdp-_I.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

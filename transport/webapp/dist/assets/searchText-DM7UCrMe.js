@@ -1,2 +1,0 @@
-import{Ki as e,pa as t,qi as n,xa as r}from"./main-DNuoD4bu.js";function i(i){if(t(i))return`${r(i)} ${i.media.name}`.trim();if(i.type===`location`)return[i.name,i.address].join(` `).trim();if(i.type===`contact`)return[i.name,i.user,...i.phones??[],...i.emails??[]].join(` `).trim();let a=e({body:i});return a?[n+a.question,...a.options].join(`
-`):r(i)}export{i as t};

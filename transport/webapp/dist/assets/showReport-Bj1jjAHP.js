@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-GFxeFfmr.js","./main-DNuoD4bu.js","./index-DPSEcb2A.js","./main-COPeLBfN.css","./parts-qblBlhgd.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{Bn as e,Br as t,Ln as i,nn as r}from"./main-DNuoD4bu.js";import{n}from"./index-DPSEcb2A.js";var a=r(()=>n(()=>import(`./Report-GFxeFfmr.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5]),import.meta.url),i);function o(i,r,n){e(t(a,{user:i,chat:r,message:n}))}export{o as t};
