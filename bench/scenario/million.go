@@ -181,8 +181,9 @@ func (m *millionRun) phase(ctx context.Context, name string, work func(context.C
 	return nil
 }
 
-// sendWave is how many sessions send at once. At most two waves are undelivered.
-const sendWave = 2000
+// sendWave is how many sessions send at once. At most two waves are undelivered. One data node must load all
+// their users within a send's deadline, also while it collects the heap of a million sessions.
+const sendWave = 500
 
 // sendToEach has every session send to its partner, while all stay connected. If messages stop
 // arriving it gives up, and the audit reports them.
