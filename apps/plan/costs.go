@@ -16,19 +16,19 @@ import (
 // measured has each scenario's costs on one node and on three. Their ratio scales the result of a
 // one-node benchmark.
 var measured = map[string]struct{ one, three delivery }{
-	"phones": {one: delivery{676, 3847}, three: delivery{2521, 25559}},
-	"pairs":  {one: delivery{37, 882}, three: delivery{72, 1412}},
+	"phones": {one: delivery{426, 4387}, three: delivery{1687, 27607}},
+	"pairs":  {one: delivery{24, 821}, three: delivery{50, 2372}},
 }
 
 const (
 	// A delivery with its share of the visits and pushes, from `rookery bench peak` on three nodes.
-	peakMicros, peakWrittenBytes = 4212, 31867
+	peakMicros, peakWrittenBytes = 3201, 31999
 	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
-	emptyNodeBytes, trafficMemoryBytes = 54501376, 2235062
+	emptyNodeBytes, trafficMemoryBytes = 44960427, 2175788
 	// The CPU of a visit with TLS and of a heartbeat, from the cost phases of a smaller run.
-	visitMicros, heartbeatMicros = 8862, 104
+	visitMicros, heartbeatMicros = 4709, 70
 	// Memory of a session, from `rookery bench idle --tls`.
-	processSessionBytes, kernelSessionBytes = 5831, 2863
+	processSessionBytes, kernelSessionBytes = 5986, 2808
 	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
 	waitingRowBytes, waitingMemoryBytes = 250, 115
 	// The targets of `rookery bench history`: bytes besides the payload, and the factor on CPU.

@@ -32,7 +32,7 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 		}
 	}
 
-	for name, d := range map[string]delivery{"peak-3-nodes": builtIn().delivery, "phones": measured["phones"].one, "phones-3-nodes": measured["phones"].three} {
+	for name, d := range map[string]delivery{"plan": builtIn().delivery, "phones": measured["phones"].one, "phones-3-nodes": measured["phones"].three} {
 		r := published(t, name)
 		expect("CPU of "+name, d.cpuMicros, r.Mixed.DeliveryMicros)
 		expect("writes of "+name, d.writtenBytes, r.BytesWrittenPerDelivery)
@@ -43,11 +43,11 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 		expect("writes of "+name, d.writtenBytes, r.BytesWrittenPerMessage)
 	}
 
-	peak := published(t, "peak-3-nodes")
+	peak := published(t, "plan")
 	expect("emptyNodeBytes", emptyNodeBytes, peak.EmptyAnonymousBytes/replicas)
 	expect("trafficMemoryBytes", trafficMemoryBytes, peak.trafficBytes())
 
-	smaller := published(t, "peak-3-nodes-half").Costs
+	smaller := published(t, "plan-half").Costs
 	expect("visitMicros", visitMicros, smaller.VisitMicros)
 	expect("heartbeatMicros", heartbeatMicros, smaller.HeartbeatMicros)
 
@@ -64,7 +64,7 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 
 // The costs of a delivery and its memory come from the larger run alone.
 func TestBuiltInCostsPredictARunOfHalfTheSize(t *testing.T) {
-	half, c := published(t, "peak-3-nodes-half"), builtIn()
+	half, c := published(t, "plan-half"), builtIn()
 	l := load{users: half.Sessions, online: 1, peak: half.DeliveriesPerSecond, memory: 1 << 40}
 	for name, ratio := range map[string]float64{
 		"CPU":    c.cores(l) / (half.Mixed.DeliveryMicros * half.DeliveriesPerSecond / 1e6),
