@@ -146,8 +146,12 @@ export function Timeline({ chat }: { chat: string }) {
     current.scrolled(shown.hasNewer);
     if (moving.current) return;
     followScroller();
-    const up = (shown.hasOlderHere || (shown.hasOlder && !shown.loading && !shown.failed)) && current.toTop < preloadDistance;
-    if (current.pinned || !(up || (shown.hasNewer && current.toEnd < preloadDistance))) return;
+
+    // A page from the server is not asked for twice at once, and scrolling does not repeat one that has failed.
+    const mayAskServer = shown.hasOlder && !shown.loading && !shown.failed;
+    const up = (shown.hasOlderHere || mayAskServer) && current.toTop < preloadDistance;
+    const down = shown.hasNewer && current.toEnd < preloadDistance;
+    if (current.pinned || !(up || down)) return;
     moving.current = true;
     attempt((up ? timeline.loadOlder() : timeline.loadNewer()).finally(() => (moving.current = false)));
   };

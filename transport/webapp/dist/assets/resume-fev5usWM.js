@@ -1,1 +1,0 @@
-import{t}from"./account-BQ6AvQ_X.js";import{In as e,_r as r}from"./main-BwRKmjjt.js";import{n,t as i}from"./provider-9HFCT9EE.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
