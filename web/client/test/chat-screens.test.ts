@@ -118,8 +118,10 @@ test("a file that cannot be sent says why", async (t) => {
   await assert.rejects(hers.sendFile(bytes("a"), undefined as never), { code: "invalid_argument", message: /type/ });
   await assert.rejects(hers.file(await hers.send("no file")), { code: "failed_precondition" });
 
-  await hers.sendFile(bytes("no photo"), { type: "image" });
-  await until("the failure", () => last(hers)?.error?.code === "bad_image");
+  // The file need not be last: it may fail before the server has stamped the text above.
+  const id = await hers.sendFile(bytes("no photo"), { type: "image" });
+  const error = await until("the failure", () => hers.getSnapshot().messages.find((message) => message.id === id)?.error);
+  assert.equal(error.code, "bad_image");
   await hers.send("later");
   await shows(his, "later");
 });
