@@ -4,6 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { startNode, until, type TestNode } from "../../test/node.js";
 import { openChats, type ChatsOptions, type Timeline } from "../src/chats/index.js";
 import { Client, decodeHistory, register, type ClientOptions } from "../src/index.js";
@@ -49,6 +50,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 test("a cleared chat leaves the list, the unread count and the history, until its next message", async (t) => {
   const { ann, bob, hers, his } = await pair(t);
   await his.send("hello");
+  await shows(hers, "hello");
   await hers.send("unread");
   await until("the unread message", () => bob.first()?.unread === 1);
 
@@ -224,7 +226,8 @@ test("names cost a new device no request for each chat, and a start only a few",
     await until("the list", () => device.list.getSnapshot().length === friends.length);
     for (const { user } of friends) assert.equal(device.profile(user).getSnapshot().name, `Friend ${user}`);
 
-    // Requests take turns, so all others have been made once this name is there.
+    // The stale names are queued after this task. Requests take turns, so all have been made once a later name is there.
+    await setImmediate();
     assert.equal(device.profile(sender.user).getSnapshot().name, sender.user);
     await until("the unknown name", () => device.profile(sender.user).getSnapshot().name === "Not on the list");
     await device.client.close();
