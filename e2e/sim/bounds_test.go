@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/placement"
+	"github.com/rookery-im/rookery/cluster/shard"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -95,6 +96,8 @@ func (b *bounds) look() {
 		for _, r := range n.order {
 			if r.term != 0 {
 				b.leads(r)
+			} else if r.group.Role() == shard.Elected {
+				b.waitsToLead(r)
 			}
 		}
 	}
@@ -144,6 +147,17 @@ func (b *bounds) late(from, to *node) micros {
 func (n *node) diskDelay() micros { return 2 * n.slow }
 
 func (l *lately) heard(shard uint32, at micros) { l.word[shard] = max(l.word[shard], at) }
+
+// waitsToLead notes who can hear a replica that is elected, and has yet to commit an entry of its term.
+// That may take seconds on a slow disk. Only the other replicas hear it, and they already follow it.
+func (b *bounds) waitsToLead(r *replica) {
+	w, n := b.world, r.node
+	for _, to := range w.nodes[1:] {
+		if to != n && to.shards[r.shard] != nil && w.net.hears(n, to) {
+			to.lately.heard(r.shard, w.now+n.diskDelay()+b.late(n, to))
+		}
+	}
+}
 
 // leads: a replica does, so that others may hear of it; and it may as long as a
 // majority can answer.
