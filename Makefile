@@ -281,7 +281,7 @@ marketplace:
 	go build -o bin/marketplace ./examples/marketplace
 
 .PHONY: web-browser-test
-web-browser-test: build marketplace web/node_modules ## the web app in Chromium, as the binary serves it (on Linux, needs iproute2, coturn and user namespaces)
+web-browser-test: build marketplace web-wasm web/node_modules ## the web app in Chromium, as the binary serves it (on Linux, needs iproute2, coturn and user namespaces)
 	cd web && $(ONLY_LOOPBACK) node --import tsx --test --test-concurrency=2 --test-reporter=spec $(WEB_TEST_FLAGS) test/*.test.ts
 
 .PHONY: other-browsers
