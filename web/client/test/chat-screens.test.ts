@@ -122,7 +122,10 @@ test("a file that cannot be sent says why", async (t) => {
 
   // The file need not be last: it may fail before the server has stamped the text above.
   const id = await hers.sendFile(bytes("no photo"), { type: "image" });
-  const error = await until("the failure", () => hers.getSnapshot().messages.find((message) => message.id === id)?.error);
+  const error = await until(
+    "the failure",
+    () => hers.getSnapshot().messages.find((message) => message.id === id)?.error,
+  );
   assert.equal(error.code, "bad_image");
   await hers.send("later");
   await shows(his, "later");
