@@ -226,8 +226,14 @@ func (b *bounds) sessions(n *node) {
 		if alone := min(n.alone(shard), w.now-c.began); alone > partedWithin {
 			w.fault("n%d: %s is connected as %x, though nobody who leads shard %d could reach the node for %d ms", n.number, c.device.me, id, shard, alone/millisecond)
 		}
+
+		// A session that is being shut out reads nothing and gets no answers. It closes once its newest send is settled.
+		within := answeredWithin
+		if beingShutOut := c.device.stolen != nil && c.paused; beingShutOut {
+			within *= 2
+		}
 		for of, read := range c.asked {
-			if open := w.now - max(read, n.lately.awake); open > answeredWithin {
+			if open := w.now - max(read, n.lately.awake); open > within {
 				w.fault("n%d: %s sent %s as %x, and is neither answered nor closed for %d ms", n.number, c.device.me, of, id, open/millisecond)
 			}
 		}
