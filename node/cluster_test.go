@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -88,6 +89,42 @@ func (w *testCluster) until(n *Node, what string, is func(v *control.View) bool)
 	}
 }
 
+// startAdmitted is start, and waits until the node has the response to its request for admission.
+// A view can list the node before that, because the node waits a second before it asks again.
+func (w *testCluster) startAdmitted(data string, change func(*Config)) *Node {
+	w.t.Helper()
+	seen := make(chan struct{})
+	log := watchedLog{Writer: io.Discard, text: "this node is a member of the cluster", seen: sync.OnceFunc(func() { close(seen) })}
+	if testing.Verbose() {
+		log.Writer = w.t.Output()
+	}
+	n := w.start(data, func(c *Config) {
+		c.Log = slog.New(slog.NewTextHandler(log, nil))
+		change(c)
+	})
+
+	select {
+	case <-seen:
+	case <-time.After(testTimeout):
+		w.t.Fatal("the node is not admitted")
+	}
+	return n
+}
+
+// watchedLog calls seen for each line that contains text.
+type watchedLog struct {
+	io.Writer
+	text string
+	seen func()
+}
+
+func (l watchedLog) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), l.text) {
+		l.seen()
+	}
+	return l.Writer.Write(line)
+}
+
 func ready(count int) func(*control.View) bool {
 	return func(v *control.View) bool {
 		for _, m := range v.Members {
@@ -151,7 +188,7 @@ func TestNodeJoins(t *testing.T) {
 	}
 
 	w.end(two)
-	two = w.start(data, func(c *Config) { c.Place.Join = nil }) // it knows where the others are
+	two = w.startAdmitted(data, func(c *Config) { c.Place.Join = nil }) // it knows where the others are
 	v = w.until(one, "it is not back", func(v *control.View) bool { m, _ := v.Member(2); return m.Incarnation == 2 })
 	if len(v.Members) != 2 {
 		t.Errorf("members %+v", v.Members)
@@ -162,6 +199,8 @@ func TestNodeJoins(t *testing.T) {
 	}
 	select {
 	case <-two.Removed():
+	case <-two.Done():
+		t.Fatalf("the node stopped with %v", two.Err())
 	case <-time.After(testTimeout):
 		t.Fatal("the node keeps running")
 	}
