@@ -213,7 +213,8 @@ test("a mute reaches the user's other devices, and runs out", async (t) => {
 
 test("names cost a new device no request for each chat, and a start only a few", async (t) => {
   const ann = await signUp(t);
-  const friends = await Promise.all(Array.from({ length: 6 }, () => signUp(t)));
+  const friends: (typeof ann)[] = [];
+  while (friends.length < 6) friends.push(await signUp(t)); // in turn: a busy node refuses a queue of password checks
   for (const { client, user } of friends) {
     await client.account.update({ name: `Friend ${user}` });
     await ann.client.send(user, "hello");
