@@ -175,8 +175,8 @@ TORTURE_PERCENT ?= 100
 scaled = $$((($(1) * $(TORTURE_PERCENT) + 99) / 100))
 
 .PHONY: torture
-torture: torture-test torture-node ## the next two, and a large encrypted group in the TypeScript SDK
-	ROOKERY_TORTURE=1 $(MAKE) web-sdk-test
+torture: torture-test torture-node ## the next two, a large encrypted group in the TypeScript SDK, and more seeds for its model of a chat
+	ROOKERY_TORTURE=1 $(MAKE) web-sdk-test web-app-test
 
 .PHONY: torture-test
 torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
