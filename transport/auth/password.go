@@ -84,6 +84,10 @@ const (
 	credit         = 500 * time.Millisecond // hashing time per slot
 )
 
+// maxCharged is the longest that a hash in this process counts for its cooldown: ten times its usual
+// CPU time. Only the clock can measure such a hash, and that includes its waits for a busy or paused machine.
+const maxCharged = 250 * time.Millisecond
+
 // DefaultParams are the parameters that new hashes are made with.
 func DefaultParams() Params { return defaultParams }
 
@@ -272,7 +276,7 @@ func (p *Passwords) derive(password string, salt []byte, params Params) (hash []
 	hash = job.Hash()
 	took = p.clock().Sub(begin)
 	p.metrics.seconds.Observe(took.Seconds())
-	return hash, took
+	return hash, min(took, maxCharged)
 }
 
 func random(n uint32) []byte {

@@ -128,6 +128,27 @@ func TestFloodStartsCooldown(t *testing.T) {
 	})
 }
 
+// On a busy or paused machine a hash is slow although it uses no more CPU. The next login must not
+// wait three times as long again, which would exceed its timeout.
+func TestStalledHashStartsNoLongCooldown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now()
+		p := passwords(t, PasswordsConfig{Params: cheap, Clock: func() time.Time { now = now.Add(20 * time.Second); return now }})
+		hash, err := p.Hash(t.Context(), home, "correct horse")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for _, password := range []string{"correct horse", "wrong", "correct horse"} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			if _, err := p.Verify(ctx, home, hash, password); err != nil {
+				t.Errorf("%q: %v", password, err)
+			}
+			cancel()
+		}
+	})
+}
+
 // A login for an unknown user must cost as much as any other.
 func TestUnknownUserIsHashedToo(t *testing.T) {
 	p := passwords(t, PasswordsConfig{Params: cheap})
