@@ -273,12 +273,13 @@ func (w *world) planMove(from, to micros) {
 }
 
 // expendable says whether nothing is lost for good with a node: every group is at
-// rest, and goes on without it.
+// rest, and goes on without it. A retired node is no help, because its removal may
+// still be on its way, and then it cannot restart.
 func (w *world) expendable(n *node) bool {
 	for id, a := range w.fence.groups {
 		left := 0
 		for _, m := range a.last().members {
-			if o := w.named[m.node]; o != n && !o.gone && o.applied(id) >= a.last().index {
+			if o := w.named[m.node]; o != n && !o.gone && !o.retired && o.applied(id) >= a.last().index {
 				left++
 			}
 		}
