@@ -16,6 +16,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
+	"github.com/rookery-im/rookery/transport/auth/hasher"
 )
 
 // A login that fails says neither by its answer nor by its steps whether the
@@ -265,15 +266,21 @@ func TestDeadline(t *testing.T) {
 	})
 }
 
+// costlyHasher reports an hour of CPU time for each hash.
+type costlyHasher struct{}
+
+func (costlyHasher) Try(job hasher.Job) (hasher.Result, bool) {
+	return hasher.Result{Hash: job.Hash(), Took: time.Hour}, true
+}
+
 // Who waits for others' passwords in vain is told so while there is time to ask.
 func TestPasswordsInVain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *Config) {
-			var clock time.Time // of which a hash takes an hour
 			var err error
 			c.Passwords, err = auth.NewPasswords(auth.PasswordsConfig{
 				Params: auth.Params{Memory: 8, Time: 1, Threads: 1, Salt: 16, Hash: 32},
-				Clock:  func() time.Time { clock = clock.Add(time.Hour); return clock },
+				Hasher: costlyHasher{},
 			})
 			if err != nil {
 				t.Fatal(err)
