@@ -23,6 +23,8 @@ type secure struct {
 	cfg    client.Config
 	path   string
 	events chan client.Event
+	// mayRepeat is skipped if it is the next event.
+	mayRepeat string
 }
 
 func openSecure(t *testing.T, cfg client.Config) *secure {
@@ -89,6 +91,16 @@ func (s *secure) say(to client.Conversation, text string) {
 
 func (s *secure) next() (client.Event, string) {
 	s.t.Helper()
+	e, text := s.take()
+	if s.mayRepeat != "" && text == s.mayRepeat {
+		e, text = s.take()
+	}
+	s.mayRepeat = ""
+	return e, text
+}
+
+func (s *secure) take() (client.Event, string) {
+	s.t.Helper()
 	select {
 	case e := <-s.events:
 		switch e := e.(type) {
@@ -120,7 +132,10 @@ func (s *secure) linkApproved() *secure {
 	s.t.Helper()
 	other := openSecure(s.t, s.cfg)
 	self := s.Status().Self
-	s.expect(fmt.Sprintf("unapprovedDevice %s/%d", self.User, other.Status().Self.Device))
+	notice := fmt.Sprintf("unapprovedDevice %s/%d", self.User, other.Status().Self.Device)
+	s.expect(notice)
+	s.mayRepeat = notice // a device that is slow to publish its keys is reported without them, and again with them
+
 	number, err := s.Approve(s.context(), other.status().Code)
 	s.check(err)
 	s.check(s.SendHistory(s.context(), number, []byte("pointer")))
