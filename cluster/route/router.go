@@ -125,7 +125,7 @@ type Config struct {
 }
 
 // Router carries requests to actors, deliveries to connections and messages to
-// shards, on whichever node they are. Loops use it through a Hub.
+// shards, on whichever node they are. A Hub shares it among the loops, and each calls it through its Port.
 type Router struct {
 	cfg       Config
 	self      uint16
@@ -190,8 +190,8 @@ func (x *Router) Open(stamp IDPrefix, shards uint32) {
 }
 
 // Tell sends an input to a user's actor on any node. An error means that it was
-// definitely refused. A later rejection by another node is delivered as a refusal by
-// the actor. Essential inputs also go to a leader that is suspect or reported dead,
+// definitely refused. If another node rejects it later, the connection gets a refusal,
+// as if from the actor. Essential inputs also go to a leader that is suspect or reported dead,
 // because nothing would repeat them if it is still leading.
 func (x *Router) Tell(user string, in nodepb.Input) error {
 	shard := x.shardFor(user, in)

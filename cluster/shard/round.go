@@ -8,7 +8,7 @@ import (
 )
 
 // Round does all the work that is ready. It blocks only for appends and fast syncs. It returns
-// Err. The package comment lists its phases.
+// the error of Set.Err. The package comment lists its phases.
 //
 // A Ready is what the Raft library wants done for one group: log entries to write, messages to send
 // and committed entries to apply. A batch in this file is the Readies that share a sync, not the host's batch.

@@ -23,8 +23,8 @@ type sender struct{ part }
 // behindRefused answers the sends behind a refused one. It is shared, and never modified.
 var behindRefused = fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder, "send.id: an earlier send to this conversation was refused; send that again first")
 
-// send validates a send and passes it to the recipient's actor. broken is set if the frame has
-// been refused already.
+// send validates a send and passes it to the recipient's actor. broken is a fault that the caller has
+// already found in the frame, or nil. send answers the client with it.
 func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.Fault) {
 	refuse := func(f *nodepb.Fault) {
 		sn.tracer.RefusedFrame(s.user, s.device, m, f)
