@@ -24,7 +24,7 @@ type sender struct{ part }
 var behindRefused = fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder, "send.id: an earlier send to this conversation was refused; send that again first")
 
 // send validates a send and passes it to the recipient's actor. broken is a fault that the caller has
-// already found in the frame, or nil. send answers the client with it.
+// already found in the frame, or nil. With such a fault the send is refused.
 func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.Fault) {
 	refuse := func(f *nodepb.Fault) {
 		sn.tracer.RefusedFrame(s.user, s.device, m, f)
