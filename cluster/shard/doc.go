@@ -1,6 +1,6 @@
 // Package shard runs a node's Raft groups. A RaftGroup is this node's replica of one group. A
-// Set holds all of them. It runs on one goroutine, the loop, and writes to one log with one
-// sync for all groups.
+// Set holds those of one shard loop. It runs on that loop's goroutine, and writes to one log with one
+// sync for all its groups.
 //
 // # A round
 //

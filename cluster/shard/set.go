@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Set is all Raft groups of a node. Its methods belong to the loop.
+// Set is the Raft groups of one shard loop. Its methods belong to that loop.
 type Set struct {
 	config Config // immutable
 
