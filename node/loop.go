@@ -93,6 +93,7 @@ type loop struct {
 	worked      time.Duration // from then to the end, in the last round
 	utilization float64       // the share of about the last second in which it did not wait
 	detector    overload.Detector
+	leaders     overload.Signal // the worst of the other nodes that lead shards
 
 	signal   atomic.Pointer[overload.Signal]
 	health   atomic.Pointer[loopHealth]

@@ -207,6 +207,7 @@ func (n *Node) openTransport() error {
 	}
 	for i, l := range n.loops {
 		l.conns = all[i]
+		l.conns.SlowReportsWhile(l.shardsAreBehind)
 	}
 	n.mux = mux.New(n.first.wake, n.cfg.Log.With("part", "mux"), n.registry)
 	n.streams, err = events.New(events.Config{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/overload"
 )
 
@@ -46,13 +47,19 @@ func (l *loop) sampleQueues() {
 	signal := l.detector.Observe(l.due.now, overload.Queues{Unread: l.conns.Backlog(), FanOut: fanOut, Other: other})
 	l.signal.Store(&signal)
 	own := signal // a copy, because other goroutines now read it
+	n.routing.hub.With(func(x *route.Router) { l.leaders = x.LeadersOverload() })
 	if l == n.first {
-		worst := n.loops.overload()
-		n.routing.hub.With(func(x *route.Router) { worst = worst.Worst(x.LeadersOverload()) })
+		worst := n.loops.overload().Worst(l.leaders)
 		n.limiter.Adjust(l.due.now, worst)
 		own.Limit = worst.Limit // more clients would also burden an overloaded leader
 	}
 	l.paceAccepts(own)
+}
+
+// shardsAreBehind reports whether further disconnects would delay the sends that wait for another loop or node.
+// Ending a session takes a loop far less time than recording that takes the user's shard.
+func (l *loop) shardsAreBehind() bool {
+	return l.leaders.Delay >= limits.DisconnectDelay || l.port.OthersBacklog() >= limits.DisconnectBacklog
 }
 
 // overload is the worst signal of the loops. Any goroutine may call it.

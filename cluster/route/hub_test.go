@@ -75,3 +75,19 @@ func TestHubReportsALoopThatIsBehind(t *testing.T) {
 		t.Errorf("behind: %v before its round, %v after", before, h.Behind())
 	}
 }
+
+// A loop slows its disconnects by the queues of the others, and never by its own.
+func TestPortReportsTheBacklogOfOtherLoops(t *testing.T) {
+	h, _, _ := twoLoops()
+	h.Port(0).Dispatch()
+	h.Port(1).Dispatch()
+	for range 5 {
+		if err := h.Port(0).Tell("alice", &nodepb.Detach{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ofSender, ofReceiver := h.Port(0).OthersBacklog(), h.Port(1).OthersBacklog()
+	if h.Port(1).Dispatch(); ofSender != 5 || ofReceiver != 0 || h.Port(0).OthersBacklog() != 0 {
+		t.Errorf("the sender saw %d, the receiver %d, and the sender %d after the round", ofSender, ofReceiver, h.Port(0).OthersBacklog())
+	}
+}

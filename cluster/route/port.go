@@ -103,6 +103,18 @@ func (p *Port) Pending() bool {
 	return len(p.queue.items) > 0
 }
 
+// OthersBacklog returns the length of the longest queue of another loop.
+func (p *Port) OthersBacklog() (longest int) {
+	p.hub.lock()
+	defer p.hub.unlock()
+	for _, other := range p.hub.ports {
+		if other != p {
+			longest = max(longest, len(other.queue.items))
+		}
+	}
+	return longest
+}
+
 // Dispatch passes the loop's queue to its shards and sessions.
 func (p *Port) Dispatch() {
 	h := p.hub

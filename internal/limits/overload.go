@@ -11,5 +11,13 @@ const (
 	AcceptWait   = 5 * time.Second       // for a turn in the accept queue; the SDKs give up after 10 to 15 s
 )
 
+// A loop passes on one disconnect in each SlowDisconnect, while DisconnectBacklog inputs wait for another
+// loop, or a leader on another node reports a delay of DisconnectDelay.
+const (
+	SlowDisconnect    = time.Millisecond
+	DisconnectBacklog = 128
+	DisconnectDelay   = 50 * time.Millisecond
+)
+
 // QueuedAttaches is the part of AttachWindow for sessions that attach again in their turn. The rest is for those that are hurried.
 const QueuedAttaches = AttachWindow / 8

@@ -87,7 +87,7 @@ func (f closeInfo) failures() float64 {
 const violationFailures = 4
 
 // Close sends the queued output and then a close frame. The reason is cut to 123 bytes. The
-// handler gets Closed at the end of this Poll or the next.
+// handler gets Closed at the end of this Poll or a later one.
 func (c *Conns) Close(id ID, code uint16, reason string) {
 	if r := c.table.findOpen(id); r != nil {
 		c.beginClose(id, r, closeInfo{code: code, reason: reason, by: byServer})

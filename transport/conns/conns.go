@@ -42,7 +42,9 @@ type Conns struct {
 	asm        ws.Assembly   // of the connection whose bytes are being parsed
 	head       []byte        // scratch space for the frame being written
 	closed     []closedEvent
-	reported   int // how many of closed the handler has been told
+	reported   int         // how many of closed the handler has been told
+	reportedAt time.Time   // of the last round that could report one
+	behind     func() bool // see SlowReportsWhile
 	resumed    []ID
 	echoBudget cost.Budget
 	nextSweep  time.Time
@@ -53,12 +55,6 @@ type Conns struct {
 	inbox   chan func()
 	posting sync.RWMutex // read-locked by Post, so that nothing is posted after Stop
 	stopped bool         // guarded by posting
-}
-
-type closedEvent struct {
-	id   ID
-	code uint16
-	err  error
 }
 
 // New returns a Conns that reports to h. The caller must Stop it.
@@ -109,8 +105,11 @@ func (c *Conns) setTime(now time.Time) {
 // fatal.
 func (c *Conns) Poll(timeout time.Duration) error {
 	c.setTime(c.cfg.Clock())
-	if c.resumeHeld() || len(c.inbox) > 0 || len(c.closed) > 0 {
+	if c.resumeHeld() || len(c.inbox) > 0 {
 		timeout = 0
+	}
+	if until, some := c.untilReport(); some && (timeout < 0 || until < timeout) {
+		timeout = until
 	}
 	if until, some := c.untilSweep(); some && (timeout < 0 || until < timeout) {
 		timeout = until
@@ -124,7 +123,7 @@ func (c *Conns) Poll(timeout time.Duration) error {
 	c.runInbox(now)
 	c.Gate.CountMessages(now, c.counts.established)
 	c.sweep(now)
-	c.reportClosed(closedTime)
+	c.reportClosedInRound(now)
 	c.countRound()
 	return nil
 }
@@ -158,31 +157,6 @@ func (c *Conns) Flush() {
 	c.loop.Flush()
 	c.netConns.flush()
 }
-
-// closedTime bounds how long a round reports closed connections. A network failure can end
-// 100,000 at once, and the remaining ones must not wait for all that work.
-const closedTime = 2 * time.Millisecond
-
-// reportClosed is the only caller of Handler.Closed. It stops when the time is up, and the
-// next round continues.
-func (c *Conns) reportClosed(within time.Duration) {
-	begin := c.cfg.Clock()
-	for first := c.reported; c.reported < len(c.closed); c.reported++ { // the handler may close others
-		if c.reported > first && c.cfg.Clock().Sub(begin) >= within { // one close can notify hundreds of watchers
-			return
-		}
-		ev := c.closed[c.reported]
-		c.handler.Closed(ev.id, ev.code, ev.err)
-	}
-	clear(c.closed)
-	c.closed, c.reported = c.closed[:0], 0
-	if cap(c.closed) > closedKept {
-		c.closed = nil
-	}
-}
-
-// closedKept is the largest capacity of closed that is kept between rounds.
-const closedKept = 4096
 
 // Post queues f to run on the loop, in order, and wakes the loop. It drops f and returns false
 // if Config.Inbox calls are queued or the loop has stopped. Any goroutine may call it.
@@ -250,7 +224,7 @@ func (c *Conns) Stop() error {
 			}
 		}
 	}
-	c.reportClosed(math.MaxInt64)
+	c.reportClosed(math.MaxInt, math.MaxInt64)
 	c.netConns.stop()
 	return errors.Join(err, c.loop.Stop())
 }

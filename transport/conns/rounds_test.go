@@ -2,8 +2,11 @@ package conns
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // still returns a Conns without connections, whose rounds the test runs.
@@ -82,6 +85,35 @@ func closesAreReported(t *testing.T, most int) {
 	}
 	if c.closed != nil || c.reported != 0 {
 		t.Errorf("capacity for %d is kept, %d reported", cap(c.closed), c.reported)
+	}
+}
+
+// Those who stay must not wait behind the disconnects in another loop's queue, or in another node's.
+func TestClosesAreReportedSlowlyWhileOthersAreBehind(t *testing.T) {
+	now, behind := time.Unix(1_700_000_000, 0), true
+	s := &recorder{events: make(chan event, 100)}
+	c := still(t, s, func() time.Time { return now })
+	c.SlowReportsWhile(func() bool { return behind })
+	reportedAfter := func(d time.Duration) int {
+		now = now.Add(d)
+		if err := c.Poll(0); err != nil {
+			t.Fatal(err)
+		}
+		return len(s.events)
+	}
+	reportedAfter(time.Minute) // an idle time gives no credit
+	for i := range cap(s.events) {
+		c.closed = append(c.closed, closedEvent{id: ID(i)})
+	}
+
+	const half = limits.SlowDisconnect / 2
+	got := []int{reportedAfter(half), reportedAfter(half), reportedAfter(20 * limits.SlowDisconnect)}
+	if until, some := c.untilReport(); !slices.Equal(got, []int{0, 1, 21}) || !some || until == 0 {
+		t.Errorf("%d were reported, and the loop waits for %v (%v)", got, until, some)
+	}
+	behind = false
+	if got := reportedAfter(0); got != cap(s.events) {
+		t.Errorf("%d were reported once nobody was behind", got)
 	}
 }
 
