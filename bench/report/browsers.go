@@ -37,7 +37,7 @@ func zeroIsMeasured(name string) bool {
 	return strings.HasPrefix(name, browsersPrefix) && name != browsersPrefix+"openChatBytes"
 }
 
-// figures include those that are 0, which is the aim for some.
+// figures include those that are 0, which is the aim for some, if the run has reached its last step.
 func (b *Browsers) figures() []place {
 	if b == nil {
 		return nil
@@ -64,7 +64,8 @@ func (b *Browsers) figures() []place {
 		figure("hibernated", &b.Hibernated, "sessions", Higher),
 		figure("connectsPerSecond", &b.ConnectsPerSecond, "/s", Higher),
 	}
-	return slices.DeleteFunc(all, func(p place) bool { return p.Value == 0 && !zeroIsMeasured(p.Name) })
+	endedEarly := b.StayersLongestWaitMs == 0
+	return slices.DeleteFunc(all, func(p place) bool { return p.Value == 0 && (endedEarly || !zeroIsMeasured(p.Name)) })
 }
 
 // LongestWait is the longest time to a sent, a delivery or a pong, in milliseconds.

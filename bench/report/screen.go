@@ -16,6 +16,10 @@ const screenFigures, screenSteps, screenNotes = 8, 8, 5
 var trafficFigures = strings.Fields(`beside.cpuRatio highestRate restart.seconds restart.worstP99Ms deliveriesPerSecond deliverMs.p50 deliverMs.p99
 	visitsPerSecond visitMs.p99 serverCores residentBytes mixed.deliveryMicros direct.deliveryMicros sentMs.p99`)
 
+// browsersFigures are what a reader of browsers wants first.
+var browsersFigures = strings.Fields(`restart.movedPerSecond restart.worstP99Ms deliverMs.p99 browsers.refusedSends browsers.loopBusy
+	browsers.mostBytesPerSession browsers.stayersLongestWaitMs browsers.stayersShedSends`)
+
 var detail = regexp.MustCompile(`\.(p95|p999|p9999)$|^(clientCpu|resident\.|diskSync|window1\.)`)
 
 // Screen writes the main figures in words, and the verdict last. Table has the rest.
@@ -67,8 +71,11 @@ func writeSteps(w io.Writer, r *Result) {
 // headline returns the figures that a scenario is run for.
 func (r *Result) headline() []Figure {
 	first := []string{"beside.cpuRatio", mainFigures[r.Scenario]}
-	if r.Population != "" {
+	switch {
+	case r.Population != "":
 		first = trafficFigures
+	case r.Browsers != nil:
+		first = browsersFigures
 	}
 	rank := func(f Figure) int {
 		if i := slices.Index(first, f.Name); i >= 0 {
