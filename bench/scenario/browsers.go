@@ -12,7 +12,6 @@ import (
 
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/report"
-	"github.com/rookery-im/rookery/internal/simsock"
 )
 
 // Browsers holds sessions that behave as the web app does, on simulated sockets. It is `make million`.
@@ -27,6 +26,8 @@ type Browsers struct {
 }
 
 const (
+	// browsersMax fit into the generator's one event loop, together with the probes and the handshakes.
+	browsersMax   = 2_090_000
 	openChatEvery = 10 // sessions
 	// browserFlowsMax bounds the generator's memory. At the default rate, each sends once in 11 minutes.
 	browserFlowsMax = 200_000
@@ -57,7 +58,7 @@ func (*Browsers) Doc() string {
 
 // Flags of the scenario.
 func (b *Browsers) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&b.Sessions, "sessions", 1_000_000, "sessions, one per user; at least 100")
+	fs.IntVar(&b.Sessions, "sessions", 1_000_000, "sessions, one per user; from 100 to 2,090,000")
 	fs.IntVar(&b.Stay, "stay", 2000, "sessions that go on sending while the others leave; at most a fifth of all")
 	fs.Float64Var(&b.Rate, "rate", 300, "deliveries a second")
 	fs.DurationVar(&b.During, "during", time.Minute, "length of the phase of traffic")
@@ -78,7 +79,7 @@ func (*Browsers) NeedsLimits() bool { return true }
 func (b *Browsers) Validate() error {
 	const least = 100
 	var f faults
-	f.check(b.Sessions >= least && b.Sessions <= simsock.ClientsMax, "sessions: %d must be between %d and %d", b.Sessions, least, simsock.ClientsMax)
+	f.check(b.Sessions >= least && b.Sessions <= browsersMax, "sessions: %d must be between %d and %d", b.Sessions, least, browsersMax)
 	f.even("stay", b.Stay)
 	f.rate(b.Rate)
 	f.durations(b.During, b.Warm)
