@@ -68,7 +68,7 @@ func Run(args []string, out io.Writer) error {
 	number(&l.disk, sizes, "server-disk", "2TB", "disk space of one server")
 	number(&l.diskWrites, sizes, "server-disk-writes", "200MB/s", "write rate of one server's disk")
 	number(&l.network, bits, "server-network", "10Gb/s", "outgoing bandwidth of one server")
-	flags.Func("bench", "take costs from this `file` of rookery bench peak, phones, pairs, idle or waiting with --json; may be repeated, and the last of peak, phones and pairs counts", c.read)
+	flags.Func("bench", "take costs from this `file` of rookery bench peak, phones, pairs, browsers, idle or waiting with --json; may be repeated, and the last of peak, phones and pairs counts", c.read)
 	asJSON := flags.Bool("json", false, "print JSON")
 	verbose := flags.Bool("verbose", false, "also print the textbook's number of servers from the peak")
 

@@ -25,11 +25,11 @@ const (
 	// A delivery with its share of the visits and pushes, from `rookery bench peak` on three nodes.
 	peakMicros, peakWrittenBytes = 3201, 31999
 	// Memory in that run: of an empty node, and of the traffic for each delivery a second.
-	emptyNodeBytes, trafficMemoryBytes = 44960427, 2175788
+	emptyNodeBytes, trafficMemoryBytes = 44960427, 2242189
 	// The CPU of a visit with TLS and of a heartbeat, from the cost phases of a smaller run.
 	visitMicros, heartbeatMicros = 4709, 70
-	// Memory of a session, from `rookery bench idle --tls`.
-	processSessionBytes, kernelSessionBytes = 5986, 2808
+	// The most memory of a session with TLS, from `rookery bench browsers`, and that of its socket, from `rookery bench idle`.
+	processSessionBytes, kernelSessionBytes = 6965, 2808
 	// What a waiting message takes on one replica, from `rookery bench waiting`. Its bytes in the log stand for its row.
 	waitingRowBytes, waitingMemoryBytes = 250, 115
 	// The targets of `rookery bench history`: bytes besides the payload, and the factor on CPU.
@@ -45,7 +45,7 @@ type costs struct {
 	heartbeatMicros float64 // of a ping and its pong
 	nodeBytes       float64 // memory of an empty node
 	trafficBytes    float64 // memory for each delivery a second, with garbage: active users, recent rows and the log
-	sessionBytes    float64 // in the process, without garbage
+	sessionBytes    float64 // in the process, with garbage
 	socketBytes     float64 // in the kernel
 	waitingBytes    float64 // memory of one replica for a message that waits, without garbage
 	cachedBytes     float64 // of a user in the row cache of one replica, without garbage
@@ -62,7 +62,7 @@ func builtIn() costs {
 	return costs{
 		delivery: delivery{peakMicros, peakWrittenBytes}, nodeBytes: emptyNodeBytes, trafficBytes: trafficMemoryBytes, heartbeatMicros: heartbeatMicros,
 		sessionBytes: processSessionBytes, socketBytes: kernelSessionBytes, waitingBytes: waitingMemoryBytes, cachedBytes: cachedUserBytes,
-		sources: []string{"built in: `rookery bench` peak, idle and waiting, on two virtual cores"},
+		sources: []string{"built in: `rookery bench` peak, browsers, idle and waiting, on two virtual cores"},
 	}
 }
 
@@ -88,6 +88,7 @@ type benchResult struct {
 	BytesWrittenPerDelivery, DeliveriesPerSecond, VisitsPerSecond float64
 	Mixed                                                         struct{ DeliveryMicros float64 }
 	Costs                                                         struct{ VisitMicros, HeartbeatMicros float64 }
+	Browsers                                                      struct{ MostBytesPerSession float64 }
 
 	BytesPerSession, KernelBytesPerSession, WaitingBytesPerMessage  float64
 	Sessions, EmptyAnonymousBytes, MaxAnonymousBytes, RowCacheBytes float64
@@ -118,7 +119,7 @@ func readResult(path string) (r benchResult, err error) {
 
 // trafficBytes returns the memory that the empty nodes, the sessions and the row caches do not explain, for each delivery a second.
 func (r benchResult) trafficBytes() float64 {
-	return (r.MaxAnonymousBytes - r.EmptyAnonymousBytes - (r.Sessions*processSessionBytes+r.RowCacheBytes)*garbage) / max(r.DeliveriesPerSecond, 1)
+	return (r.MaxAnonymousBytes - r.EmptyAnonymousBytes - r.Sessions*processSessionBytes - r.RowCacheBytes*garbage) / max(r.DeliveriesPerSecond, 1)
 }
 
 // givesMemory reports whether the run had --self, which sees the empty nodes, and three of them, which each hold everything once.
@@ -153,14 +154,19 @@ func (c *costs) read(path string) error {
 	case r.Scenario == "pairs" && r.ServerCPUPerMillion > 0:
 		source = c.setTraffic(r, delivery{r.ServerCPUPerMillion, r.BytesWrittenPerMessage}, source)
 	case r.Scenario == "idle" && r.BytesPerSession > 0:
-		c.sessionBytes, c.socketBytes = r.BytesPerSession, max(r.KernelBytesPerSession, 0)
+		c.sessionBytes, c.socketBytes = r.BytesPerSession*garbage, max(r.KernelBytesPerSession, 0)
+	case r.Scenario == "browsers" && r.Browsers.MostBytesPerSession > 0:
+		c.sessionBytes = r.Browsers.MostBytesPerSession
+		if !r.TLS {
+			source += ", without TLS"
+		}
 	case r.Scenario == "waiting" && r.WaitingBytesPerMessage > 0:
 		c.waitingBytes = r.WaitingBytesPerMessage / float64(r.Node.Replicas)
 	case r.Incomplete != "":
 		why, _, _ := strings.Cut(r.Incomplete, "\n")
 		return fmt.Errorf("%s has no costs, because its run ended early: %s", path, why)
 	default:
-		return errors.New(path + " has no costs: give a result with server figures, of `rookery bench` peak or phones with the mixed phase, pairs, idle or waiting")
+		return errors.New(path + " has no costs: give a result with server figures, of `rookery bench` peak or phones with the mixed phase, pairs, browsers, idle or waiting")
 	}
 	c.sources = append(c.sources, source)
 	return nil

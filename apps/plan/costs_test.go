@@ -51,9 +51,8 @@ func TestBuiltInCostsAreThePublishedResults(t *testing.T) {
 	expect("visitMicros", visitMicros, smaller.VisitMicros)
 	expect("heartbeatMicros", heartbeatMicros, smaller.HeartbeatMicros)
 
-	idle := published(t, "idle-tls")
-	expect("processSessionBytes", processSessionBytes, idle.BytesPerSession)
-	expect("kernelSessionBytes", kernelSessionBytes, idle.KernelBytesPerSession)
+	expect("processSessionBytes", processSessionBytes, published(t, "browsers-tls").Browsers.MostBytesPerSession)
+	expect("kernelSessionBytes", kernelSessionBytes, published(t, "idle-tls").KernelBytesPerSession)
 
 	const payloadBytes = 100
 	waiting := published(t, "waiting")

@@ -48,6 +48,9 @@ func misreading(name, text string) string {
 // shortestTraffic is the least time, in seconds, in which a phase gives usable costs. It is just under the default of phones.
 const shortestTraffic = 9
 
+// fewestBrowsers is the least number of sessions with TLS that take clearly more memory than the rest of their node.
+const fewestBrowsers = 200_000
+
 // doubts lists the reasons not to trust the costs of a run.
 func (r benchResult) doubts() (all []string) {
 	var faults float64
@@ -72,6 +75,10 @@ func (r benchResult) doubts() (all []string) {
 			all = append(all, fmt.Sprintf("the run was too short, with %.0f s of traffic and %.0f checkpoints; repeat it with --during 2m", p.Seconds, p.Checkpoints))
 			break
 		}
+	}
+
+	if r.Scenario == "browsers" && r.Sessions < fewestBrowsers {
+		all = append(all, fmt.Sprintf("its few sessions share the memory of the whole node, so the plan's is too high; repeat it with --sessions %d or more", fewestBrowsers))
 	}
 
 	hasWarmUp := slices.ContainsFunc(r.Command, func(arg string) bool { return strings.Contains(arg, "-warm") })

@@ -5,8 +5,9 @@
 //
 // The mixed phase of `rookery bench peak` gives the CPU and the disk writes of a delivery, together
 // with its share of the visits and pushes. The bench also splits that CPU, but the parts are less
-// exact than their sum. `bench idle` and `bench waiting` give the memory of a session and of a
-// waiting message. The costs of a one-node run are scaled to three replicas.
+// exact than their sum. `bench browsers` gives the memory of a session, `bench idle` that of its
+// socket, and `bench waiting` that of a waiting message. The costs of a one-node run are scaled
+// to three replicas.
 //
 // The estimate is high for a busy cluster, in which more deliveries share a sync than in the
 // benchmark, and for the history of groups, which store each message once.
@@ -103,8 +104,7 @@ func (c costs) cores(l load) float64 {
 
 // memory returns the bytes of all servers together, with the fixed memory of as many as they fill.
 func (c costs) memory(l load) float64 {
-	live := l.sessions()*c.sessionBytes + l.waitingCopies()*c.waitingBytes
-	ofLoad := live*garbage + l.sessions()*c.socketBytes + l.peak*c.trafficBytes
+	ofLoad := l.sessions()*(c.sessionBytes+c.socketBytes) + l.waitingCopies()*c.waitingBytes*garbage + l.peak*c.trafficBytes
 	withNodes := func(shared, each float64) float64 {
 		room := max(l.memory*headroom-each, 1)
 		return shared + each*float64(max(replicas, servers(shared, room)))

@@ -150,7 +150,7 @@ func TestSilentConnectionsCostHeartbeats(t *testing.T) {
 // The memory includes garbage and each node's own, so that the reader has nothing to add.
 func TestMemoryIsComplete(t *testing.T) {
 	peak := fmt.Sprintf(`{"scenario":"peak","nodes":3,"mixed":{"deliveryMicros":300},"sessions":1000,"deliveriesPerSecond":100,
-		"emptyAnonymousBytes":3e9,"maxAnonymousBytes":%d}`, 3_100_000_000+2000*processSessionBytes)
+		"emptyAnonymousBytes":3e9,"maxAnonymousBytes":%d}`, 3_100_000_000+1000*processSessionBytes)
 	args := []string{
 		"--bench", resultFile(t, "peak", peak),
 		"--bench", resultFile(t, "idle", `{"scenario":"idle","bytesPerSession":400,"kernelBytesPerSession":200}`),
@@ -164,6 +164,26 @@ func TestMemoryIsComplete(t *testing.T) {
 		if got := run(t, append(args, "--server-memory", memory)...).Measured.Resources[2]; got != want {
 			t.Errorf("with %s: got %+v, want %+v", memory, got, want)
 		}
+	}
+}
+
+// A run of browsers has the garbage of its sessions, but not the kernel's memory for their sockets.
+func TestBrowsersGiveTheMemoryOfASession(t *testing.T) {
+	plan := func(sessions int, bytes float64) Result {
+		result := fmt.Sprintf(`{"scenario":"browsers","valid":true,"sessions":%d,"browsers":{"mostBytesPerSession":%g}}`, sessions, bytes)
+		return run(t, "--bench", resultFile(t, "browsers", result), "--users", "1M", "--online", "100%")
+	}
+	memory := func(r Result) float64 { return r.Measured.Resources[2].Need }
+
+	builtIn, larger := run(t, "--users", "1M", "--online", "100%"), plan(fewestBrowsers, processSessionBytes+1000)
+	if more := memory(larger) - memory(builtIn); math.Abs(more-1e9) > 1 || len(larger.Warnings) > 0 {
+		t.Errorf("1,000 more bytes for each of a million sessions add %g bytes, and warn of %q", more, larger.Warnings)
+	}
+	if sources := fmt.Sprint(larger.Measured.Sources); !strings.Contains(sources, "without TLS") {
+		t.Errorf("the sources %s do not say that the run had no TLS", sources)
+	}
+	if warnings := fmt.Sprint(plan(1000, 200_000).Warnings); !strings.Contains(warnings, "few sessions") {
+		t.Errorf("a small run warns of %s", warnings)
 	}
 }
 
