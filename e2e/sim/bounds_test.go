@@ -285,7 +285,7 @@ func (b *bounds) sessions(n *node) {
 // mayStayUnanswered returns the excuse, if there is one, for not having answered a send that was read at that time.
 //
 // A session that is being shut out reads nothing and gets no answers. It closes once its newest send is
-// settled, which a broken link delays (docs/limits.md).
+// settled, which a broken link delays (docs/reference/accounts.md).
 func (c *socket) mayStayUnanswered(read micros) string {
 	n := c.node
 	open := n.world.now - max(read, n.lately.awake)
