@@ -345,7 +345,7 @@ web-client-build: web-wasm web/node_modules
 	GOOS=js GOARCH=wasm deploy/licences $(WASM) ./client/internal/e2ee/wasm
 
 .PHONY: web-build-check
-web-build-check: web-wasm web/node_modules ## fail if those folders are out of date
+web-build-check: web-wasm web/node_modules ## fail if transport/*/dist is out of date
 	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && \
 	(cd web/app && npx vite build --logLevel error --outDir "$$fresh") && \
 	diff -rq "$$fresh" transport/webapp/dist && \
@@ -357,7 +357,7 @@ web-proto: $(GENERATORS) web/node_modules ## generate the TypeScript code of the
 	"$(GENERATORS)/buf" generate --template web/buf.gen.yaml
 
 .PHONY: web-proto-check
-web-proto-check: $(GENERATORS) web/node_modules ## fail if that code is out of date
+web-proto-check: $(GENERATORS) web/node_modules ## fail if the TypeScript code of the schemas is out of date
 	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && \
 	"$(GENERATORS)/buf" generate --template web/buf.gen.yaml --output "$$fresh" && \
 	diff -r "$$fresh/web/client/src/gen" web/client/src/gen || { echo "run make web-proto"; exit 1; }

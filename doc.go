@@ -8,7 +8,7 @@
 //
 // A program keeps compiling from release to release if it uses the exported names of these packages:
 //
-//   - client and node.
+//   - client and node, and the function Of in node/settings.
 //   - [github.com/rookery-im/rookery/client/storetest], which tests a store of your own for the SDK.
 //   - [github.com/rookery-im/rookery/proto/rookery/client/v1], which has the frames of the protocol.
 //   - [github.com/rookery-im/rookery/proto/rookery/content/v1], which has the payloads of messages.

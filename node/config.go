@@ -42,8 +42,8 @@ type Config struct {
 	TLSCert, TLSKey string
 	// ACME gets the certificates from an authority instead.
 	ACME ACMEConfig
-	// PublicURL is where clients are told to connect. If it is empty, they are given
-	// the host that they asked.
+	// PublicURL is where clients are told to connect. One without a path gets /v1/ws.
+	// If it is empty, they are given the host that they asked.
 	PublicURL string
 	// Origins may call the REST API from a browser; "*" allows all.
 	Origins []string
@@ -175,6 +175,11 @@ func DefaultConfig() Config {
 		Log:          slog.New(slog.DiscardHandler),
 	}
 }
+
+var errNoDefaults = errors.New("this Config lacks the defaults: take node.DefaultConfig(), and change its fields")
+
+// lacksDefaults reports whether c is a literal, judging by two fields that have a default and that hardly anyone sets.
+func (c Config) lacksDefaults() bool { return c.CheckpointEvery == 0 && c.InviteLife == 0 }
 
 // Fault is an error in the configuration. It names the settings involved as
 // node/settings spells them.

@@ -1,4 +1,4 @@
-// Package node runs a Rookery server inside your program. It is the only package that you import for that.
+// Package node runs a Rookery server inside your program. You need to import no other package for that.
 //
 // Take [DefaultConfig], set the data directory and the two addresses, and call [Start]. [Node.WaitReady] returns
 // once clients can use the node, and [Node.Drain] stops it. The example of Start is a whole program.
@@ -8,6 +8,13 @@
 //   - It sets Config.Log, because by default the node logs nothing.
 //   - It calls Drain when it gets a signal to stop, and when [Node.Removed] is closed.
 //   - It watches [Node.Done]. If a fatal error ends the node, [Node.Err] returns that error.
+//
+// For a cluster, set Gossip, SecretFile and Join in Config.Place. docs/operators/certificates.md explains those settings.
+// The node obeys the cluster's settings. If `rookery ctl setting` should also work through this node,
+// set Config.Settings with [github.com/rookery-im/rookery/node/settings.Of].
+//
+// Do not serve [net/http.DefaultServeMux] to the public. Importing this package adds /debug/pprof and /debug/vars to it,
+// which show your program's command line and profiles.
 //
 // Build your program with the version of Badger that Rookery's go.mod names. docs/limits.md says what another one risks.
 //

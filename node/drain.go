@@ -36,6 +36,9 @@ type drainer struct {
 	destinations func() redirect.Cluster
 	spawn        func(func()) // starts a goroutine that the node waits for
 
+	once   sync.Once // of Node.Drain
+	result error
+
 	stopping atomic.Bool // by Node.Drain
 	closing  atomic.Bool // by Node.Drain, once the node accepts no connection
 	drained  atomic.Bool // by `rookery ctl drain`
@@ -46,8 +49,14 @@ type drainer struct {
 
 // Drain hands leadership to other nodes, moves the clients at a rate that those can take, and stops
 // the node. See Config.DrainTimeout for how long that takes. If an event loop hangs, Drain returns
-// an error and leaves the data open, so the process must exit.
+// an error and leaves the data open, so the process must exit. A further call waits for the first,
+// and returns the same result.
 func (n *Node) Drain() error {
+	n.drain.once.Do(func() { n.drain.result = n.drainAndClose() })
+	return n.drain.result
+}
+
+func (n *Node) drainAndClose() error {
 	n.drain.stopping.Store(true)
 	result := make(chan error, 1)
 	go func() { result <- n.shutDown(n.moveManyClients()) }()

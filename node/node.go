@@ -114,11 +114,18 @@ type Node struct {
 // for the shards to have leaders: WaitReady does. On error it stops whatever it has started.
 func Start(cfg Config) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
+		if cfg.lacksDefaults() {
+			return nil, errors.Join(errNoDefaults, err)
+		}
 		return nil, err
+	}
+	if cfg.Log == nil {
+		cfg.Log = DefaultConfig().Log
 	}
 	if err := cfg.Look(); err != nil {
 		return nil, err
 	}
+	cfg.PublicURL = conns.CompleteURL(cfg.PublicURL)
 	cfg.Place = cfg.Place.resolved(cfg.Data)
 	n := &Node{
 		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
@@ -276,7 +283,7 @@ func (n *Node) fail(err error) {
 	}
 }
 
-// Done returns a channel that is closed when the loop has ended.
+// Done returns a channel that is closed when the loops have ended. The data directory stays open until Drain returns.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
 // Err returns the fatal error that ended the loop, if any.

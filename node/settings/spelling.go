@@ -127,26 +127,10 @@ func browserOrigin(s string) (string, error) {
 	return scheme + "://" + host, err
 }
 
-// publicURL completes the URL of a site to that of its WebSocket. Any other path is kept,
-// because a proxy may map it.
+// publicURL also takes the URL of a site.
 func publicURL(s string) (string, error) {
-	u, err := url.Parse(s)
-	if err != nil || u.Host == "" {
-		return s, nil // the caller reports it
-	}
-	if u.Fragment != "" {
+	if u, err := url.Parse(s); err == nil && u.Host != "" && u.Fragment != "" {
 		return "", errors.New("a WebSocket URL must not contain #")
 	}
-	switch path := strings.TrimRight(u.Path, "/"); {
-	case path == "":
-		u.Path = conns.Path
-	case strings.HasSuffix(path, conns.Path):
-		u.Path = path
-	default:
-		return s, nil
-	}
-	if secure, found := strings.CutPrefix(u.Scheme, "http"); found {
-		u.Scheme = "ws" + secure
-	}
-	return u.String(), nil
+	return conns.CompleteURL(s), nil
 }
