@@ -52,26 +52,28 @@ type drainer struct {
 // an error and leaves the data open, so the process must exit. A further call waits for the first,
 // and returns the same result.
 func (n *Node) Drain() error {
-	n.drain.once.Do(func() { n.drain.result = n.drainAndClose() })
+	n.drain.once.Do(func() {
+		n.drain.stopping.Store(true)
+		result := make(chan error, 1)
+		go func() { result <- n.shutDown(n.moveManyClients()) }()
+		n.drain.result = n.drain.awaitShutdown(result, n.done)
+	})
 	return n.drain.result
 }
 
-func (n *Node) drainAndClose() error {
-	n.drain.stopping.Store(true)
-	result := make(chan error, 1)
-	go func() { result <- n.shutDown(n.moveManyClients()) }()
-
+// awaitShutdown returns the shutdown's result, or an error if a loop hangs.
+func (d *drainer) awaitShutdown(result <-chan error, loopsEnded <-chan struct{}) error {
 	check := time.NewTicker(time.Second)
 	defer check.Stop()
 	for stalled := 0; stalled < stalledChecks; {
 		select {
 		case err := <-result:
 			return err
-		case <-n.done:
+		case <-loopsEnded:
 			return <-result
 		case <-check.C:
 		}
-		if stalled++; time.Since(n.loops.health().at) < stallTimeout {
+		if stalled++; time.Since(d.loops.health().at) < stallTimeout {
 			stalled = 0
 		}
 	}
