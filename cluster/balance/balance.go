@@ -13,7 +13,8 @@
 //
 // If the group would survive the loss of a node before a change, it also survives it
 // afterwards. No change takes the number of healthy voters below the wanted number. So a dead
-// voter is removed before its replacement is promoted, and a live one after.
+// voter is removed before its replacement is promoted, and a live one after. A voter that seems
+// dead may only be restarting, so it stays while the others cannot commit without it.
 //
 // There are two exceptions. A group of one voter must pass through two, where losing either
 // stops it; it does so only when the third replica has caught up too, so that the next change
@@ -174,9 +175,12 @@ func (p *plan) survives(voters []Replica, dies uint64) bool {
 }
 
 // noLessSafe reports whether the voters after survive every single failure that the present
-// voters survive.
+// voters survive. Without a quorum the leader cannot tell, because any dead voter may be the one that returns.
 func (p *plan) noLessSafe(after []Replica) bool {
 	before := p.voters()
+	if !p.survives(before, 0) {
+		return false
+	}
 	for _, r := range append(slices.Clone(p.Replicas), Replica{}) {
 		if p.survives(before, r.ID) && !p.survives(after, r.ID) {
 			return false
@@ -223,7 +227,20 @@ func (p *plan) dispensable(v Replica, after []Replica) bool {
 		return true
 	}
 	missing := p.missing()
-	return !p.healthy(v) && (len(missing) == 0 || slices.ContainsFunc(missing, p.ready))
+	replaceable := len(missing) == 0 || slices.ContainsFunc(missing, p.ready)
+	return !p.healthy(v) && replaceable && p.majorityIsCurrent(after)
+}
+
+// majorityIsCurrent reports whether most of the voters are healthy and have every committed entry.
+// A voter that has just died still seems healthy, but lacks what was committed since.
+func (p *plan) majorityIsCurrent(voters []Replica) bool {
+	n := 0
+	for _, v := range voters {
+		if p.healthy(v) && v.Match >= p.Last {
+			n++
+		}
+	}
+	return n > len(voters)/2
 }
 
 func (p *plan) countReady(all []Replica) (n int) {

@@ -54,6 +54,8 @@ func TestNext(t *testing.T) {
 		{"a! b c d", "a b d", "remove c"},
 		{"a! b c- +d?", "a b d", "wait"},    // it may come back
 		{"a! b c- +d", "a b d", "remove c"}, // before d is promoted, or all three live voters would be needed
+		{"a! b- c- +d", "a b d", "wait"},    // c may be restarting, and b may never return
+		{"a! b? c- +d", "a d e", "add e"},   // c has stored what is committed, so b may be the dead one
 		{"a! b +d", "a b d", "promote d"},
 		{"a! b- c +d", "a b d", "wait"}, // four voters: three are needed, and only three are alive
 		{"a! b- c-", "a d e", "add d"},

@@ -149,11 +149,12 @@ func seedCount(t *testing.T) uint64 {
 
 // failedSeeds have once shown a bug, of the server or of a check. Runs of enough seeds include them.
 var failedSeeds = map[string][]uint64{
-	"TestSeeds":         {77, 154, 340, 40222, 41237},
-	"TestClocksLeap":    {87000125, 211218466},
-	"TestFullMailboxes": {210089894},
-	"TestHistory":       {5001, 87000127},
-	"TestIslands":       {94, 175},
+	"TestSeeds":           {77, 154, 340, 40222, 41237},
+	"TestClocksLeap":      {87000125, 211218466},
+	"TestFullMailboxes":   {210089894},
+	"TestHistory":         {5001, 87000127},
+	"TestIslands":         {94, 175},
+	"TestOneNodesMistake": {1799038600},
 }
 
 // seeds yields count seeds, from TEST_SEED on.
