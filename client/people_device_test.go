@@ -103,6 +103,7 @@ func (d *simDevice) open(backlog bool) {
 	cfg.Store, cfg.HTTPClient = watchedStore{d.store, d}, &http.Client{Transport: d.tap}
 	cfg.Encrypt, cfg.Backlog = d.user != d.s.bot, backlog
 	cfg.AckDelay, cfg.Backoff, cfg.MaxBackoff = 2*time.Millisecond, 20*time.Millisecond, 500*time.Millisecond
+	d.stop = func() {} // a fault of another device can end the run before this one receives
 	d.s.must("open", func(ctx context.Context) (err error) {
 		d.Client, err = client.Open(ctx, cfg)
 		return err

@@ -128,6 +128,7 @@ func (s *simulation) judgeSender(counts tally.Counts, m *simMessage, u *simUser)
 			tally.If(m.confirmationUndone(u, told), "a restore took the confirmation"),
 			tally.If(m.repairUndone(u), "a restore took the repair's session"),
 			tally.If(m.confirmationUntrusted(u, d), "the reader was unlinked, with a key that the sender never saw"),
+			tally.If(m.confirmationMissed(u, d), "the sender's device was approved after the repair"),
 		) {
 			faults = append(faults, fmt.Sprintf("%s has read it, and %s still shows it as unreadable", u.name, d))
 		}
@@ -177,6 +178,17 @@ func (m *simMessage) confirmationUntrusted(u *simUser, sender *simDevice) bool {
 		}
 	}
 	return true
+}
+
+// confirmationMissed reports whether a user had read the message before another device of the sender was approved.
+// That device gets the warning from the sending device, but no correction (docs/reference/encryption.md#repair).
+func (m *simMessage) confirmationMissed(u *simUser, sibling *simDevice) bool {
+	for d, c := range m.copies {
+		if sibling != m.from && d.user == u && c.read != 0 && c.read < sibling.certified {
+			return true
+		}
+	}
+	return false
 }
 
 // judgeReader says whether a surviving device lacks a message that it should show by now.
