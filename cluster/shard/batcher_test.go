@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -103,7 +104,12 @@ func FuzzReadBatch(f *testing.F) {
 			m     *raftpb.Message
 		}
 		var first, second []sent
-		err := ReadBatch(bytes.Clone(body), func(group uint32, m *raftpb.Message) { first = append(first, sent{group, m}) })
+		err := ReadBatch(bytes.Clone(body), func(group uint32, m *raftpb.Message) {
+			if isBrief(m) { // the input may have it in the full form, with more than the brief one holds
+				m = &raftpb.Message{Type: m.GetType().Enum(), Term: new(m.GetTerm() & math.MaxInt64)}
+			}
+			first = append(first, sent{group, m})
+		})
 		if err != nil && !errors.Is(err, ErrBadBatch) {
 			t.Fatal(err)
 		}
