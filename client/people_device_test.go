@@ -41,9 +41,9 @@ type simDevice struct {
 	certified   moment            // when the server got its certificate
 	key         string            // the account key that signed its last certificate
 	drained     bool              // on its current connection
-	ownReadUpTo uint64            // the order that this read has named
 	seq, acked  uint64            // the highest on the wire; seq leaves out ownReceipt
 	ownReceipt  uint64            // the seq of the last read of another own device, on its current connection
+	ownReadUpTo map[string]uint64 // by peer or group, the order that the last such read has named
 	holds       map[string]moment // the sender keys that it has stored, by session
 	pins        map[pinOf]moment  // when it stored another user's account key
 	delivered   map[client.Conversation]uint64

@@ -87,7 +87,7 @@ func TestPeopleNeverAckAReceiptThatTheirReadReplaced(t *testing.T) {
 		chat := client.Conversation{User: anna.user.name}
 		s.must("read", func(ctx context.Context) error { return d.Read(ctx, chat, m.order) })
 		s.await(func() []string {
-			return unless(other.ownReadUpTo == m.order, "%s has not heard that %s has read %s", other, d, m)
+			return unless(other.ownReadUpTo[chat.User] == m.order, "%s has not heard that %s has read %s", other, d, m)
 		})
 	}
 
@@ -98,8 +98,9 @@ func TestPeopleNeverAckAReceiptThatTheirReadReplaced(t *testing.T) {
 	phone.close()
 	phone.rest()
 	s.locked(func() {
-		if phone.ownReceipt != 0 {
-			t.Errorf("%s got entry %d again, so its own read has not replaced it", phone, phone.ownReceipt)
+		// The receipt about the bot's group may come again, because only the laptop may have read there.
+		if order := phone.ownReadUpTo[anna.user.name]; order != 0 {
+			t.Errorf("%s got the receipt up to %d again, so its own read has not replaced it", phone, order)
 		}
 	})
 }

@@ -214,7 +214,7 @@ func (d *simDevice) wrote(f *clientpb.ClientFrame, plaintext bool) {
 		s.fault("promise 2: %s sent plaintext: %v", d, f)
 	}
 	if f.GetHello() != nil {
-		d.drained, d.ownReceipt = false, 0 // see TestPeopleNeverAckAReceiptThatTheirReadReplaced
+		d.drained, d.ownReceipt, d.ownReadUpTo = false, 0, map[string]uint64{} // see TestPeopleNeverAckAReceiptThatTheirReadReplaced
 	}
 	d.acked = max(d.acked, f.GetAck().GetSeq(), f.GetHello().GetAcked())
 	if send != nil {
@@ -238,7 +238,8 @@ func (d *simDevice) wrote(f *clientpb.ClientFrame, plaintext bool) {
 func (d *simDevice) got(f *clientpb.ServerFrame) {
 	s, deliver, event := d.s, f.GetDeliver(), f.GetGroupEvent()
 	if receipt := f.GetReceipt(); receipt.GetBy() == d.user.name {
-		d.ownReceipt, d.ownReadUpTo = receipt.GetSeq(), receipt.GetReadUpTo()
+		chat := cmp.Or(receipt.GetConversation().GetGroup(), receipt.GetConversation().GetUser())
+		d.ownReceipt, d.ownReadUpTo[chat] = receipt.GetSeq(), receipt.GetReadUpTo()
 	} else {
 		d.seq = max(d.seq, deliver.GetSeq(), event.GetSeq(), receipt.GetSeq(), f.GetDeviceEvent().GetSeq())
 	}
