@@ -35,7 +35,7 @@ const (
 	Level9  // release 0.4
 	Level10 // release 0.5
 	Level11 // release 0.6
-	Level12 // open for new features until a release has it; see .ci/releases.txt
+	Level12 // release 0.7
 
 	end // new levels go above this line
 )
