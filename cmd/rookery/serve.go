@@ -94,7 +94,6 @@ func runConfigured(ctx context.Context, e *settings.Effective, args []string, st
 	isService, hasTerminal := underSystemd(), inTerminal() // a terminal can no longer be recognized once it has hung up
 	log := logger(std.err, e.Config)
 	followMemoryLimit(e, memlimit.FromCgroup, log)
-	defer limitGarbage(liveHeapBytes)()
 	cfg := e.Config.Node
 	cfg.Version, cfg.Settings, cfg.Log = version.String(), e, log
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
