@@ -40,6 +40,9 @@ type Config struct {
 	MetricsListen string
 	// TLSCert and TLSKey are the files that turn on TLS for clients.
 	TLSCert, TLSKey string
+	// TLSRecords says what protects the records of TLS 1.3 WebSockets: the node's own code if it is
+	// "compact" or empty, and crypto/tls if it is "library".
+	TLSRecords string
 	// ACME gets the certificates from an authority instead.
 	ACME ACMEConfig
 	// PublicURL is where clients are told to connect. One without a path gets /v1/ws.
@@ -156,6 +159,8 @@ func DefaultConfig() Config {
 		DiskReserve: store.DefaultReserve, RowCache: store.DefaultCacheBytes, EraseWithin: erasure.DefaultWithin,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay, HistoryQuota: limits.HistoryQuota,
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
+		TLSRecords: compactRecords,
+
 		ACME:   defaultACME(),
 		Media:  MediaConfig{}.withDefaults(),
 		Backup: BackupConfig{}.withDefaults(),
@@ -210,6 +215,7 @@ func (c Config) validate(errs ...error) error {
 	check(c.Admin != "", "admin", "an address or a socket file is needed")
 	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")
 	check((c.AdminLock.TLSCert == "") == (c.AdminLock.TLSKey == ""), "admin-tls-cert,admin-tls-key", "set both or neither")
+	c.checkTLSRecords(check)
 	c.checkACME(check)
 	c.checkAccounts(check)
 	c.Place = c.Place.resolved(c.Data)

@@ -95,6 +95,7 @@ var confined = []struct {
 	{"golang.org/x/mod", []string{"internal/lint"}, "the go command's own rules for what a module may contain"},
 	{"golang.org/x/crypto/acme", []string{"transport/acme"}, "certificates are ordered in one place, under the cluster's lease"},
 	{"golang.org/x/crypto/argon2", []string{"transport/auth"}, "passwords are hashed where the number at once is bounded"},
+	{"golang.org/x/crypto/chacha20poly1305", []string{"transport/poll"}, "the standard library does not export this cipher of TLS 1.3"},
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth", "outbound/push"}, "our tokens are made and checked in one place, with one pinned algorithm; push services want their own"},
 	{"golang.org/x/net/dns/dnsmessage", []string{"outbound/push"}, "a test needs a resolver that fails"},
 	{"golang.org/x/net/idna", []string{"node/settings"}, "browsers send an origin's host in ASCII"},

@@ -155,6 +155,9 @@ func tlsAndProxies() []Setting {
 		Name: "tls-key", Scope: Machine, Doc: "Private key for tls-cert. Reloaded with it",
 		kind: file(func(c *Config) *string { return &c.Node.TLSKey }),
 	}, {
+		Name: "tls-records", Scope: Machine, Doc: "What protects the records of TLS 1.3 WebSockets on Linux. compact is the node's own code. library is Go's crypto/tls, which takes 3 kB more for each connection",
+		kind: choice(func(c *Config) *string { return &c.Node.TLSRecords }, "compact", "library"),
+	}, {
 		Name: "trusted-proxies", Scope: Machine, Doc: "HTTP proxies whose X-Forwarded-For and X-Forwarded-Proto give the client's address and scheme",
 		kind: list(func(c *Config) *[]netip.Prefix { return &c.Node.Conns.TrustedProxies }, network()),
 	}, {

@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"crypto/fips140"
 	"errors"
 	"fmt"
 	"io"
@@ -136,6 +137,7 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("conns: "+format, args...))
 		}
 	}
+	fault(fips140.Enforced(), "GODEBUG=fips140=only forbids SHA-1, which the WebSocket handshake needs; use fips140=on")
 	fault(c.Message < 1 || c.Message > 1<<30, "Message is %d bytes; it must be between 1 and 1 GiB", c.Message)
 	fault(c.Message >= 1 && (c.Greeting < 1 || c.Greeting > c.Message), "Greeting is %d bytes; it must be between 1 and Message (%d)", c.Greeting, c.Message)
 	fault(c.Unfinished < 1, "Unfinished is %d bytes; it must be positive", c.Unfinished)

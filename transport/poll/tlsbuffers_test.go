@@ -1,6 +1,7 @@
 package poll
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -36,14 +37,37 @@ func TestTLSBuffersAreReleased(t *testing.T) {
 		t.Errorf("read %q", got)
 	}
 	for _, name := range []string{"rawInput", "hand", "input"} {
-		if f := reflect.ValueOf(c).Elem().FieldByName(name); !f.IsValid() || !f.IsZero() {
+		f := reflect.ValueOf(c).Elem().FieldByName(name)
+		if !f.IsValid() || !f.IsZero() && !reflect.Indirect(f).IsZero() {
 			t.Errorf("tls.Conn.%s was not released; has crypto/tls changed?", name)
 		}
 	}
 }
 
+// Go 1.28 takes the buffers from a pool. They are released too, but nothing is lent to them.
+func TestPooledTLSBuffersAreReleased(t *testing.T) {
+	type conn struct {
+		rawInput, hand, unused *bytes.Buffer
+		input                  bytes.Reader
+	}
+	c := &conn{rawInput: bytes.NewBuffer(make([]byte, 0, plaintextMax)), hand: bytes.NewBufferString("unread")}
+	c.input.Reset(c.rawInput.Bytes())
+
+	fields := buffersOf[conn]()
+	fields.release(c)
+	if c.rawInput.Cap() != 0 || c.hand.String() != "unread" || c.unused != nil || !reflect.ValueOf(c.input).IsZero() {
+		t.Errorf("after the release: %d bytes of room, %q, %v", c.rawInput.Cap(), c.hand, c.input)
+	}
+	if fields.borrower(c) != nil {
+		t.Error("the loop's buffer would get into the pool")
+	}
+}
+
 // Garbage from the heartbeats of a million connections would keep the collector marking all of them.
 func TestTLSHeartbeatAllocatesNothing(t *testing.T) {
+	if len(connBuffers.pooled) > 0 {
+		t.Skip("this Go pools its buffers, so no record is lent")
+	}
 	cert, err := selfsigned.Certificate("test")
 	if err != nil {
 		t.Fatal(err)
@@ -67,8 +91,8 @@ func TestTLSHeartbeatAllocatesNothing(t *testing.T) {
 	size := len(wire.out) / (runs + 1)
 	allocations := testing.AllocsPerRun(runs, func() {
 		wire.in, wire.out = wire.out[:size], wire.out[size:]
-		if n := server.decrypt(wire, plain, 0); string(plain[:n]) != "ping" || rawInputOf(server.conn).Cap() != 0 {
-			t.Fatalf("read %q, %v, and kept %d bytes", plain[:n], server.err, rawInputOf(server.conn).Cap())
+		if n := server.decrypt(wire, plain, 0); string(plain[:n]) != "ping" || connBuffers.borrower(server.conn).Cap() != 0 {
+			t.Fatalf("read %q, %v, and kept %d bytes", plain[:n], server.err, connBuffers.borrower(server.conn).Cap())
 		}
 	})
 	if allocations != 0 {
