@@ -11,10 +11,9 @@
 //
 // # Safety
 //
-// If the group would survive the loss of a node before a change, it also survives it
-// afterwards. No change takes the number of healthy voters below the wanted number. So a dead
-// voter is removed before its replacement is promoted, and a live one after. A voter that seems
-// dead may only be restarting, so it stays while the others cannot commit without it.
+// After every change, the group elects a leader again if any one node is lost for good and the
+// others return. Three or more voters ensure that, and two do not. So a replacement is promoted
+// before the voter that it replaces is removed, even if that seems dead: it may be the one that returns.
 //
 // There are two exceptions. A group of one voter must pass through two, where losing either
 // stops it; it does so only when the third replica has caught up too, so that the next change
@@ -75,6 +74,8 @@ const (
 	maxLag = 64
 	// maxLearners limits the replicas that catch up at the same time.
 	maxLearners = 2
+	// safeVoters is the fewest voters that keep a majority when one is lost.
+	safeVoters = 3
 )
 
 // Next returns the next change toward replicas on the wanted nodes, the first of which should
@@ -198,7 +199,7 @@ func (p *plan) remove() (Change, bool) {
 				continue
 			}
 			after := slices.Delete(slices.Clone(voters), i, i+1)
-			if p.dispensable(v, after) && (p.noLessSafe(after) || p.shrinks(after)) {
+			if p.coversWanted(after) || p.enoughHealthy(after) && p.noLessSafe(after) {
 				return Change{Remove, v.Node, v.ID}, true
 			}
 		}
@@ -206,41 +207,22 @@ func (p *plan) remove() (Change, bool) {
 	return Change{}, false
 }
 
-// shrinks reports whether the remaining voters include a healthy one on every wanted node.
-func (p *plan) shrinks(after []Replica) bool {
-	nodes := p.nodes()
-	return len(after) >= len(nodes) && !slices.ContainsFunc(nodes, func(node string) bool {
-		return !slices.ContainsFunc(after, func(r Replica) bool { return r.Node == node && p.healthy(r) })
+// coversWanted reports whether the voters include a healthy one on every wanted node.
+func (p *plan) coversWanted(voters []Replica) bool {
+	return !slices.ContainsFunc(p.wanted, func(node string) bool {
+		return !slices.ContainsFunc(voters, func(r Replica) bool { return r.Node == node && p.healthy(r) })
 	})
 }
 
-// dispensable reports whether enough voters remain without v. A dead voter is kept until its
-// replacement is ready, because it may return sooner.
-func (p *plan) dispensable(v Replica, after []Replica) bool {
+// enoughHealthy reports whether the voters need no other, although some may be on unwanted nodes.
+func (p *plan) enoughHealthy(voters []Replica) bool {
 	healthy := 0
-	for _, r := range after {
+	for _, r := range voters {
 		if p.healthy(r) {
 			healthy++
 		}
 	}
-	if healthy >= len(p.nodes()) {
-		return true
-	}
-	missing := p.missing()
-	replaceable := len(missing) == 0 || slices.ContainsFunc(missing, p.ready)
-	return !p.healthy(v) && replaceable && p.majorityIsCurrent(after)
-}
-
-// majorityIsCurrent reports whether most of the voters are healthy and have every committed entry.
-// A voter that has just died still seems healthy, but lacks what was committed since.
-func (p *plan) majorityIsCurrent(voters []Replica) bool {
-	n := 0
-	for _, v := range voters {
-		if p.healthy(v) && v.Match >= p.Last {
-			n++
-		}
-	}
-	return n > len(voters)/2
+	return healthy >= max(safeVoters, len(p.nodes()))
 }
 
 func (p *plan) countReady(all []Replica) (n int) {
@@ -252,15 +234,20 @@ func (p *plan) countReady(all []Replica) (n int) {
 	return n
 }
 
-// promote promotes a learner that has caught up.
+// promote promotes a learner that has caught up. Beside a dead voter the group then needs all
+// its live ones, so it does that only if the dead one is removed next.
 func (p *plan) promote() (Change, bool) {
 	missing, voters := p.missing(), p.voters()
+	growsFromOne := len(voters) == 1 && p.countReady(missing) >= min(2, len(missing))
+	replacesDead := slices.ContainsFunc(voters, func(v Replica) bool { return !p.healthy(v) && !p.wants(v.Node) })
+
 	for _, r := range missing {
 		if !p.ready(r) {
 			continue
 		}
 		r.Learner = false
-		if p.noLessSafe(append(slices.Clone(voters), r)) || len(voters) == 1 && p.countReady(missing) >= min(2, len(missing)) {
+		after := append(slices.Clone(voters), r)
+		if growsFromOne || p.noLessSafe(after) || replacesDead && p.survives(voters, 0) {
 			return Change{Promote, r.Node, r.ID}, true
 		}
 	}
@@ -290,7 +277,8 @@ func (p *plan) transferIfUnwanted() (Change, bool) {
 	}
 	voters := p.voters()
 	after := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool { return r.ID == p.Self })
-	if !p.dispensable(p.self, after) || !p.survives(after, 0) {
+	dispensable := p.coversWanted(after) || p.enoughHealthy(after)
+	if !dispensable || !p.survives(after, 0) {
 		return Change{}, false
 	}
 	return p.transfer(after)
