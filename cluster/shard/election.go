@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -85,6 +86,31 @@ func (g *RaftGroup) EndTerm() error {
 		return fmt.Errorf("shard: group %d: end the term: %w", g.id, err)
 	}
 	return g.Campaign()
+}
+
+// hearsLeader reports whether the replica leads, or has heard its leader within an election timeout.
+// Raft's own record is not enough, because a learner never forgets its leader.
+func (g *RaftGroup) hearsLeader() bool {
+	return g.leader != raft.None && (g.role != Follower || g.election.silent <= g.set.config.ElectionTicks)
+}
+
+// mayHaveMissedPromotion reports whether this is a learner without a leader, and has applied less than
+// another replica. That one may need its vote, which it refuses if its own log is longer. So no leader
+// would ever be elected, unless it learns that it is a voter, and campaigns itself.
+func (g *RaftGroup) mayHaveMissedPromotion(appliedElsewhere uint64) bool {
+	return !g.votes(g.Replica()) && !g.hearsLeader() && g.applied < appliedElsewhere
+}
+
+// commitUpTo commits an entry that another replica has applied, if this log has it. The library has no
+// call for that, but an empty append does it, and takes its sender for the leader.
+func (g *RaftGroup) commitUpTo(index, term uint64) {
+	self, current := g.Replica(), g.node.BasicStatus().GetTerm()
+	notice := &raftpb.Message{Type: raftpb.MsgApp.Enum(), From: &self, To: &self, Term: &current, Index: &index, LogTerm: &term, Commit: &index}
+	g.unquiesce()
+	if err := errors.Join(g.node.Step(notice), g.node.ForgetLeader()); err != nil {
+		g.set.config.Logger.Warn("cannot commit an entry that another replica has applied", "group", g.id, "error", err)
+	}
+	g.markDirty()
 }
 
 // cancelTransferTo cancels a leadership transfer to that node, because the group accepts no

@@ -102,3 +102,78 @@ func TestGroupMovesThroughCrashes(t *testing.T) {
 		}
 	}
 }
+
+// A move goes from the nodes a, b and c to three others, perhaps while c is off. After each message
+// in turn, each node in turn is lost for good, and the others restart. They elect a leader that
+// still has every row. Replicas apply a change at different times, which package balance cannot see.
+func TestMoveSurvivesTheLossOfANodeAtEveryMoment(t *testing.T) {
+	for _, story := range []struct {
+		off    string
+		wanted []string
+	}{
+		{"c", []string{"a", "b", "d"}},
+		{"", []string{"b", "c", "d"}},
+	} {
+		for messages, finished := 0, false; !finished; messages++ {
+			for _, lost := range []string{"a", "b", "c", "d"} {
+				n := newTestCluster(t, "a", "b", "c", "d")
+				n.write("before=1")
+				n.grow("b")
+				n.grow("c")
+				n.cut[story.off] = true
+				n.tick(2 * n.at("a").set.config.ElectionTicks)
+				finished = n.moveUntil(story.wanted, messages)
+
+				n.cut = map[string]bool{lost: true}
+				for name := range n.nodes {
+					n.crash(name, true)
+				}
+				t.Logf("to %v: %s is lost after %d messages", story.wanted, lost, messages)
+				n.write("after=1")
+				n.want(n.leader().LeaderNode())
+			}
+		}
+	}
+}
+
+// moveUntil delivers the first messages of a move, and reports whether they were all of them.
+func (n *testCluster) moveUntil(wanted []string, messages int) (finished bool) {
+	n.divert = func(envelope) bool { messages--; return messages < 0 }
+	n.until("the move ends or is interrupted", func() bool {
+		finished = n.step(wanted) == balance.Done
+		return finished || messages < 0
+	})
+	n.divert = nil
+	return finished
+}
+
+// The leader is lost when only b has heard that d is a voter, and only d has the newest entry. So b
+// needs the vote of d, which refuses a shorter log, and d does not campaign as long as it is a learner.
+func TestPromotedLearnerWithTheLongestLog(t *testing.T) {
+	n := newTestCluster(t, "a", "b", "c", "d")
+	n.write("before=1")
+	n.grow("b")
+	n.grow("c")
+	learner, err := n.at("a").AddLearner("d")
+	must(err)
+	n.caught("d")
+	n.cut["c"] = true
+
+	promotion := n.at("a").Applied() + 1
+	n.divert = func(l envelope) bool {
+		entries := l.message.GetEntries()
+		hasLaterEntry := len(entries) > 0 && entries[len(entries)-1].GetIndex() > promotion
+		return l.to == "b" && hasLaterEntry || l.to == "d" && l.message.GetCommit() >= promotion
+	}
+	must(n.at("a").Promote(learner))
+	must(n.nodes["a"].set.Round())
+	must(n.at("a").Propose(1, []byte("newest=1")))
+	n.until("b applies the promotion", func() bool { return n.at("b").votes(learner) })
+	if n.at("d").votes(learner) {
+		t.Fatal("d has applied its promotion")
+	}
+
+	n.divert, n.cut = nil, map[string]bool{"a": true}
+	n.write("after=1")
+	n.want("b", "c", "d")
+}

@@ -72,11 +72,14 @@ func (g *RaftGroup) notifyRemoved(node string, replica uint64) {
 	}})
 }
 
-// handleQuery answers whether a replica was removed, or forwards the query to the leader.
+// handleQuery answers whether a replica was removed, or forwards the query to the leader. A learner
+// without a leader takes the news that the query has for it.
 func (s *Set) handleQuery(node string, p *shardpb.SnapshotMessage, q *shardpb.Query) {
 	g := s.groups[p.GetGroup()]
 	switch {
 	case g == nil:
+	case g.mayHaveMissedPromotion(q.GetApplied()):
+		g.commitUpTo(q.GetApplied(), q.GetAppliedTerm())
 	case q.GetNode() != "":
 		g.notifyRemoved(q.GetNode(), p.GetReplica())
 	case g.role == Leading:
@@ -112,8 +115,7 @@ const leaderlessElections = 5
 // checkRemoved asks the other nodes whether this replica was removed, once it has been without
 // a leader for long.
 func (g *RaftGroup) checkRemoved() {
-	inContact := g.role != Follower || g.election.silent <= g.set.config.ElectionTicks // a learner never forgets its leader
-	if g.leader != 0 && g.configured() && inContact {
+	if g.hearsLeader() && g.configured() {
 		g.leaderless = 0
 		return
 	}
@@ -126,9 +128,10 @@ func (g *RaftGroup) checkRemoved() {
 		nodes = append(nodes, g.set.config.Holders(g.id)...) // all others may have moved
 	}
 	slices.Sort(nodes)
+	query := &shardpb.SnapshotMessage_Query{Query: &shardpb.Query{Applied: g.applied, AppliedTerm: g.appliedTerm}}
 	for _, node := range slices.Compact(nodes) {
 		if node != g.set.config.Node {
-			g.set.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: g.Replica(), Body: &shardpb.SnapshotMessage_Query{Query: &shardpb.Query{}}})
+			g.set.config.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: g.Replica(), Body: query})
 		}
 	}
 }

@@ -738,7 +738,11 @@ func (x *Removed) GetTerm() uint64 {
 type Query struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// node is the asking node, if another node forwarded the query to the leader.
-	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The index and the term of the last entry that the replica has applied. They are sent at every
+	// feature level, and nodes before release 0.8 ignore them.
+	Applied       uint64 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
+	AppliedTerm   uint64 `protobuf:"varint,3,opt,name=applied_term,json=appliedTerm,proto3" json:"applied_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -778,6 +782,20 @@ func (x *Query) GetNode() string {
 		return x.Node
 	}
 	return ""
+}
+
+func (x *Query) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *Query) GetAppliedTerm() uint64 {
+	if x != nil {
+		return x.AppliedTerm
+	}
+	return 0
 }
 
 var File_rookery_shard_v1_shard_proto protoreflect.FileDescriptor
@@ -829,9 +847,11 @@ const file_rookery_shard_v1_shard_proto_rawDesc = "" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x18\n" +
 	"\aaborted\x18\x03 \x01(\bR\aaborted\"\x1d\n" +
 	"\aRemoved\x12\x12\n" +
-	"\x04term\x18\x01 \x01(\x04R\x04term\"\x1b\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\"X\n" +
 	"\x05Query\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node*x\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
+	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12!\n" +
+	"\fapplied_term\x18\x03 \x01(\x04R\vappliedTerm*x\n" +
 	"\aVerdict\x12\x17\n" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eVERDICT_WANTED\x10\x01\x12\x19\n" +
