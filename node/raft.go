@@ -70,6 +70,7 @@ func (s replicaSets) addToReport(loop int, r *controlpb.Report, done func(*contr
 	l.port.Post(0, false, func() {
 		own := status.Report(s.self, l.replicas)
 		r.Holds, r.Leads = append(r.GetHolds(), own.GetHolds()...), append(r.GetLeads(), own.GetLeads()...)
+		r.Follows = append(r.GetFollows(), own.GetFollows()...)
 		if loop > 0 {
 			s.addToReport(loop-1, r, done)
 			return

@@ -35,9 +35,11 @@ func (rs Reports) CheckRemoval(v *control.View, m control.Member, force bool) er
 		if err != nil {
 			return err
 		}
+		voters := rs.voters(v)
 		for g := range v.Shards + 1 {
 			affected := slices.Contains(rs[m.Node].GetHolds(), g) || !slices.Equal(after[g], v.Of(g))
-			if affected && !rs.majority(v, after[g]) {
+			cannotMove := force && !rs.mostAnswer(voters[g], "")
+			if affected && (cannotMove || !rs.mostAnswer(nodesOf(v, after[g]), "")) {
 				endangered = append(endangered, g)
 			}
 		}
@@ -70,31 +72,11 @@ func (rs Reports) VoteWarning(v *control.View, m control.Member) string {
 	return fmt.Sprintf("do not stop node %d before it exits by itself: without it there is no majority in %s", m.Number, count(len(needed)))
 }
 
-// majority reports whether most of the given nodes sent a report.
-func (rs Reports) majority(v *control.View, numbers []uint16) bool {
-	reachable := 0
-	for _, number := range numbers {
-		if m, ok := v.Member(number); ok && rs[m.Node] != nil {
-			reachable++
-		}
-	}
-	return reachable > len(numbers)/2
-}
-
-// withoutMajority returns the groups of which the reachable nodes other than m hold
-// no majority now.
+// withoutMajority returns the groups in which the reachable voters other than m are no majority.
 func (rs Reports) withoutMajority(v *control.View, m control.Member) (groups []uint32) {
-	holders := map[uint32]int{}
-	for node, r := range rs {
-		if node == m.Node {
-			continue
-		}
-		for _, g := range r.GetHolds() {
-			holders[g]++
-		}
-	}
+	voters := rs.voters(v)
 	for g := range v.Shards + 1 {
-		if holders[g] <= len(v.Of(g))/2 {
+		if !rs.mostAnswer(voters[g], m.Node) {
 			groups = append(groups, g)
 		}
 	}

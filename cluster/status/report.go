@@ -16,6 +16,7 @@ func Report(self string, replicas *shard.Set) *controlpb.Report {
 		st := g.Status()
 		r.Holds = append(r.Holds, st.Group)
 		if st.Role != shard.Leading {
+			r.Follows = append(r.Follows, configurationOf(st))
 			continue
 		}
 		led := &controlpb.RaftGroup{Group: st.Group, Term: st.Term, Leader: self}
@@ -26,6 +27,16 @@ func Report(self string, replicas *shard.Set) *controlpb.Report {
 		r.Leads = append(r.Leads, led)
 	}
 	return r
+}
+
+func configurationOf(st shard.Status) *controlpb.Configuration {
+	c := &controlpb.Configuration{Group: st.Group, Applied: st.Applied}
+	for _, p := range st.Replicas {
+		if !p.Learner {
+			c.Voters = append(c.Voters, p.Node)
+		}
+	}
+	return c
 }
 
 // Reports holds the report of each node that answered, by node id.

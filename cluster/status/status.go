@@ -84,6 +84,8 @@ type RaftGroup struct {
 	Last     uint64    `json:"last"`   // index of the leader's last log entry
 	Wanted   []uint16  `json:"wanted"` // nodes that should hold it, preferred leader first
 	Replicas []Replica `json:"replicas"`
+	// Majority is absent unless the group is without a leader, and cannot elect one.
+	Majority Majority `json:"majority,omitempty"`
 }
 
 // Replica is the status of one replica.
@@ -102,7 +104,7 @@ const maxLag = 10_000
 func Of(v *control.View, reports Reports) Cluster {
 	s := Cluster{Cluster: v.Cluster, Version: v.Version, Shards: v.Shards, FullyReplicated: true, Members: []Member{}, Groups: []RaftGroup{}}
 	s.SettingDifferences = reports.settingDifferences(v)
-	groups := reports.latest()
+	groups, voters := reports.latest(), reports.voters(v)
 	for id := range v.Shards + 1 {
 		g := groupOf(v, id, groups[id])
 		for i, r := range g.Replicas {
@@ -110,6 +112,9 @@ func Of(v *control.View, reports Reports) Cluster {
 			if m, ok := v.Member(r.Number); ok && reports[m.Node] == nil {
 				g.Replicas[i].Active = false
 			}
+		}
+		if g.Leader == 0 {
+			g.Majority = reports.missingMajority(v, voters[id])
 		}
 		s.Replicas = max(s.Replicas, len(g.Wanted))
 		s.FullyReplicated = s.FullyReplicated && g.fullyReplicated()

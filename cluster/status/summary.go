@@ -53,17 +53,27 @@ func (s Cluster) Summary() string {
 		}
 		switch len(unreachable) {
 		case 0:
+			if s.lacksMajority(MajorityRemoved) {
+				return "Too many replicas were on nodes that are removed. Unless one of those still runs, only `rookery recover` or a backup can help."
+			}
 			if nodeHasProblem {
 				return "On " + problems[0]
 			}
 			return ifAllReachable
 		case 1:
+			if s.lacksMajority(MajorityUnreachable) {
+				return fmt.Sprintf("%s is unreachable (%s). Start it. If it is lost for good, only `rookery recover` or a backup can help.", down, unreachable[0])
+			}
 			if lost, successor := s.replaced(); lost != 0 {
 				return fmt.Sprintf("%s is unreachable (node %d), and node %d has its address now. Run `rookery ctl node remove %[2]d`.", down, lost, successor)
 			}
 			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it.", down, unreachable[0])
 		}
-		return fmt.Sprintf("%s are unreachable (%s). Start at least one of them.", down, strings.Join(unreachable, ", "))
+		start := fmt.Sprintf("%s are unreachable (%s). Start at least one of them.", down, strings.Join(unreachable, ", "))
+		if s.lacksMajority(MajorityUnreachable) {
+			return start + " If they are lost for good, only `rookery recover` or a backup can help."
+		}
+		return start
 	}
 	const electing = "Every node is reachable. If this lasts, check the nodes' logs."
 	switch {

@@ -2602,6 +2602,8 @@ type Report struct {
 	Holds []uint32               `protobuf:"varint,2,rep,packed,name=holds,proto3" json:"holds,omitempty"`
 	// levels is absent where the node's binary supports level 0 only.
 	Levels *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
+	// follows has the groups that it holds and does not lead. Like problems, it is sent at every feature level.
+	Follows []*Configuration `protobuf:"bytes,4,rep,name=follows,proto3" json:"follows,omitempty"`
 	// media is absent where the node has no media files and lacks none.
 	Media *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
 	// settings are those that should be the same on all nodes, by name. Feature level 7.
@@ -2666,6 +2668,13 @@ func (x *Report) GetHolds() []uint32 {
 func (x *Report) GetLevels() *Levels {
 	if x != nil {
 		return x.Levels
+	}
+	return nil
+}
+
+func (x *Report) GetFollows() []*Configuration {
+	if x != nil {
+		return x.Follows
 	}
 	return nil
 }
@@ -3244,6 +3253,67 @@ func (x *RaftGroup) GetReplicas() []*Replica {
 	return nil
 }
 
+// Configuration is what a follower knows of its Raft group's voters.
+type Configuration struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
+	Applied       uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"` // index of the last log entry that it has applied
+	Voters        []string               `protobuf:"bytes,3,rep,name=voters,proto3" json:"voters,omitempty"`    // the UUIDs of their nodes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Configuration) Reset() {
+	*x = Configuration{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Configuration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Configuration) ProtoMessage() {}
+
+func (x *Configuration) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Configuration.ProtoReflect.Descriptor instead.
+func (*Configuration) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Configuration) GetGroup() uint32 {
+	if x != nil {
+		return x.Group
+	}
+	return 0
+}
+
+func (x *Configuration) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *Configuration) GetVoters() []string {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
 type Replica struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // UUID
@@ -3256,7 +3326,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3268,7 +3338,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[33]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3281,7 +3351,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Replica) GetNode() string {
@@ -3522,11 +3592,12 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aremoved\x18F \x01(\v2\x1a.rookery.control.v1.MemberR\aremoved\x12)\n" +
 	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\x12\x15\n" +
 	"\x05clock\x18\xa0\x01 \x01(\x04R\x05clock\x12&\n" +
-	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xf4\x04\n" +
+	"\x0esaved_settings\x18\xa5\x01 \x01(\x04R\rsavedSettings\"\xb1\x05\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
-	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\x125\n" +
+	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\x12;\n" +
+	"\afollows\x18\x04 \x03(\v2!.rookery.control.v1.ConfigurationR\afollows\x125\n" +
 	"\x05media\x18\n" +
 	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\x12D\n" +
 	"\bsettings\x18\x1e \x03(\v2(.rookery.control.v1.Report.SettingsEntryR\bsettings\x125\n" +
@@ -3579,7 +3650,11 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\tR\x06leader\x12\x12\n" +
 	"\x04last\x18\x04 \x01(\x04R\x04last\x127\n" +
-	"\breplicas\x18\x05 \x03(\v2\x1b.rookery.control.v1.ReplicaR\breplicas\"e\n" +
+	"\breplicas\x18\x05 \x03(\v2\x1b.rookery.control.v1.ReplicaR\breplicas\"W\n" +
+	"\rConfiguration\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\rR\x05group\x12\x18\n" +
+	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
+	"\x06voters\x18\x03 \x03(\tR\x06voters\"e\n" +
 	"\aReplica\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\alearner\x18\x02 \x01(\bR\alearner\x12\x16\n" +
@@ -3613,58 +3688,59 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_rookery_control_v1_control_proto_goTypes = []any{
-	(MemberState)(0),     // 0: rookery.control.v1.MemberState
-	(Outcome)(0),         // 1: rookery.control.v1.Outcome
-	(*Cluster)(nil),      // 2: rookery.control.v1.Cluster
-	(*SigningKey)(nil),   // 3: rookery.control.v1.SigningKey
-	(*Invite)(nil),       // 4: rookery.control.v1.Invite
-	(*APIKey)(nil),       // 5: rookery.control.v1.APIKey
-	(*Record)(nil),       // 6: rookery.control.v1.Record
-	(*Settings)(nil),     // 7: rookery.control.v1.Settings
-	(*Remembered)(nil),   // 8: rookery.control.v1.Remembered
-	(*Inherited)(nil),    // 9: rookery.control.v1.Inherited
-	(*Stated)(nil),       // 10: rookery.control.v1.Stated
-	(*Member)(nil),       // 11: rookery.control.v1.Member
-	(*Limits)(nil),       // 12: rookery.control.v1.Limits
-	(*Placement)(nil),    // 13: rookery.control.v1.Placement
-	(*ViewVersion)(nil),  // 14: rookery.control.v1.ViewVersion
-	(*View)(nil),         // 15: rookery.control.v1.View
-	(*ViewChange)(nil),   // 16: rookery.control.v1.ViewChange
-	(*Message)(nil),      // 17: rookery.control.v1.Message
-	(*Heartbeat)(nil),    // 18: rookery.control.v1.Heartbeat
-	(*Request)(nil),      // 19: rookery.control.v1.Request
-	(*NodeKey)(nil),      // 20: rookery.control.v1.NodeKey
-	(*PutRecord)(nil),    // 21: rookery.control.v1.PutRecord
-	(*RaiseLevel)(nil),   // 22: rookery.control.v1.RaiseLevel
-	(*Empty)(nil),        // 23: rookery.control.v1.Empty
-	(*NewInvite)(nil),    // 24: rookery.control.v1.NewInvite
-	(*Redemption)(nil),   // 25: rookery.control.v1.Redemption
-	(*Response)(nil),     // 26: rookery.control.v1.Response
-	(*Report)(nil),       // 27: rookery.control.v1.Report
-	(*BackupReport)(nil), // 28: rookery.control.v1.BackupReport
-	(*Link)(nil),         // 29: rookery.control.v1.Link
-	(*Problem)(nil),      // 30: rookery.control.v1.Problem
-	(*Traffic)(nil),      // 31: rookery.control.v1.Traffic
-	(*MediaReport)(nil),  // 32: rookery.control.v1.MediaReport
-	(*Levels)(nil),       // 33: rookery.control.v1.Levels
-	(*RaftGroup)(nil),    // 34: rookery.control.v1.RaftGroup
-	(*Replica)(nil),      // 35: rookery.control.v1.Replica
-	nil,                  // 36: rookery.control.v1.Settings.ValuesEntry
-	nil,                  // 37: rookery.control.v1.Settings.RememberedEntry
-	nil,                  // 38: rookery.control.v1.Stated.ValuesEntry
-	nil,                  // 39: rookery.control.v1.Member.InheritedEntry
-	nil,                  // 40: rookery.control.v1.Report.SettingsEntry
+	(MemberState)(0),      // 0: rookery.control.v1.MemberState
+	(Outcome)(0),          // 1: rookery.control.v1.Outcome
+	(*Cluster)(nil),       // 2: rookery.control.v1.Cluster
+	(*SigningKey)(nil),    // 3: rookery.control.v1.SigningKey
+	(*Invite)(nil),        // 4: rookery.control.v1.Invite
+	(*APIKey)(nil),        // 5: rookery.control.v1.APIKey
+	(*Record)(nil),        // 6: rookery.control.v1.Record
+	(*Settings)(nil),      // 7: rookery.control.v1.Settings
+	(*Remembered)(nil),    // 8: rookery.control.v1.Remembered
+	(*Inherited)(nil),     // 9: rookery.control.v1.Inherited
+	(*Stated)(nil),        // 10: rookery.control.v1.Stated
+	(*Member)(nil),        // 11: rookery.control.v1.Member
+	(*Limits)(nil),        // 12: rookery.control.v1.Limits
+	(*Placement)(nil),     // 13: rookery.control.v1.Placement
+	(*ViewVersion)(nil),   // 14: rookery.control.v1.ViewVersion
+	(*View)(nil),          // 15: rookery.control.v1.View
+	(*ViewChange)(nil),    // 16: rookery.control.v1.ViewChange
+	(*Message)(nil),       // 17: rookery.control.v1.Message
+	(*Heartbeat)(nil),     // 18: rookery.control.v1.Heartbeat
+	(*Request)(nil),       // 19: rookery.control.v1.Request
+	(*NodeKey)(nil),       // 20: rookery.control.v1.NodeKey
+	(*PutRecord)(nil),     // 21: rookery.control.v1.PutRecord
+	(*RaiseLevel)(nil),    // 22: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),         // 23: rookery.control.v1.Empty
+	(*NewInvite)(nil),     // 24: rookery.control.v1.NewInvite
+	(*Redemption)(nil),    // 25: rookery.control.v1.Redemption
+	(*Response)(nil),      // 26: rookery.control.v1.Response
+	(*Report)(nil),        // 27: rookery.control.v1.Report
+	(*BackupReport)(nil),  // 28: rookery.control.v1.BackupReport
+	(*Link)(nil),          // 29: rookery.control.v1.Link
+	(*Problem)(nil),       // 30: rookery.control.v1.Problem
+	(*Traffic)(nil),       // 31: rookery.control.v1.Traffic
+	(*MediaReport)(nil),   // 32: rookery.control.v1.MediaReport
+	(*Levels)(nil),        // 33: rookery.control.v1.Levels
+	(*RaftGroup)(nil),     // 34: rookery.control.v1.RaftGroup
+	(*Configuration)(nil), // 35: rookery.control.v1.Configuration
+	(*Replica)(nil),       // 36: rookery.control.v1.Replica
+	nil,                   // 37: rookery.control.v1.Settings.ValuesEntry
+	nil,                   // 38: rookery.control.v1.Settings.RememberedEntry
+	nil,                   // 39: rookery.control.v1.Stated.ValuesEntry
+	nil,                   // 40: rookery.control.v1.Member.InheritedEntry
+	nil,                   // 41: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
-	36, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
-	37, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
-	38, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
+	37, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
+	38, // 1: rookery.control.v1.Settings.remembered:type_name -> rookery.control.v1.Settings.RememberedEntry
+	39, // 2: rookery.control.v1.Stated.values:type_name -> rookery.control.v1.Stated.ValuesEntry
 	0,  // 3: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
 	12, // 4: rookery.control.v1.Member.limits:type_name -> rookery.control.v1.Limits
 	10, // 5: rookery.control.v1.Member.stated:type_name -> rookery.control.v1.Stated
-	39, // 6: rookery.control.v1.Member.inherited:type_name -> rookery.control.v1.Member.InheritedEntry
+	40, // 6: rookery.control.v1.Member.inherited:type_name -> rookery.control.v1.Member.InheritedEntry
 	11, // 7: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
 	13, // 8: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
 	3,  // 9: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
@@ -3698,21 +3774,22 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	11, // 37: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
 	34, // 38: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
 	33, // 39: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	32, // 40: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	40, // 41: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	31, // 42: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	29, // 43: rookery.control.v1.Report.links:type_name -> rookery.control.v1.Link
-	30, // 44: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	30, // 45: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
-	28, // 46: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	35, // 47: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	8,  // 48: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
-	9,  // 49: rookery.control.v1.Member.InheritedEntry.value:type_name -> rookery.control.v1.Inherited
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	35, // 40: rookery.control.v1.Report.follows:type_name -> rookery.control.v1.Configuration
+	32, // 41: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	41, // 42: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	31, // 43: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	29, // 44: rookery.control.v1.Report.links:type_name -> rookery.control.v1.Link
+	30, // 45: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	30, // 46: rookery.control.v1.Report.warnings:type_name -> rookery.control.v1.Problem
+	28, // 47: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	36, // 48: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	8,  // 49: rookery.control.v1.Settings.RememberedEntry.value:type_name -> rookery.control.v1.Remembered
+	9,  // 50: rookery.control.v1.Member.InheritedEntry.value:type_name -> rookery.control.v1.Inherited
+	51, // [51:51] is the sub-list for method output_type
+	51, // [51:51] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -3760,7 +3837,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   39,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
