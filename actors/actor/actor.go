@@ -87,7 +87,7 @@ type Context struct {
 	Session uint64
 	// OutboxFull is set while the shard's outbox takes no Relay.
 	OutboxFull bool
-	// UnknownSessions is set, for a request that shuts devices out, while sessions of an earlier term may still send.
+	// UnknownSessions is set, for a request that links devices or shuts them out, while sessions of an earlier term may still send.
 	UnknownSessions bool
 	// RollCall is when the shard's roll call began, or 0 if it is over. Until then a device without
 	// an attachment may be connected all the same.

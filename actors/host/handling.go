@@ -138,7 +138,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 	r.Context.Joined, r.Context.Settled = a.batch, s.batches.settled
 	a.inputs.updateListed()
 	r.Context.RollCall = s.roll.beganFor(a)
-	if ask, ok := in.(*nodepb.Ask); ok && ask.ShutsOut() {
+	if ask, ok := in.(*nodepb.Ask); ok && ask.NeedsAllSessions() {
 		r.Context.UnknownSessions = !s.cfg.KnowsSessions(s.cfg.Shard)
 	}
 	if r.Traits.StartsSession {

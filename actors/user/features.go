@@ -161,7 +161,7 @@ func (u *State) ignores(peer string) bool {
 // request checks who sends a REST request, and runs its handler.
 func (u *State) request(ask *nodepb.Ask) {
 	h := u.handlerOf(ask)
-	if f := cmp.Or(u.sessions.refuseShutOut(ask), u.admit(ask, h.From), rollCallOf(u).refuseProfile(ask)); f != nil {
+	if f := cmp.Or(u.sessions.refuseForSessions(ask), u.admit(ask, h.From), rollCallOf(u).refuseProfile(ask)); f != nil {
 		u.fail(ask, f)
 		return
 	}

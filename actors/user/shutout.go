@@ -5,7 +5,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -37,11 +36,12 @@ func (ss *sessions) ended(conn uint64) {
 	})
 }
 
-// refuseShutOut returns why a request that shuts devices out must be repeated later, or nil.
-func (ss *sessions) refuseShutOut(ask *nodepb.Ask) *nodepb.Fault {
-	replacesNone := ask.GetLinkDevice() != nil && len(ss.u.devices.list) < limits.Devices
+// refuseForSessions returns why a request that links devices or shuts them out must be repeated later, or
+// nil. A session that the actor does not know could go on sending, or ask for no copy for the new device.
+func (ss *sessions) refuseForSessions(ask *nodepb.Ask) *nodepb.Fault {
+	linksFirstDevice := ask.GetLinkDevice() != nil && len(ss.u.devices.list) == 0
 	switch {
-	case !ask.ShutsOut() || replacesNone:
+	case !ask.NeedsAllSessions() || linksFirstDevice:
 		return nil
 	case ss.u.ctx.UnknownSessions:
 		return fault.New(fault.Unavailable, fault.ReasonShardMoved,

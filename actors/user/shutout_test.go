@@ -6,7 +6,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -52,16 +51,25 @@ func TestNewLeaderShutsNobodyOut(t *testing.T) {
 			t.Errorf("%s, afterwards: %v", name, a)
 		}
 	}
+}
 
+// A session that the new leader does not know would send without a copy for the new device.
+func TestNewLeaderLinksOnlyAFirstDevice(t *testing.T) {
 	d := newDriver(t)
-	link := &nodepb.Ask{User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: "pw", ReplaceOldest: true}}}
-	for len(d.state.devices.list) < limits.Devices {
-		if a := d.answer(link, true); a.GetLinked() == nil {
-			t.Fatalf("a login that replaces no device: %v", a)
-		}
-	}
+	link := &nodepb.Ask{User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: "pw"}}}
 	if a := d.answer(link, true); a.GetFault().GetReason() != fault.ReasonShardMoved {
-		t.Errorf("a login that replaces one: %v", a)
+		t.Errorf("a further device, while sessions are unknown: %v", a)
+	}
+	if a := d.answer(link, false); a.GetLinked() == nil {
+		t.Errorf("a further device, afterwards: %v", a)
+	}
+
+	for _, number := range d.state.devices.others(0) {
+		unlink := &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: number}}
+		d.answer(&nodepb.Ask{User: "bob", Body: &nodepb.Ask_ManageUser{ManageUser: unlink}}, false)
+	}
+	if a := d.answer(link, true); a.GetLinked() == nil {
+		t.Errorf("the first device, while sessions are unknown: %v", a)
 	}
 }
 

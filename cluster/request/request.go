@@ -57,8 +57,8 @@ func NewTable(idPrefix func() *route.IDPrefix, post func(func()) bool, tell func
 // limits.RetryFor. One of unknown outcome never is.
 func (t *Table) Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error) {
 	patience := limits.RetryFor
-	if ask.ShutsOut() {
-		patience = limits.RetryShutOutFor
+	if ask.NeedsAllSessions() {
+		patience = limits.RetryForSessions
 	}
 	for until := time.Now().Add(patience); ; {
 		a, err := t.attempt(ctx, ask)

@@ -14,8 +14,8 @@ import (
 //
 //  1. A session sends only while it is attached in the term that its node knows (package session).
 //  2. A node passes a send on only while the leader of its sender's shard is confirmed (leaseError).
-//  3. A new leader shuts nobody out until every node knows its term, or rule 2 has stopped those
-//     that do not (KnowsSessions).
+//  3. A new leader links no further device, and shuts none out, until every node knows its term, or
+//     rule 2 has stopped those that do not (KnowsSessions).
 //
 // A node that was paused still trusts what it knew before. Its sends are fenced: see epoch.go.
 

@@ -90,7 +90,10 @@
 // chat groups, unless the run lost a push.
 //
 // TestShutOut adds devices that are unlinked, banned or deleted during the faults (theft_test.go).
-// Nothing that one of them sends after the answer is accepted.
+// Nothing that one of them sends after the answer is accepted. Other users link a second
+// device, and all that their first one sends after the answer must be copied to it.
+//
+// TestLossDuringAMove loses a node for good while the replicas of another, which returns, are moving (replacement_test.go).
 //
 // TestActorsFailAlone plants bugs in users, groups and branches (quarantine_test.go). All others are served
 // meanwhile. In every run, the fault of an actor without a planted bug is a failure.

@@ -10,15 +10,16 @@ import (
 type theme uint8
 
 const (
-	everything   theme = iota
-	staleLeaders       // that wake late
-	islands            // nodes that are cut off for long
-	clocks             // that leap, with no change of leader
-	oneMistake         // everything, and one node whose clock and limits are wrong
-	thefts             // devices are shut out while leaders change behind partial cuts
-	plantedBugs        // actors fail
-	brokenLink         // two nodes lose each other, and nothing else fails
-	leadersMove        // and no link fails, so every leader can know who is connected
+	everything     theme = iota
+	staleLeaders         // that wake late
+	islands              // nodes that are cut off for long
+	clocks               // that leap, with no change of leader
+	oneMistake           // everything, and one node whose clock and limits are wrong
+	thefts               // devices are shut out while leaders change behind partial cuts
+	plantedBugs          // actors fail
+	brokenLink           // two nodes lose each other, and nothing else fails
+	leadersMove          // and no link fails, so every leader can know who is connected
+	lossDuringMove       // a node is lost while another is being replaced
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is
@@ -36,6 +37,9 @@ func (w *world) plan() {
 	case everything, oneMistake:
 	case brokenLink:
 		w.planBrokenLink()
+		return
+	case lossDuringMove:
+		w.planLossDuringMove()
 		return
 	case staleLeaders:
 		kinds = []func(from, to micros){w.planStale}

@@ -153,7 +153,9 @@ func (u users) Tell(user string, msg nodepb.Input) error {
 	err := u.routing.hub.Port(u.loop).Tell(user, msg)
 	if m, ok := msg.(*nodepb.Send); ok && err == nil && u.world.census == nil {
 		u.world.bounds.told(u.node, m)
-		u.world.passedOn[ident.MessageIDString(m.GetId())]++
+		id := ident.MessageIDString(m.GetId())
+		u.world.passedOn[id]++
+		u.world.copied[id] = len(m.GetOthers()) > 0
 	}
 	return err
 }

@@ -11,7 +11,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Devices keep sending while they are shut out, through nodes that have missed a change of leader.
+// Devices keep sending through nodes that have missed a change of leader, while they are shut out, or
+// while their users link a second device.
 func TestShutOut(t *testing.T) {
 	counts := tally.Counts{}
 	for seed := range seeds(t, seedCount(t)) {
@@ -30,6 +31,7 @@ func TestShutOut(t *testing.T) {
 // theft follows a device that is shut out at some time. It stands in for the judge.
 type theft struct {
 	world    *world
+	links    bool            // the request links another device, and shuts nobody out
 	reported bool            // the request to shut it out has been made
 	shutOut  bool            // the request has been answered
 	before   map[string]bool // the ids that it sent until then
@@ -43,8 +45,12 @@ func (t *theft) see(e history.Event) {
 	case history.Sending:
 		t.before[e.ID] = t.before[e.ID] || !t.shutOut
 	case history.Sent:
-		if !t.before[e.ID] {
+		switch {
+		case t.before[e.ID]:
+		case !t.links:
 			t.world.fault("%s sent %s after it was shut out, and that was accepted", e.Device, e.ID)
+		case !t.world.copied[e.ID]:
+			t.world.fault("%s sent %s after a second device was linked, and asked for no copy", e.Device, e.ID)
 		}
 	}
 }
@@ -59,7 +65,7 @@ func (w *world) planThefts() {
 		w.enroll(victim)
 	}
 	var thieves []string
-	for i := range 8 {
+	for i := range 10 {
 		thief := fmt.Sprintf("thief%d", i)
 		thieves = append(thieves, thief)
 		w.enroll(thief)
@@ -79,6 +85,9 @@ func (w *world) planThefts() {
 		w.stolen = append(w.stolen, d)
 		w.after(0, d.connect)
 		ask := &nodepb.Ask{User: thief, Body: &nodepb.Ask_ManageUser{ManageUser: ways[i%len(ways)]}}
+		if d.stolen.links = i >= 8; d.stolen.links {
+			ask = linkDevice(thief)
+		}
 		w.after(w.between(2*second, w.shape.chaos-2*second), func() {
 			w.moveOutOfReach(d)
 			w.after(w.between(10*millisecond, 500*millisecond), func() {
@@ -116,7 +125,7 @@ func (w *world) moveOutOfReach(d *device) {
 
 func (w *world) enroll(user string) {
 	w.ask(&nodepb.Ask{User: user, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: user, Password: "p"}}})
-	w.ask(&nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "d", Password: "p"}}})
+	w.ask(linkDevice(user))
 }
 
 // breakLink cuts two nodes off from each other, for longer than a new leader waits.

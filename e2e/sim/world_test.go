@@ -64,7 +64,8 @@ type world struct {
 	chats    []*chat
 	accounts map[string]uint64 // by user
 	judge    *history.Checker
-	passedOn map[string]int // how often gateways have passed each id to an actor
+	passedOn map[string]int  // how often gateways have passed each id to an actor
+	copied   map[string]bool // whether the last attempt at each id named other devices of its sender
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
 	theme    theme
@@ -136,7 +137,7 @@ func newWorld(seed uint64, all bool, adjust ...func(*shape)) *world {
 		f(&w.shape)
 	}
 	w.accounts, w.calls = map[string]uint64{}, map[uint64]func(*nodepb.Answer){}
-	w.passedOn = map[string]int{}
+	w.passedOn, w.copied = map[string]int{}, map[string]bool{}
 	w.net, w.fence, w.bounds = newNetwork(w), newFence(w), &bounds{world: w, counts: tally.Counts{}}
 	w.nodes = append(w.nodes, nil)
 	for i := range w.shape.nodes {

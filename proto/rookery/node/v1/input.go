@@ -139,6 +139,9 @@ func (m *Ask) Traits() Traits {
 	return t
 }
 
+// NeedsAllSessions reports whether the request must reach every session of its user that can still send.
+func (m *Ask) NeedsAllSessions() bool { return m.ShutsOut() || m.GetLinkDevice() != nil }
+
 // ShutsOut reports whether the request may unlink a device or ban its user.
 func (m *Ask) ShutsOut() bool {
 	switch b := m.GetBody().(type) {
