@@ -216,8 +216,8 @@ func (p *batcher) lose(effects []pending, out *notices.List) {
 
 // announce sends an actor's presence to its watchers.
 func (s *Shard) announce(id string, online bool, lastSeen uint64) {
-	for _, conn := range s.presence.Shown(id) {
-		s.cfg.Gateway.Deliver(conn, &nodepb.Presence{User: id, Online: online, LastSeen: lastSeen})
+	for _, w := range s.presence.Shown(id) {
+		s.cfg.Gateway.Deliver(w.Conn, &nodepb.Presence{User: id, To: w.User, Online: online, LastSeen: lastSeen})
 	}
 }
 

@@ -64,7 +64,7 @@ func (cs *conversations) hasSent(c *conv) bool {
 
 func (pr presence) watch(m *nodepb.Watch) {
 	o := m.GetOrigin()
-	p := &nodepb.Presence{User: pr.u.id, Ref: m.GetRef()}
+	p := &nodepb.Presence{User: pr.u.id, To: o.GetUser(), Ref: m.GetRef()}
 	shown := pr.visibleTo(o.GetUser())
 	if shown && rollCallOf(pr.u).undecided() {
 		p.Undecided = true
@@ -85,14 +85,14 @@ func (pr presence) noteContact(peer string, before bool) {
 
 func (pr presence) typing(m *nodepb.Typing) {
 	pr.forwardEphemeral(m.GetOrigin(), func() actor.Ephemeral {
-		return actor.Ephemeral{Msg: &nodepb.Notice{From: m.GetOrigin(), On: m.GetOn(), Id: m.GetId(), Draft: m.GetDraft()}}
+		return actor.Ephemeral{Msg: &nodepb.Notice{From: m.GetOrigin(), To: pr.u.id, On: m.GetOn(), Id: m.GetId(), Draft: m.GetDraft()}}
 	})
 }
 
 func (pr presence) signal(m *nodepb.Signal) {
 	pr.u.push.notifyCall(m) // before the signal ends the long polls
 	pr.forwardEphemeral(m.GetOrigin(), func() actor.Ephemeral {
-		return actor.Ephemeral{Msg: &nodepb.Ring{From: m.GetOrigin(), Bytes: m.GetBytes()}}
+		return actor.Ephemeral{Msg: &nodepb.Ring{From: m.GetOrigin(), To: pr.u.id, Bytes: m.GetBytes()}}
 	})
 }
 
@@ -141,7 +141,7 @@ func (pr presence) groupTyping(m group.Typing) {
 	from := &nodepb.Origin{User: m.Typing.GetUser(), Device: m.Typing.GetDevice()}
 	if from.GetUser() != pr.u.id && membershipsOf(pr.u).isMember(m.Group) {
 		pr.forwardEphemeral(from, func() actor.Ephemeral {
-			return actor.Ephemeral{Msg: &nodepb.Notice{From: from, On: m.Typing.GetOn(), Group: m.Group, Id: m.Typing.GetId(), Draft: m.Typing.GetDraft()}}
+			return actor.Ephemeral{Msg: &nodepb.Notice{From: from, To: pr.u.id, On: m.Typing.GetOn(), Group: m.Group, Id: m.Typing.GetId(), Draft: m.Typing.GetDraft()}}
 		})
 	}
 }

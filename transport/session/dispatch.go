@@ -194,7 +194,7 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 		delete(g.reattach.window, conn)
 	}
 	s := g.table.find(conn)
-	if s == nil {
+	if s == nil || isForAnotherUser(msg, s.user) {
 		return
 	}
 	if k, ok := msg.(*nodepb.Kick); ok {
@@ -232,6 +232,21 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 	default:
 		g.log.Error("dropping a message of an unknown type from an actor", "type", string(msg.ProtoReflect().Descriptor().Name()))
 	}
+}
+
+// isForAnotherUser recognizes typing, a signal or presence for an earlier connection with the same id. An
+// actor that has missed the end of that connection may still send to it. Entries name their session instead.
+func isForAnotherUser(msg proto.Message, user string) bool {
+	var to string
+	switch m := msg.(type) {
+	case *nodepb.Notice:
+		to = m.GetTo()
+	case *nodepb.Ring:
+		to = m.GetTo()
+	case *nodepb.Presence:
+		to = m.GetTo()
+	}
+	return to != "" && to != user
 }
 
 // fault writes an error response and charges for it.

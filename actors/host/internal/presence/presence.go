@@ -85,14 +85,14 @@ func (t *Table) Watches(of string, conn uint64) (found bool) {
 	return found
 }
 
-// Shown returns the connections that are notified of an actor's changes.
-func (t *Table) Shown(of string) (conns []uint64) {
+// Shown returns the watchers that are notified of an actor's changes.
+func (t *Table) Shown(of string) (shown []Watcher) {
 	t.each(of, func(w *watch) {
 		if w.shown {
-			conns = append(conns, w.conn)
+			shown = append(shown, Watcher{Conn: w.conn, User: t.names.ID(&w.by), Shown: true})
 		}
 	})
-	return conns
+	return shown
 }
 
 // Hide stops notifying the sessions of a user, or all watchers if user is empty, and

@@ -34,7 +34,8 @@ func TestTableAgreesWithSlices(t *testing.T) {
 				t.Fatalf("Add of %d to %v returned %v", conn, model[of], added)
 			}
 		}
-		if got := table.Shown(of); !slices.Equal(got, model[of]) {
+		same := func(w Watcher, conn uint64) bool { return w == Watcher{conn, id(conn), true} }
+		if got := table.Shown(of); !slices.EqualFunc(got, model[of], same) {
 			t.Fatalf("%s has the watchers %v, want %v", of, got, model[of])
 		}
 	}

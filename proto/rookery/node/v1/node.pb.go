@@ -4134,7 +4134,8 @@ type Presence struct {
 	LastSeen uint64                 `protobuf:"varint,3,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"` // Unix milliseconds; 0 where not shown
 	Ref      uint32                 `protobuf:"varint,4,opt,name=ref,proto3" json:"ref,omitempty"`
 	// undecided, from feature level 11 on: the actor has the watch, and answers again after its shard's roll call.
-	Undecided     bool `protobuf:"varint,5,opt,name=undecided,proto3" json:"undecided,omitempty"`
+	Undecided     bool   `protobuf:"varint,5,opt,name=undecided,proto3" json:"undecided,omitempty"`
+	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"` // the watcher; see Notice.to
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4204,6 +4205,13 @@ func (x *Presence) GetUndecided() bool {
 	return false
 }
 
+func (x *Presence) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
 // Notice passes typing on, Ring a signal.
 type Notice struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4212,8 +4220,11 @@ type Notice struct {
 	// group is set if the typing is in one.
 	Group string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
 	// From feature level 8 on; see rookery.client.v1.Typing.
-	Id            []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
-	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
+	Id    []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	Draft string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
+	// to is the user whose session it is for, since the ids of connections recur. It is sent at every
+	// feature level. Nodes before release 0.8 neither set nor check it.
+	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4283,10 +4294,18 @@ func (x *Notice) GetDraft() string {
 	return ""
 }
 
+func (x *Notice) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
 type Ring struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          *Origin                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	Bytes         []byte                 `protobuf:"bytes,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"` // see Notice.to
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4333,6 +4352,13 @@ func (x *Ring) GetBytes() []byte {
 		return x.Bytes
 	}
 	return nil
+}
+
+func (x *Ring) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
 }
 
 // Detached confirms the acked of a Detach: it is durable,
@@ -8731,22 +8757,25 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\tlast_seen\x18\x04 \x01(\x04R\blastSeen\"7\n" +
 	"\tDeviceRef\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
-	"\x06device\x18\x02 \x01(\rR\x06device\"\x83\x01\n" +
+	"\x06device\x18\x02 \x01(\rR\x06device\"\x93\x01\n" +
 	"\bPresence\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
 	"\tlast_seen\x18\x03 \x01(\x04R\blastSeen\x12\x10\n" +
 	"\x03ref\x18\x04 \x01(\rR\x03ref\x12\x1c\n" +
-	"\tundecided\x18\x05 \x01(\bR\tundecided\"\x81\x01\n" +
+	"\tundecided\x18\x05 \x01(\bR\tundecided\x12\x0e\n" +
+	"\x02to\x18\x06 \x01(\tR\x02to\"\x91\x01\n" +
 	"\x06Notice\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +
 	"\x05group\x18\x03 \x01(\tR\x05group\x12\x0e\n" +
 	"\x02id\x18\x04 \x01(\fR\x02id\x12\x14\n" +
-	"\x05draft\x18\x05 \x01(\tR\x05draft\"I\n" +
+	"\x05draft\x18\x05 \x01(\tR\x05draft\x12\x0e\n" +
+	"\x02to\x18\x06 \x01(\tR\x02to\"Y\n" +
 	"\x04Ring\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"L\n" +
+	"\x05bytes\x18\x02 \x01(\fR\x05bytes\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"L\n" +
 	"\bDetached\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x14\n" +
