@@ -34,10 +34,23 @@ func (c *connection) listNodes() {
 	}
 }
 
-// nodes stores the node list.
+// nodes stores the node list, beginning at a random one of the other nodes. The server's order is by
+// load, which is out of date when a node fails, and would send all of its clients to the same one.
 func (c *connection) nodes(list []Endpoint) {
-	c.endpoints.list = slices.Clone(list[:min(len(list), endpointsKept)])
+	p := &c.endpoints
+	p.list = slices.Clone(list[:min(len(list), endpointsKept)])
+	p.last(c.isCurrent)
+
+	others := slices.IndexFunc(p.list, c.isCurrent)
+	if others < 0 {
+		others = len(p.list)
+	}
+	first := int(c.env.roll * float64(others))
+	p.list = slices.Concat(p.list[first:others], p.list[:first], p.list[others:])
 }
+
+// isCurrent reports whether the client was last connected to that node.
+func (c *connection) isCurrent(e Endpoint) bool { return e.Node == c.node || e.URL == c.endpoints.at }
 
 // chooseNextNode directs the next attempt to another node, if the last node asked
 // for that or the configured URL is unreachable. It cycles through all nodes,
@@ -45,13 +58,13 @@ func (c *connection) nodes(list []Endpoint) {
 func (c *connection) chooseNextNode(code int, welcomed bool) {
 	p := &c.endpoints
 	if welcomed {
-		p.last(func(o Endpoint) bool { return o.Node == c.node || o.URL == p.at })
+		p.last(c.isCurrent)
 	}
 	switch {
 	case !welcomed && p.at != "": // the configured URL's turn; others may not be reached from here
 		c.alternates = nil
 	case len(c.alternates) > 0, welcomed && code != codeUnavailable:
-	case len(p.list) > 0 && (!welcomed || p.list[0].Node != c.node && p.list[0].URL != p.at):
+	case len(p.list) > 0 && (!welcomed || !c.isCurrent(p.list[0])):
 		next := p.list[0]
 		p.last(func(o Endpoint) bool { return o == next })
 		c.alternates = []string{next.URL}

@@ -95,7 +95,10 @@ export class Http {
     if (!this.#failover || Date.now() - this.#listedAt < nodeListMaxAge) return;
     try {
       const { nodes } = await this.send(jsonRequest<{ nodes: { url: string }[] }>("GET", "/v1/nodes", undefined, { signal }));
-      this.#others = this.usable(nodes.map((n) => n.url));
+      const others = this.usable(nodes.map((n) => n.url));
+      // The server's order is by load, which is out of date when a node fails, and would send all of its clients to the same one.
+      const first = Math.floor(Math.random() * others.length);
+      this.#others = [...others.slice(first), ...others.slice(0, first)];
       this.#listedAt = Date.now();
     } catch {
       // The next connection asks again.
