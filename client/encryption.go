@@ -205,7 +205,8 @@ func (c *Client) ResetAccountKey(ctx context.Context) error {
 }
 
 // IsEncrypted reports whether a message to the conversation would be encrypted. It returns the error
-// that such a message would get if this device may not send it.
+// that such a message would get if this device may not send it. After true, only AllowPlaintext ends the
+// encryption. So it is false for a new group with no other member, whose creator may yet add a bot.
 func (c *Client) IsEncrypted(ctx context.Context, conv Conversation) (bool, error) {
 	if err := conv.check("conversation"); err != nil || c.cipher == nil {
 		return false, wrap("is encrypted", err)
@@ -261,7 +262,10 @@ func (c *Client) SetVerified(ctx context.Context, user, number string, verified 
 // signal sends a signal, encrypted if its conversation is.
 func (c *Client) signal(ctx context.Context, what string, to Conversation, b []byte, wake bool) error {
 	b = slices.Clone(b)
-	if c.cipher != nil && to.User != "" {
+	if c.cipher != nil {
+		if to.User == "" { // the server would refuse it too, after it has seen the plaintext
+			return fmt.Errorf("client: %s: %w: signalTo.to: must be a user", what, ErrInvalidArgument)
+		}
 		if c.Status().State != StateOnline {
 			return wrap(what, ErrOffline)
 		}

@@ -26,10 +26,17 @@ const (
 
 // AllowPlaintext lets this device use plaintext in a conversation that refuses messages with
 // ReasonEncrypt, for as long as the server forbids encryption. The zero Conversation stands for
-// status posts. Ask the user first: the server can read what follows.
+// status posts. Ask the user first: the server can read what follows. A message that was written
+// earlier and still waits is refused with ReasonEncrypt all the same.
 func (c *Client) AllowPlaintext(ctx context.Context, conv Conversation) error {
+	var unsent []string
+	for _, d := range c.Unsent() {
+		if d.To == conv {
+			unsent = append(unsent, d.ID)
+		}
+	}
 	return wrap("allow plaintext", c.withCipher(ctx, func(m *e2ee.Machine) (bool, error) {
-		m.AllowPlaintext(e2ee.Conversation(conv))
+		m.AllowPlaintext(e2ee.Conversation(conv), unsent...)
 		return false, nil
 	}))
 }

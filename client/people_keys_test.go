@@ -30,15 +30,11 @@ func (s *simulation) linkDevice() bool {
 func (s *simulation) link(u *simUser, backlog bool) *simDevice {
 	d := s.newDevice(u)
 	s.tell("%s links a device, backlog %v", u.name, backlog)
-	if u.loggedOutUntil == math.MaxInt64 {
-		s.locked(func() { u.login = span{s.now(), math.MaxInt64} })
-	}
 	d.open(backlog)
 	if u != s.bot {
 		d.encryption()
 		s.tell("it is %s, approved %v", d, d.approved)
 	}
-	s.locked(func() { u.login.to = min(u.login.to, s.now()) })
 	u.loggedOutUntil = min(u.loggedOutUntil, s.now())
 	return d
 }

@@ -48,6 +48,33 @@ func TestPeopleInAFixedStory(t *testing.T) {
 	s.judge()
 }
 
+// Anna has never seen Dan's keys, because they share no group. His program ends before his new device has any.
+func TestPeopleSendNoPlaintextToSomeoneWhoIsLoggingIn(t *testing.T) {
+	t.Parallel()
+	s := newSimulation(t, 0)
+	anna, phone := s.devices[0], s.devices[3]
+	dan := phone.user
+	phone.rest()
+	s.unlink(phone, phone)
+
+	cfg := dan.cfg
+	cfg.Store = client.NewMemoryStore()
+	s.must("log in without keys", func(ctx context.Context) error {
+		keyless, err := client.Open(ctx, cfg)
+		if err != nil {
+			return err
+		}
+		return keyless.Close()
+	})
+	s.say(anna, dan, nil)
+	for _, to := range []client.Conversation{client.With(dan.name), client.InGroup(s.groups[0].id)} {
+		if err := anna.Signal(t.Context(), to, []byte(secret)); err == nil {
+			t.Errorf("the signal to %v has left", to)
+		}
+	}
+	s.await(func() []string { return nil })
+}
+
 // Anna edits a message while Ben is logged out, and logs out too. Both return with their recovery keys.
 func TestPeopleHearOfAnEditThatOutlivedBothDevices(t *testing.T) {
 	t.Parallel()

@@ -136,7 +136,6 @@ type simUser struct {
 	recoveryMade   moment
 	recoveryKey    string
 
-	login        span   // the last one after a logout, until its device had keys
 	key          string // the account key that the server was given last
 	keySince     moment
 	resetInPlace bool // a device that had an earlier key has made that one

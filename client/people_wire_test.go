@@ -7,15 +7,12 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/internal/tally"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -181,36 +178,21 @@ func (d *simDevice) requested(r *http.Request, body []byte, resp *http.Response)
 	}
 }
 
-// mayTakeForKeyless reports whether the device has never seen a user's keys, and may rely on a lookup from a
-// moment in which the user's only device had yet to publish them (docs/limits.md).
-func (d *simDevice) mayTakeForKeyless(user string) bool {
-	for pin, at := range d.pins {
-		if pin.user == user && pin.key != "" && !d.forgot(at, at) {
-			return false
-		}
-	}
-	const lookupLasts = 10 * time.Second
-	return slices.ContainsFunc(d.s.users, func(u *simUser) bool {
-		return u.name == user && u.login.from != 0 && d.s.now()-lookupLasts < u.login.to
-	})
-}
-
 func (d *simDevice) wrote(f *clientpb.ClientFrame, plaintext bool) {
 	s, send := d.s, f.GetSend()
 	m := s.byID[send.GetId()]
 	if m != nil {
 		m.written = s.now()
+		s.counts.Ran(checkNoPlaintext)
 		plaintext = plaintext || string(send.GetPayload()) == m.payload // most changes have no text for the secret
 	}
-	duringLogin := d.mayTakeForKeyless(cmp.Or(send.GetTo().GetUser(), f.GetSignalTo().GetTo().GetUser()))
 	switch {
-	case plaintext && send.GetTo().GetUser() == s.bot.name:
+	case !plaintext:
+	case send.GetTo().GetUser() == s.bot.name:
 		s.sawPlaintext = true
 	case m != nil:
-		if !s.counts.Passes(checkNoPlaintext, !plaintext, tally.If(duringLogin, "the recipient was logging in")) {
-			s.fault("promise 2: %s left as plaintext", m)
-		}
-	case plaintext && !duringLogin:
+		s.fault("promise 2: %s left as plaintext", m)
+	default:
 		s.fault("promise 2: %s sent plaintext: %v", d, f)
 	}
 	if f.GetHello() != nil {

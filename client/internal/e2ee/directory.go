@@ -14,6 +14,9 @@ const (
 	// A new key or certificate causes no devices_mismatch, so a user who lacks one is looked up
 	// again after this time.
 	keylessRecheck = 10 * time.Second
+	// Plaintext relies for this long on the answer that a user has never had keys, and a draft on the
+	// answer that its group is plain.
+	plainRecheck = 2 * time.Second
 	// A refused request is repeated for the next message after this time.
 	failureRecheck = 2 * time.Second
 	// A device that has just been linked publishes its keys within this time.
@@ -25,6 +28,8 @@ const (
 type peerRecord struct {
 	// Key is the pinned account key. The conversation with a user who has one is encrypted for good.
 	Key []byte
+	// HadKeys means that the server has once said so. That conversation is encrypted for good too.
+	HadKeys bool `json:",omitempty"`
 	// Since is the tick at which Key was pinned. A first key counts from when a device with keys was
 	// first listed, because a device publishes its certificate a moment after those.
 	Since uint64
@@ -134,7 +139,7 @@ type lookup struct {
 	wanted, busy bool
 	quarantined  bool      // the last request about this user or group is postponed
 	signalled    uint64    // the tick at which a signal began to wait for this lookup
-	hadKeys      bool      // the user has no device, and had one with keys
+	writtenTo    bool      // a message has depended on whether the user has keys
 	changedAt    time.Time // when an answer last had other devices than the one before
 	rechecked    bool      // a message found no reader, and asked for this lookup
 }
@@ -189,6 +194,15 @@ func (dr *directory) freshForSending(user string) bool {
 	return dr.fresh(user, forever)
 }
 
+// freshForPlaintext is fresh for a user whose lack of keys would mean plaintext. That user may have been
+// signing up at the last lookup, so the first message asks again.
+func (dr *directory) freshForPlaintext(user string, s stage) bool {
+	if l := dr.lookup(user); s == toSend && !l.writtenTo {
+		l.writtenTo, l.stale = true, dr.env.tick()
+	}
+	return dr.fresh(user, plainRecheck)
+}
+
 // listedDevice is a device in an answer of the directory.
 type listedDevice struct {
 	Address
@@ -215,8 +229,9 @@ func (dr *directory) lookUp(users []string) {
 	}
 	asked := dr.env.tick()
 	var answer struct {
-		Devices         []listedDevice
-		HadKeys, Hidden []string
+		Devices             []listedDevice
+		OnceHadKeys, Hidden []string
+		HadKeys             []string // all that an older server says: only those who are logged out
 	}
 	dr.env.try("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
 		blamesOne := f != nil && (f.Code == "invalid_argument" || f.Code == "rate_limited" || f.quarantined())
@@ -243,8 +258,8 @@ func (dr *directory) lookUp(users []string) {
 				l.failure = &failure{Code: "permission_denied", Reason: reasonHidden, Detail: "users of this server cannot look people up"}
 			}
 			if l.failure == nil { // a failure leaves what is pinned as it is
-				l.hadKeys = slices.Contains(answer.HadKeys, user)
-				dr.updatePeer(user, byUser[user])
+				hadKeys := slices.Contains(answer.OnceHadKeys, user) || slices.Contains(answer.HadKeys, user)
+				dr.updatePeer(user, byUser[user], hadKeys)
 			}
 		}
 		dr.fresh(dr.env.self.User, forever) // in case it was invalidated meanwhile
@@ -253,7 +268,7 @@ func (dr *directory) lookUp(users []string) {
 }
 
 // updatePeer takes the directory's list of a user's devices, and decides which account key to trust.
-func (dr *directory) updatePeer(user string, listed []listedDevice) {
+func (dr *directory) updatePeer(user string, listed []listedDevice, hadKeys bool) {
 	old := dr.peer(user)
 	p := old
 	p.Devices = nil
@@ -278,6 +293,7 @@ func (dr *directory) updatePeer(user string, listed []listedDevice) {
 	if p.Key == nil && p.Since == 0 && p.hasIdentity() {
 		p.Since = dr.env.tick()
 	}
+	p.HadKeys = old.HadKeys || hadKeys || p.hasIdentity()
 	dr.reportUnapproved(user, old, p)
 	dr.savePeer(user, p)
 

@@ -17,11 +17,42 @@ func (m *Machine) SetForbidden(forbidden bool) {
 	}
 }
 
+// refusalsKept is how many messages are remembered for lacksAgreement. A forgotten one is refused once more.
+const refusalsKept = 4096
+
+// agreement is the user's agreement to plaintext in one conversation. Released versions stored only true.
+type agreement struct {
+	At     int64    // Unix milliseconds
+	Unsent []string `json:",omitempty"` // the outbox at that time, whose ids need not have a time
+}
+
 // AllowPlaintext records the user's agreement for a conversation, or with an empty one for status
-// posts. It does nothing unless encryption is forbidden.
-func (m *Machine) AllowPlaintext(c Conversation) {
-	if m.env.forbidden() {
-		m.env.store.put(prefixPlaintext+c.String(), true)
+// posts. It does nothing unless encryption is forbidden. unsent are the ids of the conversation's messages in the outbox.
+func (m *Machine) AllowPlaintext(c Conversation, unsent ...string) {
+	if !m.env.forbidden() || m.env.plaintextAllowed(c) {
+		return
+	}
+	a := agreement{At: m.env.now().UnixMilli()}
+	for _, id := range unsent {
+		a.Unsent = append(a.Unsent, canonicalID(id))
+	}
+	m.env.store.put(prefixPlaintext+c.String(), a)
+}
+
+// lacksAgreement reports whether a message was written under the lock that an agreement has removed since.
+// It is refused like those that came before the agreement. Whoever then sends it again has chosen plaintext.
+func (sn *sender) lacksAgreement(id string, to Conversation) bool {
+	var a agreement
+	return sn.env.store.get(prefixPlaintext+to.String(), &a) && a.excludes(id) && !sn.refusedAsForbidden[id]
+}
+
+// noteRefusal takes a message whose refusal the application gets.
+func (sn *sender) noteRefusal(id string) {
+	if len(sn.refusedAsForbidden) >= refusalsKept {
+		clear(sn.refusedAsForbidden)
+	}
+	if sn.env.forbidden() {
+		sn.refusedAsForbidden[id] = true
 	}
 }
 
@@ -40,7 +71,7 @@ func forbiddenRefusal() Sealed {
 
 // prepareForbidden is prepare while encryption is forbidden.
 func (sn *sender) prepareForbidden(t target) Sealed {
-	if sn.env.plaintextAllowed(t.To) {
+	if sn.env.plaintextAllowed(t.To) && !t.unagreed {
 		return Sealed{}
 	}
 	sealed := sn.prepareAllowed(t, toLookUp)

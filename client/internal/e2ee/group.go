@@ -33,6 +33,8 @@ type groupState struct {
 	epoch            uint64
 	admins           []string
 
+	keyless string // a member without keys, who keeps the group plain
+
 	drafts []string // the ids of the latest messages that had drafts
 
 	flagFailure   *failure
@@ -188,7 +190,9 @@ func (gs *groups) prepare(id string, s stage) Sealed {
 		recheck = groupRecheck
 	}
 	switch checked := state.checked == gs.directory.revision && gs.env.within(state.checkedAt, recheck); {
-	case !encrypted && (checked || state.channel):
+	case !encrypted && state.channel:
+		return Sealed{Epoch: state.epoch}
+	case !encrypted && checked && gs.isStillKeyless(state.keyless, s):
 		return Sealed{Epoch: state.epoch}
 	case checked && gs.usable(state.key):
 		return gs.awaitKey(state, s)
@@ -201,6 +205,13 @@ func (gs *groups) prepare(id string, s stage) Sealed {
 
 	members := slices.Sorted(maps.Keys(gs.members(id)))
 	wait, lacksQuarantined, allHaveKeys := false, false, true
+	state.keyless = ""
+	if !encrypted {
+		state.keyless = gs.firstKeyless(members)
+	}
+	if state.keyless != "" && !gs.directory.freshForPlaintext(state.keyless, s) {
+		wait = true
+	}
 	for _, user := range members {
 		maxAge := groupRecheck
 		if gs.directory.peer(user).Key == nil {
@@ -228,10 +239,27 @@ func (gs *groups) prepare(id string, s stage) Sealed {
 	if lacksQuarantined {
 		return Sealed{Wait: true, quarantined: true}
 	}
-	if len(members) > 1 || s == toSend { // a group's creator may yet add a bot
-		gs.markEncrypted(id)
+	if !encrypted && len(members) <= 1 && s < toSend {
+		return Sealed{Epoch: state.epoch} // its creator may yet add a bot, so it must show no lock
 	}
+	gs.markEncrypted(id)
 	return gs.prepareEncrypted(id, members, s)
+}
+
+// firstKeyless returns a member without keys, or "". One is enough to keep a group plain, so only that
+// one is looked up as often as the recipient of a direct message.
+func (gs *groups) firstKeyless(members []string) string {
+	for _, user := range members {
+		if !gs.directory.memberEncrypts(user) && !gs.directory.lookup(user).quarantined {
+			return user
+		}
+	}
+	return ""
+}
+
+// isStillKeyless reports whether the last answer about the result of firstKeyless counts. If not, it asks again.
+func (gs *groups) isStillKeyless(user string, s stage) bool {
+	return user != "" && gs.directory.freshForPlaintext(user, s) && gs.directory.lookup(user).failure == nil
 }
 
 // prepareEncrypted goes on for an encrypted group whose members' devices are known.
@@ -249,9 +277,7 @@ func (gs *groups) prepareEncrypted(id string, members []string, s stage) Sealed 
 		gs.unflagged = append([]string{id}, slices.DeleteFunc(gs.unflagged, func(other string) bool { return other == id })...)
 		return Sealed{Wait: true, quarantined: state.flagPostponed}
 	}
-	if gs.record(id).Encrypted {
-		gs.rosters.reportMembers(id, members)
-	}
+	gs.rosters.reportMembers(id, members)
 	wait := s == toSend && gs.backlog.await().Wait
 	for _, user := range members {
 		if s >= toConnect && !gs.directory.keyMayFollow(user) && !gs.sessions.connected(user, gs.directory.peer(user).recipients(), false) {

@@ -88,7 +88,7 @@ func TestALongDraftNoticesItToo(t *testing.T) {
 	w.setMembers("g_1", "alice", "bot")
 	for _, encrypted := range []bool{false, true} {
 		w.flagged["g_1"] = encrypted
-		w.pass(draftRecheck)
+		w.pass(plainRecheck)
 		if got := w.until(func() Sealed { return alice.LookupDraft(Conversation{Group: "g_1"}, "one") }); got.Encrypted != encrypted {
 			t.Errorf("in a group with encrypted %v: %+v", encrypted, got)
 		}

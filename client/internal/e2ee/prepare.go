@@ -26,13 +26,15 @@ type target struct {
 	internal bool
 	onlyIDs  bool // see hasOnlyIDs
 	signal   bool
+	unagreed bool // see sender.lacksAgreement
 }
 
 func (r sentRecord) target() target {
 	return target{To: r.To, only: r.Devices, theirs: r.Theirs, internal: r.Internal, onlyIDs: r.hasOnlyIDs()}
 }
 
-// Lookup reports whether a conversation is encrypted, or why this device cannot send in it.
+// Lookup reports whether a conversation is encrypted, or why this device cannot send in it. Once it
+// has reported that, only AllowPlaintext lets a later message leave in plaintext.
 func (m *Machine) Lookup(c Conversation) Sealed { return m.sender.prepare(target{To: c}, toLookUp) }
 
 // Prepare is Lookup that also sets up the sessions, so that the first send need not.
@@ -54,8 +56,13 @@ func (sn *sender) prepareAllowed(t target, s stage) Sealed {
 		return sn.groups.prepare(t.To.Group, s)
 	}
 	user := t.To.User
-	theirsKnown, oursKnown := sn.directory.freshForSending(user), sn.directory.freshForSending(sn.env.self.User)
-	if !theirsKnown || !oursKnown {
+	var theirsKnown bool
+	if sn.directory.encrypts(user) {
+		theirsKnown = sn.directory.freshForSending(user)
+	} else {
+		theirsKnown = sn.directory.freshForPlaintext(user, s)
+	}
+	if oursKnown := sn.directory.freshForSending(sn.env.self.User); !theirsKnown || !oursKnown {
 		return Sealed{Wait: true, quarantined: sn.directory.lookup(user).quarantined}
 	}
 	switch {

@@ -7,11 +7,12 @@ import (
 
 // These rules decide whether a message is encrypted, and who gets it. README.md gives an overview.
 
-// encrypts reports whether a user expects encryption. That includes one who is logged out, and one
-// whose devices have keys but no valid certificate.
+// encrypts reports whether a user expects encryption. That includes one who is logged out or is just
+// logging in, and one whose devices have keys but no valid certificate. It depends only on stored records,
+// and never ends, so that nothing which was written under a lock can leave in plaintext.
 func (dr *directory) encrypts(user string) bool {
 	p := dr.peer(user)
-	return p.Key != nil || dr.lookup(user).hadKeys || p.hasIdentity()
+	return p.Key != nil || p.HadKeys || p.hasIdentity()
 }
 
 // memberEncrypts is encrypts for a member of a group. This device counts as soon as the server takes its keys.
@@ -83,6 +84,12 @@ func (s Sealed) wouldEncrypt() bool {
 		return true
 	}
 	return s.Refusal != nil && (s.Refusal.Reason == ReasonNotApproved || s.Refusal.Reason == ReasonKeyChanged)
+}
+
+// excludes reports whether a message was written before the user agreed to plaintext.
+func (a agreement) excludes(id string) bool {
+	written := writtenAt(id)
+	return slices.Contains(a.Unsent, id) || written != 0 && written < a.At
 }
 
 // recipients returns the devices that may be sent content.

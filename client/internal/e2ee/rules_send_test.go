@@ -13,7 +13,7 @@ func TestRuleEncrypts(t *testing.T) {
 	check(t, func(s *scene) bool { return s.directory.encrypts("alice") }, rows[bool]{
 		{"a user without keys", unchanged, false},
 		{"a pinned user", func(s *scene) { s.alice.Key = aliceKey }, true},
-		{"one who is logged out", func(s *scene) { s.directory.lookup("alice").hadKeys = true }, true},
+		{"one who is logged out", func(s *scene) { s.alice.HadKeys = true }, true},
 		{"one without a certificate", func(s *scene) { s.alice.Devices = []deviceRecord{{Identity: []byte("x")}} }, true},
 	}, aliceIsStranger)
 }

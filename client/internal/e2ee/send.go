@@ -16,7 +16,9 @@ type sender struct {
 	backlog   *backlog
 	sent      *sentLog
 
-	mismatches map[string]int // by message id
+	// By message id.
+	mismatches         map[string]int
+	refusedAsForbidden map[string]bool
 }
 
 // Encrypt returns what to transmit for a message. Every call uses new message keys.
@@ -37,7 +39,9 @@ func (sn *sender) encrypt(o Outgoing) Sealed {
 	if sn.mismatches[id] > maxMismatches {
 		return refused(ReasonFailed, "the key directory and the server keep disagreeing about the devices of this conversation")
 	}
-	if sealed := sn.prepare(r.target(), toSend); !sealed.Encrypted {
+	t := r.target()
+	t.unagreed = sn.lacksAgreement(id, r.To)
+	if sealed := sn.prepare(t, toSend); !sealed.Encrypted {
 		if r.Internal && !sealed.Wait && sealed.Refusal == nil {
 			return refused(ReasonFailed, "the recipient has no keys")
 		}

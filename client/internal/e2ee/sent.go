@@ -163,6 +163,9 @@ func (m *Machine) Internal(id string) bool {
 func (m *Machine) Settle(id string, accepted bool) {
 	id = canonicalID(id)
 	delete(m.sender.mismatches, id)
+	if !accepted {
+		m.sender.noteRefusal(id)
+	}
 	var r sentRecord
 	if !m.env.store.get(prefixSent+id, &r) {
 		return

@@ -17,7 +17,7 @@ const (
 	keyAudience      = "audience" // the Source of each contact
 	keyShared        = "shared"   // the last value of Share
 	keyForbidden     = "forbid"   // true while the server forbids encryption
-	prefixPlaintext  = "plain/"   // + conversation: true once the user has agreed to that
+	prefixPlaintext  = "plain/"   // + conversation: agreement
 	prefixPeer       = "peer/"    // + user: peerRecord
 	prefixSessions   = "olm/"     // + address: sessionsRecord
 	prefixLast       = "last/"    // + address/conversation: the highest number of a message

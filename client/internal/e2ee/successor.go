@@ -6,7 +6,7 @@ import (
 )
 
 // ForSuccessor returns the records to pass to Open for the user's next device in the same store.
-// That device sends the messages that this one has queued, so it must know whose keys are pinned,
+// That device sends the messages that this one has queued, so it must know who has had keys,
 // and which groups are encrypted. The TypeScript SDK selects the same prefixes.
 func (m *Machine) ForSuccessor() []Record {
 	var records []Record
@@ -16,14 +16,17 @@ func (m *Machine) ForSuccessor() []Record {
 	return records
 }
 
-// inherit reduces a former device's records to the pins of its contacts. Its ticks mean nothing
-// here, and the user's own account may be a new one.
+// inherit reduces a former device's records to its contacts' pins and HadKeys. Its ticks mean
+// nothing here, and the user's own account may be a new one.
 func (dr *directory) inherit() {
 	for _, key := range dr.env.store.keys(prefixPeer) {
 		user := strings.TrimPrefix(key, prefixPeer)
-		if p := dr.peer(user); p.Key == nil || user == dr.env.self.User {
+		switch p := dr.peer(user); {
+		case !dr.encrypts(user) || user == dr.env.self.User:
 			dr.env.store.delete(key)
-		} else {
+		case p.Key == nil:
+			dr.env.store.put(key, peerRecord{HadKeys: true})
+		default:
 			p.Since, p.Devices = dr.env.tick(), nil
 			dr.env.store.put(key, p)
 		}

@@ -116,7 +116,7 @@ export class Client {
     this.account = new Account(login, () => this.#erase());
     this.contacts = new Contacts(login, this.#cipher);
     this.conversations = new Conversations(login, this.#cipher);
-    this.encryption = new Encryption(this.#cipher, () => this.contacts.list());
+    this.encryption = new Encryption(this.#cipher, () => this.contacts.list(), () => this.outbox);
     this.groups = new Groups(login, this.#cipher);
     this.history = new History(login, this.#cipher);
     this.media = new MediaFiles(login, (line) => this.#log?.warn(line));

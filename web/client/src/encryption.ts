@@ -4,7 +4,7 @@ import { peerOf } from "./envelopes.js";
 import { invalid } from "./errors.js";
 import { checkCount, checkMessageId, checkName, isGroup } from "./ids.js";
 import type { Op, Request, Result } from "./machine.js";
-import type { Conversation, EncryptionStatus, Media, Safety } from "./types.js";
+import type { Conversation, EncryptionStatus, Media, Outgoing, Safety } from "./types.js";
 
 export interface WaitOptions {
   /** Ends the wait for the server. */
@@ -35,10 +35,12 @@ function checkText(field: string, text: unknown): string {
 export class Encryption {
   readonly #port: CipherPort;
   readonly #contacts: () => Promise<string[]>;
+  readonly #outbox: () => Outgoing[];
 
-  constructor(port: CipherPort, contacts: () => Promise<string[]>) {
+  constructor(port: CipherPort, contacts: () => Promise<string[]>, outbox: () => Outgoing[]) {
     this.#port = port;
     this.#contacts = contacts;
+    this.#outbox = outbox;
   }
 
   /** Whether a client of this store has had the option `encrypt`. */
@@ -59,9 +61,12 @@ export class Encryption {
   /**
    * Lets this device use plaintext where a send is refused with the reason `encrypt`, for as long as the server forbids
    * encryption. Without a conversation it applies to status posts. Ask the user first: the server can read what follows.
+   * A message that was written earlier and still waits is refused all the same.
    */
   async allowPlaintext(conversation?: Conversation): Promise<void> {
-    await this.#port.run({ op: "allowPlaintext", conversation: conversation === undefined ? undefined : peerOf(checkName("conversation", conversation)) });
+    const peer = conversation === undefined ? undefined : peerOf(checkName("conversation", conversation));
+    const unsent = this.#outbox().filter((outgoing) => outgoing.conversation === conversation).map(({ id }) => id);
+    await this.#port.run({ op: "allowPlaintext", conversation: peer, unsent });
   }
 
   /** Gives the account key to the user's device that shows this code, and returns its number. Case and hyphens do not matter. */
@@ -82,7 +87,10 @@ export class Encryption {
     for (const op of ["refresh", "reset", "status"] as const) await this.#port.run({ op }, signal);
   }
 
-  /** Reports whether a message would be encrypted. It rejects as that message would if this device may not send it. */
+  /**
+   * Reports whether a message would be encrypted. It rejects as that message would if this device may not send it. After true, only
+   * `allowPlaintext` ends the encryption. So it is false for a new group with no other member, whose creator may yet add a bot.
+   */
   isEncrypted(conversation: Conversation, options: WaitOptions = {}): Promise<boolean> {
     return this.#lookUp("lookup", conversation, options);
   }

@@ -145,7 +145,7 @@ interface Operations extends VaultOperations {
   setVerified: [{ user: string; number: string; verified: boolean }, undefined];
   sendHistory: [{ device: number; payload: string }, undefined];
   setForbidden: [{ forbidden: boolean }, undefined];
-  allowPlaintext: [{ conversation?: { user?: string; group?: string } }, undefined];
+  allowPlaintext: [{ conversation?: { user?: string; group?: string }; unsent?: string[] }, undefined];
   status: [object, Omit<EncryptionStatus, "waiting"> & Partial<EncryptionStatus>];
   approve: [{ code: string }, number];
   reset: [object, object];

@@ -46,6 +46,7 @@ type request struct {
 	Added        bool
 	Order        uint64
 	Forbidden    bool
+	Unsent       []string
 
 	vaultRequest
 }
@@ -142,7 +143,7 @@ func run(m *e2ee.Machine, r request) response {
 	case "setForbidden":
 		m.SetForbidden(r.Forbidden)
 	case "allowPlaintext":
-		m.AllowPlaintext(r.Conversation)
+		m.AllowPlaintext(r.Conversation, r.Unsent...)
 	case "drained":
 		m.Drained()
 	case "offline":
