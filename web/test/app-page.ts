@@ -102,17 +102,9 @@ export class AppPage {
     await this.button("Create account").click();
   }
 
-  /** Also waits for the device's keys, which come after the list of chats. Until then, others take the user for one without encryption. */
+  /** The list of chats appears once the device has published its keys. */
   async register(user: string, name: string): Promise<void> {
-    const [keys] = await Promise.all([this.page.waitForRequest("**/v1/prekeys"), this.submitRegistration(user, name)]);
-    // Firefox does not show the bodies of requests, so this asks the server.
-    const call = { url: keys.url().replace(/prekeys$/, "identities"), authorization: keys.headers().authorization ?? "", body: JSON.stringify({ users: [user] }) };
-    await until("the device's keys", () =>
-      this.page.evaluate(async ({ url, authorization, body }) => {
-        const response = await fetch(url, { method: "POST", headers: { authorization, "content-type": "application/json" }, body });
-        return /"certificate":"[^"]/.test(await response.text());
-      }, call),
-    );
+    await this.submitRegistration(user, name);
     await this.page.getByText("No chats yet").waitFor();
   }
 

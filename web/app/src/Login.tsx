@@ -2,7 +2,7 @@ import { register, RookeryError } from "@rookery/client";
 import type { InputHTMLAttributes } from "preact";
 import { useEffect, useId, useState } from "preact/hooks";
 import { isUserId } from "../../client/src/internal";
-import { linkDevice, type Enter } from "./login/link";
+import { linkDevice, loadEncryption, type Enter } from "./login/link";
 import { appUrl, logo, site } from "./site";
 import { navigate, route } from "./state/navigation";
 import { noteCreated } from "./state/requests";
@@ -55,6 +55,7 @@ export function Login({ enter }: { enter: Enter }) {
     setBusy(true);
     try {
       if (registering) {
+        await loadEncryption();
         await register({ url: appUrl, user, password, name: field("name").trim(), invite: invite || undefined, proof: plainCode(field("proof")) || undefined });
         // The account exists now, even if the login fails.
         setRegistering(false);
@@ -75,6 +76,7 @@ export function Login({ enter }: { enter: Enter }) {
     <main class="login">
       <form
         class="login-card stack"
+        onInput={() => void loadEncryption().catch(() => undefined)} // `submit` reports a failure
         onSubmit={(event) => {
           event.preventDefault();
           if (!busy) void submit(event.currentTarget);

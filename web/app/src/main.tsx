@@ -3,7 +3,7 @@ import { RookeryError } from "@rookery/client";
 import { render, type VNode } from "preact";
 import { startAnnouncements } from "./chat/announcements";
 import { acceptHistories } from "./encryption/inbox";
-import { startEncryption } from "./encryption/state";
+import { firstKeys, startEncryption } from "./encryption/state";
 import { dataCleared } from "./history/database";
 import { Login } from "./Login";
 import { noteAccepted, setContact } from "./panels/lists";
@@ -45,6 +45,7 @@ async function enter(credentials?: Credentials): Promise<void> {
   await openSession(credentials);
   if (credentials?.issuerToken && client().device === 1) noteCreated(client().user);
   await start();
+  if (credentials && client().device === 1) await firstKeys();
   screen.value = "chats";
   followShares();
   if (provider && location.search) attempt(import("./login/resume").then((m) => m.resume(provider)));

@@ -185,8 +185,24 @@ export interface Machine {
 
 export const canEncrypt = true as boolean;
 
-/** Loads the module: in a worker, so that a page never freezes, or else in this thread. */
+let preloaded: Promise<Machine> | undefined;
+
+/** Loads the module for the next client, so that a new device has its keys a moment after it is linked. */
+export async function preloadMachine(): Promise<void> {
+  await (preloaded ??= startMachine().catch((e: unknown) => {
+    preloaded = undefined;
+    throw e;
+  }));
+}
+
 export function loadMachine(): Promise<Machine> {
+  const machine = preloaded ?? startMachine();
+  preloaded = undefined;
+  return machine;
+}
+
+/** Loads the module: in a worker, so that a page never freezes, or else in this thread. */
+function startMachine(): Promise<Machine> {
   // Bundlers recognize these expressions, and copy the files.
   const files = { module: new URL("../wasm/e2ee.wasm.gz", import.meta.url).href, support: new URL("../wasm/wasm_exec.js", import.meta.url).href };
   return typeof Worker === "undefined" ? inThisThread(files) : inWorker(files);

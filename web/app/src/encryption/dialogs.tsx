@@ -6,7 +6,7 @@ import { QrCode } from "../panels/QrCode";
 import { askForKey } from "../recovery/beginRestore";
 import { vault } from "../recovery/state";
 import { appUrl, site } from "../site";
-import { isChannel } from "../state/chats";
+import { chatOf, isChannel } from "../state/chats";
 import { nameOf } from "../state/people";
 import { client, may, me, requireConnection } from "../state/session";
 import { describeError } from "../text/errors";
@@ -142,6 +142,7 @@ function whyPlain(chat: string): string {
   if (isChannel(chat)) return t("Channels are never encrypted.");
   if (!may("encrypt")) return describeError({ reason: "encrypt" });
   if (problem) return describeError({ message: problem });
+  if (chatOf(chat)?.group?.memberCount === 1) return t("The group becomes encrypted with its first message or its next member, unless that is a bot.");
   return isGroup(chat)
     ? t("A member has no keys: a bot, or a user whose apps do not encrypt. The chat becomes encrypted when that changes.")
     : t("{name} has no keys: a bot, or a user whose apps do not encrypt. The chat becomes encrypted when that changes.", { name: nameOf(chat) });

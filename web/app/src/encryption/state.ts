@@ -6,11 +6,13 @@ import { write } from "../history/database";
 import { messagesFrom } from "../history/queries";
 import { chatOf, everyChat, isChannel } from "../state/chats";
 import { coalesce, keyedSignals } from "../state/keyed";
-import { client, connection, me, online } from "../state/session";
+import { client, connection, may, me, online } from "../state/session";
 import { t } from "../text/language";
 import { isStopped, unfinishedReceivings } from "../transfer/state";
 import { attempt, toast } from "../ui/toast";
 import { continueTransfers } from "./inbox";
+
+const firstKeysMs = 30_000;
 
 /** The last three are encrypted conversations to which this device may not send. */
 export type Lock = "plain" | "encrypted" | "device_not_approved" | "safety_number_changed" | "encrypt";
@@ -29,10 +31,13 @@ export const trustChanges = signal(0);
 
 const locks = keyedSignals<Lock | undefined>(() => undefined);
 
-/** The client's answer decides, because the client does the sending. Without one, only a stored encrypted message tells. */
+/**
+ * The client's answer decides, because the client does the sending. Without one, a stored encrypted message tells,
+ * unless the user may have agreed to plaintext since.
+ */
 export function lockOf(chat: string): Lock | undefined {
   if (isChannel(chat)) return "plain";
-  return locks(chat).value ?? (chatOf(chat)?.encrypted ? "encrypted" : undefined);
+  return locks(chat).value ?? (chatOf(chat)?.encrypted && may("encrypt") ? "encrypted" : undefined);
 }
 
 /** Asks whether a conversation is encrypted. `prepare` also sets up its sessions, so that the first send is quick. */
@@ -90,6 +95,11 @@ export function trustChanged(): void {
 function showTrust(): void {
   trustChanges.value = trustChanges.peek() + 1;
   attempt(refreshStatus());
+}
+
+/** A sign-up ends when others can encrypt for the new user. If the server is slow, the client goes on trying after that. */
+export async function firstKeys(): Promise<void> {
+  await client().encryption.status({ cached: true, signal: AbortSignal.timeout(firstKeysMs) }).catch(() => undefined);
 }
 
 export function startEncryption(): void {

@@ -1,4 +1,5 @@
 import { RookeryError } from "@rookery/client";
+import { preloadMachine } from "../../../client/src/internal";
 import type { Credentials } from "../state/session";
 import { t } from "../text/language";
 import { confirm } from "../ui/Dialog";
@@ -13,9 +14,17 @@ function deviceName(): string {
   return system ? t("{browser} on {system}", { browser, system }) : browser;
 }
 
+/** Others write in plaintext to a user who has never had keys, so no account or device is made before the app can encrypt. */
+export async function loadEncryption(): Promise<void> {
+  await preloadMachine().catch((cause: unknown) => {
+    throw new Error(t("The app could not load its encryption. Check your connection and try again."), { cause });
+  });
+}
+
 /** Links this browser. At the limit of devices, it asks before it replaces one, and returns false if the user declines. */
 export async function linkDevice(enter: Enter, proof: { user: string; password: string } | { issuerToken: string }): Promise<boolean> {
   const credentials = { ...proof, deviceName: deviceName(), replaceOldest: false };
+  await loadEncryption();
   try {
     await enter(credentials);
   } catch (error) {
