@@ -25,6 +25,10 @@ func (m *refusingMedia) BanAndDeleteUploads(context.Context, string) *nodepb.Fau
 	return &nodepb.Fault{Code: string(fault.RateLimited)}
 }
 
+func listOf(users int) string {
+	return `{"users":[` + strings.Repeat(`"bench-0123abcd-199999",`, users-1) + `"bench-0123abcd-0"]}`
+}
+
 // A list with a real user or any group deletes nothing. A later failure is a 503, which the audit log records as "unknown".
 func TestDropDeletesOnlyBenchUsers(t *testing.T) {
 	for _, c := range []struct {
@@ -36,14 +40,16 @@ func TestDropDeletesOnlyBenchUsers(t *testing.T) {
 		{`{"users":["bench-0123abcd-0"],"groups":["g_jro3vamuw6kqey2fkdup5iqd7b"]}`, 400, 0},
 		{`{"users":[]}`, 204, 0},
 		{`{"users":["bench-0123abcd-0"]}`, 503, 1},
+		{listOf(250_000), 503, benchAtOnce},
+		{listOf(500_000), 413, 0},
 	} {
 		media := &refusingMedia{}
 		a := New(Config{Metrics: prometheus.NewRegistry()})
 		a.HandleUsers(Accounts{Tokens: readyTokens{}, Media: media, Level: func() feature.Level { return feature.Takedowns }})
 		w := httptest.NewRecorder()
-		a.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "POST", "http://127.0.0.1/v1/bench-users:drop", strings.NewReader(c.body)))
+		Guard(a, nil, nil).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "POST", "http://127.0.0.1/v1/bench-users:drop", strings.NewReader(c.body)))
 		if tried := int(media.calls.Load()); w.Code != c.status || tried != c.tried {
-			t.Errorf("%s: %d %s after %d deletions", c.body, w.Code, w.Body, tried)
+			t.Errorf("%.80s: %d %s after %d deletions", c.body, w.Code, w.Body, tried)
 		}
 	}
 }

@@ -42,12 +42,20 @@ func Guard(next http.Handler, bound net.Addr, names []string) http.Handler {
 			refuse(w, r, http.StatusForbidden, errors.New("the admin address does not accept requests from the pages of another site"))
 		case loopback && notIP != nil && !slices.Contains(known, host):
 			refuse(w, r, http.StatusForbidden, fmt.Errorf("the admin address does not answer to the Host %q; use localhost or an IP address, or add the name to --admin-host", host))
-		case r.ContentLength > limits.BulkBody: // no call takes more
-			refuse(w, r, http.StatusRequestEntityTooLarge, fmt.Errorf("body: has more than %d bytes", limits.BulkBody))
+		case r.ContentLength > bodyMax(r):
+			refuse(w, r, http.StatusRequestEntityTooLarge, fmt.Errorf("body: has more than %d bytes", bodyMax(r)))
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
+}
+
+// bodyMax is the most that a request's route can take.
+func bodyMax(r *http.Request) int64 {
+	if r.URL.Path == "/v1/bench-users:drop" {
+		return benchBodyMax
+	}
+	return limits.BulkBody
 }
 
 // refuse answers at once and then discards the body, for a limited time. Closing earlier would
