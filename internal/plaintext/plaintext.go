@@ -92,12 +92,16 @@ func readFile(path string, most int) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, int64(most)+1))
+	tooLarge := fmt.Errorf("%s has more than %d bytes", path, most)
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > int64(most) {
+		return nil, tooLarge
+	}
+	data, err := io.ReadAll(io.LimitReader(f, int64(most)+1)) // a pipe has no size
 	switch {
 	case err != nil:
 		return nil, err
 	case len(data) > most:
-		return nil, fmt.Errorf("%s has more than %d bytes", path, most)
+		return nil, tooLarge
 	}
 	if data, err = Decode(data); err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -103,5 +104,21 @@ func TestBase64(t *testing.T) {
 		if got, err := Base64(text); err != nil || string(got) != "\xfb\xff" {
 			t.Errorf("%q: %x, %v", text, got, err)
 		}
+	}
+}
+
+// A file that is too large is refused by its size, without the time and the memory to read it.
+func TestLargeFileIsNotRead(t *testing.T) {
+	const most = 64 << 20
+	path := filepath.Join(t.TempDir(), "large")
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, most+1)); err != nil {
+		t.Fatal(err)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := ReadFile(path, most)
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; err == nil || allocated > most/2 {
+		t.Errorf("got %v after allocating %d bytes", err, allocated)
 	}
 }
