@@ -91,6 +91,7 @@ func Run(ctx context.Context, p Program, args []string) error {
 	if err != nil {
 		return err
 	}
+	p.Command = hideSecrets(p.Command...)
 	if o.json == standardOutput {
 		o.jsonOut, p.Out = p.Out, p.Err
 	}
@@ -163,7 +164,7 @@ func (o *options) measure(ctx context.Context, p Program, s scenario.Scenario, t
 	if ended != nil {
 		hint := scenario.Hint(ended.Error())
 		if rest, log := target.SplitLog(ended.Error()); log != "" { // the log must not bury the verdict
-			fmt.Fprintf(p.Err, "A node has ended.%s\n", log)
+			fmt.Fprintf(p.Err, "The node's log goes on:%s\n", log)
 			ended = errors.New(rest)
 		}
 		ended = fmt.Errorf("%w%s", ended, hint)
@@ -172,6 +173,7 @@ func (o *options) measure(ctx context.Context, p Program, s scenario.Scenario, t
 	if len(runs) == 0 { // an earlier run's files must not pass for those of this one
 		empty := report.New(s.Name())
 		empty.Incomplete, empty.Valid, empty.Command, empty.Version = ended.Error(), false, p.Command, p.Version
+		empty.Require(o.required)
 		return errors.Join(verdict, o.save(empty), o.deleteMade(ctx, p))
 	}
 	r := report.Median(runs)
@@ -231,7 +233,7 @@ func (o *options) deleteMade(ctx context.Context, p Program) error {
 	}
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	shown := startWaiting(p.Err, p.Columns, fmt.Sprintf("deleting %d users and %d groups", len(o.made.Users), len(o.made.Groups)))
+	shown := startWaiting(p.Err, p.Columns, fmt.Sprintf("deleting %d users and %d groups; Ctrl-C stops that", len(o.made.Users), len(o.made.Groups)))
 	defer shown.stop()
 	if err := o.given.DeleteGroups(ctx, o.made); err != nil {
 		fmt.Fprintln(shown, "note: some groups end only with their last member, so any history of theirs stays:", err)
@@ -245,18 +247,26 @@ func (o *options) deleteMade(ctx context.Context, p Program) error {
 // once makes one run: it starts the node, probes the disk, runs the scenario and probes the disk
 // again. It may return a result together with an error.
 func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *report.Result, err error) {
-	n, notes, err := o.node(ctx, p, s)
+	ctx, died := context.WithCancelCause(ctx)
+	defer died(nil)
+	own := target.SelfConfig{Binary: p.Binary, Dir: o.dataParent(), TLS: o.tls, Died: died}
+	n, notes, err := o.node(ctx, p, s, own)
 	if err != nil {
-		return nil, orInterrupted(ctx, err)
+		return nil, scenario.Cause(ctx, err)
 	}
-	defer func() { err = errors.Join(n.Close(), err) }() // a node that has ended is the cause of any other error
+	defer func() {
+		if cause := context.Cause(ctx); errors.Is(cause, target.ErrEnded) { // also if the scenario has not noticed
+			err = cause
+		}
+		err = errors.Join(err, n.Close())
+	}()
 	fs, dir, err := o.fileSystem(n)
 	if err != nil {
 		return nil, err
 	}
 	before, err := o.probeDisk(ctx, p, dir)
 	if err != nil {
-		return nil, orInterrupted(ctx, err)
+		return nil, scenario.Cause(ctx, err)
 	}
 
 	m := machine.Describe()
@@ -264,9 +274,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	r, err := scenario.Env{
 		Node: n, Out: p.progress, Lines: o.lines, Descriptors: int(p.Descriptors), Workers: o.workers,
 		Spawn: p.worker, Payload: o.payload, AckDelay: o.ackDelay, AckEach: o.ackEach, AtOnce: o.attemptsAtOnce(n, s), Seed: o.seed, Machine: m, Side: o.side,
-		StartRelay: func(ctx context.Context) (*target.Node, error) {
-			return target.Relay(ctx, p.Binary, o.dataParent(), o.tls)
-		},
+		StartRelay: func(ctx context.Context) (*target.Node, error) { return target.Relay(ctx, own) },
 	}.Run(ctx, s)
 	if r == nil {
 		return nil, err
@@ -274,13 +282,13 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 	var after *probed
 	if err == nil {
 		after, err = o.probeDisk(ctx, p, dir)
-		err = orInterrupted(ctx, err)
+		err = scenario.Cause(ctx, err)
 	}
 	diskSync(r, before, after)
 
 	r.Notes = append(notes, r.Notes...)
 	r.Command, r.Version, r.Machine, r.FileSystem, r.TLS = p.Command, p.Version, m, fs, n.TLS()
-	r.Node = report.Node{Version: n.About.Version, Go: n.About.Go, Own: n.Own(), CheckpointEvery: n.About.CheckpointEvery, Lifted: n.Lifted, Set: n.Set, Rates: map[string]float64{}}
+	r.Node = report.Node{Version: n.About.Version, Go: n.About.Go, Own: n.Own(), CheckpointEvery: n.About.CheckpointEvery, Lifted: n.Lifted, Set: hideSecrets(n.Set...), Rates: map[string]float64{}}
 	r.Node.Replicas, r.Node.History = replicas, history
 	for name, rate := range n.About.Rates {
 		r.Node.Rates[name] = rate.PerSecond
@@ -289,14 +297,6 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 		r.Nodes = 1 + len(n.Others)
 	}
 	return r, err
-}
-
-// orInterrupted names the signal as the cause of a step's error, if there was one.
-func orInterrupted(ctx context.Context, err error) error {
-	if err != nil && ctx.Err() != nil {
-		return scenario.ErrInterrupted
-	}
-	return err
 }
 
 // atOnceWithinLimits stays below a node's default handshakes-per-address, and is what its default
@@ -312,10 +312,10 @@ func (o *options) attemptsAtOnce(n *target.Node, s scenario.Scenario) int {
 	return o.atOnce
 }
 
-// node returns the server to measure, and notes about it.
-func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (n *target.Node, notes []string, err error) {
+// node returns the server to measure, and notes about it. own is the start of a temporary node's configuration.
+func (o *options) node(ctx context.Context, p Program, s scenario.Scenario, own target.SelfConfig) (n *target.Node, notes []string, err error) {
 	if o.self {
-		n, err = o.startNode(ctx, p, s)
+		n, err = o.startNode(ctx, p, s, own)
 		return n, nil, err
 	}
 
@@ -346,16 +346,16 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (n *
 	return n, notes, nil
 }
 
-func (o *options) startNode(ctx context.Context, p Program, s scenario.Scenario) (*target.Node, error) {
-	dir := o.dataParent()
+func (o *options) startNode(ctx context.Context, p Program, s scenario.Scenario, cfg target.SelfConfig) (*target.Node, error) {
 	// Check the file system before starting a node on it.
-	if err := o.allowed(dir); err != nil {
+	if err := o.allowed(cfg.Dir); err != nil {
 		return nil, err
 	}
 	if scenario.SettingsOf(s).Relay {
-		return target.Relay(ctx, p.Binary, dir, o.tls)
+		return target.Relay(ctx, cfg)
 	}
-	cfg := target.SelfConfig{Binary: cmp.Or(o.binary, p.Binary), Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes, Limited: scenario.NeedsLimits(s), TLS: o.tls}
+	cfg.Binary, cfg.CheckpointEvery, cfg.Extra = cmp.Or(o.binary, p.Binary), o.checkpoints, o.serveFlags
+	cfg.Nodes, cfg.Limited = o.nodes, scenario.NeedsLimits(s)
 	cfg.Simulated = scenario.SettingsOf(s).Simulated
 	cfg.Joinable = scenario.SettingsOf(s).OwnCluster
 	if preparer, ok := s.(scenario.DataPreparer); ok {
@@ -372,7 +372,7 @@ func (o *options) startNode(ctx context.Context, p Program, s scenario.Scenario)
 	for _, l := range n.Lifted {
 		fmt.Fprintf(p.progress, "  limit lifted: %s\n", l)
 	}
-	for _, s := range n.Set {
+	for _, s := range hideSecrets(n.Set...) {
 		fmt.Fprintf(p.progress, "  set: %s\n", s)
 	}
 	return n, nil

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// A node that is killed during the setup leaves a short error after its log, and no earlier result that could pass for this run's.
+// A node that is killed during the setup leaves a short error without its greeting, and no earlier result that could pass for this run's.
 func TestFailedSetup(t *testing.T) {
 	dir := t.TempDir()
 	node, result, page := filepath.Join(dir, "node"), filepath.Join(dir, "new.json"), filepath.Join(dir, "new.html")
@@ -24,7 +24,7 @@ func TestFailedSetup(t *testing.T) {
 	var said strings.Builder
 	p := Program{Binary: node, Out: io.Discard, Err: &said}
 	err := Run(t.Context(), p, []string{"peak", "--self", "--dir", dir, "--allow-tmpfs", "--json", result, "--html", page})
-	if err == nil || err.Error() != "bench peak: target: the node ended with signal: killed" || !strings.Contains(said.String(), "Welcome") {
+	if err == nil || !strings.HasPrefix(err.Error(), "bench peak: node 1 (process ") || !strings.HasSuffix(err.Error(), ") ended with signal: killed") || strings.Contains(said.String(), "Welcome") {
 		t.Errorf("got %v, after %q", err, &said)
 	}
 	if err := compare(p, []string{result, result, "--require", "lostConnections==0"}); !errors.Is(err, ErrInvalid) {

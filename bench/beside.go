@@ -38,15 +38,22 @@ func (o *options) onceBeside(ctx context.Context, p Program, s scenario.Scenario
 	labelled := p
 	labelled.progress = &prefixWriter{w: p.progress, prefix: "beside: "}
 
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	once := func(o *options, p Program) (*report.Result, error) {
+		defer o.side.Leave()
+		r, err := o.once(ctx, p, s)
+		if err != nil {
+			end(scenario.ErrOtherSideEnded)
+		}
+		return r, err
+	}
+
 	var other *report.Result
 	var otherErr error
 	var running sync.WaitGroup
-	running.Go(func() {
-		defer theirs.side.Leave()
-		other, otherErr = theirs.once(ctx, labelled, s)
-	})
-	r, err := ours.once(ctx, p, s)
-	ours.side.Leave()
+	running.Go(func() { other, otherErr = once(&theirs, labelled) })
+	r, err := once(&ours, p)
 	running.Wait()
 
 	err = errorOfBoth(err, otherErr, o.beside)

@@ -12,7 +12,7 @@ import (
 // A node's log is gone after the run, so no other error may hide that a node has died.
 func TestErrorOfBothSides(t *testing.T) {
 	interrupted, left := scenario.ErrInterrupted, scenario.ErrOtherSideEnded
-	died := fmt.Errorf("%w: its log", target.ErrEnded)
+	died := fmt.Errorf("target: the node %w: its log", target.ErrEnded)
 	for name, c := range map[string]struct {
 		ours, theirs error
 		want         string

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/internal/flaghelp"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
@@ -20,8 +21,7 @@ func compare(p Program, args []string) error {
 		err := parseFlags(fs, args)
 		if errors.Is(err, flag.ErrHelp) {
 			fmt.Fprintln(p.Err, "Usage: rookery bench compare BEFORE.json AFTER.json")
-			fs.SetOutput(p.Err)
-			fs.PrintDefaults()
+			flaghelp.Print(p.Err, fs)
 		}
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/bench/scenario"
+	"github.com/rookery-im/rookery/internal/flaghelp"
 )
 
 const usage = `Measure a node or a cluster.
@@ -64,8 +65,7 @@ func listFlags(out io.Writer, fs *flag.FlagSet, s scenario.Scenario, all bool) {
 	})
 
 	fmt.Fprintf(out, "rookery bench %s: %s\n\n", s.Name(), s.Doc())
-	shown.SetOutput(out)
-	shown.PrintDefaults()
+	flaghelp.Print(out, shown)
 	if hidden > 0 {
 		fmt.Fprintf(out, "\n--help all lists %d more flags.\n", hidden)
 	}
@@ -91,7 +91,7 @@ func parseFlags(fs *flag.FlagSet, args []string) error {
 		if why == "parse error" {
 			why = "write " + rightForm(fs.Lookup(name))
 		}
-		err = fmt.Errorf("--%s %s: %s", name, value, why)
+		err = fmt.Errorf("--%s %s: %s", name, hideSecrets(value)[0], why)
 	} else if m := missingValue.FindStringSubmatch(err.Error()); m != nil {
 		err = fmt.Errorf("--%s needs a value: write %s", m[1], rightForm(fs.Lookup(m[1])))
 	} else if m := unknownFlag.FindStringSubmatch(err.Error()); m != nil {

@@ -14,7 +14,7 @@ import (
 
 // A newcomer sees a short list, and --help all has the rest.
 func TestShortHelp(t *testing.T) {
-	for command, hidden := range map[string]string{"--help": "  hostile ", "peak --help": "-ack-delay", "quick --help": "-admin"} {
+	for command, hidden := range map[string]string{"--help": "  hostile ", "peak --help": "  --ack-delay", "quick --help": "  --admin"} {
 		var short, all strings.Builder
 		_ = Run(t.Context(), Program{Out: &short, Err: &short}, strings.Fields(command))
 		_ = Run(t.Context(), Program{Out: &all, Err: &all}, strings.Fields(command+" all"))
@@ -70,6 +70,21 @@ func TestQuickAnnouncesAMinute(t *testing.T) {
 	for _, want := range []string{"a temporary node", "10,000 accounts", "1,000 connected", "100 messages", "about a minute"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is not in %s", want, &out)
+		}
+	}
+}
+
+// A run announces its own size, and not that of the scenario's defaults.
+func TestSmallRunAnnouncesNoMillion(t *testing.T) {
+	for name, flags := range map[string]string{"browsers": "--sessions 200", "million": "--sessions 200", "recover": "--messages 2000"} {
+		s, _ := scenario.Find(name)
+		o, err := parse(Program{}, s, strings.Fields(flags))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		if o.announce(Program{Out: &out}, s); strings.Contains(out.String(), "a million") {
+			t.Errorf("got %s", &out)
 		}
 	}
 }

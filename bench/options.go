@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/internal/redact"
 )
 
 // tlsScenarios have the flag --tls.
@@ -152,7 +154,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	settings := scenario.SettingsOf(s) // they may depend on its flags
 	o.serveFlags = slices.Concat(settings.ServeFlags, o.serveFlags)
 	o.self = o.self || startsOwnNode(s)
-	check(fs.NArg() == 0, "unexpected argument %q: write a flag as --name VALUE, and a switch as --name or --name=false", fs.Arg(0))
+	check(fs.NArg() == 0, "unexpected argument %q: write a flag as --name VALUE, and a switch as --name or --name=false", hideSecrets(fs.Arg(0))[0])
 	check(o.runs >= 1 && o.runs <= 99, "runs: %d must be between 1 and 99", o.runs)
 	check(o.payload >= 16 && o.payload <= 64<<10, "payload: %d must be between 16 and 65536", o.payload)
 	check(o.ackDelay >= 0 && o.ackDelay <= time.Second, "ack-delay: %v must be between 0 and 1s", o.ackDelay)
@@ -201,6 +203,16 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		return nil, &UsageError{err}
 	}
 	return o, nil
+}
+
+var trailingURL = regexp.MustCompile(`(?s)\w+://.*`)
+
+// hideSecrets returns arguments as a report may show them.
+func hideSecrets(args ...string) (shown []string) {
+	for _, arg := range args {
+		shown = append(shown, trailingURL.ReplaceAllStringFunc(arg, redact.URL))
+	}
+	return shown
 }
 
 // isFlag reports whether a text names a flag, as a value does if the real one was forgotten.

@@ -7,10 +7,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/flaghelp"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -20,6 +22,9 @@ const (
 	// messagesPerUser is the default number of messages that a user sends in a day.
 	messagesPerUser = 50
 )
+
+// flagInError matches the one hyphen with which the errors of package flag write a flag.
+var flagInError = regexp.MustCompile(`(for flag |not defined: |needs an argument: )-`)
 
 // Run is `rookery plan`. Its errors are faults of the arguments, or flag.ErrHelp.
 func Run(args []string, out io.Writer) error {
@@ -68,18 +73,24 @@ func Run(args []string, out io.Writer) error {
 	number(&l.disk, sizes, "server-disk", "2TB", "disk space of one server")
 	number(&l.diskWrites, sizes, "server-disk-writes", "200MB/s", "write rate of one server's disk")
 	number(&l.network, bits, "server-network", "10Gb/s", "outgoing bandwidth of one server")
-	flags.Func("bench", "take costs from this `file` of rookery bench peak, phones, pairs, browsers, idle or waiting with --json; may be repeated, and the last of peak, phones and pairs counts", c.read)
+	var results []benchResult
+	flags.Func("bench", "take costs from this `file` of rookery bench peak, phones, pairs, browsers, idle or waiting with --json; may be repeated", func(path string) error {
+		r, err := readResult(path)
+		results = append(results, r)
+		return err
+	})
 	asJSON := flags.Bool("json", false, "print JSON")
 	verbose := flags.Bool("verbose", false, "also print the textbook's number of servers from the peak")
 
-	switch err := flags.Parse(args); {
+	err := flags.Parse(args)
+	c.takeBest(results)
+	switch {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(out, "Usage: rookery plan [flags]\n\nSizes a deployment. Numbers may be written as 2000000, 2,000,000, 2e6, 2M or \"2 million\".\n\n")
-		flags.SetOutput(out)
-		flags.PrintDefaults()
+		flaghelp.Print(out, flags)
 		return err
 	case err != nil:
-		return fmt.Errorf("%w (rookery plan --help lists the flags)", err)
+		return fmt.Errorf("%s (rookery plan --help lists the flags)", flagInError.ReplaceAllString(err.Error(), "$1--"))
 	case flags.NArg() > 0:
 		return fmt.Errorf("plan takes only flags, and got %q; quote a value that has a space", flags.Arg(0))
 	case l.online > limits.Devices:

@@ -52,7 +52,6 @@ type costs struct {
 	withHistory     bool    // the delivery includes history
 	warnings        []string
 	sources         []string
-	deliverySource  string // the one of sources that gave the cost of a delivery, unless that is built in
 }
 
 // delivery is what a benchmark measured for one delivery.
@@ -68,6 +67,8 @@ func builtIn() costs {
 
 // benchResult is the part of `rookery bench --json` that has costs. Its figures are sums over all nodes.
 type benchResult struct {
+	path string
+
 	Scenario, Population string
 	Valid, TLS           bool
 	Nodes                int
@@ -112,9 +113,36 @@ func readResult(path string) (r benchResult, err error) {
 			r.Nodes = n
 		}
 	}
-	r.Nodes = max(r.Nodes, 1)
+	r.path, r.Nodes = path, max(r.Nodes, 1)
 	r.Node.Replicas = cmp.Or(r.Node.Replicas, min(r.Nodes, replicas)) // up to release 0.6, a result did not say
-	return r, nil
+
+	switch {
+	case r.cost() > 0:
+		return r, nil
+	case r.Incomplete != "":
+		why, _, _ := strings.Cut(r.Incomplete, "\n")
+		return r, fmt.Errorf("%s has no costs, because its run ended early: %s", path, why)
+	}
+	return r, errors.New(path + " has no costs: give a result with server figures, of `rookery bench` peak or phones with the mixed phase, pairs, browsers, idle or waiting")
+}
+
+// trafficScenarios give the costs of a delivery. A later one is closer to a messenger's load.
+var trafficScenarios = []string{"pairs", "phones", "quick", "peak"}
+
+// cost returns the main cost of a result, or 0 if it has none.
+func (r benchResult) cost() float64 {
+	return map[string]float64{
+		"pairs": r.ServerCPUPerMillion, "phones": r.Mixed.DeliveryMicros, "quick": r.Mixed.DeliveryMicros, "peak": r.Mixed.DeliveryMicros,
+		"idle": r.BytesPerSession, "browsers": r.Browsers.MostBytesPerSession, "waiting": r.WaitingBytesPerMessage,
+	}[r.Scenario]
+}
+
+// compareResults puts the better of two results with the same costs last. In doubt, that is the one with the higher cost.
+func compareResults(a, b benchResult) int {
+	return cmp.Or(
+		cmp.Compare(slices.Index(trafficScenarios, a.Scenario), slices.Index(trafficScenarios, b.Scenario)),
+		cmp.Compare(a.Node.Replicas, b.Node.Replicas), cmp.Compare(a.cost(), b.cost()), cmp.Compare(a.path, b.path),
+	)
 }
 
 // trafficBytes returns the memory that the empty nodes, the sessions and the row caches do not explain, for each delivery a second.
@@ -127,14 +155,26 @@ func (r benchResult) givesMemory() bool {
 	return r.Scenario == "peak" && r.Nodes == replicas && r.EmptyAnonymousBytes > 0
 }
 
-// read replaces the costs that the result of a benchmark has.
-func (c *costs) read(path string) error {
-	r, err := readResult(path)
-	if err != nil {
-		return err
+// takeBest takes each cost from the best result that has it, whatever their order. browsers follows idle,
+// because it measures the garbage of a session, which is only assumed for idle.
+func (c *costs) takeBest(results []benchResult) {
+	for _, scenarios := range [][]string{trafficScenarios, {"idle"}, {"browsers"}, {"waiting"}} {
+		rivals := slices.DeleteFunc(slices.Clone(results), func(r benchResult) bool { return !slices.Contains(scenarios, r.Scenario) })
+		if len(rivals) == 0 {
+			continue
+		}
+		slices.SortFunc(rivals, compareResults)
+		best := rivals[len(rivals)-1]
+		for _, r := range rivals[:len(rivals)-1] {
+			c.warnings = append(c.warnings, fmt.Sprintf("%s is not used, because %s gives the same costs", filepath.Base(r.path), filepath.Base(best.path)))
+		}
+		c.take(best)
 	}
+}
 
-	source := fmt.Sprintf("%s: %s, nodes: %d", filepath.Base(path), r.Scenario, r.Nodes)
+// take replaces the costs that a result has.
+func (c *costs) take(r benchResult) {
+	source := fmt.Sprintf("%s: %s, nodes: %d", filepath.Base(r.path), r.Scenario, r.Nodes)
 	if r.Population != "" {
 		source += ", " + r.Population + " users"
 	}
@@ -145,31 +185,25 @@ func (c *costs) read(path string) error {
 		source += ", with history"
 	}
 	for _, doubt := range r.doubts() {
-		c.warnings = append(c.warnings, filepath.Base(path)+": "+doubt)
+		c.warnings = append(c.warnings, filepath.Base(r.path)+": "+doubt)
 	}
 
-	switch {
-	case slices.Contains([]string{"quick", "peak", "phones"}, r.Scenario) && r.Mixed.DeliveryMicros > 0:
-		source = c.setTraffic(r, delivery{r.Mixed.DeliveryMicros, r.BytesWrittenPerDelivery}, source)
-	case r.Scenario == "pairs" && r.ServerCPUPerMillion > 0:
-		source = c.setTraffic(r, delivery{r.ServerCPUPerMillion, r.BytesWrittenPerMessage}, source)
-	case r.Scenario == "idle" && r.BytesPerSession > 0:
-		c.sessionBytes, c.socketBytes = r.BytesPerSession*garbage, max(r.KernelBytesPerSession, 0)
-	case r.Scenario == "browsers" && r.Browsers.MostBytesPerSession > 0:
-		c.sessionBytes = r.Browsers.MostBytesPerSession
+	switch r.Scenario {
+	case "pairs":
+		source = c.setTraffic(r, delivery{r.cost(), r.BytesWrittenPerMessage}, source)
+	case "idle":
+		c.sessionBytes, c.socketBytes = r.cost()*garbage, max(r.KernelBytesPerSession, 0)
+	case "browsers":
+		c.sessionBytes = r.cost()
 		if !r.TLS {
 			source += ", without TLS"
 		}
-	case r.Scenario == "waiting" && r.WaitingBytesPerMessage > 0:
-		c.waitingBytes = r.WaitingBytesPerMessage / float64(r.Node.Replicas)
-	case r.Incomplete != "":
-		why, _, _ := strings.Cut(r.Incomplete, "\n")
-		return fmt.Errorf("%s has no costs, because its run ended early: %s", path, why)
+	case "waiting":
+		c.waitingBytes = r.cost() / float64(r.Node.Replicas)
 	default:
-		return errors.New(path + " has no costs: give a result with server figures, of `rookery bench` peak or phones with the mixed phase, pairs, browsers, idle or waiting")
+		source = c.setTraffic(r, delivery{r.cost(), r.BytesWrittenPerDelivery}, source)
 	}
 	c.sources = append(c.sources, source)
-	return nil
 }
 
 // setTraffic takes the costs of a run in which a delivery took d. It returns source with what it has changed in them.
@@ -199,8 +233,5 @@ func (c *costs) setTraffic(r benchResult, d delivery, source string) string {
 	if r.givesMemory() {
 		c.nodeBytes, c.trafficBytes = r.EmptyAnonymousBytes/replicas, max(r.trafficBytes(), 0)
 	}
-
-	c.sources = slices.DeleteFunc(c.sources, func(s string) bool { return s == c.deliverySource })
-	c.deliverySource = source
 	return source
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -99,16 +100,27 @@ func resultFile(t *testing.T, name, result string) string {
 	return path
 }
 
-// The report names the result whose costs it uses, and how it has changed them.
-func TestSourceOfTheCosts(t *testing.T) {
-	var args []string
-	for _, population := range []string{"waking", "resident"} {
-		result := fmt.Sprintf(`{"scenario":"phones","valid":true,"population":%q,"mixed":{"deliveryMicros":300}}`, population)
-		args = append(args, "--bench", resultFile(t, population, result))
+// The plan does not depend on the order of the results. It names those whose costs it uses, and warns of the others.
+func TestSourcesInAnyOrder(t *testing.T) {
+	var args [][]string
+	for name, result := range map[string]string{
+		"waking":   `"scenario":"phones","population":"waking","mixed":{"deliveryMicros":400}`,
+		"resident": `"scenario":"phones","population":"resident","mixed":{"deliveryMicros":300}`,
+		"pairs":    `"scenario":"pairs","serverCpuPerMillion":900`,
+		"idle":     `"scenario":"idle","bytesPerSession":9000`,
+		"browsers": `"scenario":"browsers","tls":true,"sessions":1e6,"browsers":{"mostBytesPerSession":5000}`,
+	} {
+		args = append(args, []string{"--bench", resultFile(t, name, `{"valid":true,`+result+`}`)})
 	}
-	const want = "resident.json: phones, nodes: 1, resident users, scaled to three replicas, with further visits assumed"
-	if sources := run(t, args...).Measured.Sources; len(sources) != 2 || sources[1] != want {
-		t.Errorf("the sources are %q, want the built-in one and %q", sources, want)
+	r := run(t, slices.Concat(args...)...)
+	slices.Reverse(args)
+	if reversed := run(t, slices.Concat(args...)...); !reflect.DeepEqual(r, reversed) {
+		t.Errorf("in one order:\n%+v\nin the other:\n%+v", r, reversed)
+	}
+
+	const want = "waking.json: phones, nodes: 1, waking users, scaled to three replicas, with further visits assumed"
+	if sources := r.Measured.Sources; len(sources) != 4 || sources[1] != want || len(r.Warnings) != 2 {
+		t.Errorf("the sources are %q, want %q among four; the warnings are %q", sources, want, r.Warnings)
 	}
 }
 

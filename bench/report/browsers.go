@@ -15,7 +15,7 @@ type Browsers struct {
 	LiveHeapBytes        float64 `json:"liveHeapBytes"`
 	MostBytesPerSession  float64 `json:"mostBytesPerSession"`
 	RefusedSends         float64 `json:"refusedSends"`
-	GarbagePerHeartbeat  float64 `json:"garbagePerHeartbeat"`
+	GarbagePerHeartbeat  float64 `json:"garbagePerHeartbeat,omitempty"`
 	OpenChatBytes        float64 `json:"openChatBytes,omitempty"`
 	StayersLongestWaitMs float64 `json:"stayersLongestWaitMs"`
 	StayersShedSends     float64 `json:"stayersShedSends"`
@@ -34,7 +34,7 @@ const browsersPrefix = "browsers."
 
 // zeroIsMeasured reports whether 0 is a value of a figure, and does not mean that it is left out.
 func zeroIsMeasured(name string) bool {
-	return strings.HasPrefix(name, browsersPrefix) && name != browsersPrefix+"openChatBytes"
+	return strings.HasPrefix(name, browsersPrefix) && name != browsersPrefix+"openChatBytes" && name != browsersPrefix+"garbagePerHeartbeat"
 }
 
 // figures include those that are 0, which is the aim for some, if the run has reached its last step.

@@ -1,13 +1,13 @@
 package report
 
 import (
-	"bytes"
 	"fmt"
 	"html/template"
 	"image/color"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/plotter"
@@ -21,6 +21,7 @@ import (
 // The charts' size and colours. The palette suits colour-blind readers (Okabe and Ito, 2008).
 const (
 	chartWidth  = 24 * vg.Centimeter
+	phoneWidth  = 11 * vg.Centimeter
 	chartHeight = 9 * vg.Centimeter
 )
 
@@ -174,18 +175,18 @@ func render(p *plot.Plot, lines []line, height vg.Length) (template.HTML, error)
 			p.Legend.Add(l.name, drawn)
 		}
 	}
-	c := vgsvg.New(chartWidth, height)
-	p.Draw(draw.New(c))
-	var b bytes.Buffer
-	if _, err := c.WriteTo(&b); err != nil {
-		return "", err
+	var both strings.Builder
+	for _, width := range []vg.Length{chartWidth, phoneWidth} { // the page shows one; a scaled picture has unreadable text
+		c := vgsvg.New(width, height)
+		p.Draw(draw.New(c))
+		var file strings.Builder
+		if _, err := c.WriteTo(&file); err != nil {
+			return "", err
+		}
+		_, picture, _ := strings.Cut(file.String(), "<svg")
+		both.WriteString("<svg" + picture)
 	}
-	// Only the picture: what comes before belongs to a file of its own.
-	svg := b.Bytes()
-	if at := bytes.Index(svg, []byte("<svg")); at >= 0 {
-		svg = svg[at:]
-	}
-	return template.HTML(svg), nil // drawn here; names in it are escaped by the canvas
+	return template.HTML(both.String()), nil // drawn here; names in it are escaped by the canvas
 }
 
 // quantilesOf a phase, for the page's table.

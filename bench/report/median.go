@@ -26,7 +26,7 @@ func Median(runs []Result) *Result {
 	})
 	mid := clone(byFirst[(len(byFirst)-1)/2])
 	mid.Spread = map[string][2]float64{}
-	mid.Started, mid.Seconds, mid.LostConnections = runs[0].Started, 0, 0
+	mid.Started, mid.Seconds, mid.LostConnections, mid.SetupMessages = runs[0].Started, 0, 0, 0
 	// A problem in any run applies to the result.
 	mid.Valid, mid.Invalid, mid.Notes, mid.Problems = true, nil, nil, nil
 	values := map[string][]float64{}
@@ -38,6 +38,7 @@ func Median(runs []Result) *Result {
 		}
 		mid.Seconds += r.Seconds
 		mid.LostConnections += r.LostConnections
+		mid.SetupMessages += r.SetupMessages
 		t = t.Plus(r.Tally)
 		mid.Valid = mid.Valid && r.Valid
 		mid.Invalid = append(mid.Invalid, numbered(i, r.Invalid)...)

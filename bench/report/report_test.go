@@ -108,7 +108,7 @@ func TestPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := b.String()
-	if n := strings.Count(page, "<svg"); n != 5 { // sent, ping, rate, cores, memory
+	if n := strings.Count(page, `"chart"><svg`); n != 5 { // sent, ping, rate, cores, memory
 		t.Errorf("%d charts", n)
 	}
 	for _, bad := range []string{"<script", "src=", "href=\"http", "@import", "window 1 <&>"} {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -36,7 +37,11 @@ func ParseRequirement(text string) (Requirement, error) {
 // Require records which requirements a result meets, and which it misses.
 func (r *Result) Require(all []Requirement) {
 	for _, q := range all {
-		if err := q.Check(r); err != nil {
+		err := q.Check(r)
+		if r.Incomplete != "" {
+			err = fmt.Errorf("%s was not tested, because the run ended early", q.text)
+		}
+		if err != nil {
 			r.Missed, r.MissedBecause = append(r.Missed, q.text), append(r.MissedBecause, err.Error())
 		} else {
 			r.Met = append(r.Met, q.text)
@@ -44,54 +49,73 @@ func (r *Result) Require(all []Requirement) {
 	}
 }
 
-// Check returns an error if a result or one of its steps misses the requirement, or if it lacks the figure.
+// Check returns an error if the worst step misses the requirement, or if a step lacks the figure.
+// If the requirement covers no step, Check tests the figure of the whole result.
 func (q Requirement) Check(r *Result) error {
-	v, measured, _ := lookUp(r, q.figure)
-	if !measured {
-		return fmt.Errorf("%s was not measured", q.figure)
+	steps := slices.DeleteFunc(q.inSteps(r), func(s stepValue) bool {
+		return s.uncovered || q.isLower() && s.offered <= q.bound
+	})
+	if len(steps) == 0 || r.isOfClosedLoop(q.figure) {
+		v, measured, _ := lookUp(r, q.figure)
+		if !measured {
+			return fmt.Errorf("%s was not measured", q.figure)
+		}
+		if err := q.test(q.figure, v); err != nil || len(steps) == 0 {
+			return err
+		}
 	}
 
-	err := q.test(q.figure, v)
-	for _, s := range q.inSteps(r) {
-		where := s.step
-		if len(r.Runs) > 0 {
-			where += fmt.Sprintf(" of run %d", s.run+1)
+	worst := steps[0]
+	for _, s := range steps {
+		if s.unknown != "" {
+			return fmt.Errorf("%s was not measured in %s%s, because %s", q.figure, s.step, s.ofRun, s.unknown)
 		}
-		switch {
-		case s.unknown != "":
-			return fmt.Errorf("%s was not measured in %s, because %s", q.figure, where, s.unknown)
-		case q.isLower() && s.offered <= q.bound: // the step was not meant to reach the bound
-		case q.isLower() && s.value < v, q.isUpper() && s.value > v:
-			v, err = s.value, q.test(q.figure+" in "+where, s.value)
+		if q.isLower() && s.value < worst.value || q.isUpper() && s.value > worst.value {
+			worst = s
 		}
 	}
-	return err
+	return q.test(q.figure+" in "+worst.step+worst.ofRun, worst.value)
 }
 
-// CheckRatio is Check for the figure of one result over that of an earlier one. It compares the steps that both have.
+// CheckRatio is Check for the figure of one result over that of an earlier one, in the steps that both have.
 func (q Requirement) CheckRatio(before, after *Result) error {
+	older, newer := q.inSteps(before), q.inSteps(after)
+	compared := false
+	for _, s := range newer {
+		a, b := named(older, s.step), named(newer, s.step)
+		both := slices.Concat(a, b)
+		if len(a) == 0 || !slices.ContainsFunc(both, func(s stepValue) bool { return !s.uncovered }) {
+			continue
+		}
+		if slices.ContainsFunc(both, func(s stepValue) bool { return s.uncovered || s.unknown != "" }) {
+			return fmt.Errorf("%s was not measured in %s of both runs", q.figure, s.step)
+		}
+		if err := q.testRatio(q.figure+" in "+s.step, medianOf(a), medianOf(b)); err != nil {
+			return err
+		}
+		compared = true
+	}
+	if compared && !after.isOfClosedLoop(q.figure) {
+		return nil
+	}
+
 	a, inBefore, _ := lookUp(before, q.figure)
 	b, inAfter, _ := lookUp(after, q.figure)
 	if !inBefore || !inAfter {
 		return fmt.Errorf("%s was not measured in both runs", q.figure)
 	}
-	const name = "%s, new over old,"
-	ratio := b / a
-	if a == 0 && b == 0 { // that is both "none" and "as many as before"
-		if q.test(q.figure, 0) == nil {
+	return q.testRatio(q.figure, a, b)
+}
+
+func (q Requirement) testRatio(name string, before, after float64) error {
+	ratio := after / before
+	if before == 0 && after == 0 { // that is both "none" and "as many as before"
+		if q.test(name, 0) == nil {
 			return nil
 		}
 		ratio = 1
 	}
-
-	err := q.test(fmt.Sprintf(name, q.figure), ratio)
-	older, newer := q.inSteps(before), q.inSteps(after)
-	for _, s := range newer {
-		if was := medianOfStep(older, s.step); was > 0 && err == nil {
-			err = q.test(fmt.Sprintf(name, q.figure+" in "+s.step), medianOfStep(newer, s.step)/was)
-		}
-	}
-	return err
+	return q.test(name+", new over old,", ratio)
 }
 
 func (q Requirement) test(name string, v float64) error {

@@ -58,14 +58,14 @@ func TestCosts(t *testing.T) {
 // The page opens with the result, and its first charts are the timeline's.
 func TestPageOpensWithTheResult(t *testing.T) {
 	r := example(1)
-	r.LostConnections = 3
+	r.LostConnections, r.Stops = 3, []Stop{{At: 1.5, Node: "node 2"}}
 	r.Timeline = []Moment{{At: 1, Phase: "<b>", Deliveries: 9, P50Ms: 1, P99Ms: 2}, {At: 2, Phase: "<b>", Errors: 3}, {At: 3, Phase: "b", P50Ms: 5, P99Ms: 900}}
 	var b strings.Builder
 	if err := HTML(&b, r); err != nil {
 		t.Fatal(err)
 	}
 	top, _, _ := strings.Cut(b.String(), "<table")
-	if !strings.Contains(top, "900 ms, at second 3") || strings.Count(top, "<svg") != 4 || strings.Contains(top, "more is better") || strings.Contains(top, "<b>") {
+	if !strings.Contains(top, "900 ms, at second 3") || strings.Count(top, `"chart"><svg`) != 4 || !strings.Contains(top, "node 2 stops") || strings.Contains(top, "more is better") || strings.Contains(top, "<b>") {
 		t.Errorf("the page begins with %.3000s", top)
 	}
 }

@@ -180,9 +180,12 @@ type Result struct {
 
 	// Timeline is what the clients saw, from the first phase on.
 	Timeline []Moment `json:"timeline,omitempty"`
+	Stops    []Stop   `json:"stops,omitempty"`
 
 	// Tally is the account of all messages of the run.
 	Tally ledger.Tally `json:"tally"`
+	// SetupMessages are those of Tally.Accepted from before the first phase.
+	SetupMessages uint64 `json:"setupMessages,omitempty"`
 	// Valid is false if the measurement is unreliable, and Invalid gives the reasons. Notes are
 	// further caveats.
 	Valid    bool     `json:"valid"`
@@ -279,6 +282,8 @@ type Phase struct {
 	OfferedDeliveries float64 `json:"offeredDeliveries,omitempty"`
 	// Step marks traffic to the node at a given rate. Requirements hold for every step.
 	Step bool `json:"step,omitempty"`
+	// Chats is the kind of chat of a phase of phones.
+	Chats string `json:"chats,omitempty"`
 	// WithWarmUp is set if the step continues a ramp, so that no second of the ramp goes unchecked.
 	WithWarmUp *Latencies `json:"withWarmUp,omitempty"`
 	// ServerUnknown is why the server's figures are left out, or 0.
@@ -353,6 +358,7 @@ type Latencies struct {
 	DeliverMs *latency.Quantiles `json:"deliverMs,omitempty"`
 	ReceiptMs *latency.Quantiles `json:"receiptMs,omitempty"`
 	VisitMs   *latency.Quantiles `json:"visitMs,omitempty"`
+	AttemptMs *latency.Quantiles `json:"attemptMs,omitempty"`
 }
 
 // Accepted returns the latency of accepted messages: from the scheduled time, or from the retry if
@@ -398,6 +404,12 @@ type Moment struct {
 	// Errors are refused sends, lost connections and failed attempts to connect.
 	Errors      int `json:"errors"`
 	Connections int `json:"connections"`
+}
+
+// Stop is a moment at which the bench has told a node to stop, or killed it.
+type Stop struct {
+	At   float64 `json:"at"` // as in Moment
+	Node string  `json:"node"`
 }
 
 // Restart has the figures of --rolling-restart.

@@ -1,7 +1,10 @@
 package report
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,38 +18,45 @@ var (
 
 // stepValue is a figure of one step in one run.
 type stepValue struct {
-	step    string
-	run     int
-	value   float64
-	offered float64 // of a rate
-	unknown string  // why it has no value
+	step, ofRun string
+	value       float64
+	offered     float64 // of a rate
+	uncovered   bool    // the requirement does not apply to the step
+	unknown     string  // why the step lacks a figure that it should have
 }
 
-// inSteps returns the requirement's figure in each step of each run, if the bound holds for steps.
+// inSteps returns the requirement's figure in each step of each run.
 func (q Requirement) inSteps(r *Result) (all []stepValue) {
 	runs := r.Runs
 	if len(runs) == 0 {
 		runs = []Result{*r}
 	}
 	for run := range runs {
+		from := len(all)
 		for _, p := range runs[run].Phases {
 			switch {
 			case p.Step && q.isUpper():
-				all = append(all, p.values(q.figure, run)...)
+				all = append(all, p.values(q.figure)...)
 			case p.Step && q.isLower():
-				all = append(all, p.rates(q.figure, run)...)
+				all = append(all, p.rate(q.figure))
 			}
+		}
+		for i := from; i < len(all) && len(runs) > 1; i++ {
+			all[i].ofRun = fmt.Sprintf(" of run %d", run+1)
 		}
 	}
 	return all
 }
 
+// isOfClosedLoop reports whether a figure of the result is from no step, although steps have one of that name.
+func (r *Result) isOfClosedLoop(figure string) bool { return figure == "rate" && r.Window8 != nil }
+
 func (q Requirement) isUpper() bool { return strings.HasPrefix(q.operator, "<") }
 func (q Requirement) isLower() bool { return strings.HasPrefix(q.operator, ">") }
 
-// rates returns what a step has achieved of a rate, if it has offered any.
-func (p *Phase) rates(figure string, run int) []stepValue {
-	s := stepValue{step: p.Name, run: run}
+// rate returns what a step has achieved of a rate.
+func (p *Phase) rate(figure string) stepValue {
+	s := stepValue{step: p.Name}
 	switch figure {
 	case "rate":
 		s.value, s.offered = p.Rate, p.Offered
@@ -55,47 +65,63 @@ func (p *Phase) rates(figure string, run int) []stepValue {
 	case "visitsPerSecond":
 		s.value, s.offered = float64(p.Visits)/p.Seconds, p.OfferedVisits
 	}
-	if s.offered == 0 {
-		return nil
+	s.uncovered = s.offered == 0
+	return s
+}
+
+// values returns what a step has for a figure of the whole result, without and with its warm-up.
+func (p *Phase) values(figure string) []stepValue {
+	nameStart, _, _ := strings.Cut(p.Name, "-")
+	chats := cmp.Or(p.Chats, nameStart) // up to release 0.7, only the name had the kind of chat
+
+	switch chat := chatLatency.FindStringSubmatch(figure); {
+	case stepUsage.MatchString(figure):
+		v, measured, _ := lookUp(p, figure)
+		if !measured || p.ServerUnknown != "" {
+			return []stepValue{{step: p.Name, unknown: cmp.Or(p.ServerUnknown, "the server did not give it")}}
+		}
+		return []stepValue{{step: p.Name, value: v}}
+	case stepLatency.MatchString(figure):
+		return p.latencies(figure, figure)
+	case chat == nil || chat[1] != chats:
+		return []stepValue{{step: p.Name, uncovered: true}}
+	case chat[2] == "deliverP99Ms":
+		return p.latencies("deliverMs.p99", "deliverMs.p99")
+	case p.AttemptMs != nil:
+		return p.latencies("attemptMs.p99", "attemptMs.p99")
+	}
+	return p.latencies("sentMs.p99", "attemptMs.p99")
+}
+
+// latencies returns one latency of a step, and one of the step with its warm-up.
+func (p *Phase) latencies(figure, withWarmUp string) []stepValue {
+	s := stepValue{step: p.Name}
+	kind, _, _ := strings.Cut(figure, ".")
+	offered := map[string]float64{"sentMs": p.Offered, "deliverMs": p.OfferedDeliveries, "visitMs": p.OfferedVisits}
+	switch v, measured, _ := lookUp(p, figure); {
+	case measured:
+		s.value = v
+	case offered[kind] > 0:
+		s.unknown = "the step had nothing to time"
+	default:
+		s.uncovered = true
+	}
+
+	if v, measured, _ := lookUp(p.WithWarmUp, withWarmUp); measured {
+		return []stepValue{s, {step: p.Name + " with its warm-up", value: v}}
 	}
 	return []stepValue{s}
 }
 
-// values returns what a step has for a figure of the whole result.
-func (p *Phase) values(figure string, run int) (all []stepValue) {
-	add := func(suffix string, part any, path string) {
-		if v, measured, _ := lookUp(part, path); measured {
-			all = append(all, stepValue{step: p.Name + suffix, run: run, value: v})
-		}
-	}
-
-	const withWarmUp = " with its warm-up"
-	switch chat := chatLatency.FindStringSubmatch(figure); {
-	case stepLatency.MatchString(figure):
-		add("", p, figure)
-		add(withWarmUp, p.WithWarmUp, figure)
-	case chat != nil && strings.HasPrefix(p.Name, chat[1]) && chat[2] == "sentP99Ms":
-		add("", p.Accepted(), "p99")
-	case chat != nil && strings.HasPrefix(p.Name, chat[1]):
-		return p.values("deliverMs.p99", run)
-	case stepUsage.MatchString(figure) && p.ServerUnknown != "":
-		return []stepValue{{step: p.Name, run: run, unknown: p.ServerUnknown}}
-	case stepUsage.MatchString(figure):
-		add("", p, figure)
-	}
-	return all
+// named returns the values of one step, from all runs.
+func named(all []stepValue, step string) []stepValue {
+	return slices.DeleteFunc(slices.Clone(all), func(s stepValue) bool { return s.step != step })
 }
 
-// medianOfStep returns the median over the runs, or 0 if none has measured the step.
-func medianOfStep(all []stepValue, step string) float64 {
+func medianOf(all []stepValue) float64 {
 	var values []float64
 	for _, s := range all {
-		if s.step == step && s.unknown == "" {
-			values = append(values, s.value)
-		}
-	}
-	if len(values) == 0 {
-		return 0
+		values = append(values, s.value)
 	}
 	return middle(values)
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -33,6 +34,14 @@ func TestBoundsHoldForEveryStep(t *testing.T) {
 	inWarmUp.Phases[1].WithWarmUp = &Latencies{DeliverMs: &latency.Quantiles{P99: 4000}}
 	trial.Phases[0].Step = false
 	restarted.Phases[0].ServerUnknown = "a node has restarted"
+	rolling := ramp(5, 5)
+	rolling.Phases[1].DeliverMs = &latency.Quantiles{P99: 7000}
+	if err := json.Unmarshal([]byte(`{"name":"restart","chats":"mixed"}`), &rolling.Phases[1]); err != nil {
+		t.Fatal(err)
+	}
+	slowElsewhere, silent := ramp(5), ramp(5, 5)
+	slowElsewhere.DeliverMs = &latency.Quantiles{P99: 5000}
+	silent.Phases[0].DeliverMs, silent.Phases[0].OfferedDeliveries = nil, 20
 
 	for _, c := range []struct {
 		result      *Result
@@ -43,6 +52,9 @@ func TestBoundsHoldForEveryStep(t *testing.T) {
 		{inWarmUp, "deliverMs.p99<3000", "in mixed-21 with its warm-up is 4000"},
 		{Median([]Result{*ramp(5), *ramp(5000), *ramp(5)}), "deliverMs.p99<3000", "in mixed-20 of run 2"},
 		{restarted, "serverCores<2", "not measured in mixed-20"},
+		{rolling, "mixed.deliverP99Ms<3000", "in restart is 7000"},
+		{silent, "deliverMs.p99<3000", "not measured in mixed-20"},
+		{slowElsewhere, "deliverMs.p99<3000", "<nil>"},
 		{trial, "deliverMs.p99<3000", "<nil>"},
 		{ramp(5000, 5), "phases.1.deliverMs.p99<3000", "<nil>"},
 		{ramp(5, 5), "rate>=21", "<nil>"},
@@ -64,6 +76,41 @@ func TestRatios(t *testing.T) {
 		if err := requirement(t, bound).CheckRatio(ramp(5, 5), ramp(5000, 5)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %s", bound, err, want)
 		}
+	}
+}
+
+// compare must not pass a step because one of the runs has no figure for it.
+func TestRatioNeedsTheFigureOfEachStep(t *testing.T) {
+	lacking := ramp(5, 5)
+	lacking.Phases[0].DeliverMs, lacking.Phases[0].ServerCores, lacking.Phases[0].ServerUnknown = nil, 0, "a node has restarted"
+	for _, bound := range []string{"serverCores<1.3", "serverCores>0.7", "deliverMs.p99<1.2"} {
+		for _, both := range [][2]*Result{{ramp(5, 5), lacking}, {lacking, ramp(5, 5)}} {
+			if err := requirement(t, bound).CheckRatio(both[0], both[1]); strings.Contains(fmt.Sprint(err), "not measured in mixed-20") != strings.Contains(bound, "<") {
+				t.Errorf("%s: got %v", bound, err)
+			}
+		}
+	}
+}
+
+// The rate of pairs is that of its closed loop, which the steps of its open loop must not replace.
+func TestRateOfAClosedLoop(t *testing.T) {
+	pairs := func(closed float64) *Result {
+		r := rates([2]float64{20, 20})
+		r.Rate, r.Window8 = closed, &Phase{Rate: closed}
+		return r
+	}
+	if err := requirement(t, "rate>0.9").CheckRatio(pairs(1000), pairs(500)); !strings.Contains(fmt.Sprint(err), "is 0.5") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// The part of a run that was not made could have missed any bound.
+func TestIncompleteRunMeetsNothing(t *testing.T) {
+	r := ramp(5)
+	r.Incomplete = "a signal has ended the run"
+	r.Require([]Requirement{requirement(t, "deliverMs.p99<3000"), requirement(t, "missing==0")})
+	if len(r.Met) > 0 || len(r.Missed) != 2 {
+		t.Errorf("met %q, missed %q", r.Met, r.Missed)
 	}
 }
 
@@ -118,6 +165,8 @@ func TestLowerBoundsHoldForStepsThatOfferMore(t *testing.T) {
 			{rates([2]float64{20, 0}, last), ">=15", "in mixed-20 is 0"},
 			{Median([]Result{*rates(last), *outage, *rates(last)}), ">15", "in mixed-20 of run 2"},
 			{rates([2]float64{10, 10}, [2]float64{15, 14.9}, last), ">=15", "<nil>"},
+			{rates([2]float64{40, 40}, last), ">30", "<nil>"},
+			{rates(last), ">30", "is 21"},
 			{trial, ">15", "<nil>"},
 			{rates([2]float64{40, 40}, last), "<30", "<nil>"},
 		} {

@@ -10,6 +10,7 @@ import (
 // Summary is the result in one sentence: what has become of the messages, and the main figure.
 func (r *Result) Summary() string {
 	t := r.Tally
+	afterSetup := t.Accepted - min(t.Accepted, r.SetupMessages)
 	var account string
 	switch {
 	case t.Wrong() > 0:
@@ -17,13 +18,15 @@ func (r *Result) Summary() string {
 			count(t.Accepted), count(t.Wrong()), t.Missing, t.Duplicates, t.OutOfOrder)
 	case r.Incomplete != "":
 		why, _, _ := strings.Cut(r.Incomplete, "\n") // further errors may follow
-		return fmt.Sprintf("The run ended early, after %s accepted messages: %s.", count(t.Accepted), why)
+		return fmt.Sprintf("The run ended early, after %s accepted messages: %s.", count(afterSetup), why)
 	case t.Refused > 0:
 		return fmt.Sprintf("The server refused %s of %s sends permanently.", count(t.Refused), count(t.Sent))
 	case t.Accepted == 0:
 		account = "No message was sent"
+	case afterSetup == 0:
+		account = "No message was sent after the setup"
 	default:
-		account = fmt.Sprintf("All %s messages arrived once and in order", count(t.Accepted))
+		account = fmt.Sprintf("All %s messages arrived once and in order", count(afterSetup))
 	}
 
 	if r.LostConnections > 0 {

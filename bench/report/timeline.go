@@ -30,7 +30,7 @@ type curve struct {
 }
 
 // timelineCharts shows what the clients saw in each second.
-func timelineCharts(all []Moment) (out []chart, err error) {
+func timelineCharts(all []Moment, stops []Stop) (out []chart, err error) {
 	if len(all) < 2 {
 		return nil, nil
 	}
@@ -61,6 +61,7 @@ func timelineCharts(all []Moment) (out []chart, err error) {
 			lines[i].name = ""
 		}
 		p := timelinePlot(all, lines, highest, c.logarithmic)
+		markStops(p, stops)
 		svg, err := render(p, lines, timelineHeight)
 		if err != nil {
 			return nil, fmt.Errorf("report: chart %q: %w", c.title, err)
@@ -124,17 +125,28 @@ func markPhases(p *plot.Plot, all []Moment) {
 			names.Labels, names.XYs = append(names.Labels, name), append(names.XYs, plotter.XY{X: all[max(0, i-1)].At, Y: p.Y.Max})
 		}
 	}
+	mark(p, names, color.Gray{Y: 0x60}, 0)
+}
+
+// markStops draws a line where the bench has stopped a node. Its name stands below those of the phases.
+func markStops(p *plot.Plot, stops []Stop) {
+	var names plotter.XYLabels
+	for _, s := range stops {
+		names.Labels, names.XYs = append(names.Labels, s.Node+" stops"), append(names.XYs, plotter.XY{X: s.At, Y: p.Y.Max})
+	}
+	mark(p, names, color.RGBA{R: 0xb3, G: 0x26, B: 0x1e, A: 0xff}, vg.Points(11))
+}
+
+func mark(p *plot.Plot, names plotter.XYLabels, colour color.Color, belowTop vg.Length) {
 	labels, err := plotter.NewLabels(names)
-	if err != nil || len(names.Labels) > namedPhasesMost {
+	if err != nil || len(names.Labels) == 0 || len(names.Labels) > namedPhasesMost {
 		return
 	}
-
-	grey := color.Gray{Y: 0x60}
 	for i, at := range names.XYs {
 		style := &labels.TextStyle[i]
-		style.Color, style.YAlign, style.Font.Size = grey, text.YTop, vg.Points(9)
-		p.Add(&plotter.Line{XYs: plotter.XYs{{X: at.X, Y: p.Y.Min}, at}, LineStyle: draw.LineStyle{Color: grey, Width: 0.5, Dashes: []vg.Length{2, 2}}})
+		style.Color, style.YAlign, style.Font.Size = colour, text.YTop, vg.Points(9)
+		p.Add(&plotter.Line{XYs: plotter.XYs{{X: at.X, Y: p.Y.Min}, at}, LineStyle: draw.LineStyle{Color: colour, Width: 0.5, Dashes: []vg.Length{2, 2}}})
 	}
-	labels.Offset.X = 2
+	labels.Offset = vg.Point{X: 2, Y: -belowTop}
 	p.Add(labels)
 }

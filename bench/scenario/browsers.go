@@ -23,6 +23,8 @@ type Browsers struct {
 	Accounts       string
 	CountsOnly     bool
 	RestartOne     bool
+
+	kept string // the folder in Accounts that PrepareData has chosen
 }
 
 const (
@@ -53,7 +55,7 @@ func (*Browsers) Name() string { return "browsers" }
 
 // Doc of the scenario.
 func (*Browsers) Doc() string {
-	return "a million browsers on one node, with simulated sockets; then nearly all leave at once"
+	return "many browsers on one node, with simulated sockets; then nearly all leave at once"
 }
 
 // Flags of the scenario.
@@ -64,7 +66,7 @@ func (b *Browsers) Flags(fs *flag.FlagSet) {
 	fs.DurationVar(&b.During, "during", time.Minute, "length of the phase of traffic")
 	fs.DurationVar(&b.Rest, "rest", 30*time.Second, "length of each step without messages, and of the traffic after the last session has left; the figures of a heartbeat need at least one")
 	fs.DurationVar(&b.Warm, "warm", 0, "measure nothing until the node has run this long, connecting included")
-	fs.StringVar(&b.Accounts, "accounts", "bench-accounts", "keep the accounts in this `directory` for later runs")
+	fs.StringVar(&b.Accounts, "accounts", "bench-accounts", "keep the accounts and their tokens in this `directory`, for later runs of the same command")
 	fs.BoolVar(&b.CountsOnly, "counts-only", false, "allow a late generator, for a test on a busy machine; the report notes it")
 	fs.BoolVar(&b.RestartOne, "restart-one", false, "with --nodes 3: in one more phase of traffic, one node gets SIGTERM and starts again")
 }
@@ -100,7 +102,7 @@ func (b *Browsers) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 		r.Note("--counts-only is given: the times may be those of the generator, not of the node")
 	}
 
-	tokens, err := os.Open(filepath.Join(b.Accounts, keptTokens))
+	tokens, err := os.Open(filepath.Join(b.kept, keptTokens))
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +209,11 @@ func (b *Browsers) measureIdle(ctx context.Context, w *World, r *report.Result) 
 		return err
 	}
 	f.Heartbeats = float64(after.load.Heartbeats - before.load.Heartbeats)
-	f.GarbagePerHeartbeat = (after.metrics[metricAllocated] - before.metrics[metricAllocated]) / max(f.Heartbeats, 1)
+	if f.Heartbeats > 0 {
+		f.GarbagePerHeartbeat = (after.metrics[metricAllocated] - before.metrics[metricAllocated]) / f.Heartbeats
+	} else {
+		r.Note("browsers.garbagePerHeartbeat is left out: no heartbeat fell into the rest; raise --rest")
+	}
 	if f.IdleHeapBytes, err = collectedHeap(ctx, w.env.Node); err != nil {
 		return err
 	}
@@ -224,7 +230,7 @@ func (b *Browsers) measureIdle(ctx context.Context, w *World, r *report.Result) 
 		return err
 	}
 	f.Hibernated, f.OpenChatBytes = after.metrics[metricAsleep], growth(r, "browsers.openChatBytes", withChats-f.IdleHeapBytes)/f.OpenChats
-	w.env.Printf("idle: %.0f MiB of heap, %.0f MiB with open chats, %.0f B of garbage a heartbeat", f.IdleHeapBytes/bytesPerMiB, withChats/bytesPerMiB, f.GarbagePerHeartbeat)
+	w.env.Printf("idle: %.0f MiB of heap, %.0f MiB with open chats", f.IdleHeapBytes/bytesPerMiB, withChats/bytesPerMiB)
 	return nil
 }
 

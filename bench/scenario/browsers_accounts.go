@@ -2,11 +2,13 @@ package scenario
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,8 +20,8 @@ import (
 // What Browsers keeps between runs. A run gets a copy of the data directory, so that it meets no
 // message of an earlier one.
 const (
-	keptData   = "browsers-data"
-	keptTokens = "browsers-tokens"
+	keptData   = "data"
+	keptTokens = "tokens"
 
 	accountBytes   = 400 // of a line with a name and a token, padded
 	accountsAtOnce = 20_000
@@ -28,6 +30,9 @@ const (
 	// A name begins with its Unix time in this base, which makes it about as long as a phone number.
 	nameTimeBase = 36
 )
+
+// keptName matches the folder of one command, and what release 0.7 has kept.
+var keptName = regexp.MustCompile(`^browsers-([0-9a-f]{16}|data|tokens)$`)
 
 // accountFile has the tokens, which would triple the generator's memory.
 type accountFile struct{ *os.File }
@@ -53,56 +58,57 @@ func (f accountFile) write(first int, users []target.User) error {
 	return err
 }
 
-// usable returns the number of accounts, or 0 if the first is too old.
-func (f accountFile) usable() (int, error) {
-	info, err := f.Stat()
-	if err != nil || info.Size() < accountBytes {
-		return 0, err
+// keptFolder returns the folder for the accounts of this command, and deletes those whose tokens expire soon.
+// Commands share no accounts, because a data directory remembers settings, a binary's feature level and unused accounts.
+func (b *Browsers) keptFolder(cfg target.SelfConfig) (string, error) {
+	entries, _ := os.ReadDir(b.Accounts) // MkdirAll reports a wrong path
+	for _, entry := range entries {
+		info, err := entry.Info()
+		if err == nil && keptName.MatchString(entry.Name()) && time.Since(info.ModTime()) > accountsLife {
+			if err := os.RemoveAll(filepath.Join(b.Accounts, entry.Name())); err != nil {
+				return "", err
+			}
+		}
 	}
-	name, _, err := f.read(0)
-	if err != nil {
-		return 0, err
-	}
-	stamp, _, _ := strings.Cut(name, "-")
-	made, err := strconv.ParseInt(stamp, nameTimeBase, 64)
-	if err != nil {
-		return 0, fmt.Errorf("%s is damaged; delete it", f.Name())
-	}
-	if time.Since(time.Unix(made, 0)) > accountsLife {
-		return 0, nil
-	}
-	return int(info.Size() / accountBytes), nil
+
+	flags := slices.DeleteFunc(slices.Clone(cfg.Extra), func(flag string) bool { return strings.HasPrefix(flag, "--loops=") })
+	command := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", cfg.Binary, flags, b.Sessions))
+	folder := filepath.Join(b.Accounts, fmt.Sprintf("browsers-%x", command[:8]))
+	return folder, os.MkdirAll(folder, 0o700)
 }
 
-// PrepareData makes the accounts that earlier runs have not left, and returns their data directory.
+// PrepareData makes the accounts that earlier runs of the same command have not left, and returns their data directory.
 func (b *Browsers) PrepareData(ctx context.Context, cfg target.SelfConfig, progress io.Writer) (data string, err error) {
-	if err := os.MkdirAll(b.Accounts, 0o700); err != nil {
+	if b.kept, err = b.keptFolder(cfg); err != nil {
 		return "", fmt.Errorf("accounts: %w", err)
 	}
-	file, err := os.OpenFile(filepath.Join(b.Accounts, keptTokens), os.O_RDWR|os.O_CREATE, 0o600)
+	fmt.Fprintf(progress, "note: the accounts and their tokens stay in %s, for later runs of this command; delete that folder when you are done\n", b.Accounts)
+	file, err := os.OpenFile(filepath.Join(b.kept, keptTokens), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", fmt.Errorf("accounts: %w", err)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 
-	accounts, data := accountFile{file}, filepath.Join(b.Accounts, keptData)
-	have, err := accounts.usable()
-	if err != nil || have >= b.Sessions {
-		return data, err
+	info, err := file.Stat()
+	if err != nil {
+		return "", fmt.Errorf("accounts: %w", err)
 	}
-	if have == 0 {
-		if err := errors.Join(file.Truncate(0), os.RemoveAll(data)); err != nil {
-			return "", err
-		}
+	data = filepath.Join(b.kept, keptData)
+	have := int(info.Size() / accountBytes) // an interrupted run may have left too few
+	if have >= b.Sessions {
+		return data, nil
 	}
 
 	// A directory that was made with one loop opens with any number.
 	flags := slices.Concat(cfg.Extra, []string{"--data=" + data, "--loops=1"})
-	node, err := target.Self(ctx, target.SelfConfig{Binary: cfg.Binary, Dir: cfg.Dir, Limited: true, Extra: flags})
+	node, err := target.Self(ctx, target.SelfConfig{Binary: cfg.Binary, Dir: cfg.Dir, Limited: true, Extra: flags, Died: cfg.Died})
 	if err != nil {
 		return "", err
 	}
-	return data, errors.Join(accounts.add(ctx, node, have, b.Sessions, progress), node.Close())
+	if err = (accountFile{file}).add(ctx, node, have, b.Sessions, progress); err == nil {
+		err = node.Terminate(ctx) // after a kill, each run would begin by replaying the log
+	}
+	return data, errors.Join(err, node.Close())
 }
 
 // add makes accounts in batches, so that an interruption keeps most of them.

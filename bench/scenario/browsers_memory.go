@@ -47,11 +47,9 @@ func (m *memoryWatch) check() error {
 	if len(m.node.Others) > 0 { // they may be restarting
 		return nil
 	}
-	p, err := machine.ReadProcess(m.node.About.PID)
-	if err != nil {
-		return target.ErrEnded // its simulated sockets stay open, so the clients do not notice
+	if p, err := machine.ReadProcess(m.node.About.PID); err == nil { // a node that has died ends the run itself
+		m.peak.Store(max(m.peak.Load(), p.Anonymous))
 	}
-	m.peak.Store(max(m.peak.Load(), p.Anonymous))
 	return nil
 }
 
@@ -60,9 +58,7 @@ func (m *memoryWatch) stop() error {
 	m.cancel()
 	err := <-m.ended
 	if errors.Is(err, errExhausted) {
-		for _, n := range m.node.All() {
-			err = errors.Join(err, n.Kill()) // a drain would take more memory
-		}
+		return errors.Join(err, m.node.KillAll()) // recording the end of every session would take more memory
 	}
 	return err
 }

@@ -34,7 +34,7 @@ func (*Large) Name() string { return "large" }
 
 // Doc of the scenario.
 func (*Large) Doc() string {
-	return "the traffic of phones on stores of 500 MB and 5 GB: how CPU, memory, erasure and a restart grow with the store (with --self)"
+	return "the traffic of phones on stores of several sizes: how CPU, memory, erasure and a restart grow with the store (with --self)"
 }
 
 // Flags of the scenario.
@@ -95,12 +95,10 @@ func (l *Large) checkSpace(dir string) error {
 }
 
 // Run measures once.
-func (l *Large) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
+func (l *Large) Run(ctx context.Context, env *Env) (*report.Result, error) {
 	if !env.Node.Own() || len(env.Node.Others) > 0 {
 		return nil, errors.New("it fills and kills one node of its own: use --self, without --nodes")
 	}
-	// An orderly stop would wait for compactions of a store that is about to be deleted.
-	defer func() { err = errors.Join(err, env.Node.KillAll()) }()
 	if err := l.checkSpace(env.Node.About.Data); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ type PhaseSpec struct {
 	// Drive of all workers together; From and To are set by Group.
 	Drive load.Drive
 	Group int
+	Chats string // see report.Phase
 	// Deliveries is how many the drive causes in a second, where that is known.
 	Deliveries float64
 	// Part of each worker's flows, by number; all of them if empty.
@@ -70,7 +71,7 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 
 	// The figures are read even if ctx has ended.
 	reading := context.WithoutCancel(ctx)
-	after, readErr := w.sample(reading)
+	after, readErr := w.lastSample(ctx)
 	readErr = errors.Join(readErr, w.halt(reading))
 	if readErr != nil {
 		return p, cmp.Or(err, readErr)
@@ -80,7 +81,7 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 	w.env.vet(&before, &after)
 	p = phase(before, after, seen)
 	p.Name, p.Offered, p.OfferedVisits, p.Overload = s.Name, s.Drive.Rate, s.Drive.Visits, s.Overload
-	p.OfferedDeliveries, p.Beside = s.Deliveries, w.env.Side != nil
+	p.OfferedDeliveries, p.Chats, p.Beside = s.Deliveries, s.Chats, w.env.Side != nil
 	p.Step = s.Drive.Rate+s.Drive.Visits > 0 && !s.Trial
 	if err == nil {
 		halted := time.Now()
@@ -88,11 +89,15 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (p report.Phase, err e
 		p.SettleSeconds = time.Since(halted).Seconds()
 	}
 	replies, readErr := w.fleet.All(reading, load.Order{Report: true})
+	if err != nil && errors.Is(context.Cause(ctx), target.ErrEnded) { // the open messages will never arrive, so they have no latency
+		replies, warm = nil, nil
+	}
 	latencies(&p, load.Merge(replies))
 	if p.Step && continuesRamp {
 		all := load.Merge(append(warm, replies...))
 		p.WithWarmUp = &report.Latencies{
 			SentMs: all.Sent.Quantiles(), DeliverMs: all.Delivered.Quantiles(), ReceiptMs: all.Receipted.Quantiles(), VisitMs: all.Visit.Quantiles(),
+			AttemptMs: all.Attempt.Quantiles(),
 		}
 	}
 

@@ -38,7 +38,7 @@ func (*Million) Name() string { return "million" }
 
 // Doc of the scenario.
 func (*Million) Doc() string {
-	return "up to a million real sockets on a local cluster of its own, then one message to each"
+	return "very many real sockets on a local cluster of its own, then one message to each"
 }
 
 // Flags of the scenario.

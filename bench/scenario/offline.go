@@ -162,6 +162,7 @@ func (w *World) drain(ctx context.Context, group, messages int) (report.Phase, e
 // crash kills the node, starts it again, and returns the time from the start of
 // the process to ready.
 func (w *World) crash(ctx context.Context) (float64, error) {
+	w.env.timeline.markStop(w.env.Node)
 	if err := w.env.Node.Kill(); err != nil {
 		return 0, err
 	}

@@ -36,7 +36,10 @@ func Outline(s Scenario, fs *flag.FlagSet, nodes int) (what string, takes time.D
 	if h, ok := s.(*Hostile); ok {
 		phases = 2 * h.Rounds * len(h.attacks())
 	}
-	return s.Doc(), times(phases, warm+during) + 4*rest + times(sessions, time.Millisecond) + times(setupMinutes[s.Name()], time.Minute)
+	if what = s.Doc(); sessions > 0 {
+		what += fmt.Sprintf(".\nIt connects %s sessions", report.Number(float64(sessions)))
+	}
+	return what, times(phases, warm+during) + 4*rest + times(sessions, time.Millisecond) + times(setupMinutes[s.Name()], time.Minute)
 }
 
 // With default flags: the phases of the scenarios that have several, and the minutes of work outside phases.

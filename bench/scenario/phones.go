@@ -301,7 +301,7 @@ func publishTraffic(r *report.Result, p report.Phase) {
 // ramp runs one phase for each rate, and returns the last.
 func (p *Phones) ramp(ctx context.Context, w *phoneWorld, r *report.Result, name, chats string) (last report.Phase, err error) {
 	for i, rate := range p.Ramp {
-		s := PhaseSpec{Name: name, Drive: w.traffic(chats, rate), Overload: p.hasRestarts(), Unsettled: i < len(p.Ramp)-1}
+		s := PhaseSpec{Name: name, Chats: chats, Drive: w.traffic(chats, rate), Overload: p.hasRestarts(), Unsettled: i < len(p.Ramp)-1}
 		if chats != awayChats {
 			s.Deliveries = rate
 		}

@@ -22,7 +22,7 @@ func (*Recover) Name() string { return "recover" }
 
 // Doc of the scenario.
 func (*Recover) Doc() string {
-	return "kill -9 under load with a million messages stored: the time to ready, and that all is there (with --self)"
+	return "kill -9 under load with many messages stored: the time to ready, and that all is there (with --self)"
 }
 
 // Flags of the scenario.

@@ -21,7 +21,7 @@ func (p *Phones) measureRestart(ctx context.Context, w *phoneWorld, r *report.Re
 	untimed := *p
 	untimed.During = 0
 	return w.whileRestarting(ctx, w.env.Node.All(), r, quiet, func(s PhaseSpec) (report.Phase, error) {
-		s.Drive = w.traffic(chats, p.Rate)
+		s.Chats, s.Drive, s.Deliveries = chats, w.traffic(chats, p.Rate), quiet.OfferedDeliveries
 		return untimed.measure(ctx, w, r, s)
 	})
 }
@@ -70,21 +70,22 @@ func (e *Env) restartInTurn(ctx context.Context, nodes []*target.Node, figures *
 
 	began := time.Now()
 	var moved, stopSeconds float64
-	for i, n := range nodes {
+	for _, n := range nodes {
 		held, _, err := e.connections(ctx, n)
 		if err != nil {
 			return err
 		}
+		e.timeline.markStop(n)
 		took, err := restart(ctx, n)
 		if err != nil {
-			return fmt.Errorf("restart of node %d: %w", i+1, err)
+			return fmt.Errorf("restart of %s: %w", n.Name(), err)
 		}
 		_, shares, err := e.connections(ctx, n)
 		if err != nil {
 			return err
 		}
 
-		e.Printf("node %d has restarted; it took %.1f s to stop with %.0f connections", i+1, took.Seconds(), held)
+		e.Printf("%s has restarted; it took %.1f s to stop with %.0f connections", n.Name(), took.Seconds(), held)
 		moved, stopSeconds = moved+held, stopSeconds+took.Seconds()
 		figures.MostShares = max(figures.MostShares, shares)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
 )
 
 // salvageWithin bounds the reading of figures after a run has been disturbed.
@@ -15,6 +16,20 @@ const salvageWithin = 3 * time.Second
 
 // ErrInterrupted stands for whatever has failed because of Ctrl-C or SIGTERM.
 var ErrInterrupted = errors.New("a signal has ended the run")
+
+// deathKnownWithin is how much later than its clients the bench may learn that a node has died.
+const deathKnownWithin = time.Second / 4
+
+// Cause returns what has ended ctx, if a step of a run has failed because of that, and otherwise the step's error.
+func Cause(ctx context.Context, err error) error {
+	if err == nil || pass(ctx, deathKnownWithin) == nil {
+		return err
+	}
+	if cause := context.Cause(ctx); errors.Is(cause, target.ErrEnded) || errors.Is(cause, ErrOtherSideEnded) {
+		return cause
+	}
+	return ErrInterrupted
+}
 
 // Run runs a scenario once, and records its timeline. If the scenario ends early, Run returns the
 // error together with what was measured until then, which is nil if that is nothing.
@@ -28,16 +43,13 @@ func (e Env) Run(ctx context.Context, s Scenario) (*report.Result, error) {
 	}
 	seconds := e.timeline.stop()
 
-	if err != nil {
-		if ctx.Err() != nil {
-			err = ErrInterrupted
-		}
+	if err = Cause(ctx, err); err != nil {
 		if r = e.result; r == nil || len(r.Phases)+len(seconds) == 0 && ctx.Err() == nil {
 			return nil, err
 		}
 		e.endEarly(r, err)
 	}
-	r.Timeline = seconds
+	r.Timeline, r.Stops, r.SetupMessages = seconds, e.timeline.stops, e.timeline.setup
 	r.DropUndefined()
 	return r, err
 }
@@ -55,7 +67,7 @@ func (e *Env) endEarly(r *report.Result, why error) {
 	r.Account(r.Tally.Plus(e.unaudited.Tally))
 	describeClients(r, e.unaudited)
 	if n := e.unaudited.Open; n > 0 {
-		r.Note("%d messages were still under way, and are not checked", n)
+		r.Note("%d messages were still under way, and are not checked; in any latency, they count with their wait so far", n)
 	}
 	for i := range r.Phases {
 		judge(r, &r.Phases[i])

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -58,6 +59,19 @@ func (w *World) sample(ctx context.Context) (s sample, err error) {
 	return s, err
 }
 
+// lastSample is sample for the end of a phase. Once ctx has ended, it waits only briefly for the server.
+func (w *World) lastSample(ctx context.Context) (s sample, err error) {
+	brief, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(salvageWithin, cancel) })()
+	if s, err = w.env.look(brief); err != nil && brief.Err() == nil {
+		return s, err
+	}
+	s.load, err = w.status(context.WithoutCancel(ctx))
+	s.at = time.Now()
+	return s, err
+}
+
 // look samples the server and the machine. A server that does not answer is no error.
 func (e *Env) look(ctx context.Context) (s sample, err error) {
 	s.elsewhere = !e.Node.Here
@@ -66,9 +80,6 @@ func (e *Env) look(ctx context.Context) (s sample, err error) {
 		if err = e.readServer(ctx, &s); err != nil {
 			err = e.readServer(ctx, &s)
 		}
-	}
-	if ctx.Err() != nil {
-		return s, ctx.Err()
 	}
 	if err != nil {
 		s.unknown = "a node did not answer a read of /metrics"
@@ -79,7 +90,7 @@ func (e *Env) look(ctx context.Context) (s sample, err error) {
 
 	s.system, err = machine.ReadSystem()
 	s.at = time.Now()
-	return s, err
+	return s, cmp.Or(ctx.Err(), err)
 }
 
 // metricsTimeout keeps a running node that hangs from holding up a phase. The bench's own may be overloaded on purpose.

@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/load/latency"
 	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
 )
 
 // Lines is how the seconds of a run are printed.
@@ -40,6 +41,8 @@ type timeline struct {
 	began   time.Time // of the first phase
 	server  string    // for the next line
 	moments []report.Moment
+	stops   []report.Stop
+	setup   uint64 // messages accepted before the first phase
 }
 
 func startTimeline(out io.Writer, lines Lines) *timeline {
@@ -70,12 +73,12 @@ func (t *timeline) enter(w *World, stage string, isPhase bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	first := isPhase && t.began.IsZero()
-	if first {
-		t.began = time.Now()
-	}
 	if first || t.world != w {
 		t.world = w
 		t.last, _ = t.read() // what came before belongs to no second
+	}
+	if first {
+		t.began, t.setup = time.Now(), t.last.Tally.Accepted
 	}
 	if t.stage != stage {
 		t.stage, t.seconds = stage, 0
@@ -101,6 +104,13 @@ func (t *timeline) worstP99(stage string) (ms float64) {
 		}
 	}
 	return ms
+}
+
+// markStop records that the bench stops a node now.
+func (t *timeline) markStop(n *target.Node) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.stops = append(t.stops, report.Stop{At: time.Since(t.began).Round(time.Millisecond).Seconds(), Node: n.Name()})
 }
 
 func (t *timeline) showServer(cores float64) {

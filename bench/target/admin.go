@@ -306,6 +306,9 @@ func (a *Admin) askFor(ctx context.Context, names []string, devices int) ([]*Use
 			Error *struct{ Code, Message string }
 		}
 	}
+	if ctx.Err() != nil { // these users are not asked for, and so need no deleting
+		return nil, ctx.Err()
+	}
 	if err := a.do(ctx, http.MethodPost, "/v1/users:bulk", ask, &made); err != nil {
 		if !isRefusal(err) { // some may exist now
 			a.made.addUsers(names...)

@@ -3,6 +3,7 @@ package target
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -34,10 +35,11 @@ func Concurrently(ctx context.Context, n int, call func(i int) error) error {
 	return cmp.Or(errs...)
 }
 
+// retry does not repeat a call that has timed out, because its node hangs.
 func retry(ctx context.Context, call func() error) error {
 	for try := 0; ; try++ {
 		err := call()
-		if err == nil || isRefusal(err) || try == callRetries {
+		if err == nil || isRefusal(err) || errors.Is(err, context.DeadlineExceeded) || try == callRetries {
 			return err
 		}
 		select {

@@ -113,6 +113,7 @@ func (n *Node) Join(ctx context.Context) error {
 	if n.own == nil || n.own.next.Binary == "" {
 		return errors.New("target: only a cluster started by the bench itself may grow: use --self --nodes 3")
 	}
+	n.own.next.earlier = len(n.All())
 	other, err := Self(ctx, n.own.next)
 	if err == nil {
 		n.Others = append(n.Others, other)

@@ -14,22 +14,6 @@ func (n *Node) StartGateway(ctx context.Context) (*Node, error) {
 	}
 	cfg := n.own.next
 	cfg.Extra = append(slices.Clone(cfg.Extra), "--roles", "gateway")
+	cfg.earlier = len(n.All())
 	return Self(ctx, cfg)
-}
-
-// KillAll kills the nodes of our own cluster, which is much faster than draining their sessions.
-// Close still reports those that had ended by themselves.
-func (n *Node) KillAll() (err error) {
-	if n.own == nil {
-		return errNotOwn
-	}
-	select {
-	case <-n.own.ended:
-	default:
-		err = n.Kill()
-	}
-	for _, other := range n.Others {
-		err = errors.Join(err, other.KillAll())
-	}
-	return err
 }

@@ -2,6 +2,7 @@ package target
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -36,14 +37,17 @@ func (m *Made) addGroup(id, ownerToken string) {
 // Remember adds all users and groups that are created from now on to m.
 func (n *Node) Remember(m *Made) { n.made = m }
 
-// One call, and so one entry of the audit log, deletes what a default run of peak has made.
 const (
-	dropUsersMax = 250_000
+	// dropUsersMax fit into 1 MiB, which is all that a server of release 0.7 takes. Each call is one entry of the audit log.
+	dropUsersMax = 30_000
 	dropTimeout  = time.Hour
 )
 
 // DeleteGroups has the owners delete the groups of m, which takes no entry of the audit log.
 func (n *Node) DeleteGroups(ctx context.Context, m *Made) error {
+	if err := n.as("").readySoon(ctx); errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
 	return Concurrently(ctx, len(m.Groups), func(i int) error {
 		return n.as(m.ownerTokens[i]).remove(ctx, "/v1/groups/"+url.PathEscape(m.Groups[i]))
 	})
@@ -52,13 +56,16 @@ func (n *Node) DeleteGroups(ctx context.Context, m *Made) error {
 // DeleteUsers deletes the users of m, with their uploads. It uses any node that answers.
 func (n *Node) DeleteUsers(ctx context.Context, m *Made) error {
 	for users := range slices.Chunk(m.Users, dropUsersMax) {
-		err := retry(ctx, func() error {
-			patient := *n.bestAdmin(ctx)
+		var admin *Admin
+		err := retry(ctx, func() (err error) {
+			if admin, err = n.bestAdmin(ctx); err != nil {
+				return err
+			}
+			patient := *admin
 			patient.http = &http.Client{Transport: patient.http.Transport, Timeout: dropTimeout}
 			return patient.do(ctx, http.MethodPost, "/v1/bench-users:drop", map[string]any{"users": users}, nil)
 		})
 		if status := statusOf(err); status == http.StatusNotFound || status == http.StatusMethodNotAllowed { // release 0.6 or earlier
-			admin := n.bestAdmin(ctx)
 			err = Concurrently(ctx, len(users), func(i int) error { return admin.remove(ctx, "/v1/users/"+url.PathEscape(users[i])+"?media=true") })
 		}
 		if err != nil {
@@ -76,22 +83,25 @@ func (a *Admin) remove(ctx context.Context, path string) error {
 	return nil
 }
 
-// readyWithin is how long a node that hangs can delay the choice of another.
-const readyWithin = 5 * time.Second
+// readySoon is Ready for a node that may hang.
+func (a *Admin) readySoon(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return a.Ready(ctx)
+}
 
 // bestAdmin returns the admin client of a node that is ready, or else of one that answers.
-func (n *Node) bestAdmin(ctx context.Context) *Admin {
-	best := n.Admin
-	for _, node := range append([]*Node{n}, n.Others...) {
-		asking, cancel := context.WithTimeout(ctx, readyWithin)
-		err := node.Ready(asking)
-		cancel()
-		if err == nil {
-			return node.Admin
+func (n *Node) bestAdmin(ctx context.Context) (best *Admin, err error) {
+	for _, node := range n.All() {
+		if err = node.readySoon(ctx); err == nil {
+			return node.Admin, nil
 		}
 		if statusOf(err) != 0 {
 			best = node.Admin
 		}
 	}
-	return best
+	if best == nil {
+		return nil, err
+	}
+	return best, nil
 }

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load/endpoint"
@@ -41,6 +42,7 @@ type Node struct {
 
 // own is the process of a node that was started here.
 type own struct {
+	name    string
 	binary  string
 	args    []string
 	env     []string
@@ -48,7 +50,8 @@ type own struct {
 	dir     string
 	ports   Ports
 	log     *os.File
-	known   bool // the caller knows that the process has ended, from Kill or Start
+	died    func(error) // see SelfConfig.Died
+	asked   atomic.Bool // the bench has told the process to end
 	process *exec.Cmd
 	ended   chan struct{}
 	next    SelfConfig // of a node that joins; none if there is no cluster
@@ -74,13 +77,16 @@ type SelfConfig struct {
 	Limited bool
 	// TLS gives the node a self-signed certificate for clients.
 	TLS bool
+	// Died, if set, is called with an ErrEnded as soon as a node of the cluster ends unasked.
+	Died func(error)
 
+	earlier int    // nodes of its cluster
 	network string // see Node.Network
 }
 
 // Self starts a node with a data directory of its own.
 func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
-	o, address, err := newOwn(cfg.Binary, cfg.Dir)
+	o, address, err := newOwn(fmt.Sprint("node ", cfg.earlier+1), cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -109,10 +115,10 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 	return n, nil
 }
 
-// newOwn prepares a directory in parent, a log and a client address for a process.
-func newOwn(binary, parent string) (o *own, address string, err error) {
-	o = &own{binary: binary}
-	if o.dir, err = os.MkdirTemp(parent, "rookery-bench-"); err != nil {
+// newOwn prepares a directory, a log and a client address for a process.
+func newOwn(name string, cfg SelfConfig) (o *own, address string, err error) {
+	o = &own{name: name, binary: cfg.Binary, died: cfg.Died}
+	if o.dir, err = os.MkdirTemp(cfg.Dir, "rookery-bench-"); err != nil {
 		return nil, "", fmt.Errorf("target: %w", err)
 	}
 	if address, err = o.ports.Reserve(); err != nil {
@@ -193,6 +199,9 @@ func (n *Node) as(token string) *Admin {
 // Own reports whether the node was started here, so that it may be killed.
 func (n *Node) Own() bool { return n.own != nil }
 
+// Name says which of our own nodes this is, such as "node 2".
+func (n *Node) Name() string { return n.own.name }
+
 // AddFlags adds flags of serve for the next Start of a node of our own.
 func (n *Node) AddFlags(flags ...string) {
 	n.own.args = append(n.own.args, flags...)
@@ -239,7 +248,6 @@ func (n *Node) Start(ctx context.Context) error {
 		}
 		select {
 		case <-n.own.ended:
-			n.own.known = true
 			return n.own.endError()
 		case <-ctx.Done():
 			return fmt.Errorf("target: the node did not get ready: %w", err)
@@ -258,17 +266,20 @@ func (o *own) start() error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("target: start the node: %w", err)
 	}
-	ended := make(chan struct{})
+	o.process, o.ended = cmd, make(chan struct{})
+	o.asked.Store(false)
 	go func() {
+		defer close(o.ended)
 		_ = cmd.Wait() // a node that was killed ends with an error
-		close(ended)
+		if !o.asked.Load() && o.died != nil {
+			o.died(o.endError())
+		}
 	}()
-	o.process, o.ended, o.known = cmd, ended, false
 	return nil
 }
 
 // ErrEnded means that a node of our own has ended although the bench did not stop it.
-var ErrEnded = errors.New("target: the node ended")
+var ErrEnded = errors.New("ended")
 
 // logMark starts each line of an error that quotes a node's log.
 const logMark = "\n  log: "
@@ -280,74 +291,71 @@ func SplitLog(text string) (rest, log string) {
 	return quotedLog.ReplaceAllString(text, ""), strings.Join(quotedLog.FindAllString(text, -1), "")
 }
 
-// endError describes a process that has ended in one line, and quotes its log below that.
+// endError describes a process that has ended in one line, and quotes the rest of its reason below that.
 func (o *own) endError() error {
-	tail := strings.TrimSpace(o.logTail())
-	lines, why := strings.Split(tail, "\n"), ""
-	if crash.MatchString(tail) {
-		why = ": " + lines[0]
-	} else if o.process.ProcessState.Exited() { // a process that is killed logs no reason
-		why = ": " + lines[len(lines)-1]
+	why := strings.ReplaceAll(o.lastWords(), "\n", logMark)
+	if why != "" {
+		why = ": " + why
 	}
-	return fmt.Errorf("%w with %v%s%s", ErrEnded, o.process.ProcessState, why, logMark+strings.Join(lines, logMark))
+	return fmt.Errorf("%s (process %d) %w with %v%s", o.name, o.process.Process.Pid, ErrEnded, o.process.ProcessState, why)
 }
 
-// logTail returns the end of the node's log, or the start of a Go crash report.
-func (o *own) logTail() string {
+// fatal begins a crash report of Go, or the error with which the command ends.
+var fatal = regexp.MustCompile(`(?m)^(panic|fatal error|rookery): `)
+
+// lastWords returns the reason that the process has logged for its end. One that was killed has logged none.
+func (o *own) lastWords() string {
+	const most = 2000
 	text, err := os.ReadFile(o.log.Name())
 	if err != nil {
 		return err.Error()
 	}
-	const most = 2000
-	from := max(0, len(text)-most)
-	if at := crash.FindIndex(text); at != nil {
+	log := strings.TrimSpace(string(text))
+	from := strings.LastIndexByte(log, '\n') + 1
+	if at := fatal.FindStringIndex(log); at != nil {
 		from = at[0]
+	} else if o.process.ProcessState.ExitCode() <= 0 {
+		return ""
 	}
-	return string(text[from:min(from+most, len(text))])
+	return log[from:min(from+most, len(log))]
 }
-
-var crash = regexp.MustCompile(`(?m)^(panic|fatal error): `)
 
 // Kill ends a node of our own as a crash does, kill -9, and waits until it has gone.
 func (n *Node) Kill() error {
 	if n.own == nil {
 		return errNotOwn
 	}
+	n.own.asked.Store(true)
 	if err := n.own.process.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("target: kill the node: %w", err)
 	}
 	<-n.own.ended
-	n.own.known = true
 	return nil
 }
 
-// stopTimeout is how long a node may take to stop: it may have had a million sessions.
-const stopTimeout = 3 * time.Minute
+// KillAll kills the nodes of our own cluster.
+func (n *Node) KillAll() (err error) {
+	for _, node := range n.All() {
+		err = errors.Join(err, node.Kill())
+	}
+	return err
+}
 
-// Close stops our own node and removes its directory; it leaves any other node alone. If the node
-// has failed, the error quotes its log.
+// Close kills our own nodes, whose data nobody needs, and removes their directories. It leaves any other node alone.
 func (n *Node) Close() error {
 	n.Admin.http.CloseIdleConnections()
 	if n.rest != nil {
 		n.rest.CloseIdleConnections()
 	}
 	var errs []error
+	if n.own != nil && n.own.process != nil {
+		errs = append(errs, n.KillAll())
+	}
 	for _, other := range n.Others {
 		errs = append(errs, other.Close())
 	}
 	if n.own == nil {
 		return nil
-	}
-	if n.own.process != nil {
-		_ = n.own.process.Process.Signal(os.Interrupt) // it may have ended
-		select {
-		case <-n.own.ended:
-			if !n.own.process.ProcessState.Success() && !n.own.known { // the log goes with the directory
-				errs = append(errs, n.own.endError())
-			}
-		case <-time.After(stopTimeout):
-			errs = append(errs, errors.New("target: the node did not end when asked to"), n.Kill())
-		}
 	}
 	if n.own.network != nil {
 		errs = append(errs, n.own.network.Close())

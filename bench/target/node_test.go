@@ -3,43 +3,36 @@
 package target
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// A node's log is removed with its directory, so Close is the last chance to report why it failed.
-func TestCloseReportsAFailure(t *testing.T) {
-	for name, c := range map[string]struct {
-		script string
-		killed bool
-		want   string
-	}{
-		"ended well":        {script: "true"},
-		"killed on purpose": {script: "kill -STOP $$", killed: true},
-		"killed by another": {script: "echo so far; kill -9 $$", want: "signal: killed\n  log: so far"},
-		"crashed":           {script: "echo before; echo 'panic: why'; seq 5000; exit 2", want: "exit status 2: panic: why"},
+// A node that ends unasked is reported at once, with its reason and without the rest of its log. Close ends one that hangs.
+func TestDeathIsReported(t *testing.T) {
+	for script, want := range map[string]string{
+		"kill -STOP $$":            "",
+		"echo Welcome":             "ended with exit status 0",
+		"echo Welcome; kill -9 $$": "ended with signal: killed",
+		"echo Welcome; echo 'rookery: one'; echo two; exit 1": "ended with exit status 1: rookery: one\n  log: two",
+		"echo Welcome; echo 'panic: why'; seq 5000; exit 2":   "ended with exit status 2: panic: why\n  log: 1",
 	} {
-		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
-			log, err := os.Create(filepath.Join(dir, "log"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			n := &Node{Admin: NewAdmin("nowhere:1"), own: &own{binary: "sh", dir: dir, log: log, args: []string{"-c", c.script}}}
-			if err := n.own.start(); err != nil {
-				t.Fatal(err)
-			}
-			if c.killed {
-				if err := n.Kill(); err != nil {
-					t.Fatal(err)
-				}
-			}
-			<-n.own.ended
-			if err := n.Close(); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-				t.Errorf("got %v, want %q", err, c.want)
-			}
-		})
+		got := ""
+		o, _, err := newOwn("node 2", SelfConfig{Binary: "sh", Dir: t.TempDir(), Died: func(err error) { got = err.Error() }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.args = []string{"-c", script}
+		if err := o.start(); err != nil {
+			t.Fatal(err)
+		}
+		if want != "" {
+			<-o.ended
+		}
+		if err := (&Node{Admin: NewAdmin("nowhere:1"), own: o}).Close(); err != nil {
+			t.Error(err)
+		}
+		if strings.HasPrefix(got, "node 2 (process ") != (want != "") || !strings.Contains(got, want) || strings.Contains(got, "Welcome") {
+			t.Errorf("%s: got %.200q, want %q", script, got, want)
+		}
 	}
 }

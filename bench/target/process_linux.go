@@ -11,7 +11,7 @@ import (
 // the child, and Go only ends threads that a goroutine has locked.
 func dieWithUs(cmd *exec.Cmd) {
 	// A group of its own: a Ctrl-C at the terminal is for the bench, which then
-	// ends the node in order.
+	// saves its figures before it ends the node.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 

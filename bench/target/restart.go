@@ -20,6 +20,7 @@ func (n *Node) Terminate(ctx context.Context) error {
 	if n.own == nil {
 		return errNotOwn
 	}
+	n.own.asked.Store(true)
 	if err := n.own.process.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("target: stop the node: %w", err)
 	}
@@ -29,7 +30,6 @@ func (n *Node) Terminate(ctx context.Context) error {
 		return ctx.Err()
 	case <-n.own.ended:
 	}
-	n.own.known = true
 	if !n.own.process.ProcessState.Success() {
 		return n.own.endError()
 	}

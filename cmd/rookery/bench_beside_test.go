@@ -48,7 +48,7 @@ func TestBenchBesideABrokenBinary(t *testing.T) {
 	args := []string{"bench", "pairs", "--self", "--users", "2", "--serve-flag", "--shards=1", "--dir", t.TempDir(), "--allow-tmpfs", "--beside", other}
 	code := run(t.Context(), args, streams{strings.NewReader(""), &bytes.Buffer{}, progress})
 	said, err := os.ReadFile(progress.Name())
-	if code != 1 || !strings.Contains(string(said), "--beside "+other+": target: the node ended with exit status 2: unknown flag") {
+	if code != 1 || !strings.Contains(string(said), "--beside "+other+": node 1") || !strings.Contains(string(said), "ended with exit status 2: unknown flag") {
 		t.Errorf("exit code %d, %v\n%s", code, err, said)
 	}
 	if strings.Contains(string(said), "devices made") {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/target"
@@ -62,6 +63,63 @@ func TestBenchInterrupted(t *testing.T) {
 	code, r, said := benchExit(t, " cores\n", "pairs", "--verbose", "--self", "--serve-flag", "--shards=4", "--users", "10", "--windows", "none", "--open", "50", "--warm", "0s", "--during", "1h")
 	if code != 1 || r.Incomplete == "" || r.Valid || r.Failed() != nil || len(r.Timeline) == 0 || len(r.Phases) != 1 || r.Phases[0].Messages == 0 || r.DeliverMs == nil {
 		t.Errorf("code %d, %+v\n%s", code, r, said)
+	}
+}
+
+// signalNode returns a function that reads the bench's output, and sends a signal to its node at the first line that has at.
+func signalNode(t *testing.T, signal, at string) func(text string) (sent bool) {
+	var pid string
+	return func(text string) bool {
+		if _, rest, found := strings.Cut(text, ", process "); found {
+			pid = strings.TrimSpace(rest)
+		}
+		if pid == "" || !strings.Contains(text, at) {
+			return false
+		}
+		if err := exec.Command("sh", "-c", "kill -$0 $1", signal, pid).Run(); err != nil {
+			t.Error(err)
+		}
+		pid = ""
+		return true
+	}
+}
+
+// A run of an hour ends when its node dies, and when it is interrupted while the node hangs. Neither meets a bound.
+func TestBenchEndsWithoutItsNode(t *testing.T) {
+	t.Parallel()
+	if testing.Short() || !poll.Supported {
+		t.Skip("starts a node")
+	}
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("whsec_"+strings.Repeat("0123abcd", 6)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const patience = 2 * time.Minute // that of one call to a node that hangs
+	for signal, want := range map[string]string{"KILL": ") ended with signal: killed", "STOP": "a signal has ended the run"} {
+		began := time.Now()
+		ctx, interrupt := context.WithTimeout(t.Context(), patience)
+		defer interrupt()
+		send := signalNode(t, signal, " cores\n")
+		said := &watchedOutput{seen: func(text string) {
+			if send(text) && signal == "STOP" {
+				interrupt()
+			}
+		}}
+
+		var out bytes.Buffer
+		args := strings.Fields(`bench pairs --self --verbose --serve-flag --shards=4 --allow-tmpfs --disk-probe 0 --users 10 --windows none --open 50
+			--warm 0s --during 1h --require missing==0 --json - --serve-flag --webhook-url=http://me:hunter2@127.0.0.1:1/`)
+		code := run(ctx, append(args, "--serve-flag", "--webhook-secret-file="+secret), streams{strings.NewReader(""), &out, said})
+		var r report.Result
+		if err := json.Unmarshal(out.Bytes(), &r); err != nil {
+			t.Fatalf("%v\n%s", err, said)
+		}
+		if code != 1 || !strings.HasSuffix(r.Incomplete, want) || time.Since(began) > patience || len(r.Met) > 0 || (r.DeliverMs == nil) != (signal == "KILL") {
+			t.Errorf("%s: code %d, met %q\n%s", signal, code, r.Met, said)
+		}
+		if strings.Contains(out.String()+said.String(), "hunter2") {
+			t.Errorf("the password of a URL is in the JSON or in this:\n%s", said)
+		}
 	}
 }
 
@@ -183,7 +241,7 @@ func TestBenchCompareRequires(t *testing.T) {
 // One command restarts three nodes with TLS under traffic, accounts for every message, and reports the figures.
 func TestBenchRollingRestart(t *testing.T) {
 	r, _ := benchRun(t, "peak", "--nodes", "3", "--rolling-restart", "--users", "90", "--accounts", "200", "--history", "0", "--rate", "20", "--connects", "1", "--warm", "0s", "--during", "1s")
-	if len(r.Phases) != 2 || r.Restart.MovedPerSecond == 0 || r.Restart.WorstP99Ms == 0 || r.Restart.MostShares < 1 {
+	if len(r.Phases) != 2 || r.Phases[1].Chats != "mixed" || len(r.Stops) != 3 || r.Restart.MovedPerSecond == 0 || r.Restart.WorstP99Ms == 0 || r.Restart.MostShares < 1 {
 		t.Errorf("%d phases, %+v", len(r.Phases), r.Restart)
 	}
 }

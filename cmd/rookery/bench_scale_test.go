@@ -2,6 +2,7 @@ package main
 
 import (
 	"runtime"
+	"strings"
 	"testing"
 )
 
@@ -34,5 +35,19 @@ func TestBenchClosesOnReceipt(t *testing.T) {
 	r, _ := benchRun(t, "pairs", "--users", "4", "--closes", "receipt", "--windows", "1", "--open", "0", "--warm", "0s", "--during", "2s")
 	if n := r.Tally; r.Closes != "receipt" || n.Sent <= 4 || n.Receipts < n.Sent {
 		t.Errorf("closes on %q: %+v", r.Closes, n)
+	}
+}
+
+// The accounts that browsers keeps bring no setting of an earlier run. A rest without a heartbeat has no figure for one.
+func TestBenchBrowsersForgetsEarlierRuns(t *testing.T) {
+	t.Parallel()
+	args := []string{"browsers", "--accounts", t.TempDir(), "--sessions", "100", "--rest", "10ms", "--during", "100ms", "--serve-flag", "--hibernate-after=1s"}
+	first, progress := benchRun(t, append(args, "--serve-flag", "--history=1d")...)
+	second, _ := benchRun(t, args...)
+	if !first.Node.History || second.Node.History || !strings.Contains(progress, "tokens stay in "+args[2]) {
+		t.Errorf("history is %v in the first run, and %v in the second\n%s", first.Node.History, second.Node.History, progress)
+	}
+	if b := second.Browsers; b.Heartbeats == 0 && b.GarbagePerHeartbeat != 0 {
+		t.Errorf("%+v", b)
 	}
 }
