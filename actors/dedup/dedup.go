@@ -143,9 +143,10 @@ func (d *Device) MarkDecided(m *nodepb.Send) bool {
 }
 
 // MarkDuplicate is MarkDecided for a send that Find has found. It returns the mutation
-// that stores the new position among the rows of actor id, or nil.
+// that stores the new position among the rows of actor id, or nil. A device that has only repeated
+// the sends of others has no rows, so its position stays in memory, as after a refusal.
 func (d *Device) MarkDuplicate(id string, m *nodepb.Send) *storepb.Mutation {
-	if !d.MarkDecided(m) {
+	if moved := d.MarkDecided(m); !moved || d.accepted == 0 {
 		return nil
 	}
 	row, err := mailbox.RowOf(id, mailbox.Sender, mailbox.SenderSuffix(m.GetOrigin().GetUser(), d.number), d.fill(&storepb.Sender{}))

@@ -62,38 +62,57 @@ func (s *Sender) List(level feature.Level) *storepb.SendersRow {
 	return list
 }
 
-// Lookup names what must be read before Device.Find.
+// Lookup names what must be read before Sender.Find.
 type Lookup struct {
-	user   string
-	device uint32
-	id     uint64
+	user    string
+	devices deviceRange
+	id      uint64
 }
 
 // LookupOf returns the Lookup for a send.
 func LookupOf(m *nodepb.Send) Lookup {
-	return Lookup{m.GetOrigin().GetUser(), deviceOf(m), rank([16]byte(m.GetId()))}
+	return Lookup{m.GetOrigin().GetUser(), devicesSharing(m), rank([16]byte(m.GetId()))}
 }
 
 // Knows reports whether Read would read nothing.
 func (s *Sender) Knows(l Lookup) bool {
+	for i := range l.devices.count {
+		if !s.knowsDevice(l.devices.first+i, l.id) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Sender) knowsDevice(number uint32, id uint64) bool {
 	for i := range s.devices {
-		if d := &s.devices[i]; d.number == l.device {
-			return d.unread == 0 || d.ranked && l.id > d.highest
+		if d := &s.devices[i]; d.number == number {
+			return d.unread == 0 || d.ranked && id > d.highest
 		}
 	}
 	return s.complete
 }
 
-// Read reads the sending device if it is not in memory. It reads the device's earlier results
-// too, unless the id is higher than all of them, as a new time-based UUID is.
+// Read reads what Sender.Find needs.
 func (s *Sender) Read(rows actor.Rows, l Lookup) error {
-	if s.Knows(l) {
+	for i := range l.devices.count {
+		if err := s.readDevice(rows, l, l.devices.first+i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readDevice reads a device if it is not in memory. It reads the device's earlier results
+// too, unless the id is higher than all of them, as a new time-based UUID is.
+func (s *Sender) readDevice(rows actor.Rows, l Lookup, number uint32) error {
+	if s.knowsDevice(number, l.id) {
 		return nil
 	}
 	devices := len(s.devices)
-	d, suffix := s.Device(l.device), mailbox.SenderSuffix(l.user, l.device)
+	d, suffix := s.Device(number), mailbox.SenderSuffix(l.user, number)
 	if len(s.devices) > devices {
-		if err := d.load(rows, suffix); err != nil || s.Knows(l) {
+		if err := d.load(rows, suffix); err != nil || s.knowsDevice(number, l.id) {
 			return err
 		}
 	}

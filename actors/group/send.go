@@ -59,8 +59,8 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 
 	sender := m.GetOrigin().GetUser()
 	device := t.senders[sender].Of(m)
-	if first, ok := device.Find(m); ok {
-		t.answerDuplicate(device, first, m, ask)
+	if first, by := t.senders[sender].Find(device, m); by != nil {
+		t.answerDuplicate(device, by, first, m, ask)
 		return
 	}
 
@@ -82,7 +82,7 @@ type newSend struct {
 }
 
 // answerDuplicate repeats the answer that a send got the first time.
-func (t *step) answerDuplicate(device *dedup.Device, first dedup.Result, m *nodepb.Send, ask *nodepb.Ask) {
+func (t *step) answerDuplicate(device, by *dedup.Device, first dedup.Result, m *nodepb.Send, ask *nodepb.Ask) {
 	if row := device.MarkDuplicate(t.id, m); row != nil {
 		t.output.Mutate(row)
 	}
@@ -92,7 +92,7 @@ func (t *step) answerDuplicate(device *dedup.Device, first dedup.Result, m *node
 		return
 	}
 	sent := first.Duplicate(m)
-	sent.Rewrite = t.rewrites.find(t, device, m)
+	sent.Rewrite = t.rewrites.find(t, by, m)
 	t.output.Effect(actor.Acceptance(m, ask, sent))
 	t.trace(observe.Duplicate, m, sent.GetOrder())
 }

@@ -40,8 +40,8 @@ type intake struct {
 func (u *State) send(m *nodepb.Send, ask *nodepb.Ask) {
 	c := u.convs.ofSender(m)
 	in := intake{u: u, m: m, ask: ask, conv: c, device: c.sender.Of(m)}
-	if first, ok := in.device.Find(m); ok {
-		in.answerDuplicate(first) // even if the account has been deleted since
+	if first, by := c.sender.Find(in.device, m); by != nil {
+		in.answerDuplicate(first, by) // even if the account has been deleted since
 		return
 	}
 	if f := in.check(); f != nil {
@@ -56,13 +56,13 @@ func (in *intake) sender() string { return in.m.GetOrigin().GetUser() }
 // discarded reports whether no device gets the message.
 func (in *intake) discarded() bool { return in.ignored || in.unstored }
 
-// answerDuplicate repeats the answer that the send got the first time.
-func (in *intake) answerDuplicate(first dedup.Result) {
+// answerDuplicate repeats the answer that the send got the first time, when the device by made it.
+func (in *intake) answerDuplicate(first dedup.Result, by *dedup.Device) {
 	if row := in.device.MarkDuplicate(in.u.id, in.m); row != nil {
 		in.u.mutate(row)
 	}
 	sent := first.Duplicate(in.m)
-	sent.Rewrite = rewritesOf(in.u).find(in.device, in.m)
+	sent.Rewrite = rewritesOf(in.u).find(by, in.m)
 	in.u.effect(actor.Acceptance(in.m, in.ask, sent))
 	tracingOf(in.u).answered(in, observe.Duplicate, sent.GetOrder())
 }
