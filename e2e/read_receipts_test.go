@@ -59,9 +59,11 @@ func TestReadReceiptsCanBeTurnedOff(t *testing.T) {
 	send("bob")
 	three.awaitBody("/v1/conversations?unread=true", laptop, `"user":"alice"`)
 	read("alice", 2)
-	aliceLearns(2, 1)
 	three.awaitBody("/v1/conversations?unread=true", laptop, `"conversations":[]`)
-	three.awaitBody("/v1/messages", laptop, `"by":"bob","conversation":{"user":"alice"},"deliveredUpTo":"2","readUpTo":"2"`)
+	three.awaitBody("/v1/messages", laptop, `"by":"bob","conversation":{"user":"alice"},"deliveredUpTo":"1","readUpTo":"2"`)
+	aliceLearns(1, 1) // only the ack delivers
+	two.expectStatus(204, "POST /v1/messages/ack", phone, fmt.Sprintf(`{"seq":%q}`, two.expectStatus(200, "GET /v1/messages", phone, "")["next"]))
+	aliceLearns(2, 1)
 
 	group := fmt.Sprint(one.expectStatus(201, "POST /v1/groups", alice, `{"members":["bob"]}`)["group"])
 	two.awaitBody("/v1/groups", phone, group)

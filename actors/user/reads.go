@@ -9,7 +9,8 @@ import (
 )
 
 // This file moves the read watermark. A device can read a message without getting its entry, in a
-// page of the history or of a group's log. So a read also delivers, as an ack does.
+// page of the history or of a group's log. So a read also delivers, as an ack does, unless the user
+// withholds it: the delivered watermark would then tell the sender when the user has read.
 
 // markRead applies the read of a session.
 func (cs *conversations) markRead(m *nodepb.Read) {
@@ -64,16 +65,15 @@ func (cs *conversations) moveRead(d *device, c *conv, order uint64) {
 	}
 	c.read = order
 	c.forgetRead()
-	delivered := cs.deliverRead(d, c)
-	if delivered {
-		cs.raiseReceipts(hook.MessageDelivered, c.peer)
+	if reported {
+		if delivered := cs.deliverRead(d, c); delivered {
+			cs.raiseReceipts(hook.MessageDelivered, c.peer)
+		}
 	}
 
 	cs.u.index.progress(nil, nil, c.peer)
-	if reported || delivered { // even a receipt without news would tell when the user read
+	if reported { // even a receipt without news would tell when the user read
 		cs.receipts([]string{c.peer})
-	}
-	if reported {
 		cs.raiseReceipts(hook.MessageRead, c.peer)
 	}
 	if len(cs.u.devices.list) > 1 {
