@@ -94,6 +94,10 @@ class ServerTest(unittest.TestCase):
                 self.fails("invalid_argument", self.server.list_groups, user=user)
         self.fails("invalid_argument", self.server.revoke_group_invite, "g_a", "..")
 
+    def test_a_number_as_an_id_is_refused_for_its_type(self):
+        error = self.fails("invalid_argument", self.server.put_user, 42)
+        self.assertIn("must be a str, not int", str(error))
+
     def test_a_lost_answer_makes_no_second_message_and_no_second_device(self):
         message = {"from_": "alice", "to": Conversation(user="bob"), "payload": "once"}
         with self.lossy() as client:

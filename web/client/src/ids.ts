@@ -20,7 +20,8 @@ export function isGroup(conversation: Conversation): boolean {
 
 /** Checks the id of a user or a group. */
 export function checkName(field: string, id: unknown): string {
-  if (typeof id !== "string" || !/^[\w+.@-]{1,64}$/.test(id)) {
+  if (typeof id !== "string") throw invalid(`${field}: must be a string, not ${id === null ? "null" : typeof id}`);
+  if (!/^[\w+.@-]{1,64}$/.test(id)) {
     throw invalid(`${field}: must be 1 to 64 of the characters A-Z a-z 0-9 + - _ . @`);
   }
   return id;
