@@ -52,8 +52,13 @@ func unlessCancelled(ctx context.Context, err error) error {
 // It handles up to 16 conversations at once, each in order, and runs at most 256 events ahead
 // of the oldest unfinished one. A message is taken (see Next) when its handler returns nil.
 // After an error or a panic, Run logs it and calls the handler again. It skips the message
-// after the third failure. No failure counts while the server is away, nor for a minute while
-// only a part of it is. Without Config.Logger, the client logs to stderr from now on.
+// after the third failure. No failure counts while the server or a part of it is away, nor for a
+// minute during a quarantine or under a rate limit. It warns if another device of the user is
+// connected, because each copy of a bot handles every message.
+// Without Config.Logger, the client logs to stderr from now on.
+//
+// A client from Open needs Config.Backlog. Otherwise a new device skips the messages that have
+// waited for an earlier one.
 //
 // When ctx is cancelled or Close is called, running handlers get two seconds before their context
 // ends. Run then returns nil, even if a handler ignores that. Otherwise it returns why the client
@@ -71,11 +76,13 @@ func (c *Client) Run(ctx context.Context, handle Handler) error {
 
 	b := &bot{client: c, handle: handle, waiting: map[Conversation][]task{}}
 	b.slots, b.probing = make(chan struct{}, botHandlers), make(chan struct{}, 1)
+	b.deviceChecks = make(chan struct{}, 1)
 	var interrupt context.CancelFunc
 	b.accepting, b.stop = context.WithCancel(ctx)
 	b.handling, interrupt = context.WithCancel(context.WithoutCancel(ctx))
 	defer interrupt()
 	c.bot.Store(b)
+	b.workers.Go(b.watchDevices)
 	err := b.dispatch()
 	isClean := b.accepting.Err() != nil
 	b.stop()
@@ -117,8 +124,10 @@ type bot struct {
 	slots     chan struct{}      // semaphore for the handlers
 	probing   chan struct{}      // semaphore for waitForServer
 
+	deviceChecks chan struct{} // holds a request to watchDevices
+
 	mustClose atomic.Bool    // Close was called during the run
-	workers   sync.WaitGroup // one for each key of waiting
+	workers   sync.WaitGroup // one for each key of waiting, and watchDevices
 	mu        sync.Mutex
 	waiting   map[Conversation][]task
 }
@@ -157,6 +166,7 @@ func (b *bot) dispatch() error {
 			continue
 		}
 		logDropped(b.client.log(), event)
+		b.checkDevicesAfter(event)
 		b.finish(ticket)
 	}
 }
@@ -208,7 +218,7 @@ func (b *bot) dequeue(conv Conversation) (task, bool) {
 }
 
 func (b *bot) work(conv Conversation) {
-	var waited time.Duration // for a part of the server, since the handler last succeeded
+	var waited time.Duration // out of botPatience, since the handler last succeeded
 	for {
 		t, ok := b.dequeue(conv)
 		if !ok || !b.process(t.message, &waited) {
@@ -222,9 +232,9 @@ func (b *bot) work(conv Conversation) {
 func (b *bot) process(m *Message, waited *time.Duration) bool {
 	b.slots <- struct{}{}
 	defer func() { <-b.slots }()
-	transientFailures := &b.client.rest.transientFailures
+	wait := outageWait{bot: b, waited: waited}
 	for attempt := 1; !b.ending(); {
-		began, failuresBefore := time.Now(), transientFailures.Load()
+		start := b.startAttempt()
 		err := b.attempt(m)
 		if err == nil || b.ending() {
 			*waited = 0
@@ -232,10 +242,14 @@ func (b *bot) process(m *Message, waited *time.Duration) bool {
 		}
 
 		details := []any{"conversation", m.Conversation, "id", m.ID, "attempt", attempt, "err", err}
-		if isTransient(err) || transientFailures.Load() != failuresBefore || b.client.Status().State != StateOnline {
+		cause := b.causeOf(err, start)
+		if cause != causeCluster && attempt == botAttempts && b.conversationIsAway(m.Conversation) {
+			cause = causeCluster // the handler may have met it as a timeout, or through another client
+		}
+		if cause != causeHandler {
 			b.client.log().Warn("the handler has failed while the server is unavailable", details...)
 			<-b.slots // other conversations go on meanwhile
-			isExcused := b.waitOutOutage(waited, time.Since(began))
+			isExcused := wait.excuse(cause, time.Since(start.time))
 			b.slots <- struct{}{}
 			if isExcused {
 				continue

@@ -28,7 +28,7 @@ func (c *fakeConn) keepUnavailable(seconds int) (acked uint64) {
 	return acked
 }
 
-// A bot waits for its server without a limit. For single peers it waits a minute, and serves others meanwhile.
+// A bot waits for its server without a limit. For quarantined peers it waits a minute, and serves others meanwhile.
 func TestBotWaitsOutAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isBack atomic.Bool
@@ -39,6 +39,11 @@ func TestBotWaitsOutAnOutage(t *testing.T) {
 			return http.StatusBadGateway, ""
 		}
 		s, seen, rest := newFakeServer(t), &notes{}, fakeREST{"GET /v1/devices": answer, "GET /v1/users/bob": answer}
+		for i := range 20 {
+			rest[fmt.Sprint("GET /v1/users/gone", i)] = func(string) (int, string) {
+				return http.StatusServiceUnavailable, `{"code":"unavailable","reason":"quarantined"}`
+			}
+		}
 		c := connectTo(t, s, Config{HTTPClient: &http.Client{Transport: rest}, Logger: (&notes{}).logger()})
 		stop := startBot(t, c, func(ctx context.Context, m *Incoming) error {
 			if _, err := c.Profile(ctx, m.From.User); err != nil {
@@ -66,6 +71,56 @@ func TestBotWaitsOutAnOutage(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// A peer's shard can lack a majority for long while the bot's own works. That must cost no message,
+// also if the handler meets it only as its own timeout.
+func TestBotWaitsOutAPartition(t *testing.T) {
+	for _, callsServer := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			var isBack atomic.Bool
+			s, seen, rest := newFakeServer(t), &notes{}, answeringREST()
+			peer := "bob"
+			if callsServer {
+				peer = "carol" // the handler's call goes to a third shard
+			}
+			rest["GET /v1/users/"+peer] = func(string) (int, string) {
+				if isBack.Load() {
+					return http.StatusOK, "{}"
+				}
+				return http.StatusServiceUnavailable, `{"code":"unavailable"}`
+			}
+			c := connectTo(t, s, Config{HTTPClient: &http.Client{Transport: rest}, Logger: (&notes{}).logger()})
+			stop := startBot(t, c, func(ctx context.Context, m *Incoming) error {
+				if callsServer {
+					_, _ = c.Profile(ctx, peer)
+				}
+				if !isBack.Load() {
+					return context.DeadlineExceeded
+				}
+				fmt.Fprint(seen, m.Text())
+				return nil
+			})
+			conn := s.greet()
+			conn.send(messageFrom("bob", 1, "hello"))
+			if acked := conn.keepUnavailable(600); acked != 0 {
+				t.Errorf("during the partition, acked %d", acked)
+			}
+			isBack.Store(true)
+			if acked, got := conn.keepUnavailable(30), seen.settled(); acked != 1 || got != "hello" {
+				t.Errorf("after the partition, handled %q, and acked %d", got, acked)
+			}
+			if err := errors.Join(stop(), c.Close()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// answeringREST answers the calls with which a bot asks whether its server is available.
+func answeringREST() fakeREST {
+	answer := func(string) (int, string) { return http.StatusOK, "{}" }
+	return fakeREST{"GET /v1/devices": answer, "GET /v1/users/bob": answer}
 }
 
 // A handler that waited for one peer's shard would in time stop the whole bot.

@@ -154,7 +154,7 @@ func TestBotBounds(t *testing.T) {
 func TestBotSurvivesItsHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, log := newFakeServer(t), &notes{}
-		c := connectTo(t, s, Config{Logger: log.logger()})
+		c := connectTo(t, s, Config{Logger: log.logger(), HTTPClient: &http.Client{Transport: answeringREST()}})
 		defer c.Close()
 		ended := make(chan error)
 		go func() {

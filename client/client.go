@@ -29,6 +29,7 @@ type Client struct {
 
 	unattended bool // see OpenOrRegister
 	hasLogger  bool // the application has set Config.Logger
+	noBacklog  bool // this client has linked its device, without Config.Backlog
 	logger     atomic.Pointer[slog.Logger]
 
 	requests chan request
@@ -168,6 +169,7 @@ func (c *Client) firstLogin(ctx context.Context) (core.Token, error) {
 	if c.unattended {
 		return c.enroll(ctx)
 	}
+	c.noBacklog = !c.cfg.Backlog
 	return c.rest.login(ctx, c.cfg)
 }
 
@@ -264,6 +266,7 @@ func (c *Client) translate(err error) error {
 	case errors.Is(err, core.ErrStopped):
 		return c.stopErr()
 	case errors.Is(err, core.ErrOffline):
+		c.rest.countFailure(ErrOffline)
 		return ErrOffline
 	case errors.Is(err, core.ErrFull), errors.Is(err, core.ErrUnread):
 		return fmt.Errorf("%w: %w", ErrQueueFull, err)

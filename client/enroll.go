@@ -16,7 +16,11 @@ const enrollBackoff = 5 * time.Second
 // OpenOrRegister is Open for a program that runs unattended. If it must log in, it waits for the
 // server until ctx ends, and registers a user who does not exist. Without Config.Logger, the client
 // logs to stderr.
+//
+// It implies Config.Backlog and Config.ReplaceOldest. So a program that is deployed again without
+// its store gets the messages that have waited for it, however often that happens.
 func OpenOrRegister(ctx context.Context, cfg Config) (*Client, error) {
+	cfg.Backlog, cfg.ReplaceOldest = true, true
 	if cfg.Logger == nil {
 		cfg.Logger = stderrLogger()
 	}

@@ -35,7 +35,7 @@ type rest struct {
 	http  *http.Client
 	nodes *nodes
 
-	transientFailures atomic.Uint64 // see countFailure
+	transientFailures, clusterFaults atomic.Uint64 // see countFailure
 }
 
 // proxyFailure is a proxy's answer for a server that it cannot reach.

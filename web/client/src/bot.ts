@@ -1,5 +1,6 @@
 // The work of Client.run, which loads it on demand.
 
+import { watchDevices, type Watched } from "./bot-devices.js";
 import { errorOf, hasCode, invalid, problemOf, RookeryError } from "./errors.js";
 import type { Handler } from "./inbox.js";
 import { describe, Log, type Logger } from "./log.js";
@@ -20,7 +21,7 @@ const slowHandler = 60_000;
 const longestLoginPause = 5000;
 const signals = ["SIGINT", "SIGTERM"];
 
-export interface BotClient extends Sender, Server {
+export interface BotClient extends Sender, Server, Watched {
   close(): Promise<void>;
 }
 
@@ -31,6 +32,8 @@ export interface BotSetup<C extends BotClient> {
   attach(client: C, bot: Handler & { noteFailure: (thrown: unknown) => void }): void;
   handler(message: BotMessage, client: C): unknown;
   logger: Logger | false | undefined;
+  /** The client has linked its device without `backlog`. */
+  noBacklog?: boolean;
 }
 
 /** Runs until a signal comes or the client closes. */
@@ -55,8 +58,10 @@ export async function run<C extends BotClient>(setup: BotSetup<C>): Promise<void
     setup.attach(client, bot);
     client.onAny((event) => {
       if (event.type === "failed") log.warn(`a message to ${event.message.conversation} was refused: ${describe(event.error)}`);
+      if (event.type === "state" && event.state.status !== "online") bot.noteFailure(new RookeryError("offline", "the client is not online"));
       if (client.state.status === "closed") stop.abort();
     });
+    void watchDevices(client, log, setup.noBacklog ?? false, stop.signal);
     if (client.state.status === "closed") stop.abort();
 
     await stopped;
@@ -206,7 +211,7 @@ class Bot implements Handler {
     }
 
     const sentIds = new Set<string>();
-    for (let attempt = 0; !this.#stop.signal.aborted; ) {
+    for (let attempt = 0, excuses = 0; !this.#stop.signal.aborted; ) {
       const began = performance.now();
       try {
         await this.#attempt(message, name, sentIds);
@@ -214,9 +219,12 @@ class Bot implements Handler {
         return true;
       } catch (e) {
         if (this.#stop.signal.aborted) return false;
-        if (this.#outages.mayExplain(e, began)) {
+        let cause = this.#outages.causeOf(e, began);
+        // The handler may have met an outage as a timeout, or through another client.
+        if (cause !== "cluster" && attempt === pauses.length && (await this.#outages.isAway(message.conversation))) cause = "cluster";
+        if (cause !== "handler") {
           this.#log.warn(`the handler has failed while the server is unavailable, for ${name}: ${problemOf(e).message}`);
-          if (await this.#stepAside(this.#outages.waitOut(message.conversation, began))) continue;
+          if (await this.#stepAside(this.#outages.waitOut(message.conversation, cause, began, excuses++))) continue;
         }
 
         const pause = pauses[attempt++];

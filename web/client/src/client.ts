@@ -145,10 +145,14 @@ export class Client {
     }
   }
 
-  /** Runs a bot: opens the client, and calls its `run`. It registers a user who does not exist, and waits for a server that is not up yet. */
+  /**
+   * Runs a bot: opens the client, and calls its `run`. It registers a user who does not exist, and waits for a server that is not up yet.
+   * `backlog` and `replaceOldest` are on by default, so a bot with a new store gets the messages that have waited for it.
+   */
   static async run(options: ClientOptions, handler: (message: BotMessage, client: Client) => unknown): Promise<void> {
     const { openOrWait, run } = await import("./bot.js");
-    await run({ open: (stop) => openOrWait(() => Client.open(options), options, stop), attach: Client.#attach, handler, logger: options.logger });
+    const unattended = { ...options, backlog: options.backlog ?? true, replaceOldest: options.replaceOldest ?? true };
+    await run({ open: (stop) => openOrWait(() => Client.open(unattended), options, stop), attach: Client.#attach, handler, logger: options.logger });
   }
 
   static readonly #attach: BotSetup<Client>["attach"] = (client, bot) => {
@@ -209,13 +213,14 @@ export class Client {
 
   /**
    * Passes other users' messages to the handler, in place of `receive`: those of 16 conversations at once, each in order.
-   * A message is acked once its handler has resolved, or has thrown three times, which is logged. No failure counts while the server is away.
+   * A message is acked once its handler has resolved, or has thrown three times, which is logged. No failure counts while the server or a part of it is away.
+   * Open the client with `backlog`. Otherwise a new device skips the messages that have waited for an earlier one.
    * It closes the client and resolves after SIGINT, SIGTERM or `close`. Any other end rejects.
    */
   async run(handler: (message: BotMessage, client: Client) => unknown): Promise<void> {
     this.#closing.signal.throwIfAborted();
     const { run } = await import("./bot.js");
-    await run({ open: () => Promise.resolve(this), attach: Client.#attach, handler, logger: this.#logger });
+    await run({ open: () => Promise.resolve(this), attach: Client.#attach, handler, logger: this.#logger, noBacklog: this.#login.noBacklog });
   }
 
   /** Listens to one type of event, in every tab. A stored event comes after the handler has taken it. The result removes the listener. */

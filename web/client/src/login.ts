@@ -123,6 +123,8 @@ export class Login {
   readonly http: Http;
   /** Gets the error of each failed REST call. */
   onFailure: ((thrown: unknown) => void) | undefined;
+  /** Set if this login has linked its device without `backlog`. */
+  noBacklog = false;
   readonly #store: Store;
   readonly #password: string | undefined;
   readonly #tokenSource: LoginOptions["tokenSource"];
@@ -144,15 +146,17 @@ export class Login {
     const release = await store.tabs?.lock("login");
     try {
       let saved = await load(store);
+      let noBacklog = false;
       if (saved) await checkOwner(saved, options);
       if (!saved || saved.device === options.replaceDevice || (options.credentials && options.credentials.device !== saved.device)) {
         if (saved && saved.device === options.replaceDevice) await new Login(http, store, saved, options).#confirmLost();
         const linked = await link(http, options);
         if (saved && saved.device === options.replaceDevice && saved.user !== linked.user) throw otherOwner(saved.user);
         saved = { ...linked, savedAt: Date.now() };
+        noBacklog = !options.credentials && !options.backlog;
         await store.write({ ...(await handOver(store, saved)), [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
       }
-      return new Login(http, store, saved, options);
+      return Object.assign(new Login(http, store, saved, options), { noBacklog });
     } finally {
       release?.();
     }

@@ -3,10 +3,11 @@
 import { hasCode } from "./errors.js";
 import type { RequestOptions } from "./http.js";
 import { sleep } from "./timer.js";
+import { isGroup } from "./ids.js";
 import type { ConnectionState, Conversation } from "./types.js";
 
 /**
- * How long a conversation waits for a part of a server that otherwise answers.
+ * How long a conversation waits for a quarantine or a rate limit.
  * It is limited because acks are cumulative: in time, one message holds up all others.
  */
 const patience = 60_000;
@@ -28,6 +29,15 @@ function isTransient(thrown: unknown): boolean {
   return hasCode(thrown, "rate_limited") ? thrown.retryAfterMs < patience : isOutage(thrown);
 }
 
+/** Reports whether a crash or a partition can be why a call has failed. */
+function isClusterFault(thrown: unknown): boolean {
+  const hasOtherCause = hasCode(thrown, "unavailable") && ["quarantined", "disk_full"].includes(thrown.reason);
+  return isOutage(thrown) && !hasOtherCause;
+}
+
+/** What may have made an attempt fail. The handler's failures count, transient ones after `patience`, and the cluster's never. */
+export type Cause = "handler" | "transient" | "cluster";
+
 export class Outages {
   readonly #server: Server;
   readonly #stop: AbortSignal;
@@ -36,6 +46,7 @@ export class Outages {
   /** Each has its own signal, because Node warns of more than ten listeners on one. */
   readonly #pauses = new Set<AbortController>();
   #lastFailure = -Infinity;
+  #lastClusterFault = -Infinity;
   #probing: Promise<boolean> | undefined;
 
   constructor(server: Server, stop: AbortSignal) {
@@ -55,24 +66,36 @@ export class Outages {
 
   /** Takes the error of any REST call, because a handler may throw another in its place. */
   note(thrown: unknown): void {
-    if (isTransient(thrown)) this.#lastFailure = performance.now();
+    if (isClusterFault(thrown)) this.#lastClusterFault = performance.now();
+    else if (isTransient(thrown)) this.#lastFailure = performance.now();
   }
 
-  /** Reports whether the server may have spoiled the attempt that began at this time. */
-  mayExplain(thrown: unknown, began: number): boolean {
-    return isTransient(thrown) || this.#lastFailure >= began || this.#server.state.status !== "online";
+  /** Says what may have spoiled the attempt that began at this time. */
+  causeOf(thrown: unknown, began: number): Cause {
+    if (isClusterFault(thrown) || this.#lastClusterFault >= began || this.#server.state.status !== "online") return "cluster";
+    return isTransient(thrown) || this.#lastFailure >= began ? "transient" : "handler";
   }
 
-  /** Waits after such an attempt. It returns false if the conversation has waited for too long, so that the attempt counts. */
-  async waitOut(conversation: Conversation, began: number): Promise<boolean> {
+  /** Asks the shards of the bot and of a conversation whether they are available. */
+  async isAway(conversation: Conversation): Promise<boolean> {
+    for (const path of ["/v1/devices", `/v1/${isGroup(conversation) ? "groups" : "users"}/${encodeURIComponent(conversation)}`]) {
+      if (await this.#server.request("GET", path, undefined, {}).then(() => false, isClusterFault)) return true;
+    }
+    return this.#stop.aborted;
+  }
+
+  /** Waits after an attempt that the server may have spoiled. It returns false if the conversation has waited for too long, so that the attempt counts. */
+  async waitOut(conversation: Conversation, cause: Cause, began: number, earlierWaits: number): Promise<boolean> {
     const attemptTook = performance.now() - began;
     this.#probing ??= this.#waitForServer().finally(() => (this.#probing = undefined));
     if (await this.#probing) return true;
 
-    const waited = this.#waited.get(conversation) ?? 0;
-    if (waited >= patience) return false;
-    const pause = Math.min(Math.max(waited, shortestPause), longestPause);
-    this.#waited.set(conversation, waited + pause + Math.min(attemptTook, longestPause));
+    const pause = Math.min(shortestPause * 2 ** earlierWaits, longestPause);
+    if (cause === "transient") {
+      const waited = this.#waited.get(conversation) ?? 0;
+      if (waited >= patience) return false;
+      this.#waited.set(conversation, waited + pause + Math.min(attemptTook, longestPause));
+    }
     await this.pause(pause);
     return true;
   }

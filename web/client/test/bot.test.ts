@@ -226,14 +226,16 @@ async function idle(pass: (ms: number) => Promise<void>, seconds: number): Promi
   }
 }
 
-test("a bot waits for a server that is away, and for a minute for unavailable peers, who hold up no other", async (t) => {
+test("a bot waits for a server that is away, and for a minute for quarantined peers, who hold up no other", async (t) => {
   const handled: string[] = [];
   const { client, pass, ended } = await startBot(t, async ({ from }): Promise<void> => {
     await client.account.profile(from.user).catch(() => Promise.reject(new Error("the handler's own error")));
     handled.push(from.user);
   });
   let away = true;
-  t.mock.method(globalThis, "fetch", async (url: string) => Response.json({}, { status: away || url.includes("gone") ? 503 : 200 }));
+  t.mock.method(globalThis, "fetch", async (url: string) => 
+    url.includes("gone") ? Response.json({ code: "unavailable", reason: "quarantined" }, { status: 503 }) : Response.json({}, { status: away ? 503 : 200 }),
+  );
   const ofGonePeers = Array.from({ length: 60 }, (_, i) => deliver(1 + i, "hello", newId(), `gone${i % 20}`));
   await socket().say(...ofGonePeers, deliver(61, "hello"));
   await idle(pass, 120);
@@ -245,6 +247,27 @@ test("a bot waits for a server that is away, and for a minute for unavailable pe
   assert.deepEqual(socket().take("ack").at(-1), { seq: "61" });
   await Promise.all([client.close(), ended]);
 });
+
+for (const peer of ["bob", "carol"]) {
+  test(`a bot skips no message of bob while the shard of ${peer} has no majority`, async (t) => {
+    let away = true;
+    let handled = 0;
+    const { client, pass, ended } = await startBot(t, async (): Promise<void> => {
+      if (peer === "carol") await client.account.profile(peer).catch(() => undefined);
+      if (away) throw new Error("the handler's own timeout");
+      handled++;
+    });
+    t.mock.method(globalThis, "fetch", async (url: string) => Response.json({}, { status: away && url.includes(peer) ? 503 : 200 }));
+    await socket().say(deliver(1, "hello"));
+    await idle(pass, 180);
+    assert.deepEqual(socket().take("ack"), []);
+
+    away = false;
+    await idle(pass, 30);
+    assert.deepEqual([handled, socket().take("ack")], [1, [{ seq: "1" }]]);
+    await Promise.all([client.close(), ended]);
+  });
+}
 
 test("a reply to a peer who stays unavailable is left in the queue", async (t) => {
   const { client, pass, ended } = await startBot(t, (message) => message.reply("answer"));

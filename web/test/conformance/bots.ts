@@ -145,3 +145,20 @@ step("the node restarts, and the outage has cost no message", async (cast) => {
   await node.start();
   for (const user of users) user.wake();
 });
+
+step("a bot with an empty store answers what has waited for it, and nothing earlier", async (cast) => {
+  const [{ bot }, [first]] = [cast, users];
+  await ask(cast, first, first.send(bot.user, "during the deployment"), "during the deployment");
+  await bot.run(failOn, { store: join(folder, `${bot.user}-redeployed`) });
+  await expectReplies(cast);
+});
+
+step("a bot warns of a second copy", async ({ bot }) => {
+  const copy = await Client.open({ url: node.url, user: bot.user, password, logger: false });
+  try {
+    await until("the warning", () => bot.stderr.split("\n").some((line) => line.includes("another copy of the bot") && new RegExp(`device\\D+${copy.device}\\b`).test(line)));
+  } finally {
+    await copy.close();
+  }
+  await bot.terminate();
+});

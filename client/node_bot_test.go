@@ -1,0 +1,131 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/waittest"
+)
+
+// deployment is one copy of an echo bot, with an empty store. It never finishes the text "hang".
+type deployment struct {
+	stop func()
+
+	mu      sync.Mutex
+	log     strings.Builder
+	handled []string
+}
+
+func (d *deployment) Write(line []byte) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.log.Write(line)
+}
+
+func (d *deployment) logged(text string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return strings.Contains(d.log.String(), text)
+}
+
+func (d *deployment) hasHandled(t *testing.T, want string) {
+	t.Helper()
+	waittest.For(t, "the bot has handled "+want, func() error {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if got := strings.Join(d.handled, ", "); got != want {
+			return fmt.Errorf("it has handled %s", got)
+		}
+		return nil
+	})
+}
+
+func deploy(t *testing.T, n *node, open func(context.Context, client.Config) (*client.Client, error)) *deployment {
+	t.Helper()
+	d := &deployment{}
+	c, err := open(t.Context(), client.Config{URL: n.url(), User: "bot", Password: "correct horse", Logger: slog.New(slog.NewTextHandler(d, nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		_ = c.Run(ctx, func(handling context.Context, m *client.Incoming) error {
+			if m.Text() == "hang" {
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			sent, err := m.Reply(handling, m.Text())
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.handled = append(d.handled, m.Text()+map[bool]string{true: " again"}[sent.Duplicate])
+			return err
+		})
+		_ = c.Close()
+	})
+	d.stop = func() { cancel(); running.Wait() }
+	t.Cleanup(d.stop)
+	return d
+}
+
+// A bot in a new container has an empty store. It must answer what has waited, however often it is
+// deployed, and nothing that its earlier copy has answered, even if that copy could not ack it.
+func TestRedeployedBot(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	alice, bob := open(t, n.person("alice")), open(t, n.person("bob"))
+	say := func(from *client.Client, to client.Conversation, text string) {
+		t.Helper()
+		if _, err := from.Send(t.Context(), client.Draft{To: to, Payload: []byte(text)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	direct := client.With("bot")
+	bot := deploy(t, n, client.OpenOrRegister)
+	for i := range 12 {
+		text := fmt.Sprint("waiting ", i)
+		bot.stop()
+		say(alice, direct, text)
+		bot = deploy(t, n, client.OpenOrRegister)
+		if got := string(next[*client.Message](t, alice).Payload); got != text {
+			t.Fatalf("the answer to %q is %q", text, got)
+		}
+	}
+
+	group, _, err := alice.CreateGroup(t.Context(), client.GroupDraft{Members: []string{"bot"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	say(bob, direct, "hang") // the acks stop here
+	say(alice, direct, "direct")
+	bot.hasHandled(t, "waiting 11, direct")
+	say(alice, client.InGroup(group.ID), "group")
+	bot.hasHandled(t, "waiting 11, direct, group")
+	bot.stop()
+	n.stop()
+	n.start() // the earlier copy's ids are now only on the disk
+	bot = deploy(t, n, client.OpenOrRegister)
+	waittest.Until(t, "both replies are duplicates", func() bool {
+		bot.mu.Lock()
+		defer bot.mu.Unlock()
+		got := strings.Join(bot.handled, ", ")
+		return strings.Contains(got, "direct again") && strings.Contains(got, "group again")
+	})
+
+	const overlap, noBacklog = "another copy of the bot", "without the option backlog"
+	if bot.logged(overlap) || bot.logged(noBacklog) {
+		t.Errorf("the only copy logs: %s", &bot.log)
+	}
+	bot.stop()
+	bot = deploy(t, n, client.OpenOrRegister)
+	second := deploy(t, n, func(ctx context.Context, cfg client.Config) (*client.Client, error) {
+		cfg.ReplaceOldest = true
+		return client.Open(ctx, cfg)
+	})
+	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(overlap) && second.logged(noBacklog) })
+}
