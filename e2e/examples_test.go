@@ -70,6 +70,19 @@ func TestExamples(t *testing.T) {
 		inOrder(t, who, lines)
 	}
 
+	// Any user can send bytes that are no text, or that control a terminal.
+	carol := s.people(1, "carol")["carol/1"]
+	for _, to := range []string{"alice", "bob"} {
+		for _, payload := range []string{"\xff", "one\x1b[2J\ntwo", "after"} {
+			s.expectStatus(200, "POST /v1/messages", carol, compact(map[string]any{"id": newID(), "to": map[string]string{"user": to}, "payload": []byte(payload)}))
+		}
+	}
+	alice.shows("carol: \ufffd")
+	alice.shows("carol: one [2J two")
+	bob.shows("carol: after")
+	alice.types(strings.Repeat("x", 1<<20))
+	alice.shows("error: a message may have 65536 bytes")
+
 	// After a restart, each client is the same device as before.
 	startAlice().shows("connected as device 1")
 	alice.shows("closed: 4102")
@@ -123,6 +136,7 @@ func inOrder(t *testing.T, who string, lines []string) {
 // terminal is a program that reads and prints lines.
 type terminal struct {
 	t     *testing.T
+	kill  func() error
 	stdin io.Writer
 	mu    sync.Mutex
 	out   []string
@@ -141,7 +155,7 @@ func startTerminal(t *testing.T, dir string, command ...string) *terminal {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	term := &terminal{t: t, stdin: stdin}
+	term := &terminal{t: t, kill: cmd.Process.Kill, stdin: stdin}
 	read := make(chan struct{})
 	go func() {
 		defer close(read)
