@@ -9,6 +9,7 @@ server, user, password, to = sys.argv[1].rstrip("/"), *sys.argv[2:]
 home = server.replace("http", "ws", 1) + "/v1/ws"
 db = sqlite3.connect(f"{user}.db", isolation_level=None)
 db.executescript("""
+    pragma journal_mode = wal;
     create table if not exists device (server, number, stored);  -- stored: the last seq that we have
     create table if not exists outbox (id, peer, payload);       -- in the order typed, each until its sent
     create table if not exists seen (message primary key);       -- the messages that we showed
@@ -106,7 +107,8 @@ async def hear(ws, address):    # raises when the connection has to be made agai
             free.set()
         if "seq" in body and name != "drained":  # an entry, also of a kind that we do not show
             db.execute("update device set stored = ?", (body["seq"],))
-            await ws.send(json.dumps({"ack": {"seq": body["seq"]}}))
+            with contextlib.suppress(websockets.ConnectionClosed):  # a goAway may still wait to be read
+                await ws.send(json.dumps({"ack": {"seq": body["seq"]}}))
 
 async def type_lines():
     while line := await asyncio.to_thread(sys.stdin.buffer.readline):
