@@ -47,6 +47,12 @@ func (c *liveConfig) statesAcceptRate() bool {
 // admissionProblem does not affect the probes. A backlog often meets all nodes at once, and a load
 // balancer that removed one would only add its clients to the backlog of the others.
 func admissionProblem(gate *admission.Gate) *status.Problem {
+	if gate.Verdict().Full {
+		return &status.Problem{
+			Kind: "admission", Cause: "it refuses new clients, because the heartbeats of more would overload its CPU",
+			Next: "Its clients stay, and new ones try other nodes, so do not restart it. Add nodes or cores, or set a longer heartbeat.",
+		}
+	}
 	if !gate.ShutOut() {
 		return nil
 	}
@@ -66,4 +72,7 @@ func registerAdmissionMetrics(r prometheus.Registerer, gate *admission.Gate) {
 		}
 		return 0
 	}))
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "rookery_transport_heartbeat_load", Help: "Share of the busiest event loop's time that its clients' heartbeats need. From 0.6 on, the node refuses new clients. Linux only.",
+	}, func() float64 { return gate.Verdict().Load }))
 }

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/overload"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+	"github.com/rookery-im/rookery/transport/admission"
 )
 
 // More connections are accepted until they would delay the established ones.
@@ -38,5 +40,14 @@ func TestAcceptRateIsStated(t *testing.T) {
 	}
 	if own.Conns.AcceptRate = 5; !overlay(own, sources{}).acceptRateStated {
 		t.Error("the program's value does not count")
+	}
+}
+
+// The status names a full CPU at once, before any client has been refused.
+func TestFullNodeIsAProblem(t *testing.T) {
+	gate := new(admission.Gate)
+	gate.SetVerdict(0, admission.Verdict{Load: 0.7, Full: true})
+	if p := admissionProblem(gate); p == nil || p.Kind != "admission" || !strings.Contains(p.Cause, "CPU") || p.NotServing {
+		t.Errorf("%+v", p)
 	}
 }

@@ -19,6 +19,9 @@ func (n *Node) load() route.Load {
 	load := route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining}
 	load.Standby = n.cfg.Place.Standby
 	load.HelloTime, load.MaxConnections = health.helloTime, uint32(min(n.cfg.Connections, math.MaxInt32))
+	if n.first.conns.Gate.Verdict().Full { // so that a draining node sends its clients elsewhere
+		load.MaxConnections = max(load.Connections, 1)
+	}
 	if n.agent.Level() >= feature.OverloadSignals {
 		load.Overload = n.loops.overload()
 	}

@@ -8,10 +8,11 @@
 //	pending HTTP    pending.go, body.go  slow headers and bodies, idle keep-alive connections
 //	tarpit          tarpit.go            an address whose requests keep being refused
 //	client limits   clients.go           an address with many unauthenticated or failed connections
+//	capacity        capacity.go          more WebSockets than the CPU can answer the heartbeats of
 //	slots           gate.go              more connections than Config.MaxConns
 //
 // [Gate.Listen] applies the first two, [Gate.Guard] the next two, and
-// [Gate.Admit] the last two. A client address is one IPv4 address or one IPv6
+// [Gate.Admit] the last three. A client address is one IPv4 address or one IPv6
 // /64. Behind a proxy it comes from the PROXY protocol header or from X-Forwarded-For.
 //
 // The accept rate does not count connections that prove useful, while the node has capacity to

@@ -49,6 +49,7 @@ const (
 	dropAbandoned   = "abandoned"         // the client of a queued connection left
 	dropPendingHTTP = "lobby"             // a pending HTTP connection was evicted
 	dropFull        = "connections_full"  // the node is at Config.MaxConns
+	dropNoCapacity  = "cpu_full"          // a loop cannot keep more clients
 	dropDraining    = "draining"          // StopAccepting was called
 	dropAddress     = "address_limit"     // a handshake or an evicted connection above its address's limits
 	dropThrottled   = "address_fruitless" // such a handshake from a throttled address
@@ -60,6 +61,9 @@ var (
 	ErrDraining = errors.New("the node is shutting down")
 	ErrFull     = errors.New("the node has reached its connection limit")
 )
+
+// noCapacity is the refusal of a node whose Verdict is Full. Clients see it.
+const noCapacity = "the node has as many clients as its CPU can serve; try another node, or later"
 
 // Gate holds the admission state of one node.
 type Gate struct {
@@ -77,6 +81,9 @@ type Gate struct {
 	congested loopFlags
 	noRefunds loopFlags
 	draining  atomic.Bool // set with mu held
+
+	verdictMu sync.Mutex
+	verdicts  [limits.Loops]Verdict
 
 	discardMu sync.Mutex
 	discarded cost.Budget
@@ -139,6 +146,14 @@ func (g *Gate) Admit(w http.ResponseWriter, r *http.Request) (Ticket, bool) {
 			reason = dropThrottled
 		}
 		g.refuse(w, reason, "too many connections from this address have not sent hello yet")
+		return 0, false
+	}
+	// Not in AcquireSlot, because the clients inside need slots for their files.
+	if g.Verdict().Full {
+		g.clients.update(t, -1, 0)
+		g.cfg.Drops.WithLabelValues(dropNoCapacity).Inc()
+		g.outcomes.turnedAway()
+		ws.Refuse(w, 0, fault.Unavailable, noCapacity)
 		return 0, false
 	}
 	if err := g.AcquireSlot(); err != nil {

@@ -11,6 +11,8 @@ type backend interface {
 	// Undelivered adds the bytes in the kernel's send buffer. That buffer can hold
 	// megabytes, and becomes writable only when a third of it is free.
 	Undelivered(id ID) int
+	// ReadNow passes some unread input to the handler at once, and returns its bytes.
+	ReadNow(id ID) int
 	Discard(id ID)
 	Pause(id ID)
 	Resume(id ID)

@@ -115,6 +115,7 @@ func (c *Conns) beginClose(id ID, r *record, f closeInfo) {
 
 func (c *Conns) becomeClosing(id ID, r *record, f closeInfo) {
 	r.state = closing
+	c.meter.remove(r.heartbeat)
 	r.slow, r.heartbeat = never, 0
 	delete(c.slow, id)
 	r.end = c.now.after(c.cfg.Linger)

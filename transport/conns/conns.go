@@ -46,6 +46,7 @@ type Conns struct {
 	reportedAt time.Time   // of the last round that could report one
 	behind     func() bool // see SlowReportsWhile
 	resumed    []ID
+	meter      heartbeatMeter
 	echoBudget cost.Budget
 	nextSweep  time.Time
 	nextTrim   time.Time // of buffers
@@ -91,14 +92,14 @@ func New(cfg Config, h Handler) (*Conns, error) {
 	c.asm.Grow = c.buffers.Grow
 	c.netConns = newNetConns(backendEvents{c}, loop.Wake, c.buffers)
 	c.setTime(c.start)
-	c.nextSweep = c.start
+	c.nextSweep, c.meter.began = c.start, c.start
 	return c, nil
 }
 
 // setTime sets the time of the round.
-func (c *Conns) setTime(now time.Time) {
-	c.now = tick(1).plus(tick(now.Sub(c.start) / tickLength))
-}
+func (c *Conns) setTime(now time.Time) { c.now = c.tickAt(now) }
+
+func (c *Conns) tickAt(t time.Time) tick { return tick(1).plus(tick(t.Sub(c.start) / tickLength)) }
 
 // Poll waits up to the timeout for events, or forever if it is negative, and passes them to
 // the handler. The caller then calls Flush to write what the handler has sent. An error is
@@ -123,6 +124,7 @@ func (c *Conns) Poll(timeout time.Duration) error {
 	c.runInbox(now)
 	c.Gate.CountMessages(now, c.counts.established)
 	c.sweep(now)
+	c.judgeCapacity(now)
 	c.reportClosedInRound(now)
 	c.countRound()
 	return nil
@@ -154,8 +156,10 @@ func (c *Conns) runInbox(begin time.Time) {
 
 // Flush writes the queued output, with one system call for each connection.
 func (c *Conns) Flush() {
+	began := c.cfg.Clock()
 	c.loop.Flush()
 	c.netConns.flush()
+	c.meter.writing += c.cfg.Clock().Sub(began)
 }
 
 // Post queues f to run on the loop, in order, and wakes the loop. It drops f and returns false

@@ -26,5 +26,5 @@
 // together; see memory.go.
 //
 // Reading stops during a Pause and while more than Config.PendingHigh bytes wait
-// to be written. That time does not count as silence.
+// to be written. That time does not count as silence, and neither does the loop's own lateness; see silence.go.
 package conns

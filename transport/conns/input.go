@@ -117,7 +117,7 @@ func (c *Conns) keep(id ID, r *record, held []byte) {
 
 // dispatch handles one result of the parser.
 func (c *Conns) dispatch(id ID, r *record, ev ws.Event) {
-	r.seen = c.now
+	r.heard(c.now)
 	switch ev.Kind {
 	case ws.GotMessage:
 		r.partial = never
@@ -197,7 +197,7 @@ func (c *Conns) resume(id ID, r *record) {
 	if r.paused() {
 		return
 	}
-	r.seen = c.now // our pause is not the peer's silence
+	r.heard(c.now) // our pause is not the peer's silence
 	if r.partial != never && r.flags&overheadPause == 0 {
 		r.partial = c.now
 	}

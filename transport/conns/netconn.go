@@ -158,6 +158,9 @@ func (c *netConns) got(ev ioEvent) {
 	w.next <- struct{}{}
 }
 
+// ReadNow has nothing to add to round, which passes on all that the readers have.
+func (*netConns) ReadNow(ID) int { return 0 }
+
 func (c *netConns) gone(w *netConn, err error) {
 	if w.closed || w.finished {
 		return

@@ -60,6 +60,9 @@ func (c *Conns) wrote(id ID, left int) {
 	if r == nil {
 		return
 	}
+	if left == 0 {
+		c.noteAllWritten(id, r)
+	}
 	if left <= queuedMin {
 		c.unlistOutput(id, r)
 	}

@@ -46,7 +46,8 @@ func TestPause(t *testing.T) {
 			}
 		}
 		// The idle timeout restarts when reading resumes.
-		n.pass(1900 * time.Millisecond)
+		n.passUntilPing(id, time.Second)
+		n.pass(900 * time.Millisecond)
 		n.silent()
 		n.pass(200 * time.Millisecond)
 		if got := n.next("closed"); got.code != ws.CloseSilent || !errors.Is(got.err, ErrSilent) {
@@ -92,7 +93,8 @@ func TestPauseIsNotSilence(t *testing.T) {
 		}
 		n.on(func() { n.conns.Resume(id) })
 		n.pass(0) // it is read again from the next round on
-		n.pass(1900 * time.Millisecond)
+		n.passUntilPing(id, time.Second)
+		n.pass(900 * time.Millisecond)
 		n.silent()
 		n.pass(200 * time.Millisecond)
 		n.next("closed")
@@ -394,8 +396,9 @@ func TestHeartbeat(t *testing.T) {
 		c.expect(ws.Ping, "")
 		c.raw(frame(ws.Pong, "")) // counts as activity
 		n.eventually("the pong is read", func() bool { return n.conns.table.find(id).seen == n.conns.now })
-		n.pass(19 * time.Second)
+		n.passUntilPing(id, 10*time.Second)
 		c.expect(ws.Ping, "")
+		n.pass(9 * time.Second)
 		n.silent()
 		c.raw(frame(ws.Text, "not complete")[:9]) // does not count
 		n.pass(2 * time.Second)

@@ -68,9 +68,12 @@ const (
 	resuming                     // is in Conns.resumed
 	isEcho
 	isAuthenticated
-	isQueued  // is in Conns.writers
-	peerDone  // the peer's close frame has arrived, or its input is meaningless
-	wasPinged // so record.pinged no longer tells its age
+	isQueued      // is in Conns.writers
+	peerDone      // the peer's close frame has arrived, or its input is meaningless
+	wasPinged     // so record.pinged no longer tells its age
+	pingQueued    // the first ping since record.seen waits to be written
+	owesAnswer    // a ping has been written since record.seen
+	helloExtended // see extendHello
 )
 
 const pausedAtAll = pausedByNode | pausedByPressure
@@ -80,7 +83,7 @@ const pausedAtAll = pausedByNode | pausedByPressure
 type record struct {
 	parser     ws.Parser
 	generation uint32
-	seen       tick             // the last complete message or resume
+	seen       tick             // the last complete message or resume, or later if a ping was late
 	pinged     tick             // the next ping is due a heartbeat later; at first, when it opened
 	heartbeat  tick             // the interval; after open, the bytes discarded so far
 	partial    tick             // when the partial message began, or never

@@ -13,8 +13,7 @@ const (
 	slicesMax = 16
 	// sweepChecks is how many due connections a round handles, usually with a ping. Clients that
 	// connected together fall due together, and messages must not wait for all of them. A round
-	// handles at least 1/sweepPart of the slice, so that slow rounds do not time out a client that
-	// was never pinged.
+	// handles at least 1/sweepPart of the slice, so that slow rounds do not make clients miss their pings.
 	sweepChecks = 256
 	sweepPart   = 64
 
@@ -46,9 +45,15 @@ func (c *Conns) sweep(now time.Time) {
 			side.ahead = min(side.ahead+(side.used+slices-1)/slices, side.used)
 		}
 	}
+	if c.table[0].ahead+c.table[1].ahead == 0 {
+		return
+	}
+
+	began := c.cfg.Clock()
 	for s := range c.table {
 		c.sweepSide(s)
 	}
+	c.meter.sweeping += c.cfg.Clock().Sub(began)
 }
 
 // sweepSide continues the slice of one backend.
@@ -94,25 +99,34 @@ func (c *Conns) checkTimers(id ID, r *record) {
 		c.resumeEcho(id)
 	}
 	c.checkProgress(id, r)
-	switch f := c.overdue(r); {
-	case f.code != 0:
-		c.beginClose(id, r, f)
-	default:
-		if r.pinged.plus(r.heartbeat).reached(c.now) {
-			// Each connection keeps its rhythm. After a stall, all that fell due in it would otherwise
-			// be pinged together from then on.
-			r.pinged = (c.now - (c.now-r.pinged)%r.heartbeat).plus(0)
-			r.flags |= wasPinged
-			c.counts.pings++
-			c.write(id, r, ws.AppendHeader(c.head[:0], ws.Ping, 0), nil)
-		}
-		c.table.schedule(id, c.nextCheck(r))
+	c.readIfOverdue(id, r)
+	if r.state != open {
+		return // its input has closed it
 	}
+
+	r.extendHello(c.now)
+	if f := c.overdue(r); f.code != 0 {
+		c.beginClose(id, r, f)
+		return
+	}
+	if r.pinged.plus(r.heartbeat).reached(c.now) {
+		c.sendHeartbeat(id, r)
+	}
+	c.table.schedule(id, c.nextCheck(r))
+}
+
+func (c *Conns) sendHeartbeat(id ID, r *record) {
+	// Each connection keeps its rhythm. After a stall, all that fell due in it would otherwise
+	// be pinged together from then on.
+	r.pinged = (c.now - (c.now-r.pinged)%r.heartbeat).plus(0)
+	r.flags |= wasPinged
+	r.notePing(c.now)
+	c.counts.pings++
+	c.write(id, r, ws.AppendHeader(c.head[:0], ws.Ping, 0), nil)
 }
 
 // overdue returns why the connection must be closed now, or a zero code.
 func (c *Conns) overdue(r *record) closeInfo {
-	reading := r.flags&notRead == 0
 	switch {
 	case r.end.reached(c.now) && r.flags&isAuthenticated == 0:
 		return closeInfo{code: r.endCode, reason: "no hello in time; the first frame must be hello", err: ErrDeadline, by: byServer}
@@ -122,7 +136,7 @@ func (c *Conns) overdue(r *record) closeInfo {
 		return closeInfo{code: ws.CloseSlow, reason: "slow consumer", err: ErrSlow, by: byServer}
 	case r.partialTimerRuns() && r.partial.after(c.cfg.Partial).reached(c.now):
 		return closeInfo{code: ws.CloseSilent, reason: "a message took too long to arrive", err: ErrPartial, by: byServer}
-	case reading && r.seen.plus(2*r.heartbeat).reached(c.now):
+	case r.isSilent(c.now):
 		return closeInfo{code: ws.CloseSilent, reason: "heartbeat missed", err: ErrSilent, by: byServer}
 	default:
 		return closeInfo{}
@@ -140,7 +154,7 @@ func (c *Conns) nextCheck(r *record) tick {
 	if r.slow != never {
 		next = sooner(next, r.slow.after(c.cfg.Slow))
 	}
-	if r.flags&notRead == 0 {
+	if r.flags&(notRead|owesAnswer) == owesAnswer {
 		next = sooner(next, r.seen.plus(2*r.heartbeat))
 	}
 	if r.partialTimerRuns() {
@@ -150,10 +164,12 @@ func (c *Conns) nextCheck(r *record) tick {
 }
 
 // SetHeartbeat sets the ping interval. A connection that completes no message or control frame
-// in two intervals is closed with 4000.
+// in two intervals is closed with 4000, or later if the node is late itself.
 func (c *Conns) SetHeartbeat(id ID, d time.Duration) {
 	if r := c.table.findOpen(id); r != nil {
+		c.meter.remove(r.heartbeat)
 		r.heartbeat = max(ticks(d), 1)
+		c.meter.add(r.heartbeat)
 		c.table.schedule(id, c.nextCheck(r))
 	}
 }

@@ -92,6 +92,10 @@ type Handler interface {
 type Stats struct {
 	Read, Written           uint64 // bytes
 	Reads, Writes, ShortOut uint64 // system calls; partial writes
+
+	// These count the turns of quiet connections that have read no more than a heartbeat, with the handler's time.
+	HeartbeatReads uint64
+	HeartbeatTime  time.Duration
 }
 
 // Plus adds the counts of two loops.
@@ -99,5 +103,6 @@ func (s Stats) Plus(o Stats) Stats {
 	return Stats{
 		Read: s.Read + o.Read, Written: s.Written + o.Written,
 		Reads: s.Reads + o.Reads, Writes: s.Writes + o.Writes, ShortOut: s.ShortOut + o.ShortOut,
+		HeartbeatReads: s.HeartbeatReads + o.HeartbeatReads, HeartbeatTime: s.HeartbeatTime + o.HeartbeatTime,
 	}
 }

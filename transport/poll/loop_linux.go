@@ -41,7 +41,9 @@ type Loop struct {
 	stats  Stats
 	left   int // of roundBytes
 
-	gathering gathering
+	gathering  gathering
+	moreEvents bool      // the last fetch has filled its array
+	caughtUp   time.Time // see Behind
 
 	// Reused by each system call.
 	read   []byte
@@ -71,7 +73,7 @@ func New(cfg Config, h Handler) (*Loop, error) {
 	}
 	l.out = output{bufs: &Buffers{Keep: cfg.KeepBytes}, stats: &l.stats}
 	l.tls = tlsTable{out: &l.out}
-	l.gathering.every = cfg.Gather
+	l.gathering.every, l.caughtUp = cfg.Gather, l.start
 	l.batch = batch{from: cfg.Helped, conns: &l.conns, out: &l.out, tls: &l.tls}
 	if cfg.Helped > 0 {
 		l.batch.startWriter(l.waker.wake)
@@ -144,7 +146,11 @@ func (l *Loop) Wait(timeout time.Duration) error {
 	}
 	l.gathering.note(l.clock(), l.unread.quiet.len()-before)
 
-	return l.serve()
+	err := l.serve()
+	if !l.moreEvents && l.unread.quiet.len() == 0 {
+		l.caughtUp = l.clock()
+	}
+	return err
 }
 
 // More reports whether the next Wait has data to read at once. That Wait reports any error.
@@ -187,6 +193,7 @@ func (l *Loop) fetch(timeout time.Duration) error {
 	if err != nil {
 		return err
 	}
+	l.moreEvents = n == len(l.events)
 	for i := range n {
 		ev := &l.events[i]
 		if ev.Fd == wakeIndex {

@@ -79,6 +79,8 @@ func (l *Loop) Simulate(ID) error            { return ErrUnsupported }
 func (l *Loop) More() bool                   { return false }
 func (l *Loop) Stats() Stats                 { return Stats{} }
 func (l *Loop) Backlog() overload.Backlog    { return overload.Backlog{} }
+func (l *Loop) Behind() time.Duration        { return 0 }
+func (l *Loop) ReadNow(ID) int               { return 0 }
 func (l *Loop) Len() int                     { return 0 }
 func (l *Loop) Queued() int                  { return 0 }
 func (l *Loop) Write(ID, []byte, []byte) int { return 0 }

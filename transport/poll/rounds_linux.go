@@ -24,12 +24,15 @@ const (
 	heartbeatTurnCost = turnCost / 16
 )
 
-// costOfTurn is what a turn in a queue counts toward RoundBytes.
-func (l *Loop) costOfTurn(q *readQueue, bytes int) int {
-	if q == &l.unread.quiet && bytes <= heartbeatBytes {
-		return heartbeatTurnCost + bytes
+// countTurn counts a turn in a queue toward RoundBytes, and in the statistics.
+func (l *Loop) countTurn(q *readQueue, bytes int, took time.Duration) {
+	if q != &l.unread.quiet || bytes > heartbeatBytes {
+		l.left -= turnCost + bytes
+		return
 	}
-	return turnCost + bytes
+	l.left -= heartbeatTurnCost + bytes
+	l.stats.HeartbeatReads++
+	l.stats.HeartbeatTime += took
 }
 
 // busySlice is how long busy connections are read before the loop checks for quiet ones.
@@ -147,11 +150,27 @@ func (l *Loop) serveQueue(t *readQueue, leave int, until time.Time) {
 			s.flags |= listed
 			l.unread.busy.push(id, tickAt(l.start, now))
 		}
-		l.left -= l.costOfTurn(t, bytes)
-		if now = l.clock(); l.left <= leave || !now.Before(until) {
+		began := now
+		now = l.clock()
+		l.countTurn(t, bytes, now.Sub(began))
+		if l.left <= leave || !now.Before(until) {
 			return
 		}
 	}
+}
+
+// ReadNow gives a connection a turn at once, unless it is paused, and returns how many bytes it has read.
+// The handler must not call it.
+func (l *Loop) ReadNow(id ID) int {
+	s := l.conns.get(id)
+	if s == nil || s.flags&(paused|finished) != 0 {
+		return 0
+	}
+	before := l.stats.Read
+	if more := l.receive(id, s); more {
+		l.list(id, s)
+	}
+	return int(l.stats.Read - before)
 }
 
 // list queues the connection to be read.
@@ -169,6 +188,10 @@ func (l *Loop) Backlog() overload.Backlog {
 	}
 	return overload.Backlog{Items: q.len(), Wait: time.Duration(tickAt(l.start, l.clock())-q.turns[q.head].since) * paceTick}
 }
+
+// Behind returns how long ago a Wait last left no quiet connection unread. Unlike Backlog, it also sees those
+// whose events are still in the kernel.
+func (l *Loop) Behind() time.Duration { return l.clock().Sub(l.caughtUp) }
 
 func tickAt(start, now time.Time) uint16 { return uint16(now.Sub(start) / paceTick) }
 

@@ -363,3 +363,20 @@ func TestOpenConnectionsOvertakeEndedOnes(t *testing.T) {
 		t.Errorf("%d of %d connections have ended, and %d were read", len(w.gone), leavers, len(w.got)-1)
 	}
 }
+
+// A loop that reads all that it fetches has no Backlog, however many events wait in the kernel. Behind sees those.
+func TestBehindSeesEventsInTheKernel(t *testing.T) {
+	now := time.Now()
+	l, _ := newLoop(t, Config{Events: 4, Clock: func() time.Time { return now }})
+	for range 10 {
+		_, peer := pair(t, l)
+		say(t, peer, "ping")
+	}
+	for round, want := range []time.Duration{time.Minute, 2 * time.Minute, 0} {
+		now = now.Add(time.Minute)
+		wait(t, l)
+		if got := l.Behind(); got != want {
+			t.Errorf("after round %d it is %v behind, want %v", round, got, want)
+		}
+	}
+}
