@@ -76,14 +76,12 @@ function dialog(app: AppPage, name: string): Locator {
 
 /** Waits until the logout's dialog warns of exactly this. */
 function waitForLoss(app: AppPage, items: string): Promise<void> {
-  return dialog(app, "Log out?").getByRole("alert").getByText(`You may lose what only this browser has: ${items}.`, { exact: true }).waitFor();
+  return dialog(app, "Log out?").getByRole("alert").getByText(`You may lose what your backup lacks: ${items}.`, { exact: true }).waitFor();
 }
 
-/** Checks that the logout's dialog warns of nothing, and offers nothing but the logout. */
-async function waitForNoLoss(app: AppPage, text: RegExp): Promise<void> {
-  await dialog(app, "Log out?").getByText(text).waitFor();
-  assert.equal(await dialog(app, "Log out?").getByRole("alert").count(), 0);
-  assert.deepEqual(await dialog(app, "Log out?").locator(".button").allTextContents(), ["Cancel", "Log out"]);
+/** Waits until the logout's dialog asks the user to look on this device first. */
+function waitForRequestToLook(app: AppPage, device: number): Promise<void> {
+  return dialog(app, "Log out?").getByRole("alert").getByText(new RegExp(`look for your chats and files on .*Device \\W*${device}`)).waitFor();
 }
 
 async function safetyNumber(app: AppPage): Promise<string> {
@@ -288,7 +286,7 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   await fresh.page.getByText("A device that you have lost stays linked").waitFor();
   await inspect(fresh, "restored");
 
-  // The lost browser is no other copy.
+  // The lost browser is not promised as another copy.
   await fresh.showList();
   await fresh.button("Your profile").click();
   await fresh.page.getByRole("button", { name: /^Recovery key/ }).click();
@@ -297,7 +295,7 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   await fresh.page.getByText("You have no recovery key.").waitFor();
   await fresh.page.goto(node.url);
   await fresh.askToLogOut();
-  await fresh.page.getByRole("alert").getByText("You may lose what only this browser has").waitFor();
+  await fresh.page.getByRole("alert").getByText("This browser cannot see what your other devices have").waitFor();
 
   // A second tab replaces the key that the first still shows, and is closed before its own key is saved.
   await makeKey(fresh);
@@ -353,7 +351,8 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await until("the first download", () => stalled);
   await fresh.page.getByText("Copying your chats.").waitFor();
   await ben.askToLogOut();
-  await waitForLoss(ben, "20 messages and 2 files"); // sent is not yet stored
+  await waitForLoss(ben, "20 messages and 2 files");
+  await waitForRequestToLook(ben, 2);
   await inspect(ben, "unfinished move");
 
   await fresh.leave();
@@ -364,7 +363,7 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await ben.page.reload();
   await fresh.page.getByText(/has arrived, except:Files: 1 \(Anna: huge/).waitFor();
   await ben.askToLogOut();
-  await waitForLoss(ben, "1 file");
+  await waitForRequestToLook(ben, 2);
 
   // He stops the second try before its first file.
   const sendAgain = ben.page.getByRole("button", { name: /^Send my chats to.*\(Device \W*2/ });
@@ -380,7 +379,6 @@ story("Ben changes phones: all comes along through interruptions, and what does 
 
   await sendAgain.click();
   await fresh.page.getByText("Your chat history has arrived.").waitFor();
-  await waitForNoLoss(ben, /They stay on .*Device \W*2/);
   assert.deepEqual([await fresh.countStored("messages"), await fresh.countStored("files")], [24, 2]);
   assert.doesNotMatch((await fresh.appendToStoredFiles("")).join(), /Berlin/);
   await ben.confirmLogOut();
@@ -416,46 +414,27 @@ story("Ben changes phones: all comes along through interruptions, and what does 
   await ben.page.getByText("ended early. Not copied:Files: 2").waitFor();
 });
 
-story("a logout warns only of what the other device may lack", async ({ anna, ben, benId }) => {
-  const sendLarge = (from: AppPage, name: string) => from.sendFile("Document", { name, mimeType: "application/zip", buffer: Buffer.alloc(17 << 20) }, name);
-  await sendLarge(anna, "plans.zip");
-  await ben.message("plans.zip").waitFor();
+story("a logout names the other device, and promises no copy there", async ({ ben, benId }) => {
   const laptop = await open("desktop");
   await laptop.logIn(benId);
   await ben.button("Review").click();
   await ben.button("The codes match").click();
   await ben.page.getByText("Your other device has your chats.").waitFor();
 
-  // Each device has what the other has: from the transfer, or because it was there.
-  await laptop.openChat("Anna");
-  await sendPhoto(anna, laptop, "flag");
-  await ben.photo("flag");
-  for (const [app, other] of [[ben, 2], [laptop, 1]] as const) {
+  // Either may have deleted the chat since the transfer.
+  for (const [app, other] of [[laptop, 1], [ben, 2]] as const) {
     await app.askToLogOut();
-    await waitForNoLoss(app, new RegExp(`They stay on .*Device \\W*${other}`));
-    await inspect(app, `kept on device ${other}`);
-    await app.button("Cancel").click();
+    await waitForRequestToLook(app, other);
+    await dialog(app, "Log out?").getByText("This deletes your messages from this browser.", { exact: true }).waitFor();
+    assert.match((await dialog(app, "Log out?").locator(".button").allTextContents()).join(), /^Send my chats to [^,]*,Cancel,Log out$/);
+    await inspect(app, `look on device ${other}`);
   }
 
-  // No device fetches a file of this size by itself, and the server deletes it after a while.
-  await ben.openChat("Anna");
-  await ben.message("plans.zip").getByTitle("Save").click();
-  await until("the download", async () => (await ben.countStored("files")) === 2);
-  await sendLarge(ben, "taxes.zip");
-  await laptop.message("taxes.zip").waitFor();
-  await ben.askToLogOut();
-  await waitForLoss(ben, "2 files");
-  assert.match((await dialog(ben, "Log out?").locator(".button").allTextContents()).join(), /^Send my chats to [^,]*,Cancel,Log out$/);
-  await inspect(ben, "large files");
-
-  // The laptop is closed. What arrives while the dialog is open is named before it is erased.
-  await laptop.leave();
-  await anna.sendFile("Photos and videos", await anna.drawPhoto("late.png", 40, 20), "late");
-  await until("the photo", async () => (await ben.countStored("files")) === 4);
+  // The laptop logs out while the phone's dialog is open. The phone says so before it erases the last copy.
+  await laptop.confirmLogOut();
   await ben.button("Log out").click();
-  await waitForLoss(ben, "1 message and 3 files");
+  await dialog(ben, "Log out?").getByRole("alert").getByText("This browser has the only copy of your chats").waitFor();
   await ben.button("Make a recovery key").waitFor();
-  await inspect(ben, "other device closed");
 });
 
 story("a key that is made at the logout works until it is replaced, and can be deleted", async ({ ben, benId }) => {

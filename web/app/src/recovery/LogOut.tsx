@@ -18,13 +18,11 @@ import { formatList } from "../text/format";
 import { plural, t } from "../text/language";
 import { beginSending } from "../transfer/send";
 import { sendings } from "../transfer/state";
-import { confirmedParts } from "../transfer/stored";
 import { SendingBanners } from "../transfer/views";
 import { closeDialog, Dialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
-import { filesChecked, findCopies, holdersAmong, type Holder } from "./copies";
+import { filesChecked, findLosses, holdersAmong, type Holder, type Losses } from "./copies";
 import { MakeKey } from "./create";
-import { isNothing, type Losses } from "./losses";
 import { keepMarks } from "./marks";
 import { keyUnsaved, refreshVault, vault } from "./state";
 
@@ -40,11 +38,13 @@ const onlyCopy = {
   unknown: t("The server did not answer, so this browser may have the only copy of your chats."),
 };
 
-/** At most one of `keptIn`, `losses` and `onlyCopy` is set, and none for a browser without chats. */
+/** A browser without chats has none of these. */
 interface Findings {
-  keptIn?: "backup" | "devices" | "both";
+  backupHasAll?: boolean;
+  /** What a backup that is up to date lacks. */
   losses?: Losses;
   onlyCopy?: keyof typeof onlyCopy;
+  /** The other devices, on which the user should look first. */
   holders: Holder[];
 }
 
@@ -54,14 +54,15 @@ function isCurrent({ active, pending, offline }: VaultStatus): boolean {
   return active && pending === 0 && !offline;
 }
 
-function warns(findings: Findings): boolean {
-  return findings.losses !== undefined || findings.onlyCopy !== undefined;
+function warns({ losses, onlyCopy, holders }: Findings): boolean {
+  return losses !== undefined || onlyCopy !== undefined || holders.length > 0;
 }
 
 /** More messages are no news, or a busy chat would prevent the logout. */
 function isWorse(now: Findings, shown: Findings): boolean {
   if (shown.onlyCopy && shown.onlyCopy !== "behind") return false;
-  if (now.holders.length < shown.holders.length || (warns(now) && !warns(shown))) return true;
+  if (!warns(now)) return false;
+  if (!warns(shown) || now.holders.length < shown.holders.length) return true;
   if (!now.losses || !shown.losses) return now.onlyCopy !== undefined && now.onlyCopy !== shown.onlyCopy;
   return now.losses.files > shown.losses.files || (now.losses.messages > 0 && shown.losses.messages === 0);
 }
@@ -73,29 +74,26 @@ function bounded<T>(work: (options: { signal: AbortSignal }) => Promise<T>): Pro
   return Promise.race([work({ signal }).catch(() => undefined), late]);
 }
 
-/** Sends the keys and the vault's changes that wait, and finds out where else the chats are. */
+/** Sends the keys and the vault's changes that wait, and finds out what the backup has. */
 async function handOver(): Promise<Findings> {
   if (!online.peek()) return unanswered;
   const { account, encryption, recovery } = client();
   const time = serverTime();
   await bounded((options) => Promise.allSettled([encryption.flush(options), keepMarks().finally(() => recovery.flush(options))]));
   const [status, devices, own] = await Promise.all([bounded((options) => recovery.status(options)), bounded(() => account.devices()), bounded((options) => encryption.safety(me(), options))]);
-  const holders = devices && own ? holdersAmong(devices, own.excluded) : [];
   const backup = status && isCurrent(status) && !keyUnsaved.peek() ? status : undefined;
-  const { losses, devicesHaveAll, backupHasAll } = await findCopies(holders, backup, time);
+  const losses = backup && (await findLosses(backup, time));
 
-  if (backupHasAll && !backup?.problem) return { keptIn: "backup", holders };
-  if (isNothing(losses) && (await isEmpty())) return { holders };
-  if (devicesHaveAll) return { keptIn: "devices", holders };
+  if (backup && !losses && !backup.problem) return { backupHasAll: true, holders: [] };
+  if (await isEmpty()) return { holders: [] };
   if (!status || status.offline || !own || !devices) return unanswered;
-  if (!isNothing(losses) && (backup || holders.length > 0)) return { losses, holders };
-  if (holders.length > 0) return { keptIn: "both", holders };
-  return { onlyCopy: whyOnlyCopy(status), holders };
+  const holders = holdersAmong(devices, own.excluded);
+  return losses || holders.length > 0 ? { losses, holders } : { onlyCopy: whyOnlyCopy(status), holders };
 }
 
 /** A login that was never approved lists the user's groups, and may have nothing in them. */
 async function isEmpty(): Promise<boolean> {
-  return chatList.peek().length === 0 || (deviceStatus.peek()?.approved === false && !(await hasMessagesWorthKeeping()));
+  return (chatList.peek().length === 0 || deviceStatus.peek()?.approved === false) && !(await hasMessagesWorthKeeping());
 }
 
 /** A failed check must not prevent a logout. */
@@ -114,13 +112,15 @@ function numberedName({ device, name }: LinkedDevice): string {
   return name ? `${name} (${number})` : number;
 }
 
-/** It names the devices, so that a user who has lost one notices. */
-function describeKept({ keptIn, holders }: Findings, hasUnsent: boolean): string {
-  const names = formatList(holders.map(numberedName));
-  if (keptIn === "devices") return t("They stay on {names}.", { names });
-  if (keptIn === "both") return t("They stay in your backup or on {names}.", { names });
-  if (keptIn === "backup") return hasUnsent ? t("Your recovery key brings back only those that were sent.") : t("Your recovery key brings them back.");
-  return "";
+function describeKept({ backupHasAll }: Findings, hasUnsent: boolean): string {
+  if (!backupHasAll) return "";
+  return hasUnsent ? t("Your recovery key brings back only those that were sent.") : t("Your recovery key brings them back.");
+}
+
+/** Such a device may be lost, may have been a private window, or may lack chats and files. */
+function askToLook({ holders }: Findings): string {
+  if (holders.length === 0) return "";
+  return t("This browser cannot see what your other devices have. Before you log out, look for your chats and files on {names}.", { names: formatList(holders.map(numberedName)) });
 }
 
 function describeLoss({ losses, onlyCopy: why }: Findings): string {
@@ -130,13 +130,13 @@ function describeLoss({ losses, onlyCopy: why }: Findings): string {
     losses.files > 0 && plural(losses.files, "{count} file", "{count} files"),
     losses.disappearing > 0 && plural(losses.disappearing, "{count} disappearing message", "{count} disappearing messages"),
   ];
-  return t("You may lose what only this browser has: {items}.", { items: formatList(items.filter((item) => item !== false)) });
+  return t("You may lose what your backup lacks: {items}.", { items: formatList(items.filter((item) => item !== false)) });
 }
 
 /** Offers the one step that saves the most. A transfer needs the other device open, and a recovery key does not. */
 function Remedy({ findings: { losses, onlyCopy, holders: [holder] } }: { findings: Findings }) {
   const { exists = false, active, unsupported } = vault.value ?? {};
-  const canBeCopied = losses && losses.messages + losses.files > 0;
+  const canBeCopied = losses ? losses.messages + losses.files > 0 : holder !== undefined;
   if (!deviceStatus.value?.approved || onlyCopy === "unknown" || !(canBeCopied || onlyCopy)) return null;
   if (sendings.all().some(({ closed }) => !closed)) return <SendingBanners />;
 
@@ -157,8 +157,7 @@ async function findProviderLogout(): Promise<string | undefined> {
 }
 
 export function LogOut() {
-  const arrived = sendings.all().filter((sending) => sending.finished && confirmedParts(sending) >= sending.ends.length);
-  const { value: findings, reload } = useLoad(check, [vault.value?.exists ?? false, keyUnsaved.value, arrived.length]);
+  const { value: findings, reload } = useLoad(check, [vault.value?.exists ?? false, keyUnsaved.value]);
   // Uploads and the outbox go on while the dialog is open.
   const { value: unsent, reload: recount } = useLoad(describeUnsent);
   useEffect(() => onChange(recount), []);
@@ -188,6 +187,7 @@ export function LogOut() {
   };
   const warnings = [
     findings && describeLoss(findings),
+    findings && askToLook(findings),
     unsent,
     site.login && !asksForPassword(site.login.issuer) && t("Your company's login service lets the next person in without a password. On a shared computer, log out there too."),
   ].filter(Boolean);

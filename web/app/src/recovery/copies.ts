@@ -1,17 +1,14 @@
-// Finds out what a logout would erase the last copy of.
+// Finds out what the backup lacks, and which other devices may have the chats. Nothing tells what such a device really has.
 import { signal } from "@preact/signals";
 import type { LinkedDevice, VaultStatus } from "@rookery/client";
-import { hasCode, markTime } from "../../../client/src/internal";
+import { hasCode, isChannel, isFile, isWorthKeeping } from "../../../client/src/internal";
 import { chatOf } from "../state/chats";
 import { patiently } from "../state/past";
-import { client, me } from "../state/session";
+import { client } from "../state/session";
 import { exported } from "../transfer/history";
-import { hasReached } from "../transfer/parts";
-import { receivings, sendings } from "../transfer/state";
-import { confirmedParts, eachMessage } from "../transfer/stored";
-import { countLosses, isNothing, itemsOf, type Item, type Losses, type OtherDevice } from "./losses";
+import { eachMessage } from "../transfer/stored";
 
-/** A lost device stays linked, so one that has been away for longer counts as no copy. */
+/** A lost device stays linked, so one that has been away for longer is not named. */
 const longestAbsenceMs = 7 * 86_400_000;
 const checksAtOnce = 8;
 /** Whether the server has a file that the vault lists. The vault keeps it that way. */
@@ -61,54 +58,27 @@ export function holdersAmong(devices: LinkedDevice[], unapproved: number[]): Hol
     .map((device) => ({ ...device, online: device.lastSeen === now }));
 }
 
-/**
- * Having been linked proves nothing, because a device may have been unapproved, or have missed messages. But the web app
- * sets its mark `ask` once it is approved, and again after each gap. An earlier device set its mark before this one could hear of it.
- */
-function knownAbout({ device, online, lastSeen = 0 }: Holder): OtherDevice {
-  const askedAt = (asker: number) => markTime(chatOf(me()), `ask:${asker}`);
-  const isEarlier = device < client().device;
-  const [sending, receiving] = [sendings.get(device), receivings.get(device)];
-  const history = receiving?.id ? receiving : undefined;
-  return {
-    since: askedAt(device) ?? (isEarlier ? askedAt(client().device) : undefined) ?? Infinity,
-    until: online ? Infinity : lastSeen,
-    fetchesFiles: askedAt(device) !== undefined || history !== undefined,
-    hasSent: (message) => message.from === me() && message.device === device,
-    hasConfirmed: (stage, message) => sending !== undefined && hasReached(sending, confirmedParts(sending), stage, message),
-    history,
-  };
-}
+export type Losses = Record<"messages" | "files" | "disappearing", number>;
 
-export interface Copies {
-  /** What neither the backup nor another device is known to have. */
-  losses: Losses;
-  devicesHaveAll: boolean;
-  backupHasAll: boolean;
-}
-
-/** `backup` is given if it is up to date at `flushedAt`. The logout saves what is newer as its last step. */
-export async function findCopies(holders: Holder[], backup: VaultStatus | undefined, flushedAt: number): Promise<Copies> {
-  const others = holders.map(knownAbout);
-  const items: Item[] = [];
-  let lines = 0;
+/** Counts what a backup lacks that was up to date at `flushedAt`. The logout saves what is newer as its last step. */
+export async function findLosses(backup: VaultStatus, flushedAt: number): Promise<Losses | undefined> {
+  const media: string[] = [];
+  let [messages, lines, disappearing] = [0, 0, 0];
   await eachMessage((message, hasFile) => {
-    const found = itemsOf(message, chatOf(message.chat), hasFile, others);
-    items.push(...found);
-    if (backup && found.length > 0 && message.time <= flushedAt) lines += exported([message]).length;
+    // Unsent messages have a warning of their own, and the server has a channel's posts and what was fetched from it.
+    if (message.state || !isWorthKeeping(message) || isChannel(chatOf(message.chat))) return;
+    if (message.expiresAt) {
+      disappearing++;
+    } else if (message.time <= flushedAt) {
+      messages++;
+      lines += exported([message]).length;
+      if (hasFile && isFile(message.body)) media.push(message.body.media.id);
+    }
   });
-  const withoutBackup = countLosses(items, others);
-  const devicesHaveAll = holders.length > 0 && isNothing(withoutBackup);
-  if (!backup) return { losses: withoutBackup, devicesHaveAll, backupHasAll: false };
 
-  const savedFiles = await filesInVault(items.flatMap(({ media }) => media ?? []));
-  const lacksFile = ({ media, time }: Item) => media !== undefined && time <= flushedAt && !savedFiles.has(media);
-  const files = countLosses(items.map((item) => ({ ...item, kept: item.kept || !lacksFile(item) })), others).files;
+  const saved = await filesInVault(media);
+  const files = media.filter((id) => !saved.has(id)).length;
   // The vault tells only how many messages and changes it has. It lacks some if it is full, or was made on a device with fewer.
-  const unsaved = Math.max(backup.dropped, lines - backup.messages);
-  return {
-    losses: { ...withoutBackup, messages: Math.min(unsaved, withoutBackup.messages), files },
-    devicesHaveAll,
-    backupHasAll: unsaved === 0 && !items.some((item) => item.kind === "disappearing" || lacksFile(item)),
-  };
+  const unsaved = Math.min(messages, Math.max(backup.dropped, lines - backup.messages));
+  return unsaved + files + disappearing > 0 ? { messages: unsaved, files, disappearing } : undefined;
 }

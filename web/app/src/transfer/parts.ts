@@ -43,8 +43,6 @@ export interface Sending extends Transfer {
   ends: string[];
   /** The places of what could not be sent. */
   missed: string[];
-  /** The places of the files and unreadable messages that this device lacked at the start. Absent if they were too many, and in release 0.5. */
-  lacked?: string[];
 }
 
 export interface Receiving extends Transfer {
@@ -54,8 +52,7 @@ export interface Receiving extends Transfer {
   incomplete?: boolean;
   /** The sender gave up, or logged out, before the last part. */
   abandoned?: boolean;
-  /** How many of each the sender had. */
-  messages?: number;
+  /** How many files the sender had. */
   files?: number;
   leftovers?: Leftover[];
 }
@@ -79,16 +76,6 @@ export function receiptMark(transfer: number): string {
   return `imported:${transfer}`;
 }
 
-/** Reports whether a device that has confirmed this many parts has a message, or its file. */
-export function hasReached(sending: Sending, confirmed: number, stage: Stage, message: Message): boolean {
-  const end = sending.ends[confirmed - 1];
-  const place = placeOf(stage, message);
-  // A later message, or its file, can expire on the server before the other device fetches it.
-  if (end === undefined || place > end || message.time > sending.id) return false;
-  const wasHere = sending.lacked ? !sending.lacked.includes(place) : stage === "messages";
-  return wasHere && !sending.missed.includes(place);
-}
-
 /** A part may come twice. One that is missing or damaged ends the confirmations, so that the sender keeps warning. */
 export function afterPart(before: Receiving, part: Part, intact: boolean): Partial<Receiving> {
   const whole = intact && part.number === before.whole + 1 ? part.number : before.whole;
@@ -96,8 +83,7 @@ export function afterPart(before: Receiving, part: Part, intact: boolean): Parti
   const done = part.done + part.count;
   const filesAreNext = stage === "messages" && done === total && files;
   const progress: Progress = filesAreNext ? { stage: "files", done: 0, total: files } : { stage, done, total };
-  const messages = stage === "messages" ? total : before.messages;
-  return { whole, progress, messages, files, incomplete: whole < part.number, finished: part.last, leftovers: part.leftovers };
+  return { whole, progress, files, incomplete: whole < part.number, finished: part.last, leftovers: part.leftovers };
 }
 
 /** Counts what the remaining parts would bring. */

@@ -1,6 +1,6 @@
 // Sends this device's history to another device of the user.
 import { encodeHistory, type Message as Accepted } from "@rookery/client";
-import { hasCode, historyLine, isFile, isPlaceholder, keepOnServer, markEntries, tickEntries, type Message } from "../../../client/src/internal";
+import { hasCode, historyLine, isFile, keepOnServer, markEntries, tickEntries, type Message } from "../../../client/src/internal";
 import { serverTime } from "../history/clock";
 import { model, storage } from "../history/database";
 import { everyChat } from "../state/chats";
@@ -17,8 +17,6 @@ import { eachMessage, findLeftovers } from "./stored";
 /** A part ends at either limit, and an interruption repeats one part. For files, the bytes are those of the files. */
 const partLimits = { messages: { count: 2000, bytes: 1 << 20 }, files: { count: 50, bytes: 16 << 20 } };
 const retryMs = 60_000;
-/** The list of what this device lacks must fit into localStorage. */
-const mostLacked = 5000;
 
 interface Item {
   chat: string;
@@ -30,8 +28,6 @@ interface Item {
 interface Plan extends Record<Stage, Item[]> {
   /** Each part has them all. A reader that knew only the start of a timer would delete later messages. */
   timers: Accepted[];
-  /** The places that the parts pass over, and that this device may fill later. */
-  lacked: string[];
 }
 
 interface Batch {
@@ -95,22 +91,18 @@ async function resume(sending: Sending): Promise<void> {
 async function makePlan(): Promise<Plan> {
   const items: Record<Stage, Item[]> = { messages: [], files: [] };
   const timers: Message[] = [];
-  const lacked: string[] = [];
   await eachMessage((message, hasFile) => {
-    if (isPlaceholder(message)) lacked.push(placeOf("messages", message), placeOf("files", message));
     if (exported([message]).length === 0) return;
     const add = (stage: Stage) => items[stage].push({ chat: message.chat, id: message.id, place: placeOf(stage, message) });
     if (message.body.type === "timer") timers.push(message);
     else add("messages");
     if (hasFile) add("files");
-    else if (isFile(message.body)) lacked.push(placeOf("files", message));
   });
   for (const list of Object.values(items)) list.sort((a, b) => (a.place < b.place ? -1 : 1));
-  return { ...items, lacked, timers: [...otherTimers(timers), ...exported(timers)] };
+  return { ...items, timers: [...otherTimers(timers), ...exported(timers)] };
 }
 
 async function sendPart(sending: Sending, plan: Plan): Promise<void> {
-  if (sending.ends.length === 0) save(sending, { lacked: plan.lacked.length <= mostLacked ? plan.lacked : undefined });
   const sent = sending.ends.at(-1) ?? "";
   const isDue = ({ place }: Item) => place > sent;
   const stage = !sent || plan.messages.some(isDue) ? "messages" : "files";

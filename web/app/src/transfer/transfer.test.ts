@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { newChat, type Chat, type Message } from "../../../client/src/internal";
 import { Tally } from "./leftovers";
-import { afterPart, hasReached, placeOf, stillDue, type Receiving, type Sending } from "./parts";
+import { afterPart, placeOf, stillDue, type Receiving, type Sending } from "./parts";
 
 // A transfer that an earlier release has stored must keep its meaning.
 const stored = JSON.parse(readFileSync(new URL("testdata/transfers.json", import.meta.url), "utf8")) as { sending: Sending; receiving: Receiving };
@@ -12,17 +12,9 @@ function message(time: number, fields: Partial<Message> = {}): Message {
   return { chat: "ann", id: `id${time}`, from: "ann", order: time, time, position: String(time), body: { type: "text", text: "" }, revision: 1, ...fields };
 }
 
-await test("only what the other device has confirmed counts as being there", () => {
-  const reached = (stage: "messages" | "files", lacked?: string[]) =>
-    [0, 1, 2, 3].map((parts) => [1, 2, 3, 6].filter((time) => hasReached({ ...stored.sending, lacked }, parts, stage, message(time))));
-  // The transfer began before message 6.
-  assert.deepEqual(reached("messages"), [[], [1], [1, 2, 3], [1, 2, 3]]);
-  assert.deepEqual(reached("files", []), [[], [], [], [1, 3]]);
-
-  // This device got a file, or could read a message, only after the transfer.
-  assert.deepEqual(reached("files", [placeOf("files", message(1))]).at(-1), [3]);
-  assert.deepEqual(reached("messages", [placeOf("messages", message(2))]).at(-1), [1, 3]);
-  assert.deepEqual(reached("files").at(-1), [], "release 0.5 has not noted which files it lacked");
+await test("a stored transfer names its messages and files as a new one does", () => {
+  assert.deepEqual(stored.sending.ends, [placeOf("messages", message(1)), placeOf("messages", message(3)), placeOf("files", message(3))]);
+  assert.deepEqual(stored.sending.missed, [placeOf("files", message(2))]);
 });
 
 await test("a repeated part does no harm, and nothing is confirmed beyond a missing or damaged one", () => {

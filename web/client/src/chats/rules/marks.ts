@@ -25,12 +25,6 @@ export function hasMark(chat: Marks | undefined, name: Mark): boolean {
   return (chat?.marks?.[name] ?? 0) % 2 === 1;
 }
 
-/** The server's time of a mark's last change. */
-export function markTime(chat: Marks | undefined, name: Mark): number | undefined {
-  const value = chat?.marks?.[name];
-  return value === undefined ? undefined : Math.floor(value / 2);
-}
-
 /** Makes a change on this device. It overrules all that the device has heard of, even if its clock is behind. */
 export function changeMark(chat: Chat, name: Mark, on: boolean, now: number): void {
   const time = Math.floor(Math.max(now, (chat.marks?.[name] ?? 0) / 2 + 1));
