@@ -179,27 +179,23 @@ test("an album's menu forwards all its photos, in order", async () => {
   await ann.openChat("Ben");
 });
 
-test("the browser asks before it leaves a forward unfinished, and photos can be forwarded offline", async () => {
-  const asksBeforeLeaving = () => ann.page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
+test("a forward outlasts failing requests and a reload, and photos can be forwarded offline", async () => {
   // With only loopback, the browser is always offline, and so reports no change by itself.
   const setOnline = async (online: boolean) => {
     await ann.page.context().setOffline(!online);
     await ann.page.evaluate((type) => dispatchEvent(new Event(type)), online ? "online" : "offline");
   };
   const names = ["1.png", "2.png", "3.png", "4.png", "5.png", "6.png"];
-  let release: (() => void) | undefined;
-  await ann.page.route("**/v1/media/**", async (route) => {
-    await new Promise<void>((resolve) => (release = resolve));
-    await route.continue();
-  }, { times: 1 });
+  await ann.page.route("**/v1/media/**", (route) => route.abort());
   await ann.messageAction("Holiday", "Forward");
   await ann.forwardTo("School");
-  await until("a request for the first photo", () => release);
   await ann.waitForChat("School");
-  assert.ok(await asksBeforeLeaving());
-  release?.();
+  await album().getByText("+2").waitFor();
+  await inspect("forward waiting", ".message:has(.album)");
+  await ann.page.reload();
+  await ann.waitForTick("Holiday", "Waiting");
+  await ann.page.unrouteAll();
   assert.deepEqual((await take(6)).map(describe), names);
-  await until("the end of the forward", async () => !(await asksBeforeLeaving()));
 
   await ann.openChat("Ben");
   await setOnline(false);

@@ -51,8 +51,7 @@ export { keepOnServer, pointTo, storedHistory, uploadExpiredFiles, withoutLocati
 export { historyLine } from "./history.js";
 
 // Files. Only code that is loaded on demand may use `removeLocation` and `canReadCanvas`.
-export { downloadFile } from "./chats/files.js";
-export type { Attachment } from "./chats/sending/sender.js";
+export { downloadFile, type Attachment } from "./chats/files.js";
 export { removeLocation } from "./geotag/index.js";
 export { canReadCanvas } from "./picture.js";
 export const loadPicture = () => import("./picture.js");

@@ -19,7 +19,7 @@ const largestPart = 8 << 20;
 const lostAfter = 4;
 
 /** Repeats an attempt until it succeeds, fails for good, or has stopped raising `progress`. */
-async function persist<T>(signal: AbortSignal | undefined, progress: () => number, attempt: () => Promise<T>): Promise<T> {
+export async function persist<T>(attempt: () => Promise<T>, signal?: AbortSignal, progress = (): number => 0): Promise<T> {
   for (let failures = 0, furthest = 0; ; ) {
     try {
       return await attempt();
@@ -50,7 +50,7 @@ export async function upload(login: Login, bytes: Bytes, type: MediaType, conten
     repeatable: true,
     read: (response) => response.json(),
   };
-  const stored = await (bytes.length > smallestPart ? uploadInParts(login, bytes, type, contentType, options) : persist(signal, () => 0, () => login.send(post)));
+  const stored = await (bytes.length > smallestPart ? uploadInParts(login, bytes, type, contentType, options) : persist(() => login.send(post), signal));
   if (stored.sha256 !== hash) throw damaged("the server stored other bytes than were sent");
   onProgress?.(bytes.length, bytes.length);
   return { id: checkMediaId(stored.id), sha256: hash };
@@ -112,7 +112,7 @@ async function uploadInParts(login: Login, bytes: Bytes, type: MediaType, conten
     }
   }
 
-  return persist(signal, () => offset, attempt).catch((e: unknown) => {
+  return persist(attempt, signal, () => offset).catch((e: unknown) => {
     if (path) call("DELETE", path).catch(() => undefined); // it would hold part of the user's quota for a day
     throw e;
   });
@@ -136,7 +136,7 @@ export async function download(login: Login, id: string, most: number, hash: str
     return response.headers;
   }
 
-  const answer = await persist(signal, () => offset, () => {
+  const attempt = (): Promise<Headers> => {
     const start = offset;
     const headers = start > 0 ? { Range: `bytes=${start}-` } : undefined;
     const count = parts.length;
@@ -154,7 +154,8 @@ export async function download(login: Login, id: string, most: number, hash: str
         return read(response, progressed);
       },
     });
-  });
+  };
+  const answer = await persist(attempt, signal, () => offset);
   const bytes = new Uint8Array(offset);
   let at = 0;
   for (const part of parts.splice(0)) {

@@ -68,9 +68,9 @@ async function offerCopy(message: Message, why: string): Promise<void> {
 }
 
 async function copy(message: Message): Promise<void> {
-  const { chat, id, replyTo, body } = message;
+  const { chat, id, body } = message;
   // A copy of a timer must not undo a later one.
-  await sendCopy(body.type === "timer" ? { ...message, body: { ...body, seconds: timerAt(chatOf(chat)) } } : message, chat, replyTo);
+  await sendCopy(body.type === "timer" ? { ...message, body: { ...body, seconds: timerAt(chatOf(chat)) } } : message);
   await write(async (writer) => {
     closeReports(await writer.chat(chat), id);
     const stored = await writer.get(chat, id);

@@ -27,19 +27,12 @@ export const send = (chat: string, content: MessageContent, replyTo?: string, on
 export const retry = ({ chat, id }: Message) => counted(chat, timelineOf(chat).retry(id));
 export const sendFile = (chat: string, { file, name = "", ...details }: Attachment, replyTo?: string, onSaved?: () => void) =>
   counted(chat, timelineOf(chat).sendFile(file, { ...details, name, replyTo, onSaved }));
-export const sendCopy = (message: Message, chat: string, replyTo?: string) => counted(chat, parts().sender.sendCopy(message, chat, replyTo));
+export const forward = (messages: Message[], to: string) => counted(to, parts().sender.forward(messages, to));
+export const sendCopy = (message: Message) => counted(message.chat, parts().sender.sendCopy(message));
 /** Sends a change that a timeline refuses: an admin's removal, a custom message's new data, or a lost change once more. */
 export const sendChange = (target: Message, change: Amendment) => parts().sender.amend(target, change);
 export const settleRefusedChanges = (chat: string, decision: "send" | "discard") => parts().sender.settleRefusedChanges(chat, decision);
-
-let unsavedTasks = 0;
-export const isStoring = () => parts().sender.storing || unsavedTasks > 0;
-
-/** Counts a task that has not saved all its messages yet, so that the browser asks before it leaves the page. */
-export function unsavedUntil(task: Promise<void>): Promise<void> {
-  unsavedTasks++;
-  return task.finally(() => unsavedTasks--);
-}
+export const isStoring = () => parts().sender.storing;
 
 /** Deletes a message from this device, the vault and the user's history on the server, and stops its upload. */
 export const removeMessage = ({ chat, id }: Message) => timelineOf(chat).deleteForMe(id);

@@ -3,13 +3,17 @@ import { bareType, mediaKinds, safeFileName } from "../content.js";
 import { invalid } from "../errors.js";
 import { checkMessageId } from "../ids.js";
 import { blobOf, safeType } from "../media.js";
-import type { Media, TransferOptions } from "../types.js";
+import type { Media, MediaType, TransferOptions } from "../types.js";
 import type { FileOptions } from "./api.js";
 import type { Model } from "./model.js";
 import { isFile } from "./rules/kinds.js";
 import type { Message } from "./rules/rows.js";
-import type { Attachment } from "./sending/sender.js";
 import { storedFile } from "./sending/uploads.js";
+
+export interface Attachment extends Pick<Media, "name" | "caption" | "width" | "height" | "durationMs" | "thumbnail"> {
+  type: MediaType;
+  file: Blob;
+}
 
 /** The type is not guessed, because a photo that is taken for a document would keep its location. */
 export function attachmentOf(given: Blob | Uint8Array, options: Partial<FileOptions> = {}): Attachment {

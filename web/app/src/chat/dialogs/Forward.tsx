@@ -2,32 +2,18 @@ import { useState } from "preact/hooks";
 import type { Message } from "../../../../client/src/internal";
 import { chatTitle, whyReadOnly } from "../../state/chats";
 import { openChat, openChatId } from "../../state/navigation";
-import { patiently } from "../../state/past";
-import { sendCopy, unsavedUntil } from "../../state/sending";
+import { forward } from "../../state/sending";
 import { describeError } from "../../text/errors";
 import { formatList } from "../../text/format";
 import { plural, t } from "../../text/language";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { IconButton } from "../../ui/Icon";
-import { attempt, toast } from "../../ui/toast";
-import { isPresent, messagesById } from "../collections/stored";
+import { toast } from "../../ui/toast";
 import { endSelection } from "../selection";
 import { Picker } from "./Picker";
 
 /** Each chat may need an upload of its own. */
 const mostChats = 5;
-
-/** Each message is read again, because it may have changed or gone while the dialog was open. */
-async function forwardAll(messages: Message[], to: string): Promise<void> {
-  for (const { chat, id } of messages) {
-    const [message] = await messagesById(chat, [id]);
-    if (!message || !isPresent(message)) continue;
-    const body = { ...message.body, forwarded: true as const };
-    await patiently(() => sendCopy({ ...message, body, mentions: [] }, to)).catch((error: unknown) => {
-      toast(t("A message was not forwarded to {name}. {reason}", { name: chatTitle(to), reason: describeError(error) }), true);
-    });
-  }
-}
 
 /** `onSend` closes what covers the conversation. */
 export function Forward({ messages, onSend }: { messages: Message[]; onSend?: () => void }) {
@@ -36,6 +22,9 @@ export function Forward({ messages, onSend }: { messages: Message[]; onSend?: ()
   const names = formatList(chosen.map(chatTitle), "short");
 
   const send = () => {
+    for (const chat of chosen) {
+      forward(messages, chat).catch((error: unknown) => toast(t("Nothing was forwarded to {name}. {reason}", { name: chatTitle(chat), reason: describeError(error) }), true));
+    }
     closeDialog();
     onSend?.();
     endSelection();
@@ -43,7 +32,6 @@ export function Forward({ messages, onSend }: { messages: Message[]; onSend?: ()
     if (only) openChat(only);
     // An element that is bound to one conversation opens no other.
     if (!only || openChatId.value !== only) toast(t("Forwarding to {names}.", { names }));
-    for (const chat of chosen) attempt(unsavedUntil(forwardAll(messages, chat)));
   };
   return (
     <Dialog title={plural(messages.length, "Forward message to", "Forward {count} messages to")} class="forward">

@@ -41,6 +41,8 @@ export interface Message {
 
   /** Who has an unsent message: the model (`held`), the client's outbox (`queued`), or the user again (`failed`). */
   state?: "held" | "queued" | "failed";
+  /** A held copy points to its original's upload, which may reveal where a photo was taken; see sending/copies.ts. */
+  uncheckedCopy?: boolean;
   /** Why it has failed. */
   problem?: Partial<Record<"code" | "reason" | "name" | "message", string>>;
   /** The recipients who still cannot decrypt it. Absent if nobody has ever reported that. */

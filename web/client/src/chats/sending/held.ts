@@ -1,6 +1,7 @@
 // Moves held messages and changes to the outbox, in order, once their files are uploaded and their recipient is there.
 import { problemOf } from "../../errors.js";
 import { setHolding } from "../../sleep.js";
+import { persist } from "../../transfer.js";
 import type { MediaContent } from "../../types.js";
 import type { Model } from "../model.js";
 import { isContent, isFile } from "../rules/kinds.js";
@@ -8,6 +9,7 @@ import { byPosition, chatEnd, waitingPosition } from "../rules/positions.js";
 import type { Message } from "../rules/rows.js";
 import { endAbsence, failHeld, isWaiting, noteKeyless, waitsForRecipient } from "../rules/unsent.js";
 import { coalesce, isFinal, Listeners, patiently } from "../tasks.js";
+import { checkCopy } from "./copies.js";
 import { reportFailedChange } from "./failures.js";
 import { askServer, checkPlaintext, mustAskServer } from "./plaintext.js";
 import type { Queue } from "./queue.js";
@@ -171,13 +173,18 @@ export class Held {
     }
   }
 
-  /** A file that was uploaded may have expired while its message waited. */
+  /** A file that was uploaded may have expired while its message waited. Its renewal outlasts an outage as an upload does. */
   async #withFileOnServer(message: Message, body: MediaContent): Promise<MediaContent> {
-    if (await patiently(() => renew(this.#model, body.media.id))) return body;
+    const model = this.#model;
+    if (await persist(() => patiently(() => renew(model, body.media.id)))) {
+      const reusable = message.uncheckedCopy ? await checkCopy(model, message, body) : body;
+      if (reusable) return reusable;
+    }
+
     const { chat, id } = message;
     try {
       const onProgress = (done: number) => this.progress.emit({ chat, id, done });
-      return { ...body, ...(await upload(this.#model, message, body, this.fitVideo, onProgress)) };
+      return { ...body, ...(await upload(model, message, body, this.fitVideo, onProgress)) };
     } finally {
       this.progress.emit({ chat, id });
     }

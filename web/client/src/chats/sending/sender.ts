@@ -1,24 +1,23 @@
 // Everything that the user sends. The client's outbox cannot take a message back or let it wait, so the model holds
-// a file until it is uploaded, whatever is for a user who is logged out, plaintext for a chat that may be encrypted,
-// and the later messages of such a chat.
-import { Blob } from "../../blob.js";
+// a file until it is uploaded, a forward, whatever is for a user who is logged out, plaintext for a chat that may be
+// encrypted, and the later messages of such a chat.
 import { newId } from "../../ids.js";
 import { newRecord } from "../../outbox-record.js";
-import type { Media, MediaContent, MediaType } from "../../types.js";
 import { removeMessage } from "../deleting.js";
+import type { Attachment } from "../files.js";
 import type { Model } from "../model.js";
 import { isContent, isFile } from "../rules/kinds.js";
+import { byPosition } from "../rules/positions.js";
 import type { Amendment, Message } from "../rules/rows.js";
 import { holdChange, isWaiting, recordHeld, waitingMessage } from "../rules/unsent.js";
-import { sourceOfCopy } from "./copies.js";
 import { Held } from "./held.js";
 import { checkPlaintext, mustAskServer } from "./plaintext.js";
 import { mentionsIn, Queue, type Unsent } from "./queue.js";
 
-export interface Attachment extends Pick<Media, "name" | "caption" | "width" | "height" | "durationMs" | "thumbnail"> {
-  type: MediaType;
-  file: Blob;
-  forwarded?: true;
+interface ToHold extends Omit<Unsent, "conversation"> {
+  file?: Blob;
+  /** The message that this is a copy of. */
+  original?: Message;
 }
 
 export class Sender {
@@ -42,38 +41,46 @@ export class Sender {
   }
 
   send(unsent: Unsent): Promise<void> {
-    const { conversation } = unsent;
+    const { conversation, content, replyTo } = unsent;
     return this.#inOrder(async () => {
       const behindOthers = (await this.held.messages(conversation)).length > 0;
       const chat = await this.#model.storedChat(conversation);
       const mustWait = behindOthers || isWaiting(chat) || mustAskServer(this.#model, chat);
-      await (mustWait ? this.#hold(unsent) : this.queue.add(unsent));
+      if (!mustWait) return this.queue.add(unsent);
+      newRecord(conversation, content, { replyTo }, false); // refuses what the outbox would
+      await this.#hold(conversation, [unsent]);
     });
   }
 
   /** The file is stored before its upload starts, so a reload continues it. */
   sendFile(conversation: string, attachment: Attachment, replyTo?: string, id = newId()): Promise<void> {
-    const { type, file, forwarded, ...details } = attachment;
+    const { type, file, ...details } = attachment;
     const media = { id: "", sha256: "", contentType: file.type, size: file.size, ...details };
-    const content: MediaContent = { type, media, ...(forwarded && { forwarded }) };
-    return this.#inOrder(() => this.#hold({ conversation, id, content, replyTo }, file));
+    return this.#inOrder(() => this.#hold(conversation, [{ id, content: { type, media }, replyTo, file }]));
   }
 
-  /** Sends a message's content again, with a new id. Its mentions belong to its own chat. */
-  async sendCopy(message: Message, conversation: string, replyTo?: string): Promise<void> {
-    const { body } = message;
-    if (!isContent(body)) return;
-    const mentions = conversation === message.chat ? message.mentions : [];
-    const copy = { conversation, id: newId(), replyTo, mentions };
-    if (!isFile(body)) return this.send({ ...copy, content: body });
+  /** Stores copies of these messages. It reads them again, because they may have changed or gone since they were chosen. */
+  forward(chosen: Message[], conversation: string): Promise<void> {
+    const model = this.#model;
+    return this.#inOrder(async () => {
+      const stored = await Promise.all(chosen.map(({ chat, id }) => model.message(chat, id)));
+      const originals = stored.filter((message) => message !== undefined).sort(byPosition);
+      const copies = originals.flatMap((original) => {
+        const { body, expiresAt = Infinity } = original;
+        if (!isContent(body) || expiresAt <= model.serverTime()) return [];
+        return { id: newId(), content: { ...body, forwarded: true as const }, original };
+      });
+      await this.#hold(conversation, copies);
+    });
+  }
 
-    const source = await sourceOfCopy(this.#model, message, body);
-    if (!(source instanceof Blob)) return this.send({ ...copy, content: { ...body, media: source } });
-
-    const { name, caption, width, height, durationMs, thumbnail } = body.media;
-    const details = { name, caption, width, height, durationMs, thumbnail };
-    const attachment = { type: body.type, file: source, forwarded: body.forwarded, ...details };
-    return this.sendFile(conversation, attachment, replyTo);
+  /** Sends a message's content to its chat again, with a new id. */
+  async sendCopy(original: Message): Promise<void> {
+    const { chat: conversation, body: content, replyTo, mentions } = original;
+    if (!isContent(content)) return;
+    const copy = { conversation, id: newId(), content, replyTo, mentions };
+    if (!isFile(content)) return this.send(copy);
+    return this.#inOrder(() => this.#hold(conversation, [{ ...copy, original }]));
   }
 
   /** A second call, as from a double click, joins the first. */
@@ -87,7 +94,7 @@ export class Sender {
   /** A refused id cannot be used again, so another attempt is a new message. */
   async #replace(message: Message): Promise<void> {
     if (!(await this.#model.message(message.chat, message.id))) return;
-    await this.sendCopy(message, message.chat, message.replyTo);
+    await this.sendCopy(message);
     await this.remove(message);
   }
 
@@ -117,14 +124,17 @@ export class Sender {
     this.held.release(id);
   }
 
-  async #hold(unsent: Unsent, file?: Blob): Promise<void> {
-    const { conversation, id, content, mentions = mentionsIn(conversation, content) } = unsent;
-    if (!file) newRecord(conversation, content, { replyTo: unsent.replyTo }, false); // refuses what the outbox would
-    await checkPlaintext(this.#model, conversation, content);
+  /** Stores all of the messages or none. A copy gets its original's file, in case the server no longer has it. */
+  async #hold(conversation: string, messages: ToHold[]): Promise<void> {
+    for (const { content } of messages) await checkPlaintext(this.#model, conversation, content);
     await this.#model.write(async (writer) => {
-      const message = waitingMessage(writer, { ...unsent, mentions, queuedAt: Date.now() });
-      if (message) await recordHeld(writer, message);
-      if (file) writer.tables.putFile(conversation, id, file);
+      for (const { file: given, original, ...unsent } of messages) {
+        const mentions = unsent.mentions ?? mentionsIn(conversation, unsent.content);
+        const message = waitingMessage(writer, { ...unsent, conversation, mentions, queuedAt: Date.now() });
+        if (message) await recordHeld(writer, original ? { ...message, uncheckedCopy: true } : message);
+        const file = original ? await writer.tables.file(original.chat, original.id) : given;
+        if (file) writer.tables.putFile(conversation, unsent.id, file);
+      }
     });
     this.held.release(conversation);
   }

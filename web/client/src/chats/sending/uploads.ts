@@ -26,7 +26,7 @@ export function storedFile(model: Model, { chat, id }: Message): Promise<Blob | 
   return model.storage.read((tables) => tables.file(chat, id));
 }
 
-export async function requireFile(model: Model, message: Message): Promise<Blob> {
+async function requireFile(model: Model, message: Message): Promise<Blob> {
   const file = await storedFile(model, message);
   if (!file) throw new RookeryError("not_found", "the file is no longer available", { reason: "file_gone" });
   return file;
@@ -78,7 +78,7 @@ async function requireCleanable(video: Blob): Promise<void> {
 /** Stores a compressed video in place of the large one, so that another attempt need not compress it again. */
 async function replaceVideo(model: Model, { chat, id }: Message, large: Media, file: Blob): Promise<Media> {
   const name = `${large.name.replace(/\.\w{1,5}$/, "")}.mp4`;
-  const media = { ...large, name, contentType: file.type, size: file.size };
+  const media = { ...large, id: "", name, contentType: file.type, size: file.size };
   await model.write(async (writer) => {
     const current = await writer.get(chat, id);
     if (current?.body.type !== "video") return;
