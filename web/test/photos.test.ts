@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser, Locator } from "playwright-core";
+import { newId } from "../client/src/ids.js";
 import { Client, register, type Message } from "../client/src/index.js";
 import { AppPage, password, viewports } from "./app-page.js";
 import { accessibilityFaults, startBrowser } from "./browser.js";
@@ -54,10 +55,12 @@ after(async () => {
 test("a stranger's album has one button, which loads all its photos", async () => {
   await ben.account.update({ about: "https://example.org/about" });
   await ben.send("ann", { type: "contact", name: "Shop", phones: ["+49 30 123456"], emails: ["shop@example.org"] });
+  // As the app does, it makes all ids before the first upload.
+  photos.push(...Array.from({ length: 6 }, newId));
   for (let i = 1; i <= 6; i++) {
     const { name, mimeType, buffer } = await ann.drawPhoto(`${i}.png`, 400, i % 2 ? 300 : 700);
     const { media } = await ben.media.upload(new Blob([new Uint8Array(buffer)], { type: mimeType }), { type: "image", name, caption: i === 1 ? "Holiday" : undefined });
-    photos.push((await ben.send("ann", { type: "image", media })).id);
+    await ben.send("ann", { type: "image", media }, { id: photos[i - 1] });
   }
   await ben.send("ann", "https://example.org/prize");
   await ann.chatRow("Ben").getByText("prize").click();
@@ -176,6 +179,8 @@ test("an album's menu forwards all its photos, in order", async () => {
   await ann.waitForTick("Holiday", "Delivered");
   await album().getByText("Forwarded").waitFor();
   await inspect("album forwarded", ".message:has(.album)");
+  await ann.showList();
+  await ann.chatRow("Family").getByText("Holiday").waitFor();
   await ann.openChat("Ben");
 });
 

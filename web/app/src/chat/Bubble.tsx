@@ -82,7 +82,8 @@ export function Bubble({ message, album, first, last, tick }: BubbleProps) {
   const text = poll || card ? "" : shownText(textOf(body));
   const name = own ? t("You") : nameOf(from);
   const { time } = album?.at(-1) ?? message;
-  const summary = album ? `${plural(album.length, "{count} photo", "{count} photos")} ${text}` : summaryOf(message);
+  const photos = isFile(body) && album;
+  const summary = photos ? `${plural(photos.length, "{count} photo", "{count} photos")} ${text}` : summaryOf(message, messages.length);
   const menuLabel = `${t("Message actions")}: ${name}, ${formatTime(time)}, ${summary.slice(0, spokenLength)}`;
   const onContextMenu = (event: MouseEvent) => {
     // Links and selected text keep the browser's menu.
@@ -100,7 +101,7 @@ export function Bubble({ message, album, first, last, tick }: BubbleProps) {
           <Avatar id={from} size={30} />
         </button>
       )}
-      <div class="message-body" inert={selecting && !album}>
+      <div class="message-body" inert={selecting && !photos}>
         <div class={bubbleClasses(message, text, missed)} onContextMenu={onContextMenu} onClick={onClick}>
           <bdi class={named && first ? `sender ellipsis color-${colorOf(from)}` : "visually-hidden"}>{name}<BotMark user={from} /></bdi>
           {"forwarded" in body && <p class="forwarded"><Icon name="forward" size={14} />{t("Forwarded")}</p>}
@@ -109,7 +110,7 @@ export function Bubble({ message, album, first, last, tick }: BubbleProps) {
               <Quote chat={chat} id={replyTo} />
             </button>
           )}
-          {album ? <Album chat={chat} messages={album} selecting={selecting} writable={writable} /> : isFile(body) && <FileView message={message} content={body} />}
+          {photos ? <Album chat={chat} messages={photos} selecting={selecting} writable={writable} /> : isFile(body) && <FileView message={message} content={body} />}
           {body.type === "location" && <LocationCard place={body} />}
           {body.type === "contact" && <ContactCard card={body} />}
           {card ?? (poll && <PollCard message={message} poll={poll} writable={writable} />)}
@@ -117,7 +118,7 @@ export function Bubble({ message, album, first, last, tick }: BubbleProps) {
             {text && <Text text={text} mentions={message.mentions} />}
             {(body.type === "deleted" || body.type === "raw" || (body.type === "text" && !body.text && !card)) && (
               <span class="placeholder">
-                <Summary message={message} />
+                <Summary message={message} count={messages.length} />
               </span>
             )}
             <span class="meta">
@@ -144,7 +145,7 @@ export function Bubble({ message, album, first, last, tick }: BubbleProps) {
             </p>
           )}
         </div>
-        {album ? <FurtherReactions messages={album} writable={writable} /> : message.reactions && <Reactions message={message} writable={writable} />}
+        {photos ? <FurtherReactions messages={photos} writable={writable} /> : message.reactions && <Reactions message={message} writable={writable} />}
       </div>
       <button type="button" class="icon-button message-menu" tabIndex={last ? 0 : -1} aria-label={menuLabel} aria-haspopup="menu" onClick={(event) => showMessageMenu(event, messages)}>
         <Icon name="more" size={18} />

@@ -17,14 +17,14 @@ const bodyIcons: Partial<Record<Body["type"], IconName>> = {
   timer: "timer",
 };
 
-/** A message in one line, with an icon for its kind. */
-export function Summary({ message }: { message: Message }) {
+/** A message in one line, with an icon for its kind. `count` is the size of the album that it begins. */
+export function Summary({ message, count }: { message: Message; count?: number }) {
   const icon = isPlaceholder(message) ? "lock" : bodyIcons[message.body.type];
   return (
     <>
       {isSuspect(message.protection) && <Icon name="alert" size={16} label={describeWarning(message.protection)} />}
       {icon && <Icon name={icon} size={16} />}
-      <bdi>{summaryOf(message)}</bdi>
+      <bdi>{summaryOf(message, count)}</bdi>
     </>
   );
 }

@@ -1,17 +1,19 @@
-// Gives photos that were sent together one bubble. Each photo stays a message of its own.
+// Gives photos that were sent together one bubble, also once they are deleted. Each photo stays a message of its own.
 import type { Tick } from "@rookery/client/chats";
 import type { VNode } from "preact";
 import { isSuspect, textOf, type Message } from "../../../client/src/internal";
 
-/** Each photo is sent once it is uploaded, so those of one album have different times. */
-const longestGapMs = 60_000;
+/** The app makes the ids of an album at once, so this only allows for a busy device and a coarse clock. */
+const longestGapMs = 250;
+/** Release 0.7 asks the server before it makes the id of each forwarded photo. A person takes longer to forward again. */
+const longestForwardGapMs = 4000;
 
 /** The ticks of a message that nothing has gone wrong with, in the order in which it gets them. */
 const ordinaryTicks: Tick[] = ["waiting", "sent", "delivered", "read"];
 
 export interface BubbleRow {
   message: Message;
-  /** All photos of an album, beginning with `message`. */
+  /** All photos of an album, or all that are deleted, beginning with `message`. */
   album?: Message[];
   /** Starts a run of messages from one sender. */
   first: boolean;
@@ -22,25 +24,38 @@ export interface BubbleRow {
 /** A row of the timeline is a label or a bubble. */
 export type Row = VNode | BubbleRow;
 
+/** When the sender chose Send, which a UUID of version 7 begins with. The server's time is later by the upload. */
+function sendTime({ id, time }: Message): number {
+  return /^[\da-f]{8}-[\da-f]{4}-7/.test(id) ? parseInt(id.slice(0, 8) + id.slice(9, 13), 16) : time;
+}
+
+export function wereSentTogether(a: Message, b: Message): boolean {
+  const forwarded = "forwarded" in a.body;
+  const sameOrigin = a.from === b.from && forwarded === "forwarded" in b.body;
+  return sameOrigin && Math.abs(sendTime(a) - sendTime(b)) <= (forwarded ? longestForwardGapMs : longestGapMs);
+}
+
 /** A tile has no space for a warning. */
-function fitsTile({ message, tick }: BubbleRow): boolean {
-  const { body, problem, protection, changeRefused, removalRefused } = message;
-  const hasWarning = problem || changeRefused || removalRefused || isSuspect(protection) || (tick && !ordinaryTicks.includes(tick));
-  return body.type === "image" && !hasWarning;
+function fitsAlbum({ body, problem, protection, changeRefused, removalRefused }: Message): boolean {
+  const hasWarning = problem || changeRefused || removalRefused || isSuspect(protection);
+  return (body.type === "image" || body.type === "deleted") && !hasWarning;
 }
 
 /** Only an album's first photo has a caption or a quote. */
-function continuesAlbum(row: BubbleRow, next: BubbleRow): boolean {
-  const previous = row.album?.at(-1) ?? row.message;
-  const { message } = next;
-  const sameOrigin = previous.from === message.from && "forwarded" in previous.body === "forwarded" in message.body;
-  const bare = !textOf(message.body) && !message.replyTo;
-  return fitsTile(row) && fitsTile(next) && sameOrigin && bare && message.time - previous.time <= longestGapMs;
+export function mayFollowInAlbum(message: Message): boolean {
+  return fitsAlbum(message) && !textOf(message.body) && !message.replyTo;
 }
+
+export function continuesAlbum(previous: Message, next: Message): boolean {
+  const alike = previous.body.type === next.body.type && previous.removed === next.removed;
+  return alike && fitsAlbum(previous) && mayFollowInAlbum(next) && wereSentTogether(previous, next);
+}
+
+const hasOrdinaryTick = ({ tick }: BubbleRow) => !tick || ordinaryTicks.includes(tick);
 
 export function addBubble(rows: Row[], next: BubbleRow): void {
   const last = rows.at(-1);
-  if (last && "message" in last && continuesAlbum(last, next)) {
+  if (last && "message" in last && [last, next].every(hasOrdinaryTick) && continuesAlbum(last.album?.at(-1) ?? last.message, next.message)) {
     last.album = [...(last.album ?? [last.message]), next.message];
     last.tick = ordinaryTicks.find((tick) => tick === last.tick || tick === next.tick);
   } else {

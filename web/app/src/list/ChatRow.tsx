@@ -15,6 +15,7 @@ import { Icon } from "../ui/Icon";
 import { showMenu } from "../ui/Menu";
 import { attempt } from "../ui/toast";
 import { isUnread } from "./arrange";
+import { useLastAlbum } from "./lastAlbum";
 
 export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
   const { id, time } = chat;
@@ -71,6 +72,7 @@ export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
 function Preview({ chat, current }: { chat: Chat; current: boolean }) {
   const { id, missed } = chat;
   const last = missed?.from === me() ? missed : chat.last;
+  const album = useLastAlbum(chat, last);
   const typing = typingText(id);
   if (typing) return <span class="preview ellipsis typing">{typing}</span>;
   const draft = current ? "" : draftOf(id).text.trim();
@@ -91,7 +93,7 @@ function Preview({ chat, current }: { chat: Chat; current: boolean }) {
           <bdi>{nameOf(last.from)}</bdi>:{" "}
         </>
       )}
-      {last && <Summary message={last} />}
+      {last && <Summary message={album[0] ?? last} count={album.length} />}
     </span>
   );
 }

@@ -6,7 +6,7 @@ import { appSetup, isGroup, isOnList, localPosition, maySend, partsOf, type AppO
 import * as sdk from "../../../client/src/internal";
 import { followClock, serverTime } from "../history/clock";
 import { model, setModel, storage, write } from "../history/database";
-import { describeMessage } from "../text/describe";
+import { countAlbum, describeMessage } from "../text/describe";
 import { t } from "../text/language";
 import { attempt, toast, toastError } from "../ui/toast";
 import { reportArrivals } from "./arrivals";
@@ -70,8 +70,9 @@ export function chatSearchText(id: string): string {
   return isGroup(id) ? chatTitle(id) : `${chatTitle(id)} ${id}`;
 }
 
-/** A message as one line. */
-export function summaryOf(message: Message): string {
+/** A message as one line, or the album of `count` messages that it begins. */
+export function summaryOf(message: Message, count = 1): string {
+  if (count > 1 && !sdk.textOf(message.body)) return countAlbum(message, count, me());
   return describeMessage(message, { me: me(), nameOf, channel: isChannel(message.chat) }, mentionName);
 }
 

@@ -65,6 +65,13 @@ export function describeMessage({ chat, id, body, from, protection, removed, edi
   }
 }
 
+/** An album without its caption. */
+export function countAlbum({ body, from, removed }: Message, count: number, me: string): string {
+  if (body.type !== "deleted") return plural(count, "{count} photo", "{count} photos");
+  if (removed) return plural(count, "{count} message was removed by an admin", "{count} messages were removed by an admin");
+  return from === me ? plural(count, "You deleted {count} message", "You deleted {count} messages") : plural(count, "{count} message was deleted", "{count} messages were deleted");
+}
+
 export function describeWarning(protection: "downgraded" | "unverified"): string {
   return protection === "downgraded" ? t("Not encrypted") : t("From a device that is not approved");
 }
