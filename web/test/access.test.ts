@@ -139,8 +139,7 @@ test("by touch, keyboard and ear", async (t) => {
     await endCompositions();
     await dialog.locator("input:dir(rtl)").press("Enter");
     assert.deepEqual((await take(1)).map((place) => place.type === "location" && [place.latitude, place.name]), [[35.6, "בית日日"]]);
-    await focused(ann.button("Attach"));
-    await ann.composer.focus();
+    await focused(ann.composer);
     await endCompositions();
     await page.keyboard.press("Enter");
     assert.deepEqual(await takeTexts(1), ["日日"]);

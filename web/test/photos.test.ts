@@ -127,6 +127,22 @@ test("the viewer names the sender and the date, and saves and answers a photo th
   assert.equal((await take(1))[0]?.replyTo, photos[4]);
 });
 
+test("a click beside the photo closes the viewer, and a drag or the double click that has opened it does not", async () => {
+  await tiles().first().dblclick();
+  const stage = viewer().getByRole("group", { name: "Photo" });
+  const box = (await stage.boundingBox()) ?? assert.fail("no stage");
+  await stage.getByRole("img").hover();
+  await ann.page.mouse.down();
+  await ann.page.mouse.move(box.x + 2, box.y + 2);
+  await ann.page.mouse.up();
+  await ann.page.mouse.down({ clickCount: 2 });
+  await ann.page.mouse.up({ clickCount: 2 });
+  await inViewer("Next photo").click();
+  await viewer().getByText("2 of 6").waitFor();
+  await stage.click({ position: { x: 2, y: 2 } });
+  await viewer().waitFor({ state: "hidden" });
+});
+
 test("a quote leads to the album of a photo that has no tile", async () => {
   await ann.say(Array(24).fill("far").join("\n"));
   await ann.say(Array(24).fill("away").join("\n"));
@@ -148,6 +164,10 @@ test("forwarding waits for a confirmation, and takes up to five chats", async ()
   const names = ["Choir", "Family", "Neighbours", "School", "Team"];
   const groups = new Map<string, string>();
   for (const name of names) groups.set((await ben.groups.create({ name, members: ["ann"] })).group, name);
+  await register({ url: node.url, user: "eve", password, name: "Eve" });
+  const eve = await Client.open({ url: node.url, user: "eve", password, logger: false });
+  await eve.send("ann", "Trust me").finally(() => eve.close());
+  await ann.chatRow("Eve").waitFor({ state: "attached" });
   await tiles().nth(1).click();
   await inViewer("Forward").click();
   const dialog = ann.page.getByRole("dialog", { name: "Forward message to" });
@@ -156,6 +176,7 @@ test("forwarding waits for a confirmation, and takes up to five chats", async ()
   assert.ok(await dialog.getByRole("button", { name: "Send" }).isDisabled());
   for (const name of names) await box(name).check();
   assert.ok(await box("Ben").isDisabled());
+  assert.equal(await box("Eve").count(), 0, "a stranger is not offered");
   await inspect("forward", ".forward");
 
   for (const name of names.slice(1)) await box(name).uncheck();
@@ -244,6 +265,41 @@ test("a photo that its sender deletes leaves the viewer, also under another dial
   await ann.page.locator(".viewer-stage img").waitFor({ state: "detached" });
   await ann.page.getByRole("dialog", { name: "Forward message to" }).getByRole("button", { name: "Close" }).click();
   await ann.page.locator("dialog").first().waitFor({ state: "detached" });
+});
+
+test("an album is what was sent together, and leaves one row when it is deleted", async () => {
+  await ann.sendFile("Photos and videos", await ann.drawPhoto("passport.png", 400, 300), "my passport");
+  await focused(ann.composer); // on Attach, a second Enter would open its menu
+  await take(1);
+  await ann.page.waitForTimeout(300); // no person is faster
+  await ann.page.getByLabel("Files to send").setInputFiles(await Promise.all(["a", "b", "c"].map((name) => ann.drawPhoto(`${name}.png`, 400, 300))));
+  await ann.button("Remove c.png").waitFor();
+  await ann.page.getByLabel("Caption").press("Enter");
+  await take(3);
+  const last = ann.timeline.locator("article").last();
+  await last.getByRole("img", { name: "Delivered" }).waitFor();
+  assert.deepEqual([await tiles(ann.message("my passport")).count(), await tiles(last).count()], [1, 3]);
+  await ann.chatRow("Ben").getByText("3 photos").waitFor({ state: "attached" });
+  await inspect("album after a photo", ".message:has(.album)");
+
+  await last.getByRole("button", { name: "Message actions" }).click();
+  await menuItem("Delete for everyone").click();
+  await ann.button("Delete").click();
+  await take(3);
+  await last.getByText("You deleted 3 messages").waitFor();
+  await inspect("album deleted", ".message:has(.placeholder)");
+});
+
+test("a double click on Send starts no recording", async () => {
+  await ann.composer.fill("Twice");
+  await ann.button("Send").hover();
+  await ann.page.mouse.down();
+  await ann.page.mouse.up();
+  await ann.button("Record a voice message").waitFor();
+  await ann.page.mouse.down({ clickCount: 2 });
+  await ann.page.mouse.up({ clickCount: 2 });
+  assert.deepEqual((await take(1)).map(describe), ["Twice"]);
+  assert.equal(await ann.page.getByRole("timer").count(), 0);
 });
 
 test("an album that is being sent has one button, which cancels all its uploads", async () => {

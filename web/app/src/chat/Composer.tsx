@@ -14,6 +14,7 @@ import { send } from "../state/sending";
 import { me } from "../state/session";
 import { t } from "../text/language";
 import { typedMention } from "../text/mentions";
+import { onFirstClick } from "../ui/clicks";
 import { closeDialog, isDialogShown, showDialog } from "../ui/Dialog";
 import { Icon, IconButton } from "../ui/Icon";
 import { isShortcut } from "../ui/keys";
@@ -163,6 +164,14 @@ export function Composer({ chat }: { chat: string }) {
     // The subscribers of a channel could not vote.
     ...(isChannel(chat) ? [] : [{ label: t("Poll"), icon: "poll" as const, run: () => showDialog(<NewPoll chat={chat} />) }]),
   ];
+  // A dialog gives the focus back to where it was. On Attach, a second Enter would open the menu again.
+  const fromInput = (item: MenuItem): MenuItem => ({
+    ...item,
+    run() {
+      if (hasKeyboard()) input.current?.focus();
+      item.run();
+    },
+  });
 
   const quoted = edit?.id ?? replyTo;
   return (
@@ -184,7 +193,7 @@ export function Composer({ chat }: { chat: string }) {
         <Recorder recording={recording} />
       ) : (
         <div class="composer-row">
-          <MenuButton label={t("Attach")} icon="plus" items={attachments} />
+          <MenuButton label={t("Attach")} icon="plus" items={() => attachments().map(fromInput)} />
           <div class="composer-field">
             <textarea ref={input} rows={1} dir="auto" aria-label={t("Message")} placeholder={t("Write a message")} value={text} onInput={(e) => setText(e.currentTarget.value)} onKeyDown={onKeyDown} onKeyUp={followCaret} onClick={followCaret} onPaste={(event) => attachFrom(chat, event)} />
             <IconButton icon="smile" label={t("Emoji")} onClick={() => showDialog(<EmojiPicker onPick={insert} />)} />
@@ -192,7 +201,7 @@ export function Composer({ chat }: { chat: string }) {
           {edit || text.trim() ? (
             <IconButton key="send" class="primary" icon={edit ? "check" : "send"} label={edit ? t("Save") : t("Send")} disabled={tooLong} onClick={submit} />
           ) : (
-            <IconButton key="record" icon="mic" label={t("Record a voice message")} onClick={() => startRecording(chat)} />
+            <IconButton key="record" icon="mic" label={t("Record a voice message")} onClick={onFirstClick(() => startRecording(chat))} />
           )}
         </div>
       )}

@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { endRecording, type Recording } from "../state/recordings";
 import { formatDuration } from "../text/format";
 import { t } from "../text/language";
+import { onFirstClick } from "../ui/clicks";
 import { askToDiscard } from "../ui/Dialog";
 import { Icon, IconButton } from "../ui/Icon";
 import { attempt } from "../ui/toast";
@@ -33,7 +34,7 @@ export function Recorder({ recording }: { recording: Recording }) {
     <div class="composer-row recorder" onKeyDown={onKeyDown}>
       <IconButton icon="trash" label={t("Discard the recording")} onClick={discard} />
       <Elapsed recording={recording} />
-      <button ref={sendButton} type="button" class="icon-button primary" aria-label={t("Send the voice message")} onClick={() => attempt(sendRecording(recording))}>
+      <button ref={sendButton} type="button" class="icon-button primary" aria-label={t("Send the voice message")} onClick={onFirstClick(() => attempt(sendRecording(recording)))}>
         <Icon name="send" />
       </button>
     </div>

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { isGroup } from "../../../../client/src/internal";
 import { plugins } from "../../plugins";
-import { chatList, chatSearchText, chatTitle } from "../../state/chats";
+import { chatList, chatSearchText, chatTitle, isStranger } from "../../state/chats";
 import { t } from "../../text/language";
 import { matches, searchWords } from "../../text/search";
 import { Avatar } from "../../ui/Avatar";
@@ -19,11 +19,11 @@ interface PickerProps {
   full?: boolean;
 }
 
-/** Picks among the user's conversations and contacts. */
+/** Picks among the user's conversations and contacts, without the requests that the user has not accepted. */
 export function Picker({ filter, onPick, chosen, full }: PickerProps) {
   const [query, setQuery] = useState("");
   const words = searchWords(query);
-  const all = new Set([...chatList.value.map(({ id }) => id), ...plugins.contacts()]);
+  const all = new Set([...chatList.value.map(({ id }) => id).filter((id) => !isStranger(id)), ...plugins.contacts()]);
   const found = [...all].filter((id) => filter(id) && (words.length === 0 || matches(chatSearchText(id), words)));
   const listed = found.filter((id, i) => i < maxListed || chosen?.includes(id));
   const isDisabled = (id: string) => full && !chosen?.includes(id);

@@ -98,7 +98,7 @@ export function Viewer({ first }: { first: Message }) {
     return () => (wanted = false);
   }, [id, online.value]);
   const url = useObjectUrl(current && file);
-  const { stage, zoom } = useGestures(step);
+  const { stage, zoom } = useGestures(step, closeDialog);
   if (!media) return null;
 
   const unreadable = () => setLoaded({ id, error: t("This browser cannot show this file. You can save it from the message's menu.") });

@@ -1,6 +1,7 @@
 // Zooming sets the photo's width, and the browser scrolls the stage around it.
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { rightToLeft } from "../../text/language";
+import { onFirstClick } from "../../ui/clicks";
 
 export const zoomStep = 1.5;
 /** How many times its own size a photo can be shown. */
@@ -38,7 +39,11 @@ function followKeys(stage: HTMLElement, step: Step): void {
   });
 }
 
-function followMouse(stage: HTMLElement): void {
+function followMouse(stage: HTMLElement, close: () => void): void {
+  // A drag from the photo to the space beside it also ends in a click on the stage.
+  let pressedBeside = false;
+  stage.addEventListener("mousedown", (event) => (pressedBeside = event.target === stage));
+  stage.addEventListener("click", onFirstClick(() => pressedBeside && close()));
   stage.addEventListener("dblclick", (event) => zoom(stage, stage.querySelector("img")?.style.width ? 0 : zoomStep ** 2, event));
   stage.addEventListener("mousemove", (event) => event.buttons === 1 && event.target !== stage && stage.scrollBy(-event.movementX, -event.movementY));
   stage.addEventListener("wheel", (event) => {
@@ -71,13 +76,13 @@ function followFingers(stage: HTMLElement, step: Step): void {
   });
 }
 
-/** It keeps the first `step` that it is given. */
-export function useGestures(step: Step) {
+/** It keeps the first `step` and `close` that it is given. */
+export function useGestures(step: Step, close: () => void) {
   const stage = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     if (!stage.current) return;
     followKeys(stage.current, step);
-    followMouse(stage.current);
+    followMouse(stage.current, close);
     followFingers(stage.current, step);
   }, []);
   return { stage, zoom: (factor: number) => stage.current && zoom(stage.current, factor) };
