@@ -11,10 +11,10 @@ import (
 // period is some seconds in which a loop measures the same.
 type period struct {
 	seconds   int
-	micros    time.Duration // that a heartbeat takes
-	due, seen float64       // heartbeats a second; seen is due if it is 0
-	behind    bool          // the loop never catches up with its sockets
-	full      bool          // at its end; a period that begins and ends with room must have it throughout
+	micros    int     // that a heartbeat takes
+	due, seen float64 // heartbeats a second; seen is due if it is 0
+	behind    bool    // the loop never catches up with its sockets
+	full      bool    // at its end; a period that begins and ends with room must have it throughout
 }
 
 // A loop is full when heartbeats take most of its time, and for no other reason.
@@ -50,7 +50,7 @@ func TestCapacity(t *testing.T) {
 				if p.behind {
 					behind = time.Duration(second+1) * time.Second
 				}
-				c.Add(HeartbeatSample{Cost: p.micros * time.Microsecond, PerSecond: p.seen})
+				c.Add(HeartbeatSample{Cost: time.Duration(p.micros) * time.Microsecond, PerSecond: p.seen})
 				if got = c.Judge(p.due, behind); got.Full && mustHaveRoom {
 					t.Errorf("%s: full in second %d of period %d, at a load of %.2f", name, second, i, got.Load)
 				}
