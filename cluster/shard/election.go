@@ -78,14 +78,34 @@ func (s *Set) ForgetLeader(node string) {
 	}
 }
 
-// EndTerm makes a leader step down and campaign again, also if it is the only replica. The library has
-// no call for that, but a leader steps down at any message of a later term.
+// EndTerm makes a leader begin to end its term. The caller repeats it until the term is over.
+// The leader hands over to another voter if it can, because followers ignore a campaign while their lease lasts.
 func (g *RaftGroup) EndTerm() error {
+	if g.Changing() {
+		return nil
+	}
+	if successor, ok := g.successor(); ok {
+		return g.Transfer(successor)
+	}
+
+	// The library has no call to step down, but a leader does so at any message of a later term.
 	later := &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: new(g.Replica()), To: new(g.Replica()), Term: new(g.term + 1)}
 	if err := g.node.Step(later); err != nil {
 		return fmt.Errorf("shard: group %d: end the term: %w", g.id, err)
 	}
 	return g.Campaign()
+}
+
+// successor returns the voter with the longest log among those that can take over now.
+func (g *RaftGroup) successor() (replica uint64, ok bool) {
+	var longest uint64
+	for _, r := range g.balanceState().Replicas {
+		canTakeOver := r.ID != g.Replica() && !r.Learner && r.Active && !r.InCooldown
+		if canTakeOver && r.Match > longest {
+			replica, longest = r.ID, r.Match
+		}
+	}
+	return replica, longest > 0
 }
 
 // hearsLeader reports whether the replica leads, or has heard its leader within an election timeout.

@@ -262,7 +262,7 @@ func TestLiveLeader(t *testing.T) {
 	}
 }
 
-// A host that has run out of session numbers needs a later term, whoever leads in it.
+// A host that has run out of session numbers needs a later term, whoever leads in it. Its users must not wait for an election timeout.
 func TestEndTerm(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -271,7 +271,6 @@ func TestEndTerm(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.settle()
-	n.tick(2 * DefaultElectionTicks)
 	for _, m := range n.nodes[1:] {
 		if m.g.Term() <= term || m.g.Leader() == 0 {
 			t.Errorf("node %d has the leader %d in term %d, after term %d", m.id, m.g.Leader(), m.g.Term(), term)
