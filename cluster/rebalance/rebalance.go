@@ -23,7 +23,8 @@ type Rebalancer struct {
 	handicap func(number uint16) balance.Handicap
 	log      *slog.Logger
 
-	// Busy, if set, reports a bad moment to start the move of a group. own is the handicap of this node.
+	// Busy, if set, reports a bad moment to change a group's leader. own is the handicap of this node.
+	// It holds back no group whose replicas must move, because that may be a repair.
 	Busy func(group uint32, own balance.Handicap) bool
 
 	handicaps string            // of all nodes, as of this tick
@@ -75,7 +76,7 @@ func (r *Rebalancer) Tick(v *control.View) {
 		limit = limits.MovingUrgently
 	}
 	if r.Busy != nil {
-		idle = slices.DeleteFunc(idle, func(g *shard.RaftGroup) bool { return r.Busy(g.ID(), own) })
+		idle = slices.DeleteFunc(idle, func(g *shard.RaftGroup) bool { return r.Busy(g.ID(), own) && replicasInPlace(g, v) })
 	}
 	for i := range idle {
 		if moving >= limit {
@@ -86,6 +87,13 @@ func (r *Rebalancer) Tick(v *control.View) {
 		}
 	}
 	r.first++
+}
+
+// replicasInPlace reports whether a group has replicas on the wanted nodes, and on no others.
+func replicasInPlace(g *shard.RaftGroup, v *control.View) bool {
+	wanted, replicas := Wanted(v, g.ID()), g.Status().Replicas
+	unwanted := func(p shard.Peer) bool { return !slices.Contains(wanted, p.Node) }
+	return len(replicas) == len(wanted) && !slices.ContainsFunc(replicas, unwanted)
 }
 
 func (r *Rebalancer) inputsOf(g *shard.RaftGroup, v *control.View) inputs {
