@@ -21,3 +21,6 @@ const (
 
 // QueuedAttaches is the part of AttachWindow for sessions that attach again in their turn. The rest is for those that are hurried.
 const QueuedAttaches = AttachWindow / 8
+
+// QueuedWatches is the same for watches. It is larger, because a user looks at each.
+const QueuedWatches = AttachWindow / 2

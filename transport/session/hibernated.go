@@ -103,6 +103,11 @@ func (p *hibernatedSet) add(s *session) {
 // user returns a copy of the record's user id.
 func (p *hibernatedSet) user(r *hibernated) string { return p.names.ID(&r.user) }
 
+// belongsToAny reports whether a record's own user matches.
+func (p *hibernatedSet) belongsToAny(r *hibernated, matches func(user string) bool) bool {
+	return matches(p.user(r))
+}
+
 // watchesAny reports whether a record watches a user who matches.
 func (p *hibernatedSet) watchesAny(r *hibernated, matches func(user string) bool) bool {
 	for at := r.watches; at != 0; at = p.watches.At(at).next {

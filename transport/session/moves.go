@@ -19,7 +19,9 @@ type moves struct {
 	pass   awakePass
 	covers int // how many of recent came before the pass began
 
-	scans []scan // for the hibernated sessions
+	// For the hibernated sessions. A scan for attachments takes as long as the sessions need to attach,
+	// which can be minutes. So watches have scans of their own.
+	scans, watchScans []scan
 }
 
 type move struct {
@@ -70,15 +72,21 @@ func (m *moves) add(next move) {
 		m.scans = slices.Insert(m.scans, 0, scan{next, 1})
 	default:
 		m.scans = append(m.scans, scan{next, 1})
+		if m.g.table.hibernated.watches.Len() > 0 {
+			m.watchScans = append(m.watchScans, scan{next, 1})
+		}
 	}
 }
 
 // catchUp applies the moves that a session which is awake has missed.
 func (m *moves) catchUp(s *session) {
 	for s.moves != m.count {
-		missed := int(m.count - s.moves)
+		missed := m.recent[len(m.recent)-int(m.count-s.moves)]
 		s.moves++
-		m.apply(m.recent[len(m.recent)-missed], s)
+		m.apply(missed, s)
+		if !missed.unreachable {
+			m.g.reattach.queueWatches(s, missed.affected)
+		}
 	}
 }
 
@@ -87,6 +95,11 @@ func (m *moves) woke(s *session, record uint32) {
 	for _, p := range m.scans {
 		if record >= p.next {
 			m.apply(p.move, s)
+		}
+	}
+	for _, p := range m.watchScans {
+		if record >= p.next {
+			m.g.reattach.queueWatches(s, p.affected)
 		}
 	}
 }
@@ -102,7 +115,7 @@ func (m *moves) apply(next move, s *session) {
 }
 
 // due reports whether advance has work to do at once.
-func (m *moves) due() bool { return len(m.recent) > 0 || m.canScan() }
+func (m *moves) due() bool { return len(m.recent) > 0 || m.canScan() || m.canScanWatches() }
 
 // canScan lets a scan wake sessions only as fast as they attach again, because
 // they take more memory awake and active clients should go first.
@@ -110,12 +123,17 @@ func (m *moves) canScan() bool {
 	return len(m.scans) > 0 && (m.scans[0].unreachable || len(m.g.reattach.first) < limits.Resubscriptions)
 }
 
+func (m *moves) canScanWatches() bool {
+	return len(m.watchScans) > 0 && len(m.g.reattach.toWatch) < limits.Resubscriptions
+}
+
 // advance continues the passes for one round.
 func (m *moves) advance() {
 	if m.due() {
 		m.readClock()
 		m.passAwake()
-		m.scanHibernated()
+		m.scanHibernated(&m.watchScans, m.canScanWatches, (*hibernatedSet).watchesAny)
+		m.scanHibernated(&m.scans, m.canScan, (*hibernatedSet).belongsToAny)
 	}
 }
 
@@ -133,26 +151,19 @@ func (m *moves) passAwake() {
 	}
 }
 
-func (m *moves) scanHibernated() {
+// scanHibernated continues the first of the scans, and wakes the sessions that it concerns.
+func (m *moves) scanHibernated(scans *[]scan, mayGoOn func() bool, concerns func(*hibernatedSet, *hibernated, func(user string) bool) bool) {
 	set := m.g.table.hibernated
-	for left := limits.HibernatedScan; left > 0 && m.canScan(); left-- {
-		p := &m.scans[0]
+	for left := limits.HibernatedScan; left > 0 && mayGoOn(); left-- {
+		p := &(*scans)[0]
 		if p.next > set.records.Last() {
-			pop(&m.scans)
+			pop(scans)
 			continue
 		}
-		if r := set.records.At(p.next); p.concerns(set, r) {
+		if r := set.records.At(p.next); !r.free() && concerns(set, r, p.affected) {
 			m.g.table.find(r.conn) // which calls woke
 			left -= affectedCost - 1
 		}
 		p.next++
 	}
-}
-
-// concerns reports whether the move affects a record's attachment or one of its watches.
-func (m move) concerns(set *hibernatedSet, r *hibernated) bool {
-	if r.free() {
-		return false
-	}
-	return m.affected(set.user(r)) || !m.unreachable && set.watchesAny(r, m.affected)
 }

@@ -83,6 +83,35 @@ func TestHibernatedSessionKeepsWatching(t *testing.T) {
 	}
 }
 
+// Idle sessions may need minutes to attach again. An open chat's presence must not wait for them.
+func TestWatchesOvertakeIdleSessions(t *testing.T) {
+	const many = 8 * limits.Resubscriptions
+	for _, awake := range []bool{false, true} {
+		g, watches := hibernateMany(t, many), 0
+		watcher := &session{conn: many + 1, user: "alice", device: 1, active: &activity{watched: map[string]watch{"bob": {}}}}
+		g.table.hibernated.add(watcher)
+		if awake {
+			for conn := range uint64(many + 1) {
+				g.table.find(conn + 1)
+			}
+		}
+		g.users = tell(func(_ string, m nodepb.Input) error { // the leader answers no Attach
+			if _, ok := m.(*nodepb.Watch); ok {
+				watches++
+			}
+			return nil
+		})
+
+		g.Moved(anyUser)
+		for range 100 {
+			g.Flush()
+		}
+		if watches != 1 {
+			t.Errorf("awake %v: the watch was sent %d times", awake, watches)
+		}
+	}
+}
+
 // A new leader answers each watch again. Watchers must not take that for a user's return.
 func TestWatcherHearsOnceThatAUserIsOnline(t *testing.T) {
 	const online, offline = `< {"presence":{"user":"bob","online":true}}`, `< {"presence":{"user":"bob"}}`

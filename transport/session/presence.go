@@ -67,7 +67,7 @@ func (pr *presence) watch(s *session, ref uint32, m *clientpb.Watch) {
 			pr.g.reattach.try(resubscription{conn: s.conn, watch: user})
 			begun++
 		default: // each may be an actor that has to be read from the disk
-			pr.g.reattach.first = append(pr.g.reattach.first, resubscription{conn: s.conn, watch: user})
+			pr.g.reattach.toWatch = append(pr.g.reattach.toWatch, resubscription{conn: s.conn, watch: user})
 		}
 	}
 }

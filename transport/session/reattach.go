@@ -17,10 +17,12 @@ import (
 // which recipients know its sends, and continues after the last entry that it wrote. When a
 // node dies this affects a third of all sessions at once, so the work is paced and hibernated
 // sessions are woken a few at a time: see moves. Those for which something waits go first: see rolls.
+// Watches have a queue of their own, because somebody looks at them.
 type reattacher struct {
 	part
 	urgent  []uint64         // connections for which entries may wait; each is in first or later too
-	first   []resubscription // due at once, in order
+	first   []resubscription // attachments that are due at once, in order
+	toWatch []resubscription // watches that are due at once, in order
 	later   []resubscription // each due retryRefused after it was queued
 	window  attachWindow
 	watches watchWindow
@@ -74,7 +76,7 @@ func (g *Gateway) Lost(conn uint64, user string) {
 	}
 }
 
-// moved queues the session's attachment and watches that were with a former leader.
+// moved queues the session's attachment if that was with a former leader.
 func (r *reattacher) moved(s *session, affected func(user string) bool, at int64) {
 	switch {
 	case s.state == attaching:
@@ -85,18 +87,23 @@ func (r *reattacher) moved(s *session, affected func(user string) bool, at int64
 			r.urgent = append(r.urgent, s.conn)
 		}
 	}
+	if s.active != nil && s.state != closing {
+		r.g.retry.moved(s, affected)
+	}
+}
+
+// queueWatches queues the session's watches that were with a former leader.
+func (r *reattacher) queueWatches(s *session, affected func(user string) bool) {
 	if s.active == nil || s.state == closing {
 		return
 	}
-	r.g.retry.moved(s, affected)
-
-	queued := len(r.first)
+	queued := len(r.toWatch)
 	for user := range s.active.watched {
 		if affected(user) && s.queue(user) {
-			r.first = append(r.first, resubscription{conn: s.conn, watch: user})
+			r.toWatch = append(r.toWatch, resubscription{conn: s.conn, watch: user})
 		}
 	}
-	slices.SortFunc(r.first[queued:], func(a, b resubscription) int { return strings.Compare(a.watch, b.watch) }) // so that a simulation repeats
+	slices.SortFunc(r.toWatch[queued:], func(a, b resubscription) int { return strings.Compare(a.watch, b.watch) }) // so that a simulation repeats
 }
 
 // detach queues a session that its actor has forgotten. One that is still attaching has got
@@ -123,19 +130,26 @@ func (r *reattacher) detachSince(s *session, lostAt int64) {
 
 // due reports whether runDue has work to do at once.
 func (r *reattacher) due() bool {
-	return !r.full() && (len(r.urgent) > 0 || len(r.first) > 0 && r.hasRoomForQueued())
+	return !r.full() && (len(r.urgent) > 0 || r.attachIsDue() || r.watchIsDue())
 }
 
 // full reports whether the leaders have enough to do.
 func (r *reattacher) full() bool { return r.window.full() || r.watches.full() }
 
-// hasRoomForQueued keeps few requests open for sessions that await nothing. Each loads a user, and the users of
+// attachIsDue keeps few requests open for sessions that await nothing. Each loads a user, and the users of
 // a message wait behind those loads.
-func (r *reattacher) hasRoomForQueued() bool { return len(r.window) < limits.QueuedAttaches }
+func (r *reattacher) attachIsDue() bool {
+	return len(r.first) > 0 && len(r.window) < limits.QueuedAttaches
+}
+
+// watchIsDue does the same for watches.
+func (r *reattacher) watchIsDue() bool {
+	return len(r.toWatch) > 0 && len(r.watches) < limits.QueuedWatches
+}
 
 // runDue sends a bounded number of the resubscriptions that are due.
 func (r *reattacher) runDue() {
-	if len(r.urgent)+len(r.first)+len(r.later) == 0 {
+	if len(r.urgent)+len(r.first)+len(r.toWatch)+len(r.later) == 0 {
 		return
 	}
 	r.readClock()
@@ -152,7 +166,9 @@ func (r *reattacher) runDue() {
 			}
 		case len(r.later) > 0 && r.later[0].due <= now:
 			r.try(pop(&r.later))
-		case len(r.first) > 0 && r.hasRoomForQueued():
+		case r.watchIsDue():
+			r.try(pop(&r.toWatch))
+		case r.attachIsDue():
 			r.try(pop(&r.first))
 		default:
 			return

@@ -89,7 +89,7 @@ func TestHurryForAnEndedSessionDetachesIt(t *testing.T) {
 func TestQueuedWatchesWaitForAnswers(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	for conn := range uint64(limits.AttachWindow - watchedAtOnce) {
+	for conn := range uint64(limits.QueuedWatches - watchedAtOnce) {
 		s.g.reattach.watches[openWatch{100 + conn, "other"}] = s.g.clock()
 	}
 	var users []string

@@ -73,7 +73,7 @@ func (q *ruleQueue) watch(s *session, user string) {
 		w.allowed, w.queued = f == nil, f == nil || f.GetRetryable()
 		switch s.active.watched[user] = w; {
 		case w.allowed:
-			r.first = append(r.first, resubscription{conn: conn, watch: user})
+			r.toWatch = append(r.toWatch, resubscription{conn: conn, watch: user})
 		case w.queued:
 			r.later = append(r.later, resubscription{conn: conn, watch: user, due: q.clock() + retryRefused.Microseconds()})
 		default:
