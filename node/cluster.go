@@ -43,7 +43,7 @@ func (n *Node) openCluster() error {
 
 	n.cluster = n.agent.Client()
 	n.drain = drainer{
-		loops: n.loops, view: n.agent.View, destinations: n.destinations, spawn: n.running.Go,
+		loops: n.loops, log: n.cfg.Log, view: n.agent.View, destinations: n.destinations, spawn: n.running.Go,
 		limit: cmp.Or(n.cfg.DrainTimeout, limits.DrainLongest), timeout: cmp.Or(n.cfg.DrainTimeout, limits.DrainTimeout),
 	}
 	n.openSettings()

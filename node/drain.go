@@ -30,6 +30,7 @@ const (
 // drainer moves the node's clients and leaderships to other nodes.
 type drainer struct {
 	loops        loopSet
+	log          *slog.Logger
 	limit        time.Duration // for a whole drain
 	timeout      time.Duration // for a drain with few clients
 	view         func() *control.View
@@ -44,6 +45,9 @@ type drainer struct {
 	drained  atomic.Bool // by `rookery ctl drain`
 	moving   sync.Mutex  // held during a long move of clients, because two would double the rate
 
+	balancer balancer
+	transit  atomic.Pointer[redirect.Transit] // of the clients that this drain has sent away; nil until it begins with that
+
 	movesAwaited atomic.Bool // in this drain; see awaitEarlierMoves
 }
 
@@ -53,6 +57,7 @@ type drainer struct {
 // and returns the same result.
 func (n *Node) Drain() error {
 	n.drain.once.Do(func() {
+		n.drain.expectBalancer()
 		n.drain.stopping.Store(true)
 		result := make(chan error, 1)
 		go func() { result <- n.shutDown(n.moveManyClients()) }()
@@ -80,29 +85,37 @@ func (d *drainer) awaitShutdown(result <-chan error, loopsEnded <-chan struct{})
 	return wrap("shut down", errStalled)
 }
 
-// moveManyClients empties a node whose clients need long to move. If other nodes take them, it stays open
+// moveManyClients empties a node whose clients need long to move, or must wait for room. If other nodes take them, it stays open
 // meanwhile, because those that are still here make REST calls. It returns the time for the rest of the shutdown.
 func (n *Node) moveManyClients() time.Duration {
 	d, began := &n.drain, time.Now()
-	d.awaitOtherDrains()
+	until := began.Add(d.limit)
+	d.moving.Lock()
+	defer d.moving.Unlock()
 
-	nodes, clients := len(d.destinations().Nodes), n.first.conns.Len()
+	locked := time.Now()
+	d.awaitOtherDrains()
+	quickTimeout := d.timeout - time.Since(locked)
+	d.awaitBalancer()
+
+	to, clients := d.destinations(), n.first.conns.Len()
+	nodes := len(to.Nodes)
+	if v := d.view(); nodes == 0 && clients > 0 && v != nil && len(v.Members) > 1 {
+		n.cfg.Log.Warn(lastNodeWarning, "clients", clients)
+	}
 	switch {
-	case nodes > 0 && clients > redirect.First:
+	case nodes > 0 && (clients > redirect.First || !to.HasRoomFor(clients)):
 		n.cfg.Log.Info("moving the clients to other nodes; `rookery ctl drain` shows the progress", "clients", clients, "nodes", nodes, "within", d.limit)
 	case clients > quickClose:
 		n.cfg.Log.Info("disconnecting the clients; `rookery ctl drain` shows the progress", "clients", clients, "within", d.limit)
-		d.stopAccepting(n.cfg.Log) // they have nowhere else to go, and their attempts would slow the node down
+		d.stopAccepting() // they have nowhere else to go, and their attempts would slow the node down
 	default:
-		return d.timeout - time.Since(began)
+		return min(quickTimeout, time.Until(until))
 	}
 
-	until := began.Add(d.limit)
 	movedBy := until.Add(-d.reserve())
-	d.moving.Lock()
-	defer d.moving.Unlock()
 	d.handOver()
-	d.loops.redirectClients(movedBy, d.destinations, d.mayGoOn(movedBy))
+	d.redirectClients(movedBy, d.mayGoOn(movedBy))
 	return min(max(time.Until(until), d.reserve()), d.timeout)
 }
 
@@ -118,9 +131,9 @@ func (d *drainer) reserve() time.Duration { return min(d.limit, limits.DrainTime
 func (n *Node) shutDown(timeout time.Duration) error {
 	n.api.Drain()
 	until := time.Now().Add(timeout * 9 / 10) // the rest is for closing the data
-	n.drain.stopAccepting(n.cfg.Log)
+	n.drain.stopAccepting()
 	n.drain.handOver() // first, so that the clients find their shards in place
-	n.loops.redirectClients(until.Add(-timeout/3), n.drain.destinations, n.drain.mayGoOn(until))
+	n.drain.redirectClients(until.Add(-timeout/3), n.drain.mayGoOn(until))
 	n.loops.await(until.Add(-timeout/4), func(l *loop) bool { return l.sessions.Leaving() == 0 })
 	// Also close connections without a session, such as those of the echo endpoint.
 	n.loops.closeConnections(session.CloseRestart, errDraining.Error(), n.drain.mayGoOn(until))
@@ -132,10 +145,10 @@ func (n *Node) shutDown(timeout time.Duration) error {
 	return n.close()
 }
 
-func (d *drainer) stopAccepting(log *slog.Logger) {
+func (d *drainer) stopAccepting() {
 	d.closing.Store(true)
 	if err := d.loops[0].conns.StopAccepting(); err != nil {
-		log.Warn("cannot stop accepting connections", "err", err)
+		d.log.Warn("cannot stop accepting connections", "err", err)
 	}
 }
 

@@ -2,6 +2,8 @@ package node
 
 import (
 	"math"
+	"net/netip"
+	"net/url"
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/control"
@@ -30,12 +32,14 @@ func (n *Node) load() route.Load {
 
 // endpoints returns where clients may connect, least loaded node first. It always
 // includes this node, since the client has reached it. Any goroutine may call it.
-func (r *routing) endpoints() []api.Place {
-	live := r.liveNodes.Load()
+func (n *Node) endpoints() []api.Place {
+	live, v := n.routing.liveNodes.Load(), n.routing.view()
 	if live == nil {
 		live = &[]uint16{}
 	}
-	return endpointsOf(*live, r.view(), r.dir.Node())
+	self, _ := v.Node(n.dir.Node())
+	unusable := func(p api.Place) bool { return !n.servers.clientsCanVerify(p.URL, self.Clients) }
+	return slices.DeleteFunc(endpointsOf(*live, v, n.dir.Node()), unusable)
 }
 
 func endpointsOf(live []uint16, v *control.View, self string) []api.Place {
@@ -57,4 +61,27 @@ func endpointsOf(live []uint16, v *control.View, self string) []api.Place {
 
 func takesClients(m control.Member) bool {
 	return m.Clients != "" && m.Has(control.RoleGateway) && m.State == control.Ready
+}
+
+// clientsCanVerify reports whether another node's certificate is likely to be valid for its URL. Without public-url,
+// that URL has an IP address, which few certificates name. This node judges by its own certificate and URL.
+func (s *servers) clientsCanVerify(other, own string) bool {
+	certificate := s.certificate.Load()
+	address, isIP := secureIP(other)
+	if certificate == nil || !isIP || certificate.VerifyHostname(address) == nil {
+		return true
+	}
+	// Each node may have a certificate for its own address, or a proxy that has one.
+	ownAddress, ownIsIP := secureIP(own)
+	return ownIsIP && (s.cfg.PublicURL != "" || certificate.VerifyHostname(ownAddress) == nil)
+}
+
+// secureIP returns the host of a wss URL, if that is an IP address.
+func secureIP(rawURL string) (host string, ok bool) {
+	u, err := url.Parse(rawURL)
+	if err != nil || u.Scheme != "wss" {
+		return "", false
+	}
+	_, err = netip.ParseAddr(u.Hostname())
+	return u.Hostname(), err == nil
 }

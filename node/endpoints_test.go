@@ -1,6 +1,8 @@
 package node
 
 import (
+	"crypto/x509"
+	"net"
 	"slices"
 	"testing"
 
@@ -44,5 +46,38 @@ func TestEndpoints(t *testing.T) {
 	want := []redirect.Node{{URL: "ws://b", Connections: 7, MaxConnections: 9, HelloTime: 5}}
 	if !slices.Equal(to.Nodes, want) || to.DataNodes != 6 || to.Drains != 2 || !to.Overloaded {
 		t.Errorf("a drain knows %+v", to)
+	}
+}
+
+// A client that is sent to an address which the certificate lacks fails there, and backs off.
+func TestAddressesThatTheCertificateLacksAreLeftOut(t *testing.T) {
+	const own, other = "wss://10.0.0.1:443/v1/ws", "wss://10.0.0.2:443/v1/ws"
+	naming := func(addresses ...string) *x509.Certificate {
+		c := &x509.Certificate{DNSNames: []string{"chat.example.org"}}
+		for _, a := range addresses {
+			c.IPAddresses = append(c.IPAddresses, net.ParseIP(a))
+		}
+		return c
+	}
+	for name, c := range map[string]struct {
+		certificate           *x509.Certificate
+		other, own, publicURL string
+		usable                bool
+	}{
+		"only a domain":             {naming(), other, own, "", false},
+		"and loopback":              {naming("127.0.0.1"), other, own, "", false},
+		"IPv6":                      {naming(), "wss://[fd00::2]:443/v1/ws", own, "", false},
+		"one lacks its public-url":  {naming(), other, "wss://chat.example.org", "wss://chat.example.org", false},
+		"the other has a name":      {naming(), "wss://b.example.org/v1/ws", own, "", true},
+		"one certificate for all":   {naming("10.0.0.2"), other, own, "", true},
+		"a certificate for each":    {naming("10.0.0.1"), other, own, "", true},
+		"addresses in public-url":   {naming(), other, own, own, true},
+		"a proxy has a certificate": {nil, other, own, "", true},
+	} {
+		s := servers{cfg: &Config{PublicURL: c.publicURL}}
+		s.certificate.Store(c.certificate)
+		if got := s.clientsCanVerify(c.other, c.own); got != c.usable {
+			t.Errorf("%s: usable is %v", name, got)
+		}
 	}
 }

@@ -81,9 +81,11 @@ func (l *loop) awaitsMoves(shard uint32, own balance.Handicap) bool {
 
 // drainResult is what is left on a drained node.
 type drainResult struct {
-	Sessions int  `json:"sessions"`
-	Leads    int  `json:"leads"`
-	Stopping bool `json:"stopping,omitempty"` // the process exits by itself
+	Sessions int    `json:"sessions"`
+	Leads    int    `json:"leads"`
+	Stopping bool   `json:"stopping,omitempty"` // the process exits by itself
+	Waiting  string `json:"waiting,omitempty"`  // why the sessions stay, or leave slowly
+	Warning  string `json:"warning,omitempty"`  // why clients have nowhere to go
 }
 
 // handle adds the routes that empty a node without stopping it.
@@ -100,11 +102,13 @@ func (d *drainer) undrain() error {
 	}
 	d.drained.Store(false)
 	d.movesAwaited.Store(false)
+	d.transit.Store(nil)
 	return nil
 }
 
 // empty drains the node and leaves it running. It goes on if its caller leaves, and gives way to a shutdown.
 func (d *drainer) empty() (drainResult, error) {
+	d.expectBalancer()
 	d.drained.Store(true)
 	wanted := func() bool { return errors.Is(d.reason(), errDrained) }
 	d.moving.Lock()
@@ -112,8 +116,9 @@ func (d *drainer) empty() (drainResult, error) {
 
 	until := time.Now().Add(d.limit)
 	d.awaitOtherDrains()
+	d.awaitBalancer()
 	d.handOver()
-	d.loops.redirectClients(until.Add(-d.reserve()), d.destinations, wanted)
+	d.redirectClients(until.Add(-d.reserve()), wanted)
 	d.loops.await(time.Now().Add(min(time.Until(until), d.timeout)), func(l *loop) bool {
 		return !wanted() || l.sessions.Len()+l.sessions.PendingFinalAcks() == 0
 	})
@@ -130,5 +135,12 @@ func (d *drainer) left() (drainResult, error) {
 		return drainResult{}, err
 	}
 	leads, err := d.loops.sum(func(l *loop) int { return l.rebalancer.Leads() })
-	return drainResult{sessions, leads, d.stopping.Load()}, err
+	left := drainResult{Sessions: sessions, Leads: leads, Stopping: d.stopping.Load()}
+	if d.reason() != nil {
+		left.Warning = d.warning()
+	}
+	if d.reason() != nil && sessions > 0 {
+		left.Waiting = d.whyWaiting()
+	}
+	return left, err
 }

@@ -48,7 +48,7 @@ func TestAckOutlivesHandOverAndConnection(t *testing.T) {
 		"no leader":                   func(s *network, c *client) { s.depose(2, "n2"); s.runUntilIdle(); c.endNow() },
 		"no leader for long":          func(s *network, c *client) { s.depose(2, "n2"); c.endNow(); s.after(8 * time.Second) },
 		"the close is not answered": func(s *network, c *client) {
-			c.fakeNode.sessions.GoAway(c.conn, 0, nil)
+			c.fakeNode.sessions.GoAway(c.conn, 0, nil, false)
 			c.fakeNode.ended = nil
 			s.depose(2, "n2")
 		},

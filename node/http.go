@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"net"
@@ -32,7 +33,8 @@ type servers struct {
 
 	client, admin                 *http.Server
 	clientListener, adminListener net.Listener
-	acme                          *acme.Certificates // nil without acme-domain
+	acme                          *acme.Certificates               // nil without acme-domain
+	certificate                   atomic.Pointer[x509.Certificate] // of tls-cert, as the node started with it
 }
 
 // openAPI builds the REST API, and what only it and the admin API use.
@@ -56,7 +58,7 @@ func (n *Node) openAPI() error {
 
 	var err error
 	n.api, err = api.New(api.Config{ // startSettings adds the settings that can change
-		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.routing.endpoints, Origins: n.cfg.Origins,
+		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins,
 		Backend: n.requests, Tell: n.requests.Tell, Level: n.agent.Level, Now: n.clock.Earliest,
 		Healthy: n.stuck.err, Ready: n, Serving: n.servingClients, Concurrent: n.cfg.ConcurrentRequests, Overload: &n.limiter,
 		Tokens: n.auth.tokens, Passwords: n.auth.passwords, APIKeys: n.apiKeys,
@@ -145,7 +147,7 @@ func isClientPath(path string) bool { return strings.HasPrefix(path, "/v1/") && 
 
 // upgrade accepts a WebSocket unless the node is draining.
 func (h *clientHandler) upgrade(w http.ResponseWriter, r *http.Request) {
-	if h.drain.reason() != nil {
+	if h.drain.refusesWebSockets() {
 		ws.Refuse(w, 0, fault.Unavailable, errDraining.Error())
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 // monitoring is what the admin address and the metrics address both serve.
 func (n *Node) monitoring() admin.Config {
-	return admin.Config{Metrics: n.registry, Healthy: n.stuck.err, Ready: n.Ready, Serving: n.serving, Warning: n.time.WhyPaused}
+	return admin.Config{Metrics: n.registry, Healthy: n.stuck.err, Ready: n.Ready, Serving: n.answerBalancer, Warning: n.time.WhyPaused}
 }
 
 // serveMetrics serves the metrics address, if there is one, until the loop ends. So the

@@ -28,6 +28,11 @@ func (n *Node) destinations() redirect.Cluster {
 	if reported := n.routing.loads.Load(); reported != nil {
 		c = destinationsOf(*reported, n.agent.View(), n.dir.Node())
 	}
+	for i, to := range c.Nodes {
+		if !n.servers.clientsCanVerify(to.URL, c.OwnURL) {
+			c.Nodes[i].URL = ""
+		}
+	}
 
 	settings := n.live.Load()
 	c.AcceptRate, c.Stated = float64(cmp.Or(settings.Conns.AcceptRate, limits.AcceptRate)), settings.acceptRateStated
@@ -43,6 +48,9 @@ func destinationsOf(reported route.Loads, v *control.View, self string) redirect
 	for _, m := range v.Members {
 		if m.Has(control.RoleData) {
 			c.DataNodes++
+		}
+		if m.Node == self {
+			c.OwnURL = m.Clients
 		}
 		load, live := reported.ByNode[m.Number]
 		if load.Overload.Limit != overload.None || load.Overload.Delay >= queuedUp {
@@ -62,10 +70,11 @@ const queuedUp = 200 * time.Millisecond
 
 // redirectClients closes the sessions that are open now, and tells each client when and where to
 // reconnect. It stops once wanted is false.
-func (s loopSet) redirectClients(until time.Time, destinations func() redirect.Cluster, wanted func() bool) {
+func (s loopSet) redirectClients(until time.Time, destinations func() redirect.Cluster, transit *redirect.Transit, wanted func() bool) {
 	var loops sync.WaitGroup
 	for _, l := range s {
-		loops.Go(func() { l.redirectClients(redirect.NewPace(time.Now(), until, l.index, len(s)), destinations, wanted) })
+		pace := redirect.NewPace(time.Now(), until, l.index, len(s), transit)
+		loops.Go(func() { l.redirectClients(pace, destinations, wanted) })
 	}
 	loops.Wait()
 }
@@ -80,7 +89,7 @@ func (l *loop) redirectClients(pace *redirect.Pace, destinations func() redirect
 					return
 				}
 				wait, alternates := pace.Next()
-				l.sessions.GoAway(open[0], wait, alternates)
+				l.sessions.GoAway(open[0], wait, alternates, !pace.Alone())
 			}
 			open = open[1:]
 		}
@@ -152,13 +161,14 @@ func (l *loop) inRound(f func()) {
 func (d *drainer) disconnectClients() {
 	evenly := func() redirect.Cluster {
 		c := d.destinations()
-		c.Stated = true
+		c.Stated, c.Uncounted = true, true
 		for i := range c.Nodes {
-			c.Nodes[i].Connections = 0
+			c.Nodes[i].Connections, c.Nodes[i].MaxConnections = 0, 0
 		}
 		return c
 	}
-	d.spawn(func() { d.loops.redirectClients(time.Now().Add(min(d.timeout, limits.DrainTimeout)), evenly, always) })
+	until := time.Now().Add(min(d.timeout, limits.DrainTimeout))
+	d.spawn(func() { d.loops.redirectClients(until, evenly, &redirect.Transit{}, always) })
 }
 
 func always() bool { return true }

@@ -43,9 +43,11 @@ func (c *call) awaitSafeStop(ctx context.Context) error {
 
 // drainLeft is what a node that drains still has.
 type drainLeft struct {
-	Sessions int  `json:"sessions"`
-	Leads    int  `json:"leads"`
-	Stopping bool `json:"stopping,omitempty"`
+	Sessions int    `json:"sessions"`
+	Leads    int    `json:"leads"`
+	Stopping bool   `json:"stopping,omitempty"`
+	Waiting  string `json:"waiting,omitempty"`
+	Warning  string `json:"warning,omitempty"`
 }
 
 // reportDrain prints the progress of a drain until stop is called.
@@ -69,7 +71,11 @@ func (c *call) reportDrain(ctx context.Context) (stop func()) {
 			if err := c.ask(ctx, http.MethodGet, "/v1/drain", &left); err != nil || left.Sessions == 0 {
 				continue // an older node lacks this call, and the drain reports its own failure
 			}
-			fmt.Fprintln(c.out, drainProgress(left.Sessions, last.Sessions-left.Sessions, time.Since(lastAt)))
+			line := drainProgress(left.Sessions, last.Sessions-left.Sessions, time.Since(lastAt))
+			if left.Waiting != "" {
+				line = fmt.Sprintf("%d sessions are left. The drain waits, because %s.", left.Sessions, left.Waiting)
+			}
+			fmt.Fprintln(c.out, line)
 			last, lastAt = left, time.Now()
 		}
 	})
@@ -111,6 +117,9 @@ func (c *call) drain(ctx context.Context) error {
 	if c.json {
 		return c.print(left)
 	}
+	if left.Warning != "" {
+		fmt.Fprintf(c.out, "WARNING: %s.\n", left.Warning)
+	}
 	if left.Stopping {
 		fmt.Fprintf(c.out, "The node is shutting down, and exits by itself. It has %d sessions left.\n", left.Sessions)
 		return nil
@@ -122,12 +131,15 @@ func (c *call) drain(ctx context.Context) error {
 	if left.Leads > 0 {
 		fmt.Fprintf(c.out, "It still leads %d Raft groups that no other node took over. Stopping it interrupts them.\n", left.Leads)
 	}
-	if left.Sessions+left.Leads == 0 {
-		advice := "You can stop it if `rookery ctl status` said OK before. Stop one data node at a time."
-		if c.whenSafe {
-			advice = "You can stop it."
-		}
-		fmt.Fprintln(c.out, "It has no sessions and leads no shard.", advice)
+	const empty = "It has no sessions and leads no shard."
+	switch {
+	case left.Sessions+left.Leads > 0:
+	case left.Warning != "":
+		fmt.Fprintln(c.out, empty)
+	case c.whenSafe:
+		fmt.Fprintln(c.out, empty, "You can stop it.")
+	default:
+		fmt.Fprintln(c.out, empty, "You can stop it if `rookery ctl status` said OK before. Stop one data node at a time.")
 	}
 	return nil
 }

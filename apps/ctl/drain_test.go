@@ -103,3 +103,26 @@ func TestDrainOfStoppingNode(t *testing.T) {
 		t.Errorf("got %q, %v", out, err)
 	}
 }
+
+// The operator sees why a drain waits, and gets no all-clear if clients were shut out.
+func TestDrainSaysWhyItWaits(t *testing.T) {
+	var looks atomic.Int64
+	looked := make(chan struct{})
+	node := &fake{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		left := drainLeft{Sessions: 9, Waiting: "the others are full"}
+		if r.Method == http.MethodPost {
+			<-looked
+			left = drainLeft{Warning: "9 clients were disconnected"}
+		} else if looks.Add(1) == 2 {
+			close(looked)
+		}
+		_ = json.NewEncoder(w).Encode(left)
+	}))}
+	defer node.Close()
+
+	out, err := node.call(t, "drain")
+	explains := strings.Contains(out, "waits, because the others are full.") && strings.Contains(out, "WARNING: 9 clients were disconnected.")
+	if err != nil || !explains || strings.Contains(out, "You can stop it") {
+		t.Errorf("got %q, %v", out, err)
+	}
+}

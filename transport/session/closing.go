@@ -152,8 +152,8 @@ func (g *Gateway) Serves(conn uint64) bool {
 }
 
 // GoAway writes goAway with the nodes to use instead, stops reading, and closes the connection
-// once its sends are answered.
-func (g *Gateway) GoAway(conn uint64, reconnectAfter time.Duration, alternates []string) {
+// once its sends are answered. hasOtherNode says that some node takes the client, although it may have no URL among the alternates.
+func (g *Gateway) GoAway(conn uint64, reconnectAfter time.Duration, alternates []string, hasOtherNode bool) {
 	s := g.table.find(conn)
 	if s == nil || s.state == closing {
 		return
@@ -169,7 +169,7 @@ func (g *Gateway) GoAway(conn uint64, reconnectAfter time.Duration, alternates [
 		Reason: "the node is restarting", ReconnectAfterMs: uint32(reconnectAfter.Milliseconds()),
 		Alternates: alternates,
 	}}})
-	s.moving = s.state == attached && len(alternates) > 0 && reconnectAfter < limits.MoveWait
+	s.moving = s.state == attached && hasOtherNode && reconnectAfter < limits.MoveWait
 	if !s.leaving {
 		s.leaving = true
 		g.leavers++

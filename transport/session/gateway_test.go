@@ -478,7 +478,7 @@ func TestGoAwayAnswersFirst(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.InFlight = 1 })
 	s.attach()
 	s.write(sendLine(1), sendLine(2))
-	s.g.GoAway(7, time.Second, nil)
+	s.g.GoAway(7, time.Second, nil, false)
 	s.g.Flush()
 	s.expect("bob: send 1 after 0 id 1 others []", "pause", "pause", `< {"goAway":{"reason":"the node is restarting","reconnectAfterMs":1000}}`)
 	if n := s.g.Leaving(); n != 1 {
@@ -496,8 +496,8 @@ func TestDrainWithBrokenConnection(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.write(sendLine(1))
-	s.g.GoAway(7, time.Second, nil)
-	s.g.GoAway(7, time.Second, nil)
+	s.g.GoAway(7, time.Second, nil, false)
+	s.g.GoAway(7, time.Second, nil, false)
 	if n := s.g.Leaving(); n != 1 {
 		t.Errorf("%d sessions are leaving, want 1", n)
 	}
@@ -510,7 +510,7 @@ func TestDrainWithBrokenConnection(t *testing.T) {
 func TestGoAwayWhenIdle(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.g.GoAway(7, time.Second, nil)
+	s.g.GoAway(7, time.Second, nil, false)
 	s.expect(`< {"goAway":…`, "close 1012 the node is restarting")
 }
 

@@ -13,7 +13,7 @@ import (
 func TestTraceOfAConnection(t *testing.T) {
 	for want, end := range map[string]func(*scene){
 		"closed 1006 lost":                   func(*scene) {},
-		"closed 1012 the node is restarting": func(s *scene) { s.g.GoAway(7, 0, nil) },
+		"closed 1012 the node is restarting": func(s *scene) { s.g.GoAway(7, 0, nil, false) },
 		"closed 4100 a malformed frame":      func(s *scene) { s.write("a secret") },
 		"closed 4102 elsewhere":              func(s *scene) { s.reply(&nodepb.Kick{Session: 5, Code: 4102, Reason: "elsewhere"}) },
 	} {

@@ -27,10 +27,12 @@ const (
 
 // Pace decides how many of one loop's clients leave in each batch, and what each is told. They
 // leave faster than the other nodes take them only to end in time, or if there are no other nodes.
+// Those for whom the other nodes have no room stay until the time is up.
 type Pace struct {
 	until       time.Time
 	short       bool // see shortDrain
 	loop, loops int
+	transit     *Transit
 
 	cluster   Cluster
 	seenAt    time.Time // when cluster last had a node
@@ -41,20 +43,22 @@ type Pace struct {
 
 	batchAt   time.Time
 	perSecond float64 // this loop's part of the rate
-	room      float64 // clients that can return now; below 0, those that have left and must wait
+	allowed   float64 // clients that can return now; below 0, those that have left and must wait
 	overdue   float64 // clients that must leave now, for the last to leave in time
 }
 
 // NewPace returns the pace of one of a node's loops, whose clients must have left by a time.
-func NewPace(now, until time.Time, loop, loops int) *Pace {
-	return &Pace{until: until, short: until.Sub(now) <= shortDrain, loop: loop, loops: loops, batchAt: now, room: First}
+func NewPace(now, until time.Time, loop, loops int, transit *Transit) *Pace {
+	return &Pace{until: until, short: until.Sub(now) <= shortDrain, loop: loop, loops: loops, transit: transit, batchAt: now, allowed: First}
 }
 
 // Begin begins a batch, with so many clients left.
 func (p *Pace) Begin(now time.Time, c Cluster, left int) {
 	switch {
 	case len(c.Nodes) > 0:
+		p.transit.observe(now, c)
 		p.cluster, p.seenAt = c, now
+		p.cluster.Overloaded = c.Overloaded || p.transit.Full() || p.transit.Missing()
 	case now.Sub(p.seenAt) > nodesKept:
 		p.cluster = c
 	default:
@@ -62,7 +66,7 @@ func (p *Pace) Begin(now time.Time, c Cluster, left int) {
 	}
 
 	inTime := float64(left) / max(p.until.Sub(p.batchAt), time.Millisecond).Seconds()
-	if p.alone() {
+	if p.Alone() {
 		p.perSecond = c.AcceptRate / float64(p.loops)
 	} else {
 		senders := p.loops * max(1, p.cluster.Drains)
@@ -73,11 +77,15 @@ func (p *Pace) Begin(now time.Time, c Cluster, left int) {
 
 	passed := now.Sub(p.batchAt).Seconds()
 	p.batchAt = now
-	p.room = min(p.room+p.perSecond*passed, max(First, p.perSecond*catchUp.Seconds()))
+	p.allowed = min(p.allowed+p.perSecond*passed, max(First, p.perSecond*catchUp.Seconds()))
 	p.overdue += inTime * passed
+	if p.transit.Full() {
+		p.overdue = 0 // or they would all leave at once when a node has room again
+	}
 }
 
-func (p *Pace) alone() bool { return len(p.cluster.Nodes) == 0 }
+// Alone reports whether no other node takes clients.
+func (p *Pace) Alone() bool { return len(p.cluster.Nodes) == 0 }
 
 func (p *Pace) updatePlacement(now time.Time, clients int) {
 	changed := !p.placement.isAmong(p.cluster.Nodes) || p.placedFor != p.cluster.Drains
@@ -113,20 +121,25 @@ func (p *Pace) updateRate(now time.Time, inTime float64) {
 
 // Due reports whether one more client should leave in this batch.
 func (p *Pace) Due() bool {
-	return p.room >= 1 || p.overdue >= 1 || p.alone() || !p.batchAt.Before(p.until)
+	if p.Alone() || !p.batchAt.Before(p.until) {
+		return true
+	}
+	return (p.allowed >= 1 || p.overdue >= 1) && !p.transit.Full()
 }
 
 // Next returns the wait and the alternates of one more client.
 func (p *Pace) Next() (wait time.Duration, alternates []string) {
-	wait = time.Duration(max(0, -p.room) / p.perSecond * float64(time.Second))
+	wait = time.Duration(max(0, -p.allowed) / p.perSecond * float64(time.Second))
 	if wait > waitSpread {
-		wait, p.room = 0, 0 // the next clients return beside those before them
+		wait, p.allowed = 0, 0 // the next clients return beside those before them
 	}
-	p.room--
+	p.allowed--
 	p.overdue = max(0, p.overdue-1)
 
-	if p.alone() {
+	if p.Alone() {
 		return restartWait + wait, nil
 	}
-	return max(noWait, wait), p.placement.next()
+	urls := p.placement.next(p.transit.hasRoomAt)
+	p.transit.depart(urls[0], wait)
+	return max(noWait, wait), slices.DeleteFunc(urls, func(url string) bool { return url == "" })
 }

@@ -17,11 +17,13 @@ type model struct {
 	limit    time.Duration
 	gap      time.Duration // in the heartbeats, after the first batch
 	noisy    bool          // see noise
+	lost     bool          // no client arrives
 }
 
 type outcome struct {
 	took, longestWait, longestQueue time.Duration
 	got                             []int // by node
+	early                           int   // clients that left before the time was up
 }
 
 func nodesWith(connections ...int) (nodes []Node) {
@@ -37,7 +39,9 @@ func (m model) report(queue time.Duration, got []int) Cluster {
 	c.AcceptRate, c.DataNodes, c.Nodes = cmp.Or(c.AcceptRate, 200), cmp.Or(c.DataNodes, 3), slices.Clone(c.Nodes)
 	for i := range c.Nodes {
 		c.Nodes[i].HelloTime = cmp.Or(m.usual, 4*time.Millisecond) + queue
-		c.Nodes[i].Connections += got[i]
+		if !m.lost {
+			c.Nodes[i].Connections += got[i]
+		}
 	}
 	return c
 }
@@ -45,7 +49,8 @@ func (m model) report(queue time.Duration, got []int) Cluster {
 // drain runs one node's drain. The other draining nodes do the same.
 func (m model) drain() outcome {
 	start, drains := time.Unix(1e9, 0), max(1, m.Drains)
-	p := NewPace(start, start.Add(cmp.Or(m.limit, 30*time.Minute)), 0, 1)
+	limit := cmp.Or(m.limit, 30*time.Minute)
+	p := NewPace(start, start.Add(limit), 0, 1, &Transit{})
 	o := outcome{got: make([]int, len(m.Nodes))}
 	reports := slices.Repeat([]Cluster{m.report(0, o.got)}, int(800*time.Millisecond/Every))
 	var queue time.Duration
@@ -57,6 +62,9 @@ func (m model) drain() outcome {
 		}
 		for p.Begin(start.Add(o.took), c, left); left > 0 && p.Due(); left-- {
 			wait, alternates := p.Next()
+			if o.took < limit {
+				o.early++
+			}
 			o.longestWait = max(o.longestWait, wait)
 			if len(alternates) > 0 {
 				o.got[alternates[0][0]-'0'] += drains
@@ -163,12 +171,50 @@ func TestClientsGoWhereThereIsRoom(t *testing.T) {
 	}
 }
 
+// Clients that would be refused elsewhere stay until the time is up, and all others leave.
+func TestOnlyClientsThatFitLeave(t *testing.T) {
+	limited := func(url string, room int) Node { return Node{URL: url, Connections: 1000, MaxConnections: 1000 + room} }
+	for name, c := range map[string]struct {
+		to    Cluster
+		limit time.Duration
+		fit   int
+	}{
+		"all are full":      {Cluster{Nodes: []Node{limited("0", 0), limited("1", 0)}}, 2 * time.Minute, 0},
+		"some fit":          {Cluster{Nodes: []Node{limited("0", 69), limited("1", 500)}}, 2 * time.Minute, 569},
+		"behind a balancer": {Cluster{Nodes: []Node{limited("0", 300), limited("1", 0), limited("0", 0)}}, 2 * time.Minute, 300},
+		"two drains":        {Cluster{Nodes: []Node{limited("0", 600)}, Drains: 2}, 2 * time.Minute, 300},
+		"little time":       {Cluster{Nodes: []Node{limited("0", 69)}}, 10 * time.Second, 69},
+		"all just fit":      {Cluster{Nodes: []Node{limited("0", 1999), limited("1", 1)}}, 2 * time.Minute, 2000},
+	} {
+		if o := (model{Cluster: c.to, clients: 2000, limit: c.limit}).drain(); o.early != c.fit || o.took > c.limit+Every {
+			t.Errorf("%s: %d clients left in time, want %d; the drain took %v", name, o.early, c.fit, o.took)
+		}
+	}
+}
+
+// Clients may be unable to reach the other nodes, whose hellos are then as quick as ever.
+func TestRateFallsIfClientsDoNotArrive(t *testing.T) {
+	const clients = 2000
+	o := model{Cluster: Cluster{Nodes: nodesWith(0, 0)}, clients: clients, lost: true}.drain()
+	if perSecond := clients / o.took.Seconds(); perSecond > 1.2*leastRate {
+		t.Errorf("%.0f clients left in a second", perSecond)
+	}
+}
+
+// Without a hello, nothing shows that the other nodes could take more.
+func TestRateDoesNotRiseWithoutHellos(t *testing.T) {
+	r := rate{perSecond: firstRate}
+	if r.follow(time.Unix(1e9, 0), Cluster{Nodes: nodesWith(0)}, leastRate); r.perSecond != firstRate {
+		t.Errorf("%+v", r)
+	}
+}
+
 // A node learns of another's drain only after it has begun its own. From then on it takes half of a small node's room.
 func TestRoomIsSharedWithALaterDrain(t *testing.T) {
 	const clients = 1000
 	now := time.Unix(1e9, 0)
 	c := Cluster{Nodes: []Node{{URL: "small", MaxConnections: 400}, {URL: "large", Connections: 5000}}, AcceptRate: 200}
-	p := NewPace(now, now.Add(time.Hour), 0, 1)
+	p := NewPace(now, now.Add(time.Hour), 0, 1, &Transit{})
 	p.Begin(now, c, clients)
 	c.Drains = 2
 	p.Begin(now.Add(Every), c, clients)

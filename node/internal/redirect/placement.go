@@ -42,21 +42,31 @@ func (p *placement) isAmong(nodes []Node) bool {
 	return slices.EqualFunc(p.nodes, nodes, func(a, b Node) bool { return a.URL == b.URL })
 }
 
-// next returns the URLs for one more client. SDKs dial the first.
-func (p *placement) next() (urls []string) {
+// next returns the URLs for one more client, which goes to the first. They are of nodes with room, if there are any.
+func (p *placement) next(hasRoomAt func(url string) bool) (urls []string) {
+	var open []int
+	for i := range p.nodes {
+		if at := (p.first + i) % len(p.nodes); hasRoomAt(p.nodes[at].URL) {
+			open = append(open, at)
+		}
+	}
+	if len(open) == 0 {
+		return p.next(func(string) bool { return true })
+	}
+
 	for i, share := range p.shares {
 		p.owed[i] += share
 	}
-	chosen := p.first
-	for i, owed := range p.owed {
-		if owed > p.owed[chosen] {
+	chosen := 0
+	for i, at := range open {
+		if p.owed[at] > p.owed[open[chosen]] {
 			chosen = i
 		}
 	}
-	p.owed[chosen]--
+	p.owed[open[chosen]]--
 
-	for i := range min(len(p.nodes), maxAlternates) {
-		urls = append(urls, p.nodes[(chosen+i)%len(p.nodes)].URL)
+	for i := range min(len(open), maxAlternates) {
+		urls = append(urls, p.nodes[open[(chosen+i)%len(open)]].URL)
 	}
 	return urls
 }

@@ -10,7 +10,7 @@ const (
 	firstRate = 50
 	// leastRate lets a drain end on nodes that are always busy.
 	leastRate = 20
-	// mostRate bounds the rise while no client returns.
+	// mostRate bounds the rise on a cluster that never slows down.
 	mostRate = 100_000
 
 	rise      = 1.1
@@ -60,7 +60,7 @@ func (r *rate) follow(now time.Time, c Cluster, floor float64) {
 		r.perSecond, r.changeAt = max(r.perSecond/2, floor), now.Add(reportDelay)
 	case slow:
 		r.perSecond = max(r.perSecond/(rise*rise), floor) // the rises that no report has shown yet
-	default:
+	case r.least > 0, c.Unmeasured: // without a hello, nothing shows that the cluster takes more
 		r.perSecond = min(r.perSecond*rise, mostRate)
 	}
 	r.least, r.wasSlow = 0, slow
