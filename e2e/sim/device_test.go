@@ -22,14 +22,15 @@ type device struct {
 	me    history.Device
 	peers []string
 
-	outbox   []*outgoing
-	made     int
-	paused   map[string]micros // until when it sends nothing to a quarantined peer
-	settling bool
-	away     micros // it stays offline until then
-	stolen   *theft // nil for the devices that the judge knows
-	home     *node  // if set, it connects only there, and to the last loop
-	shown    []*clientpb.Presence
+	outbox     []*outgoing
+	made       int
+	paused     map[string]micros // until when it sends nothing to a quarantined peer
+	settling   bool
+	away       micros // it stays offline until then
+	stolen     *theft // nil for the devices that the judge knows
+	home       *node  // if set, it connects only there, and to the last loop
+	shown      []*clientpb.Presence
+	redirected *redirection // nil unless a drain has sent it away
 
 	// of the connection
 	socket  *socket
@@ -84,12 +85,13 @@ func (d *device) connect() {
 	}
 	w := d.world
 	n := cmp.Or(d.home, w.anyNode())
-	if !n.up || !n.belongs || w.now < d.away && !w.healed {
+	if !n.up || !n.belongs || n.drain != nil || w.now < d.away && !w.healed {
 		w.after(w.between(20*millisecond, 200*millisecond), d.connect)
 		return
 	}
 	d.forget()
 	d.conns++
+	d.redirected = nil
 	d.socket = n.sockets.accept(d)
 	d.ready, d.drained, d.open, d.hold, d.resume, d.waits = false, false, 0, false, 0, 0
 	d.heard, d.fresh, d.read_ = w.now, w.healed, map[string]uint64{}

@@ -95,6 +95,9 @@
 //
 // TestLossDuringAMove loses a node for good while the replicas of another, which returns, are moving (replacement_test.go).
 //
+// TestDrains drains nodes while others crash, join and go (drain_test.go), with the real cluster/rebalance. No leader calls
+// a user offline whose device was just redirected. TestRepairDuringADrain replaces a dead node's replicas during a long drain.
+//
 // TestActorsFailAlone plants bugs in users, groups and branches (quarantine_test.go). All others are served
 // meanwhile. In every run, the fault of an actor without a planted bug is a failure.
 //
@@ -129,6 +132,7 @@
 //   - Peer links. An in-memory link makes the same promises.
 //   - The wiring in node, which agent_test.go, routing_test.go and
 //     node_test.go repeat.
+//   - A drain's rate and its choice of nodes, which node/internal/redirect tests on a model.
 //   - The store below the overlay, and expiry that is due.
 //   - Invitations, event streams, and REST other than registering, shutting out and changing members.
 //   - Channels, and the roles and deletion of groups.

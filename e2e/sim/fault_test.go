@@ -10,16 +10,18 @@ import (
 type theme uint8
 
 const (
-	everything     theme = iota
-	staleLeaders         // that wake late
-	islands              // nodes that are cut off for long
-	clocks               // that leap, with no change of leader
-	oneMistake           // everything, and one node whose clock and limits are wrong
-	thefts               // devices are shut out while leaders change behind partial cuts
-	plantedBugs          // actors fail
-	brokenLink           // two nodes lose each other, and nothing else fails
-	leadersMove          // and no link fails, so every leader can know who is connected
-	lossDuringMove       // a node is lost while another is being replaced
+	everything        theme = iota
+	staleLeaders            // that wake late
+	islands                 // nodes that are cut off for long
+	clocks                  // that leap, with no change of leader
+	oneMistake              // everything, and one node whose clock and limits are wrong
+	thefts                  // devices are shut out while leaders change behind partial cuts
+	plantedBugs             // actors fail
+	brokenLink              // two nodes lose each other, and nothing else fails
+	leadersMove             // and no link fails, so every leader can know who is connected
+	lossDuringMove          // a node is lost while another is being replaced
+	drains                  // nodes drain, while others crash, join and go
+	repairDuringDrain       // a node dies during a long drain
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is
@@ -41,6 +43,12 @@ func (w *world) plan() {
 	case lossDuringMove:
 		w.planLossDuringMove()
 		return
+	case repairDuringDrain:
+		w.planRepairDuringDrain()
+		return
+	case drains:
+		w.planDrain(w.now+2*second, w.now+5*second)
+		kinds = []func(from, to micros){w.planDrain, w.planDrain, w.planDrain, w.planCrash, w.planCrash, w.planTransfer, w.planWipe, w.planRetire, w.planLost, w.planJoin}
 	case staleLeaders:
 		kinds = []func(from, to micros){w.planStale}
 	case islands:
@@ -299,7 +307,7 @@ func (w *world) heal() {
 	w.net.heal()
 	w.dropping, w.gaps, w.haunted = 0, 0, false
 	for _, n := range w.nodes[1:] {
-		n.slow = 0
+		n.slow, n.drain = 0, nil
 		n.resume()
 		if !n.up && !n.gone {
 			n.start()

@@ -187,6 +187,10 @@ func (n *node) move() {
 	if v == nil {
 		return
 	}
+	if w.hasDrains() {
+		n.rebalance()
+		return
+	}
 	alive := func(node string) bool {
 		m, ok := v.Node(node)
 		return ok && (m.State == control.Ready || node == n.name)

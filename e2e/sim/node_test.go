@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
+	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -73,6 +74,8 @@ type node struct {
 	sweep       micros
 	moves       micros
 	lately      lately
+	drain       *drain                // nil unless it drains
+	rebalancer  *rebalance.Rebalancer // only in runs with drains
 }
 
 func newNode(w *world, number int) *node {
@@ -367,7 +370,7 @@ func (n *node) crash(how end) {
 	w := n.world
 	n.note("is %v", how)
 	w.stats.crashes++
-	n.up = false
+	n.up, n.drain, n.rebalancer = false, nil, nil
 	for _, r := range n.order {
 		n.ahead[r.shard] = max(n.ahead[r.shard], r.frozenAt)
 		w.fence.over(n, r)

@@ -33,6 +33,9 @@ func TestNobodySeemsToLeave(t *testing.T) {
 // of restarted nodes, which the leader may not have heard yet.
 func (g shardGateway) checkPresence(p *nodepb.Presence) {
 	w := g.node.world
+	if !p.GetOnline() && !p.GetUndecided() {
+		g.checkRedirected(p.GetUser())
+	}
 	if w.theme != leadersMove || p.GetOnline() || w.leads(g.shard) != g.node {
 		return
 	}

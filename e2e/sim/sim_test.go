@@ -281,6 +281,7 @@ func (s *stats) add(o stats) {
 	s.skips += o.skips
 	s.kept += o.kept
 	s.offline += o.offline
+	s.redirects += o.redirects
 	s.undecided += o.undecided
 	s.repaired = max(s.repaired, o.repaired)
 }

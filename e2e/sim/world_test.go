@@ -95,6 +95,8 @@ type stats struct {
 	kept int
 	// offline counts the times that a leader called a user offline, and undecided those that it did not know.
 	offline, undecided int
+	// redirects counts the sessions that drains have ended.
+	redirects int
 }
 
 // timed is something that happens at a time.
@@ -286,7 +288,7 @@ func (w *world) run() {
 	for _, c := range w.chats {
 		c.changeLater()
 	}
-	if w.theme != brokenLink {
+	if w.theme != brokenLink && w.theme != repairDuringDrain {
 		w.planAbsences()
 	}
 	w.planThefts()
