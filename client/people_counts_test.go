@@ -7,6 +7,7 @@ const (
 	checkJudged      = "1: an accepted message is judged"
 	checkShown       = "1: a delivered message is shown, at least as a placeholder"
 	checkShownOnce   = "1: a message is shown once and unchanged"
+	checkOwed        = "1: a device that was approved all along reads the message"
 	checkLastWords   = "1: every device reads the last words"
 	checkRepaired    = "1: a placeholder is repaired"
 	checkSendAgain   = "1: SendAgain repairs a placeholder"
@@ -34,6 +35,7 @@ var peopleFloors = []tally.Floor{
 	{Check: checkJudged, Runs: 100, Seeds: 4},
 	{Check: checkShown, Runs: 40, Seeds: 4},
 	{Check: checkShownOnce, Runs: 40, Seeds: 4},
+	{Check: checkOwed, Runs: 20, Seeds: 4},
 	{Check: checkLastWords, Runs: 8, Seeds: 4},
 	{Check: checkBot, Runs: 2, Seeds: 4},
 	{Check: checkNoPlaintext, Runs: 80, Seeds: 4},

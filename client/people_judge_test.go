@@ -198,6 +198,8 @@ func (s *simulation) judgeReader(counts tally.Counts, m *simMessage, d *simDevic
 	switch {
 	case d == m.from:
 		return nil
+	case m.isOwedTo(d) && !counts.Passes(checkOwed, read):
+		return unless(false, "%s has not read it, though it was approved all along", d)
 	case m.toAll && !counts.Passes(checkLastWords, read, tally.If(m.missedReset(d.user), resetMissed)):
 		return unless(false, "%s has not read it, though nothing is in the way", d)
 	case c == nil:
@@ -221,6 +223,15 @@ func (s *simulation) judgeReader(counts tally.Counts, m *simMessage, d *simDevic
 	passes := counts.Passes(checkRepaired, read, obstacle,
 		tally.If(m.missedReset(d.user), resetMissed), tally.If(!s.sameKey(m, d.user), "it was meant for another account key"))
 	return unless(passes, "%s still has a placeholder, though the sending device and the account key are there", d)
+}
+
+// isOwedTo reports whether a device must read a message without any excuse: it was approved before the message was
+// written, neither device was ever restored from a copy, and no block came between.
+func (m *simMessage) isOwedTo(d *simDevice) bool {
+	if m.user != nil && max(m.user.blockedUntil[m.from.user], m.from.user.blockedUntil[m.user]) > m.queued {
+		return false
+	}
+	return d.approvedDuring(m) && len(d.undone)+len(m.from.undone) == 0
 }
 
 // sameKey reports whether a user has the account key that a message was meant for. If the user had no

@@ -275,3 +275,30 @@ func TestATextDisguisedAsControlIsDropped(t *testing.T) {
 	alice.send("bob", "honest")
 	bob.expect("encrypted honest")
 }
+
+// An approval changes no list of devices, so the server refuses nothing. Alice's device is gone before it could repair the message.
+func TestADeviceReadsWhatIsWrittenRightAfterItsApproval(t *testing.T) {
+	w := newWorld(t)
+	alice, bob := w.link("alice"), w.link("bob")
+	laptop := w.link("bob")
+	alice.send("bob", "before")
+	if _, err := bob.Approve(laptop.Status().Code); err != nil {
+		t.Fatal(err)
+	}
+	alice.offline = true
+	w.run()
+
+	laptop.items, laptop.offline = nil, true
+	alice.queue(Conversation{User: "bob"}, "after")
+	for len(alice.outbox) > 0 { // she does not read her mailbox, in which the laptop asks for the first message
+		alice.transmit()
+		alice.flush()
+	}
+	w.unlink(alice.env.self)
+	laptop.offline = false
+	w.run()
+	w.pass(time.Minute)
+	if !slices.ContainsFunc(laptop.items, func(item Item) bool { return item.Entry != nil && string(item.Entry.Payload) == "after" }) {
+		t.Errorf("the laptop got %s", toJSON(laptop.items))
+	}
+}

@@ -56,7 +56,7 @@ func newMachine(self Address, now func() time.Time) *Machine {
 	m.backlog = backlog{env: &m.env, account: &m.account, directory: &m.directory}
 	m.sender = sender{
 		env: &m.env, account: &m.account, directory: &m.directory, sessions: &m.sessions, groups: &m.groups, backlog: &m.backlog,
-		sent: &m.sent, mismatches: map[string]int{}, refusedAsForbidden: map[string]bool{},
+		sent: &m.sent, mismatches: map[string]int{}, checked: map[string]bool{}, refusedAsForbidden: map[string]bool{},
 	}
 	m.sent = sentLog{env: &m.env}
 	m.resender = resender{

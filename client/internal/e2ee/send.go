@@ -18,6 +18,7 @@ type sender struct {
 
 	// By message id.
 	mismatches         map[string]int
+	checked            map[string]bool // by checkApprovals
 	refusedAsForbidden map[string]bool
 }
 
@@ -38,6 +39,9 @@ func (sn *sender) encrypt(o Outgoing) Sealed {
 	}
 	if sn.mismatches[id] > maxMismatches {
 		return refused(ReasonFailed, "the key directory and the server keep disagreeing about the devices of this conversation")
+	}
+	if !r.Internal && r.To.Group == "" {
+		sn.checkApprovals(id, r.To)
 	}
 	t := r.target()
 	t.unagreed = sn.lacksAgreement(id, r.To)
@@ -67,6 +71,20 @@ func (sn *sender) encrypt(o Outgoing) Sealed {
 		sn.sent.save(id, r)
 	}
 	return sealed
+}
+
+// checkApprovals makes a direct message wait for a new lookup of each party who has an unapproved device. An approval
+// causes no devices_mismatch, and this device may be gone before it could repair the message.
+func (sn *sender) checkApprovals(id string, to Conversation) {
+	if sn.checked[id] {
+		return
+	}
+	sn.checked[id] = true
+	for _, user := range to.parties(sn.env.self) {
+		if sn.directory.encrypts(to.User) && sn.directory.peer(user).hasUnapproved() {
+			sn.directory.lookup(user).stale = sn.env.tick()
+		}
+	}
 }
 
 // outerKind hides the kind from the server, except that a CONTROL message is not counted as unread.

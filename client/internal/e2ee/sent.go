@@ -163,6 +163,7 @@ func (m *Machine) Internal(id string) bool {
 func (m *Machine) Settle(id string, accepted bool) {
 	id = canonicalID(id)
 	delete(m.sender.mismatches, id)
+	delete(m.sender.checked, id)
 	if !accepted {
 		m.sender.noteRefusal(id)
 	}
