@@ -114,6 +114,9 @@ func (m moderation) whoMayAdd(who string) error {
 
 func (m moderation) allowPlaintext() error {
 	peer := m.d.model.Open
+	if m.d.uploadingTo(peer) { // its message is made afterwards, so the SDK would take it for a new one
+		return errors.New("/plaintext would uncover the file that you are sending here; wait until it is refused, or /cancel it")
+	}
 	if peer == "" || !m.d.sdk.Status().Cannot.Encrypt {
 		return errors.New("/plaintext needs an open conversation, on a server that forbids encryption")
 	}

@@ -39,6 +39,15 @@ func TestParseReport(t *testing.T) {
 	}
 }
 
+// The file was chosen under the lock, and its message would leave after the agreement.
+func TestPlaintextWaitsForAnUpload(t *testing.T) {
+	d := &controller{model: talk.New("alice"), transfers: []*transfer{{to: "bob"}}}
+	d.model.Step(talk.Opened{Conversation: "bob"})
+	if err := (moderation{d}).allowPlaintext(); err == nil || !strings.Contains(err.Error(), "/cancel") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // The server compares a quote with its own copy, so a file is not reported by its description.
 func TestQuoteOfAFile(t *testing.T) {
 	sent := &client.Message{Kind: client.KindImage, Payload: []byte(`{"media":{"id":"m_` + strings.Repeat("a", 48) + `","sha256":"` + strings.Repeat("0", 64) + `","name":"a.png","size":"5","caption":"look"}}`)}
