@@ -165,6 +165,18 @@ test("rules hide what they forbid, and an encrypted chat turns plain only with t
   sam.on("message", ({ message }) => (protection = message.protection));
   await app.say("In the open");
   await until("sam's warning", () => protection === "downgraded");
+
+  // This id has no time, so only the outbox tells that the message is older than the agreement.
+  await node.kill();
+  const refusal = new Promise((resolve) => sam.on("failed", ({ error }) => resolve(error.reason)));
+  const sent = new Promise((resolve) => sam.on("sent", () => resolve("sent")));
+  await sam.queue("ana", "Secret", { id: crypto.randomUUID() });
+  await sam.encryption.allowPlaintext("ana");
+  await node.start();
+  assert.equal(await Promise.race([refusal, sent]), "encrypt");
+  await sam.send("ana", "Agreed");
+  await app.message("Agreed").waitFor();
+
   await app.button("New chat").click();
   await app.button("Join with a link").waitFor();
   assert.equal(await app.button("New group").count(), 0);
