@@ -52,7 +52,7 @@ func (d *drainer) expectBalancer() {
 // awaitBalancer waits until a load balancer sends no more clients here, unless no client would go through it to another node.
 func (d *drainer) awaitBalancer() {
 	if by := d.balancer.noticesBy.Load(); by != nil {
-		d.loops.await(by.Add(lastUpgrades), d.nobodyMoves)
+		d.loops.await(by.Add(lastUpgrades), d.redirectsNobody)
 		d.balancer.noticesBy.CompareAndSwap(by, nil)
 	}
 }

@@ -20,14 +20,14 @@ const announceTimeout = 2 * time.Second
 
 // Bounds of a shutdown.
 const (
-	// quickClose is the most connections that a node closes in about a second, if they need not move.
+	// quickClose is the most connections that a node closes in about a second, if it need not redirect them.
 	quickClose = 20_000
 	// stalledChecks is for how many seconds a shutdown waits for a stalled loop. A supervisor must
 	// allow the time of a long drain, so it would not end a hung node soon.
 	stalledChecks = 30
 )
 
-// drainer moves the node's clients and leaderships to other nodes.
+// drainer redirects the node's clients, and hands its leaderships to other nodes.
 type drainer struct {
 	loops        loopSet
 	log          *slog.Logger
@@ -40,18 +40,18 @@ type drainer struct {
 	once   sync.Once // of Node.Drain
 	result error
 
-	stopping atomic.Bool // by Node.Drain
-	closing  atomic.Bool // by Node.Drain, once the node accepts no connection
-	drained  atomic.Bool // by `rookery ctl drain`
-	moving   sync.Mutex  // held during a long move of clients, because two would double the rate
+	stopping    atomic.Bool // by Node.Drain
+	closing     atomic.Bool // by Node.Drain, once the node accepts no connection
+	drained     atomic.Bool // by `rookery ctl drain`
+	redirecting sync.Mutex  // held while the drain redirects clients, because two would double the rate
 
 	balancer balancer
 	transit  atomic.Pointer[redirect.Transit] // of the clients that this drain has sent away; nil until it begins with that
 
-	movesAwaited atomic.Bool // in this drain; see awaitEarlierMoves
+	redirectsAwaited atomic.Bool // in this drain; see awaitEarlierRedirects
 }
 
-// Drain hands leadership to other nodes, moves the clients at a rate that those can take, and stops
+// Drain hands leadership to other nodes, redirects the clients at a rate that those can take, and stops
 // the node. See Config.DrainTimeout for how long that takes. If an event loop hangs, Drain returns
 // an error and leaves the data open, so the process must exit. A further call waits for the first,
 // and returns the same result.
@@ -60,7 +60,7 @@ func (n *Node) Drain() error {
 		n.drain.expectBalancer()
 		n.drain.stopping.Store(true)
 		result := make(chan error, 1)
-		go func() { result <- n.shutDown(n.moveManyClients()) }()
+		go func() { result <- n.shutDown(n.redirectManyClients()) }()
 		n.drain.result = n.drain.awaitShutdown(result, n.done)
 	})
 	return n.drain.result
@@ -85,13 +85,13 @@ func (d *drainer) awaitShutdown(result <-chan error, loopsEnded <-chan struct{})
 	return wrap("shut down", errStalled)
 }
 
-// moveManyClients empties a node whose clients need long to move, or must wait for room. If other nodes take them, it stays open
+// redirectManyClients empties a node whose clients need long to leave, or must wait for room. If other nodes take them, it stays open
 // meanwhile, because those that are still here make REST calls. It returns the time for the rest of the shutdown.
-func (n *Node) moveManyClients() time.Duration {
+func (n *Node) redirectManyClients() time.Duration {
 	d, began := &n.drain, time.Now()
 	until := began.Add(d.limit)
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	d.redirecting.Lock()
+	defer d.redirecting.Unlock()
 
 	locked := time.Now()
 	d.awaitOtherDrains()
@@ -113,9 +113,9 @@ func (n *Node) moveManyClients() time.Duration {
 		return min(quickTimeout, time.Until(until))
 	}
 
-	movedBy := until.Add(-d.reserve())
+	goneBy := until.Add(-d.reserve())
 	d.handOver()
-	d.redirectClients(movedBy, d.mayGoOn(movedBy))
+	d.redirectClients(goneBy, d.mayGoOn(goneBy))
 	return min(max(time.Until(until), d.reserve()), d.timeout)
 }
 
@@ -124,7 +124,7 @@ func (d *drainer) mayGoOn(until time.Time) func() bool {
 	return func() bool { return time.Now().Before(until) || d.loops[0].conns.Len() <= quickClose }
 }
 
-// reserve is the part of the limit that is kept for what follows a long move of clients.
+// reserve is the part of the limit that is kept for what follows the redirects of a long drain.
 func (d *drainer) reserve() time.Duration { return min(d.limit, limits.DrainTimeout) / 2 }
 
 // shutDown stops accepting connections, sends the remaining clients away, and closes the node.

@@ -36,47 +36,47 @@ func (d *drainer) awaitOtherDrains() {
 	if hasStorage := d.loops[0].store != nil; !hasStorage {
 		wait += route.SuspectAfter // a gateway learns that of another gateway only when the leaders no longer list it
 	}
-	d.loops.await(time.Now().Add(min(wait, d.timeout/5)), d.nobodyMoves)
+	d.loops.await(time.Now().Add(min(wait, d.timeout/5)), d.redirectsNobody)
 }
 
-// nobodyMoves reports whether the drain sends no client of this loop to another node.
-func (d *drainer) nobodyMoves(l *loop) bool {
+// redirectsNobody reports whether the drain sends no client of this loop to another node.
+func (d *drainer) redirectsNobody(l *loop) bool {
 	return d.reason() == nil || l.sessions.Len() == 0 || len(d.destinations().Nodes) == 0
 }
 
 // handOver waits until other nodes lead all Raft groups that they can. The node's heartbeats ask
-// them to while it drains. It then lets the sessions find the new leaders, which must hear of their moves.
+// them to while it drains. It then lets the sessions find the new leaders, which must hear of their redirects.
 func (d *drainer) handOver() {
-	d.awaitEarlierMoves()
+	d.awaitEarlierRedirects()
 
 	until := time.Now().Add(d.timeout / 3)
 	d.loops.await(until, func(l *loop) bool {
 		return d.reason() == nil || !l.rebalancer.CanHandOver(d.view())
 	})
 	d.loops.await(time.Now().Add(time.Until(until)/2), func(l *loop) bool {
-		return d.nobodyMoves(l) || !l.sessions.Reattaching()
+		return d.redirectsNobody(l) || !l.sessions.Reattaching()
 	})
 }
 
-// awaitEarlierMoves lets this node's shards report the clients that an earlier drain has sent away, and that have not returned.
-func (d *drainer) awaitEarlierMoves() {
-	until := time.Now().Add(min(limits.MoveWait+time.Second, d.limit/6))
+// awaitEarlierRedirects lets this node's shards report the clients that an earlier drain has sent away, and that have not returned.
+func (d *drainer) awaitEarlierRedirects() {
+	until := time.Now().Add(min(limits.RedirectWait+time.Second, d.limit/6))
 	d.loops.await(until, func(l *loop) bool {
-		return !d.mayKeepShards() || !slices.ContainsFunc(l.hosts, (*host.Shard).AwaitsMoves)
+		return !d.mayKeepShards() || !slices.ContainsFunc(l.hosts, (*host.Shard).AwaitsRedirects)
 	})
-	d.movesAwaited.Store(d.reason() != nil)
+	d.redirectsAwaited.Store(d.reason() != nil)
 }
 
-func (d *drainer) mayKeepShards() bool { return d.reason() != nil && !d.movesAwaited.Load() }
+func (d *drainer) mayKeepShards() bool { return d.reason() != nil && !d.redirectsAwaited.Load() }
 
-// awaitsMoves keeps a shard here while clients of another node's drain are still away. A new leader would never
+// awaitsRedirects keeps a shard here while clients of another node's drain are still away. A new leader would never
 // report those who do not return as offline. A node that has a fault keeps no shard for that.
-func (l *loop) awaitsMoves(shard uint32, own balance.Handicap) bool {
+func (l *loop) awaitsRedirects(shard uint32, own balance.Handicap) bool {
 	mayKeep := own == 0 || own == balance.Degraded && l.node.drain.mayKeepShards()
 	if !mayKeep {
 		return false
 	}
-	return slices.ContainsFunc(l.hosts, func(s *host.Shard) bool { return s.Number() == shard && s.AwaitsMoves() })
+	return slices.ContainsFunc(l.hosts, func(s *host.Shard) bool { return s.Number() == shard && s.AwaitsRedirects() })
 }
 
 // drainResult is what is left on a drained node.
@@ -101,7 +101,7 @@ func (d *drainer) undrain() error {
 		return admin.WithStatus(http.StatusConflict, errStopping)
 	}
 	d.drained.Store(false)
-	d.movesAwaited.Store(false)
+	d.redirectsAwaited.Store(false)
 	d.transit.Store(nil)
 	return nil
 }
@@ -111,8 +111,8 @@ func (d *drainer) empty() (drainResult, error) {
 	d.expectBalancer()
 	d.drained.Store(true)
 	wanted := func() bool { return errors.Is(d.reason(), errDrained) }
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	d.redirecting.Lock()
+	defer d.redirecting.Unlock()
 
 	until := time.Now().Add(d.limit)
 	d.awaitOtherDrains()

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/node/internal/redirect"
 )
 
-// A long drain can be ended, and a long shutdown still answers the clients that have not moved yet.
+// A long drain can be ended, and a long shutdown still answers the clients that have not left yet.
 func TestLongDrain(t *testing.T) {
 	const clients = 100
 	n := start(t, func(c *Config) { c.HelloTimeout, c.Loops = time.Hour, 1 })
@@ -58,12 +58,12 @@ func TestLongDrain(t *testing.T) {
 	sessionsAre(clients - 2*redirect.First)
 	response, err := http.Get("http://" + n.Addr() + "/servingz")
 	if err != nil {
-		t.Fatalf("a new connection during the move: %v", err)
+		t.Fatalf("a new connection during the drain: %v", err)
 	}
 	_ = response.Body.Close()
 	http.DefaultClient.CloseIdleConnections()
 	if left, err := n.drain.left(); response.StatusCode != http.StatusServiceUnavailable || left.Sessions == 0 || !left.Stopping {
-		t.Errorf("during the move: /servingz is %d, with %+v, %v", response.StatusCode, left, err)
+		t.Errorf("during the drain: /servingz is %d, with %+v, %v", response.StatusCode, left, err)
 	}
 	if err := n.drain.undrain(); err == nil || err.Error() != errStopping.Error() {
 		t.Errorf("undrain during a shutdown: %v", err)

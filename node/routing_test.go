@@ -102,10 +102,10 @@ func TestUsersAndShardsOnDifferentNodes(t *testing.T) {
 	}
 }
 
-// The recipient's shard moves away and back while sends are in flight. Nothing is
+// The recipient's shard changes leader, and changes back, while sends are in flight. Nothing is
 // lost, duplicated or reordered, every send is answered or its connection closed,
 // and the recipient's session stays open.
-func TestLeaderMovesWhileSendsArePipelined(t *testing.T) {
+func TestLeaderChangesWhileSendsArePipelined(t *testing.T) {
 	for rounds := range 6 {
 		t.Run(fmt.Sprint(rounds), func(t *testing.T) {
 			s := threeNodes(t)
@@ -296,8 +296,8 @@ func (c *client) hangUp() { c.fakeNode.ended = append(c.fakeNode.ended, c.conn) 
 // An attach waits in a broken link while the device reconnects elsewhere. Whenever
 // it arrives, it does not displace the newer session.
 func TestHelloComesLate(t *testing.T) {
-	for _, moved := range []bool{false, true} {
-		t.Run(fmt.Sprint("moved ", moved), func(t *testing.T) {
+	for _, leaderChanges := range []bool{false, true} {
+		t.Run(fmt.Sprint("the leader changes ", leaderChanges), func(t *testing.T) {
 			s := threeNodes(t)
 			s.cut[[2]string{"n1", "n2"}] = true
 			bert := s.connect("n1", "bert/1")
@@ -306,7 +306,7 @@ func TestHelloComesLate(t *testing.T) {
 			s.after(time.Second)
 			bert = s.connect("n3", "bert/1")
 			anna := s.deliver(s.connect("n3", "anna/1"), "n3", "bert", 1, 3)
-			if moved {
+			if leaderChanges {
 				// The same node leads again, and receives the delayed request first.
 				s.depose(2, "n2")
 				s.lead(2, "n2")

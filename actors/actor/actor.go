@@ -92,8 +92,8 @@ type Context struct {
 	// RollCall is when the shard's roll call began, or 0 if it is over. Until then a device without
 	// an attachment may be connected all the same.
 	RollCall uint64
-	// Moving are the devices that are on their way to another node: see BeginMove. Nobody changes its elements.
-	Moving []uint32
+	// Redirected are the devices that are on their way to another node: see BeginRedirect. Nobody changes its elements.
+	Redirected []uint32
 	// Webhooks selects the events to report with the Webhook effect. It is nil, and selects
 	// none, if webhooks are off or the feature level is too low.
 	Webhooks *hook.Filter

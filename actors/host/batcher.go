@@ -38,8 +38,8 @@ func (s *Shard) Dropped(token uint64) {
 	before := p.settled
 	flight, open := p.abandon()
 	var out notices.List
-	out.Refuse(flight.requests, fault.ShardMoved())
-	out.Refuse(open.requests, fault.ShardMoved())
+	out.Refuse(flight.requests, fault.LeaderChanged())
+	out.Refuse(open.requests, fault.LeaderChanged())
 	s.roll.begin()
 	s.actors.discardAfter(before, &out)
 	s.broadcasts.dropTentative()

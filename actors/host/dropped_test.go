@@ -26,7 +26,7 @@ func (r *refusals) Deliver(_ uint64, msg proto.Message) {
 
 // At the end of a handover, Raft can step down between a proposal and its append. Gateways repeat
 // only what is refused as shard_moved, so any other reason would reach the client.
-func TestDroppedSendsAreRefusedAsMoved(t *testing.T) {
+func TestDroppedSendsAreRefusedAsLeaderChanged(t *testing.T) {
 	w := parkingWorld(t)
 	s, got := w.shards[2], &refusals{Gateway: w}
 	s.cfg.Gateway = got
@@ -34,7 +34,7 @@ func TestDroppedSendsAreRefusedAsMoved(t *testing.T) {
 	s.Flush()
 	w.write(2)
 	s.drop()
-	if want := []string{fault.ReasonShardMoved, fault.ReasonShardMoved}; !slices.Equal(got.reasons, want) {
+	if want := []string{fault.ReasonLeaderChanged, fault.ReasonLeaderChanged}; !slices.Equal(got.reasons, want) {
 		t.Errorf("the sends in the dropped and the open batch are refused as %q", got.reasons)
 	}
 }

@@ -110,7 +110,7 @@ func (p *batcher) encode(id string, step *stepResult) error {
 // immediate reports whether an effect does not wait for its batch.
 func immediate(e actor.Effect) bool {
 	switch e := e.(type) {
-	case actor.Ephemeral, actor.Hint, actor.Hold, actor.BeginMove, actor.EndMove:
+	case actor.Ephemeral, actor.Hint, actor.Hold, actor.BeginRedirect, actor.EndRedirect:
 		return true
 	case actor.Broadcast:
 		return tentative(e.Input)
@@ -159,10 +159,10 @@ func (p *batcher) perform(x *pending) {
 		s.cfg.Router.Post(s.cfg.Shard, e.Shard, e.Step)
 	case actor.Hold:
 		s.roll.hold(x.actor, e.Input)
-	case actor.BeginMove:
-		s.moves.begin(x.actor, e.Device, s.cfg.Now())
-	case actor.EndMove:
-		s.moves.end(x.actor, e.Device)
+	case actor.BeginRedirect:
+		s.redirects.begin(x.actor, e.Device, s.cfg.Now())
+	case actor.EndRedirect:
+		s.redirects.end(x.actor, e.Device)
 	case actor.Notify:
 		_ = s.Tell(e.To, e.Input) // if it is refused, the resume list has the actor
 	case actor.Broadcast:

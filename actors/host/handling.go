@@ -151,7 +151,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 func (s *Shard) context(id string, now uint64) actor.Context {
 	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.Full(), History: s.cfg.History()}
 	ctx.Lag, ctx.Traced = s.cfg.Lag(), s.cfg.Tracer.Traced()
-	ctx.Moving = s.moves.devicesOf(id)
+	ctx.Redirected = s.redirects.devicesOf(id)
 	if ctx.Level >= feature.Jobs {
 		ctx.Webhooks = s.cfg.Webhooks
 	}

@@ -231,6 +231,6 @@ func (q *queries) doneUpTo(token uint64) bool {
 // abandon answers the REST requests that still wait at the end of the term.
 func (q *queries) abandon(out *notices.List) {
 	for _, x := range q.running {
-		x.refuse(out, fault.ShardMoved())
+		x.refuse(out, fault.LeaderChanged())
 	}
 }

@@ -54,7 +54,7 @@ type Shard struct {
 	queries    queries
 	quarantine quarantine
 	roll       rollCall
-	moves      moves
+	redirects  redirects
 
 	reported reported
 	checked  uint64 // when Tick last did its less urgent work
@@ -96,7 +96,7 @@ func (s *Shard) reset() {
 	s.detaches = detaches{shard: s}
 	s.jobs.reset(&s.cfg)
 	s.roll = rollCall{shard: s}
-	s.moves = moves{}
+	s.redirects = redirects{}
 }
 
 // Leading reports whether Tell takes inputs.
@@ -248,10 +248,10 @@ func (s *Shard) Follow() {
 		if flight.count > 0 {
 			out.Unknown(flight.requests)
 		} else {
-			out.Refuse(flight.requests, fault.ShardMoved())
+			out.Refuse(flight.requests, fault.LeaderChanged())
 		}
 	}
-	out.Refuse(open.requests, fault.ShardMoved()) // never proposed
+	out.Refuse(open.requests, fault.LeaderChanged()) // never proposed
 	s.actors.abandon(&out)
 	s.reset()
 	s.report()
@@ -281,7 +281,7 @@ func (s *Shard) Tick() (behind bool) {
 	s.detaches.advance()
 	s.evictor.advance()
 	s.roll.advance()
-	s.expireMoves(now)
+	s.expireRedirects(now)
 	jobsBehind := s.jobs.tick(s)
 	s.quarantine.tick(now)
 	if millis.Elapsed(now, s.checked, slowTick) {
@@ -292,7 +292,7 @@ func (s *Shard) Tick() (behind bool) {
 		s.report()
 	}
 
-	queuesBehind := jobsBehind || s.actors.wheel.Behind() || s.roll.releasing() || s.moves.due(now)
+	queuesBehind := jobsBehind || s.actors.wheel.Behind() || s.roll.releasing() || s.redirects.due(now)
 	return s.Leading() && (queuesBehind || s.evictor.ended != nil || len(s.quarantine.records) > 0)
 }
 

@@ -43,7 +43,7 @@ func (t *actorTable) discardAfter(settled uint64, out *notices.List) {
 		a.inputs.dropArrivals()
 		aheadOfLog := a.batch > settled || a.handling.onWorker
 		if aheadOfLog && (a.state == running || a.state == loading) {
-			out.Refuse(a.waitingRequests(), fault.ShardMoved())
+			out.Refuse(a.waitingRequests(), fault.LeaderChanged())
 			a.dropAttachments(out)
 			a.stop()
 			t.vacate(a, nil, 0)
@@ -56,7 +56,7 @@ func (t *actorTable) discardAfter(settled uint64, out *notices.List) {
 func (t *actorTable) abandon(out *notices.List) {
 	for _, a := range t.working {
 		if t.slots[a.slot] == a {
-			out.Refuse(a.waitingRequests(), fault.ShardMoved())
+			out.Refuse(a.waitingRequests(), fault.LeaderChanged())
 			a.stop()
 			t.slots[a.slot] = nil
 		}

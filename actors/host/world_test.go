@@ -530,7 +530,7 @@ func (f *fake) send(ctx actor.Context, m *nodepb.Send, out *actor.Output) {
 		expires = ctx.Now + uint64(d.Milliseconds())
 	case "copy":
 		if ctx.OutboxFull {
-			out.Effects = append(out.Effects, actor.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Refused{Tag: m.GetTag(), Fault: fault.ShardMoved()}})
+			out.Effects = append(out.Effects, actor.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Refused{Tag: m.GetTag(), Fault: fault.LeaderChanged()}})
 			return
 		}
 		to, text, _ := strings.Cut(arg, " ")

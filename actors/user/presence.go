@@ -119,7 +119,7 @@ func (pr presence) forwardEphemeral(from *nodepb.Origin, make func() actor.Ephem
 
 // goOffline announces the end of the user's last known session. A roll call may yet find another.
 func (st *step) goOffline(lastSeen uint64) {
-	if st.anyMoving() {
+	if st.anyRedirected() {
 		return // see notReturned
 	}
 	if st.ctx.RollCall != 0 {

@@ -151,7 +151,7 @@ func (n *notifier) alertsAfter(seq uint64) []alert {
 // connected reports whether a device with a target seems to get its entries without a notification.
 // During a roll call any device may.
 func (n *notifier) connected(d *device) bool {
-	mayBeConnected := d.online() || n.u.isMoving(d.number()) || n.u.ctx.RollCall != 0
+	mayBeConnected := d.online() || n.u.isRedirected(d.number()) || n.u.ctx.RollCall != 0
 	return mayBeConnected || n.u.ctx.Now < d.push.pollingUntil || n.u.polls.isParked(d)
 }
 

@@ -93,7 +93,7 @@ func (r rollCall) refuseProfile(ask *nodepb.Ask) *nodepb.Fault {
 	if !presenceOf(r.u).visibleTo(ask.GetAsker()) {
 		return nil
 	}
-	return fault.ShardMoved()
+	return fault.LeaderChanged()
 }
 
 // endStep hurries the listed sessions, and holds the notifications that the step cannot decide.

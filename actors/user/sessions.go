@@ -52,7 +52,7 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 		return
 	}
 	wasOnline := presenceOf(ss.u).shownOnline()
-	ss.u.endMove(d.number())
+	ss.u.endRedirect(d.number())
 	ss.u.acks.ackOrHold(d, m.GetAcked())
 	skipsOf(ss.u).confirm(d, max(d.acked(), m.GetAfter()))
 	a := actor.Attachment{Conn: o.GetConn(), Session: cmp.Or(resumed, ss.u.ctx.Session), Pushed: d.acked(), Device: d.number()}
@@ -121,15 +121,15 @@ func (ss *sessions) detach(m *nodepb.Detach) {
 		ss.u.answers.leave(d.next.Session)
 		d.next = actor.Attachment{}
 	default:
-		// A new leader may not have learned of the session before it was moved.
-		if !m.GetMoving() || d.online() {
+		// A new leader may not have learned of the session before it was redirected.
+		if !m.GetRedirected() || d.online() {
 			return
 		}
 	}
 
 	ss.u.devices.markSeen(d)
-	if !d.online() && m.GetMoving() {
-		ss.u.beginMove(d.number())
+	if !d.online() && m.GetRedirected() {
+		ss.u.beginRedirect(d.number())
 	} else if !d.online() {
 		ss.u.push.recheck(d, 0)
 	}

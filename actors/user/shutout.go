@@ -44,7 +44,7 @@ func (ss *sessions) refuseForSessions(ask *nodepb.Ask) *nodepb.Fault {
 	case !ask.NeedsAllSessions() || linksFirstDevice:
 		return nil
 	case ss.u.ctx.UnknownSessions:
-		return fault.New(fault.Unavailable, fault.ReasonShardMoved,
+		return fault.New(fault.Unavailable, fault.ReasonLeaderChanged,
 			"the user's shard has a new leader, which has not heard from every node that may have a session; try again")
 	case ss.repeatsOpenRequest(ask):
 		return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown,

@@ -44,7 +44,7 @@ func (d *driver) answer(in actor.Input, unknownSessions bool) (answer *nodepb.An
 func TestNewLeaderShutsNobodyOut(t *testing.T) {
 	for name, ask := range waysToShutOut() {
 		d := newDriver(t)
-		if a := d.answer(ask, true); a.GetFault().GetReason() != fault.ReasonShardMoved {
+		if a := d.answer(ask, true); a.GetFault().GetReason() != fault.ReasonLeaderChanged {
 			t.Errorf("%s, while sessions are unknown: %v", name, a)
 		}
 		if a := d.answer(ask, false); a.GetDone() == nil {
@@ -57,7 +57,7 @@ func TestNewLeaderShutsNobodyOut(t *testing.T) {
 func TestNewLeaderLinksOnlyAFirstDevice(t *testing.T) {
 	d := newDriver(t)
 	link := &nodepb.Ask{User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: "pw"}}}
-	if a := d.answer(link, true); a.GetFault().GetReason() != fault.ReasonShardMoved {
+	if a := d.answer(link, true); a.GetFault().GetReason() != fault.ReasonLeaderChanged {
 		t.Errorf("a further device, while sessions are unknown: %v", a)
 	}
 	if a := d.answer(link, false); a.GetLinked() == nil {

@@ -37,7 +37,7 @@ func TestParkedIsWoken(t *testing.T) {
 	for name, wake := range map[string]func(g *Table, conn uint64){
 		"by its actor":          func(g *Table, conn uint64) { g.Deliver(conn, &nodepb.Woken{}) },
 		"when the park is lost": func(g *Table, conn uint64) { g.Lost(conn, "alice") },
-		"when the shard moves":  func(g *Table, _ uint64) { g.Moved(func(user string) bool { return user == "alice" }) },
+		"when the shard moves":  func(g *Table, _ uint64) { g.LeaderChanged(func(user string) bool { return user == "alice" }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestParkedIsWoken(t *testing.T) {
 				if !route.IsRequest(conn) || route.IsStream(conn) {
 					t.Errorf("parked under %x", conn)
 				}
-				b.Moved(func(string) bool { return false })
+				b.LeaderChanged(func(string) bool { return false })
 				wake(b, conn)
 				if a := <-answer; a.GetWoken() == nil {
 					t.Errorf("answered %v", a)

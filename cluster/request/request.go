@@ -62,7 +62,7 @@ func (t *Table) Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error
 	}
 	for until := time.Now().Add(patience); ; {
 		a, err := t.attempt(ctx, ask)
-		if a.GetFault().GetReason() != fault.ReasonShardMoved || time.Now().After(until) {
+		if a.GetFault().GetReason() != fault.ReasonLeaderChanged || time.Now().After(until) {
 			return a, err
 		}
 		select {
@@ -139,8 +139,8 @@ func (t *Table) send(ask *nodepb.Ask, w *waiter) {
 	}
 	w.sentAt = time.Now()
 	t.waiting[ask.GetRequest()] = w // first, because the response may arrive during tell
-	if err := t.tell(ask.GetUser(), ask); errors.Is(err, fault.ErrShardMoved) {
-		t.complete(ask.GetRequest(), &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Fault{Fault: fault.ShardMoved()}})
+	if err := t.tell(ask.GetUser(), ask); errors.Is(err, fault.ErrLeaderChanged) {
+		t.complete(ask.GetRequest(), &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Fault{Fault: fault.LeaderChanged()}})
 	} else if err != nil {
 		t.complete(ask.GetRequest(), unavailable(ask, "the shard for this request has no leader"))
 	}
@@ -160,7 +160,7 @@ func (t *Table) wake(id uint64) {
 	}
 }
 
-// unpark frees the request's slot at its actor. If that fails, the shard has moved
+// unpark frees the request's slot at its actor. If that fails, the leader has changed
 // and has dropped the slot itself.
 func (t *Table) unpark(w *waiter) { _ = t.tell(w.user, &nodepb.Unpark{Origin: w.origin}) }
 
@@ -196,12 +196,12 @@ func (t *Table) Lost(id route.Conn, _ string) { t.wake(id) }
 // Unknown fails a request whose outcome is unknown.
 func (t *Table) Unknown(id route.Conn) { t.complete(id, nil) }
 
-// Moved wakes the requests parked at the affected users' actors.
-func (t *Table) Moved(affected func(user string) bool) {
+// LeaderChanged wakes the requests parked at the affected users' actors.
+func (t *Table) LeaderChanged(affected func(user string) bool) {
 	for id, w := range t.waiting {
 		if w.origin != nil && affected(w.user) {
 			t.wake(id)
-			t.unpark(w) // in case the actor did not move after all
+			t.unpark(w) // in case the leader did not change after all
 		}
 	}
 }

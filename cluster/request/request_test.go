@@ -50,7 +50,7 @@ func TestWaitingSendOfUnlinkedDevice(t *testing.T) {
 	b = NewTable(fixedPrefix(route.NewIDPrefix(1, 0)), func(f func()) bool { f(); return true }, func(user string, msg nodepb.Input) error {
 		if user == "bob" {
 			attempts++
-			return fault.ErrShardMoved
+			return fault.ErrLeaderChanged
 		}
 		a := &nodepb.Answer{Request: msg.(*nodepb.Ask).GetRequest()}
 		if attempts == 2 {

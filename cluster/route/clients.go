@@ -16,7 +16,7 @@ type SessionManager interface {
 // mean the same as those of Sessions.
 type Requests interface {
 	Receiver
-	Moved(affected func(user string) bool)
+	LeaderChanged(affected func(user string) bool)
 	Unsure(affected func(user string) bool, before time.Time)
 }
 
@@ -37,9 +37,9 @@ func (c clients) Deliver(conn Conn, msg proto.Message) { c.receiver(conn).Delive
 func (c clients) Lost(conn Conn, user string)          { c.receiver(conn).Lost(conn, user) }
 func (c clients) Unknown(conn Conn)                    { c.receiver(conn).Unknown(conn) }
 
-func (c clients) Moved(affected func(user string) bool) {
-	c.SessionManager.Moved(affected)
-	c.requests.Moved(affected)
+func (c clients) LeaderChanged(affected func(user string) bool) {
+	c.SessionManager.LeaderChanged(affected)
+	c.requests.LeaderChanged(affected)
 }
 
 func (c clients) Unsure(affected func(user string) bool, before time.Time) {

@@ -224,7 +224,7 @@ func outlivesTerm(d *wirepb.Delivery) bool {
 	case *wirepb.Delivery_Detached: // the cursor stays durable
 		return true
 	case *wirepb.Delivery_Attached:
-		return d.GetAttached().GetError().GetReason() == fault.ReasonShardMoved
+		return d.GetAttached().GetError().GetReason() == fault.ReasonLeaderChanged
 	}
 	return false
 }

@@ -38,7 +38,7 @@ const (
 type Directory struct {
 	shards []leadership // by shard; index 0 is unused
 	nodes  map[uint16]*node
-	dirty  bool // a shard moved since Moves
+	dirty  bool // a leader has changed since TakeLeaderChanges
 }
 
 // leadership is what is known about one shard's leader.
@@ -49,7 +49,7 @@ type leadership struct {
 	node        uint16    // 0 if the term's leader is unknown
 	exited      uint16    // the term's leader, if its process was reported to have exited
 	left        bool      // the term's leader has stepped down, so the term stays leaderless
-	moved       bool      // since Moves
+	changed     bool      // since TakeLeaderChanges
 	unreachable bool      // reported by Unreachable and not confirmed since
 }
 
@@ -147,7 +147,7 @@ func (d *Directory) learn(shard uint32, node uint16, term uint64) bool {
 	l := &d.shards[shard]
 	if term > l.term || l.node == 0 && !l.left {
 		if l.term != 0 { // otherwise no session can have attached yet
-			l.moved, d.dirty = true, true
+			l.changed, d.dirty = true, true
 		}
 		l.node, l.term, l.exited, l.left = node, term, 0, false
 	}
@@ -298,20 +298,20 @@ func (d *Directory) HandingOver(shard uint32, now time.Time) bool {
 	return d.has(shard) && d.shards[shard].left && now.Sub(d.shards[shard].confirmed) < HandOverWithin
 }
 
-// Moves returns the shards whose leader or term changed since the last call. Their
+// TakeLeaderChanges returns the shards whose leader or term changed since the last call. Their
 // actors have forgotten all attachments.
-func (d *Directory) Moves() (moved []uint32) {
+func (d *Directory) TakeLeaderChanges() (changed []uint32) {
 	if !d.dirty {
 		return nil
 	}
 	d.dirty = false
 	for i := range d.shards {
-		if l := &d.shards[i]; l.moved {
-			moved = append(moved, uint32(i))
-			l.moved = false
+		if l := &d.shards[i]; l.changed {
+			changed = append(changed, uint32(i))
+			l.changed = false
 		}
 	}
-	return moved
+	return changed
 }
 
 // Unreachable returns the shards that have been unconfirmed for UnreachableAfter. It
@@ -404,5 +404,5 @@ func (l Load) compare(m Load) int {
 	return cmp.Or(cmp.Compare(l.Lag/step, m.Lag/step), cmp.Compare(l.Connections, m.Connections))
 }
 
-// Moved reports whether Moves would return any shard.
-func (d *Directory) Moved() bool { return d.dirty }
+// HasLeaderChanges reports whether TakeLeaderChanges would return any shard.
+func (d *Directory) HasLeaderChanges() bool { return d.dirty }

@@ -28,12 +28,12 @@ func TestDirectory(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		name  string
-		acts  []act
-		at    int
-		node  uint16 // 0: no leader is known
-		term  uint64
-		moved int // times
+		name          string
+		acts          []act
+		at            int
+		node          uint16 // 0: no leader is known
+		term          uint64
+		leaderChanges int // times
 	}{
 		{"nothing is known", nil, 0, 0, 0, 0},
 		{"cannot encode a heartbeat", []act{receive(0, heartbeat(2, 1, 1, 5), Current)}, 100, 2, 5, 0},
@@ -66,17 +66,17 @@ func TestDirectory(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := NewDirectory(3, start)
-			moved := 0
+			leaderChanges := 0
 			for _, act := range c.acts {
 				act(d)
-				moved += len(d.Moves())
+				leaderChanges += len(d.TakeLeaderChanges())
 			}
 			node, term, ok := d.Leader(1, ms(c.at))
 			if ok != (c.node != 0) || ok && node != c.node || term != c.term || d.Term(1) != c.term {
 				t.Errorf("node %d in term %d, %v; want %d in %d", node, term, ok, c.node, c.term)
 			}
-			if moved != c.moved {
-				t.Errorf("moved %d times, want %d", moved, c.moved)
+			if leaderChanges != c.leaderChanges {
+				t.Errorf("changed %d times, want %d", leaderChanges, c.leaderChanges)
 			}
 		})
 	}

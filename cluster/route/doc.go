@@ -32,7 +32,7 @@
 // session or the REST request tries again.
 //
 // The outcome is unknown if the leader's process ended, the link lost the request,
-// or the shard moved and no response came within half a second. A session then
+// or the leader changed and no response came within half a second. A session then
 // repeats its sends, and a REST request fails as outcome unknown. The router itself
 // never repeats a client's request.
 //

@@ -15,20 +15,20 @@ import (
 // fakeNode is the environment of node 1's router, in incarnation 3. It leads the odd
 // shards of four, and node 2 is its peer.
 type fakeNode struct {
-	now       time.Time
-	sent      map[Kind][][]byte
-	full      bool
-	told      []nodepb.Input
-	delivered []proto.Message
-	lost      []string
-	unknown   []Conn
-	moved     int
-	relayed   int
-	paused    bool
-	holds     bool // holds state from an incarnation that has ended
-	unsure    func(user string) bool
-	parted    []func(user string) bool
-	evicted   []func(Conn) bool
+	now           time.Time
+	sent          map[Kind][][]byte
+	full          bool
+	told          []nodepb.Input
+	delivered     []proto.Message
+	lost          []string
+	unknown       []Conn
+	leaderChanges int
+	relayed       int
+	paused        bool
+	holds         bool // holds state from an incarnation that has ended
+	unsure        func(user string) bool
+	parted        []func(user string) bool
+	evicted       []func(Conn) bool
 }
 
 func newFakeNode() (*fakeNode, *Router) {
@@ -66,7 +66,7 @@ func (s *fakeNode) Receive(*wirepb.RelayMessage) { s.relayed++ }
 func (s *fakeNode) EvictStale(f func(Conn) bool) { s.evicted = append(s.evicted, f) }
 func (s *fakeNode) Evicted() bool                { return !s.holds }
 
-func (s *fakeNode) Moved(func(string) bool)                        { s.moved++ }
+func (s *fakeNode) LeaderChanged(func(string) bool)                { s.leaderChanges++ }
 func (s *fakeNode) Unsure(affected func(string) bool, _ time.Time) { s.unsure = affected }
 func (s *fakeNode) Unreachable(affected func(string) bool)         { s.parted = append(s.parted, affected) }
 

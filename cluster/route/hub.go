@@ -245,9 +245,9 @@ func (q queuedSessions) queueOf(conn Conn) *queue {
 	return to
 }
 
-func (q queuedSessions) Moved(affected func(user string) bool) {
+func (q queuedSessions) LeaderChanged(affected func(user string) bool) {
 	for _, p := range q.hub.ports {
-		p.announce(affected, p.clients.Moved)
+		p.announce(affected, p.clients.LeaderChanged)
 	}
 }
 

@@ -42,19 +42,19 @@ func TestLoopQueuesAreBounded(t *testing.T) {
 	for range 2*fit + 1 {
 		h.Port(1).Output(1).Deliver(conn, &nodepb.Kick{Reason: string(big)})
 	}
-	gateway.moved = 0
+	gateway.leaderChanges = 0
 	h.Port(0).Dispatch()
 	h.Port(0).Dispatch()
-	if len(gateway.delivered) != 2*fit || gateway.moved != 1 {
-		t.Errorf("the sessions got %d deliveries, and attached again %d times", len(gateway.delivered), gateway.moved)
+	if len(gateway.delivered) != 2*fit || gateway.leaderChanges != 1 {
+		t.Errorf("the sessions got %d deliveries, and attached again %d times", len(gateway.delivered), gateway.leaderChanges)
 	}
 }
 
-// A session that has not heard of a move must not send as if it were attached.
-func TestSendsWaitForQueuedMoves(t *testing.T) {
+// A session that has not heard of a leader change must not send as if it were attached.
+func TestSendsWaitForQueuedLeaderChanges(t *testing.T) {
 	h, _, _ := twoLoops()
-	h.With(func(x *Router) { x.moved[1] = true })
-	if err := h.Port(0).Tell("bob", &nodepb.Send{}); !errors.Is(err, fault.ErrShardMoved) {
+	h.With(func(x *Router) { x.changed[1] = true })
+	if err := h.Port(0).Tell("bob", &nodepb.Send{}); !errors.Is(err, fault.ErrLeaderChanged) {
 		t.Errorf("before the sessions know: %v", err)
 	}
 	h.Port(0).Dispatch()

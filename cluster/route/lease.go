@@ -35,7 +35,7 @@ func (x *Router) leaseError(in nodepb.Input) error {
 	case !isSend || x.directory.ConfirmedRecently(x.cfg.ShardOf(m.GetOrigin().GetUser()), now):
 		return nil
 	case x.hearsMajority(now):
-		return fault.ErrShardMoved
+		return fault.ErrLeaderChanged
 	}
 	return ErrNoLeader
 }
@@ -63,7 +63,7 @@ func (x *Router) KnowsSessions(shard uint32) bool {
 
 // announcedTerms is the heartbeat's digest of the terms, or 0 while the sessions have not been told of one.
 func (x *Router) announcedTerms() uint64 {
-	if x.directory.Moved() || x.cfg.Level == nil || x.cfg.Level() < feature.KnownTerms {
+	if x.directory.HasLeaderChanges() || x.cfg.Level == nil || x.cfg.Level() < feature.KnownTerms {
 		return 0
 	}
 	return x.directory.TermsDigest()

@@ -30,7 +30,7 @@ func TestSendsNeedALeaderOfTheSendersShard(t *testing.T) {
 		if err := sendAfter(2*SuspectAfter, alices, bobs); err != nil {
 			t.Errorf("to %s, with a leader: %v", to, err)
 		}
-		if err := sendAfter(SuspectAfter, alices); !errors.Is(err, fault.ErrShardMoved) {
+		if err := sendAfter(SuspectAfter, alices); !errors.Is(err, fault.ErrLeaderChanged) {
 			t.Errorf("to %s, without one: %v", to, err)
 		}
 		if err := sendAfter(HeartbeatEvery, alices, bobs); err != nil {
@@ -62,7 +62,7 @@ func TestNewLeaderKnowsSessions(t *testing.T) {
 	}
 }
 
-// A node vouches for its sessions only once they know of a move.
+// A node vouches for its sessions only once they know of a leader change.
 func TestTermsAreAnnounced(t *testing.T) {
 	s, x := newFakeNode()
 	level := feature.KnownTerms - 1

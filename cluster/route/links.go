@@ -21,7 +21,7 @@ const (
 	// that a peer has stopped or returned.
 	linkGrace = time.Second
 	// linkBrokenAfter is the sum of failures that makes a link broken. After a partition, one link
-	// can take this much longer than another to be dialed again. Leaders still move before UnreachableAfter.
+	// can take this much longer than another to be dialed again. Leaders still change before UnreachableAfter.
 	linkBrokenAfter = 3 * time.Second
 	// LinkTrustedAfter is how long a link must work before its failures are forgotten, so that
 	// leaders do not follow one that flaps.

@@ -82,7 +82,7 @@ func (x *Router) hearsMajority(now time.Time) bool {
 
 // detectPause notices that this node was paused, before it acts on input that queued
 // up meanwhile. After UnreachableAfter it closes all sessions: their actors have
-// moved and forgotten them, and may have unlinked their devices.
+// changed leader and forgotten them, and may have unlinked their devices.
 func (x *Router) detectPause(now time.Time) {
 	gap := now.Sub(x.lastRun)
 	if gap > 0 { // another loop may have read the clock later
@@ -161,8 +161,8 @@ func (x *Router) Tick() {
 	}
 	x.leaseLapsed = !x.directory.AllConfirmed(now)
 	x.noteEvicted()
-	changed := x.directory.Moved()
-	x.reportMoves()
+	changed := x.directory.HasLeaderChanges()
+	x.reportLeaderChanges()
 	if unreachable := x.directory.Unreachable(now); len(unreachable) > 0 {
 		x.cfg.Sessions.Unreachable(x.usersOf(set(unreachable)))
 	}
@@ -186,21 +186,21 @@ func (x *Router) Piggyback() {
 	}
 }
 
-// reportMoves tells the sessions which shards have moved, before they get any
+// reportLeaderChanges tells the sessions which shards have a new leader, before they get any
 // further delivery.
-func (x *Router) reportMoves() {
-	if !x.directory.Moved() && len(x.moved) == 0 {
+func (x *Router) reportLeaderChanges() {
+	if !x.directory.HasLeaderChanges() && len(x.changed) == 0 {
 		return
 	}
 	now := x.cfg.Now()
-	shards := x.moved
-	x.moved = map[uint32]bool{}
-	moved := x.directory.Moves()
-	for _, shard := range moved {
+	shards := x.changed
+	x.changed = map[uint32]bool{}
+	changed := x.directory.TakeLeaderChanges()
+	for _, shard := range changed {
 		shards[shard] = true
 	}
 	x.unsure = append(x.unsure, pendingUnsure{shards, now, now.Add(responseGrace)})
-	x.cfg.Sessions.Moved(x.usersOf(shards))
+	x.cfg.Sessions.LeaderChanged(x.usersOf(shards))
 }
 
 func (x *Router) usersOf(shards map[uint32]bool) func(string) bool {

@@ -43,7 +43,7 @@ func (x *Router) learnLoads(gateways []*wirepb.GatewayLoad) {
 	}
 }
 
-// drainsHeard counts the nodes whose own heartbeats say that they are moving clients.
+// drainsHeard counts the nodes whose own heartbeats say that they are redirecting clients.
 func (x *Router) drainsHeard() (drains uint32) {
 	now := x.cfg.Now()
 	for number, n := range x.directory.nodes {
@@ -57,7 +57,7 @@ func (x *Router) drainsHeard() (drains uint32) {
 // Loads is what the nodes have reported.
 type Loads struct {
 	ByNode map[uint16]Load // of the LiveNodes
-	Drains uint32          // nodes that are moving their clients to those
+	Drains uint32          // nodes that are redirecting their clients to those
 }
 
 // Loads returns a copy of the latest reports.

@@ -82,7 +82,7 @@ func (x *Router) Pending() bool {
 
 // Flush sends the round's output to other nodes.
 func (x *Router) Flush() {
-	x.reportMoves()
+	x.reportLeaderChanges()
 	if x.newLeadership {
 		x.sendHeartbeat(KindHeartbeat)
 	}

@@ -22,7 +22,7 @@ type Port struct {
 
 	// Guarded by the Hub.
 	queue                          queue
-	unannounced                    []func(user string) bool // the moves that wait in queue
+	unannounced                    []func(user string) bool // the leader changes that wait in queue
 	evictionsQueued, evictionsDone int
 }
 
@@ -48,13 +48,13 @@ func (p *Port) Tell(user string, in nodepb.Input) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.router.detectPause(now)
-	h.router.reportMoves()
-	// A session must know of a move before it uses the new term. Otherwise a send would
+	h.router.reportLeaderChanges()
+	// A session must know of a leader change before it uses the new term. Otherwise a send would
 	// pass for that of an attached session: see epoch.go.
 	for _, affected := range p.unannounced {
 		send, _ := in.(*nodepb.Send)
 		if !in.Traits().Essential && (affected(user) || send != nil && affected(send.GetOrigin().GetUser())) {
-			return fault.ErrShardMoved
+			return fault.ErrLeaderChanged
 		}
 	}
 	return h.router.Tell(user, in)
@@ -126,7 +126,7 @@ func (p *Port) Dispatch() {
 	p.queue = p.spare
 	if q.dropped {
 		everyone, now := func(string) bool { return true }, h.router.cfg.Now()
-		p.announce(everyone, p.clients.Moved)
+		p.announce(everyone, p.clients.LeaderChanged)
 		p.queue.call(0, func() { p.clients.Unsure(everyone, now) })
 	}
 	p.unlockAndWake()

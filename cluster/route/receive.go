@@ -36,7 +36,7 @@ func (x *Router) Receive(k Kind, from string, batch []byte) {
 		x.cfg.Metrics.drop(dropMalformed)
 		x.cfg.Log.Warn("dropping a malformed message from a peer", "kind", k, "node", from, "err", err)
 	}
-	x.reportMoves()
+	x.reportLeaderChanges()
 }
 
 func (x *Router) receiveRequests(from uint16, batch []byte) error {
@@ -120,7 +120,7 @@ func (x *Router) receiveDelivery(from uint16, d *wirepb.Delivery) {
 	case *wirepb.Delivery_Left:
 		x.directory.Left(shard, from, term)
 		if term >= x.directory.Term(shard) {
-			x.moved[shard] = true
+			x.changed[shard] = true
 		}
 		return
 	case *wirepb.Delivery_Resync:
@@ -164,7 +164,7 @@ func handOver(to Receiver, d *wirepb.Delivery) bool {
 func (x *Router) resync(from uint16) {
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
 		if x.directory.Last(shard) == from {
-			x.moved[shard] = true
+			x.changed[shard] = true
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (x *Router) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wi
 	if rejection.GetLeader() != 0 && rejection.GetLeader() <= limits.NodeNumber {
 		x.directory.Hint(d.GetShard(), uint16(rejection.GetLeader()), rejection.GetTerm(), now)
 	}
-	x.reportMoves() // before the session retries
+	x.reportLeaderChanges() // before the session retries
 	if x.cfg.Prefix.Ours(d.GetConn()) {
 		x.refuse(d.GetConn(), rejection.GetKind(), rejection.GetTag(), rejection.GetUser(), rejectionFault(rejection.GetBusy()))
 	}

@@ -59,7 +59,7 @@ func (r *Relay) ConfirmEarly(src, dst uint32, step *storepb.Step) {
 func (r *Relay) receive(l *wirepb.RelayMessage) {
 	m := relayed{l.GetKind(), l.GetSrc(), l.GetDst(), l.GetNumber(), l.GetStep()}
 	if m.kind < wirepb.RelayMessage_STEP || m.kind > wirepb.RelayMessage_TOLD || r.shards[m.to()] == nil {
-		return // from a newer version, or for a shard that has moved away
+		return // from a newer version, or for a shard that has another leader
 	}
 	r.queue = append(r.queue, m)
 }

@@ -65,7 +65,7 @@ func (x *Router) receiveRollCall(from uint16, term uint64, call *nodepb.RollCall
 		return
 	}
 	x.directory.learn(call.GetShard(), from, term) // it may have waited in a link, so it confirms no leader
-	x.reportMoves()
+	x.reportLeaderChanges()
 
 	call.Loops = uint32(x.loops)
 	for loop := range x.loops {
@@ -77,7 +77,7 @@ func (x *Router) receiveRollCall(from uint16, term uint64, call *nodepb.RollCall
 // new leader does not know that it waits.
 func (x *Router) hurryAfterLoss(d *wirepb.Delivery) {
 	if d.GetPush() != nil && x.cfg.Level != nil && x.cfg.Level() >= feature.RollCalls {
-		x.reportMoves()
+		x.reportLeaderChanges()
 		x.cfg.Receiver.Deliver(d.GetConn(), &nodepb.Hurry{})
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 // ErrNoLeader means that a request was refused because its shard has had no known
 // leader for SuspectAfter (or HandOverWithin), or has none while this node is in a minority.
-// Otherwise a shard without a leader gives fault.ErrShardMoved.
+// Otherwise a shard without a leader gives fault.ErrLeaderChanged.
 var ErrNoLeader = errors.New("route: the shard has no known leader")
 
 // Kind is the type of a batch.
@@ -88,9 +88,9 @@ type Receiver interface {
 
 // Sessions is notified of events that affect all users of some shards.
 type Sessions interface {
-	// Moved means that their actors have forgotten all attachments and watches, and may
+	// LeaderChanged means that their actors have forgotten all attachments and watches, and may
 	// be on another node.
-	Moved(affected func(user string) bool)
+	LeaderChanged(affected func(user string) bool)
 	// Unsure means that unanswered requests from before that time have an unknown outcome.
 	Unsure(affected func(user string) bool, before time.Time)
 	// Unreachable means that their shards have had no known leader for UnreachableAfter.
@@ -152,8 +152,8 @@ type Router struct {
 	linkFailures map[uint16]linkFailures // by peer; see links.go
 
 	// Pending notifications for sessions.
-	moved  map[uint32]bool
-	unsure []pendingUnsure
+	changed map[uint32]bool
+	unsure  []pendingUnsure
 }
 
 // pendingUnsure is a delayed call of Sessions.Unsure, for requests sent before at.
@@ -177,7 +177,7 @@ func New(cfg Config) *Router {
 	now := cfg.Now()
 	return &Router{
 		cfg: cfg, self: cfg.Prefix.Node(), directory: NewDirectory(cfg.Shards, now),
-		out: map[uint16]*outgoing{}, unevicted: map[uint16]uint64{}, expired: map[uint16]bool{}, moved: map[uint32]bool{},
+		out: map[uint16]*outgoing{}, unevicted: map[uint16]uint64{}, expired: map[uint16]bool{}, changed: map[uint32]bool{},
 		lastRun: now, runningSince: now, epoch: 1, loops: 1, exited: map[uint16]time.Time{},
 	}
 }
@@ -198,7 +198,7 @@ func (x *Router) Tell(user string, in nodepb.Input) error {
 	if term, leads := x.cfg.Local.Leads(shard); leads {
 		if term != x.directory.Term(shard) {
 			x.directory.Confirm(shard, x.self, term, x.cfg.Now())
-			x.reportMoves() // before any request of the new term
+			x.reportLeaderChanges() // before any request of the new term
 		}
 		if err := x.leaseError(in); err != nil {
 			return err
@@ -215,7 +215,7 @@ func (x *Router) Tell(user string, in nodepb.Input) error {
 	}
 	if to == 0 || to == x.self || !ok {
 		if x.expectsLeader(shard, now) {
-			return fault.ErrShardMoved
+			return fault.ErrLeaderChanged
 		}
 		return ErrNoLeader
 	}
@@ -330,7 +330,7 @@ func (x *Router) UnreachablePeers() (n int) {
 func (x *Router) Left(shard uint32) {
 	term, _ := x.cfg.Local.Leads(shard)
 	x.directory.Left(shard, x.self, term)
-	x.moved[shard] = true
+	x.changed[shard] = true
 	for _, node := range x.cfg.Members.Others() {
 		if number, ok := x.cfg.Members.Number(node); ok {
 			x.delivery.Body = &wirepb.Delivery_Left{Left: &wirepb.Left{}}
@@ -376,7 +376,7 @@ func (x *Router) Forward(shard uint32, l *wirepb.RelayMessage) {
 // rejectionFault is the refusal of a request whose leader is busy, or leads no more.
 func rejectionFault(busy bool) *nodepb.Fault {
 	if !busy {
-		return fault.ShardMoved()
+		return fault.LeaderChanged()
 	}
 	return fault.New(fault.Unavailable, "", "the shard's leader is unreachable; try again")
 }

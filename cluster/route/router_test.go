@@ -36,7 +36,7 @@ func TestEverythingCrosses(t *testing.T) {
 			t.Errorf("told %v, want %v", in, want[i])
 		}
 	}
-	s.delivered, s.moved = nil, 0
+	s.delivered, s.leaderChanges = nil, 0
 	x.Receive(KindHeartbeat, "2", sent[KindHeartbeat][0])
 	if to, _, ok := x.directory.Leader(3, s.now); !ok || to != 2 {
 		t.Error("a heartbeat was not understood")
@@ -49,8 +49,8 @@ func TestEverythingCrosses(t *testing.T) {
 			t.Errorf("given %v, want %v", s.delivered[i], m)
 		}
 	}
-	if len(s.lost) != 2 || len(s.unknown) != 1 || s.moved == 0 { // one of them not taken
-		t.Errorf("lost %v, cut %v, moved %d", s.lost, s.unknown, s.moved)
+	if len(s.lost) != 2 || len(s.unknown) != 1 || s.leaderChanges == 0 { // one of them not taken
+		t.Errorf("lost %v, cut %v, leaderChanges %d", s.lost, s.unknown, s.leaderChanges)
 	}
 	for _, batch := range sent[KindRelay] {
 		x.Receive(KindRelay, "2", batch)
@@ -142,8 +142,8 @@ func TestHint(t *testing.T) {
 		Rejected: &wirepb.Rejected{Kind: wirepb.Rejected_SEND, Tag: 1, Leader: 3, Term: 6},
 	}}
 	x.receiveDelivery(2, no)
-	if to, term, ok := x.Leader(4); !ok || to != 3 || term != 6 || s.moved != 1 || len(s.delivered) != 1 {
-		t.Errorf("node %d in term %d, %v; moved %d, given %v", to, term, ok, s.moved, s.delivered)
+	if to, term, ok := x.Leader(4); !ok || to != 3 || term != 6 || s.leaderChanges != 1 || len(s.delivered) != 1 {
+		t.Errorf("node %d in term %d, %v; leaderChanges %d, given %v", to, term, ok, s.leaderChanges, s.delivered)
 	}
 	x.receiveDelivery(3, &wirepb.Delivery{Conn: no.GetConn(), Shard: 4, Term: 6, Body: &wirepb.Delivery_Rejected{Rejected: &wirepb.Rejected{Busy: true}}})
 	if to, _, ok := x.Leader(4); !ok || to != 3 {
@@ -387,11 +387,11 @@ func TestResyncFromSuspectLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s, x := newFakeNode()
 			x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{4, 5}}}, s.now)
-			x.reportMoves()
-			s.moved, s.now = 0, s.now.Add(later)
+			x.reportLeaderChanges()
+			s.leaderChanges, s.now = 0, s.now.Add(later)
 			x.resync(2)
-			x.reportMoves()
-			if s.moved == 0 {
+			x.reportLeaderChanges()
+			if s.leaderChanges == 0 {
 				t.Error("no session was notified")
 			}
 		})
@@ -512,10 +512,10 @@ func TestMinorityExpectsNoLeader(t *testing.T) {
 		gateway uint16
 		want    error
 	}{
-		{0, 0, fault.ErrShardMoved},
+		{0, 0, fault.ErrLeaderChanged},
 		{SuspectAfter, 0, ErrNoLeader},
-		{SuspectAfter, 2, fault.ErrShardMoved},
-		{0, 1, fault.ErrShardMoved},
+		{SuspectAfter, 2, fault.ErrLeaderChanged},
+		{0, 1, fault.ErrLeaderChanged},
 		{SuspectAfter, 1, ErrNoLeader},
 	} {
 		s, x := newFakeNode()
@@ -534,7 +534,7 @@ func TestRequestsWaitForAHandOver(t *testing.T) {
 	for _, c := range []struct {
 		since, silent time.Duration
 		want          error
-	}{{SuspectAfter, 0, fault.ErrShardMoved}, {SuspectAfter, SuspectAfter, ErrNoLeader}, {HandOverWithin, 0, ErrNoLeader}} {
+	}{{SuspectAfter, 0, fault.ErrLeaderChanged}, {SuspectAfter, SuspectAfter, ErrNoLeader}, {HandOverWithin, 0, ErrNoLeader}} {
 		s, x := newFakeNode()
 		x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1}, s.now.Add(-c.silent))
 		x.directory.Confirm(4, 1, 5, s.now.Add(-c.since))

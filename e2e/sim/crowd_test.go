@@ -24,11 +24,11 @@ const (
 	crowdLoad = 1800 * millisecond // for one of its users
 )
 
-// After a leader's move, many idle sessions attach again, and that takes long. The people whose
+// After a leader change, many idle sessions attach again, and that takes long. The people whose
 // sessions wait behind them must notice nothing, and those who have left must not seem to be there.
-func TestMoveBehindACrowd(t *testing.T) {
-	t.Run("handover, four loops", func(t *testing.T) { newCrowd(t, 3).checkMove((*crowd).handOver) })
-	t.Run("kill, one loop", func(t *testing.T) { newCrowd(t, 1).checkMove((*crowd).kill) })
+func TestLeaderChangeBehindACrowd(t *testing.T) {
+	t.Run("handover, four loops", func(t *testing.T) { newCrowd(t, 3).checkChange((*crowd).handOver) })
+	t.Run("kill, one loop", func(t *testing.T) { newCrowd(t, 1).checkChange((*crowd).kill) })
 }
 
 // crowd is a world of one shard without faults. Its methods for the nodes work on a nil crowd too.
@@ -38,29 +38,29 @@ type crowd struct {
 	people                 map[string]*device
 
 	profile *nodepb.ProfileView // of a user who stays
-	moved   bool
-	loads   int                    // of the crowd's users, since the move
-	pushes  map[string]int         // by user, since the move
-	events  map[hook.Type][]string // the users of webhooks, since the move
+	changed bool
+	loads   int                    // of the crowd's users, since the change
+	pushes  map[string]int         // by user, since the change
+	events  map[hook.Type][]string // the users of webhooks, since the change
 }
 
 var (
 	// stayers wait behind the crowd. Each gets a message at another time, or in another way.
 	stayers = []string{"early", "late", "earlyMember", "lateMember", "unacked", "watched", "twoDevices"}
-	// leavers close their connections as the leader moves.
+	// leavers close their connections as the leader changes.
 	leavers = []string{"leaver", "callee"}
 )
 
-func (c *crowd) checkMove(move func(*crowd)) {
+func (c *crowd) checkChange(change func(*crowd)) {
 	w, t := c.world, c.t
 	watcher := c.people["watcher"]
 	watcher.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: []string{"watched", "twoDevices", "leaver"}}}})
 	c.run(4 * second) // sessions and actors hibernate
 	c.send("unacked")
-	c.await("a delivery before the move", func() bool { return c.people["unacked"].stored > 0 })
+	c.await("a delivery before the change", func() bool { return c.people["unacked"].stored > 0 })
 
-	watcher.shown, c.moved = nil, true
-	move(c)
+	watcher.shown, c.changed = nil, true
+	change(c)
 	for _, name := range leavers {
 		c.people[name].home = &node{} // which is never up
 		c.people[name].hangUp("it leaves")
@@ -234,12 +234,12 @@ func (c *crowd) await(what string, holds func() bool) {
 
 // lacks reports whether an actor must be loaded from the disk.
 func (c *crowd) lacks(prefix []byte) bool {
-	return c != nil && c.moved && bytes.Contains(prefix, []byte("crowd"))
+	return c != nil && c.changed && bytes.Contains(prefix, []byte("crowd"))
 }
 
 // load counts a read of the disk, and returns how long it takes.
 func (c *crowd) load() micros {
-	if c == nil || !c.moved {
+	if c == nil || !c.changed {
 		return 0
 	}
 	c.loads++
@@ -275,7 +275,7 @@ func (r *jobRecorder) Start(j job.Job) {
 	var push storepb.PushJob
 	var event storepb.WebhookEvent
 	switch {
-	case !r.moved:
+	case !r.changed:
 	case j.Queue == job.Push && push.UnmarshalVT(j.GetBody()) == nil:
 		r.pushes[push.GetUser()]++
 	case j.Queue == job.Webhooks && event.UnmarshalVT(j.GetBody()) == nil:

@@ -104,8 +104,8 @@
 // TestOneBrokenLink cuts one link among three or five data nodes and a gateway (link_test.go). After 15 s
 // every node reaches every leader, and messages move. Leaders stay while the link flaps, and then return.
 //
-// TestNobodySeemsToLeave moves leaders while devices watch each other (presence_test.go). No leader calls a
-// connected user offline. TestMoveBehindACrowd moves one whose idle users load slowly (crowd_test.go). Messages
+// TestNobodySeemsToLeave changes leaders while devices watch each other (presence_test.go). No leader calls a
+// connected user offline. TestLeaderChangeBehindACrowd changes one whose idle users load slowly (crowd_test.go). Messages
 // do not wait for them, and only those who have left are shown offline and pushed.
 //
 // And what is promised in time (bounds_test.go), counted while a node is awake:

@@ -126,7 +126,7 @@ func (g shardGateway) checkRedirected(user string) {
 		if r == nil || d.me.User != user || r.term != g.term || r.from.drain == nil {
 			continue
 		}
-		if w.now-r.at < limits.MoveWait.Microseconds()-second {
+		if w.now-r.at < limits.RedirectWait.Microseconds()-second {
 			w.fault("%v calls %s offline, which %v has just redirected", g.node, d.me, r.from)
 		}
 	}
@@ -153,10 +153,10 @@ func (n *node) rebalance() {
 }
 
 func (n *node) awaitsDevices(shard uint32, own balance.Handicap) bool {
-	justBegun := n.drain != nil && n.world.now-n.drain.began < limits.MoveWait.Microseconds()+second
+	justBegun := n.drain != nil && n.world.now-n.drain.began < limits.RedirectWait.Microseconds()+second
 	mayKeep := own == 0 || own == balance.Degraded && justBegun
 	r := n.shards[shard]
-	return mayKeep && r != nil && r.host != nil && r.host.AwaitsMoves()
+	return mayKeep && r != nil && r.host != nil && r.host.AwaitsRedirects()
 }
 
 // planRepairDuringDrain stands in for a long drain by devices that keep returning to the gateway. Each

@@ -18,7 +18,7 @@ const (
 	thefts                  // devices are shut out while leaders change behind partial cuts
 	plantedBugs             // actors fail
 	brokenLink              // two nodes lose each other, and nothing else fails
-	leadersMove             // and no link fails, so every leader can know who is connected
+	leadersChange           // and no link fails, so every leader can know who is connected
 	lossDuringMove          // a node is lost while another is being replaced
 	drains                  // nodes drain, while others crash, join and go
 	repairDuringDrain       // a node dies during a long drain
@@ -58,7 +58,7 @@ func (w *world) plan() {
 	case plantedBugs:
 		w.planBug(w.now+w.between(second, w.shape.chaos/2), 0)
 		kinds = []func(from, to micros){w.planBug, w.planBug, w.planBug, w.planCrash, w.planTransfer, w.planDrops, w.planLoss, w.planMove}
-	case leadersMove:
+	case leadersChange:
 		kinds = []func(from, to micros){w.planTransfer, w.planTransfer, w.planTransfer, w.planDrops, w.planCrash, w.planDelay, w.planSlowDisk}
 	case clocks:
 		kinds = []func(from, to micros){w.planClock, w.planClock, w.planClock, w.planLoss}

@@ -24,7 +24,7 @@ func newestLevel() feature.Level { return feature.Newest }
 // level is the feature level that a node's actors know of. In every fourth run it rises under
 // traffic, on one node after another.
 func (n *node) level() feature.Level {
-	if w := n.world; w.seed%4 == 2 && w.theme != brokenLink && w.theme != leadersMove && w.now < w.shape.chaos/2+micros(n.number)*second {
+	if w := n.world; w.seed%4 == 2 && w.theme != brokenLink && w.theme != leadersChange && w.now < w.shape.chaos/2+micros(n.number)*second {
 		return feature.Newest - 1
 	}
 	return feature.Newest

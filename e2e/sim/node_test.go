@@ -314,7 +314,7 @@ func (n *node) tick() {
 			g.Sweep()
 		}
 	}
-	if over(&n.moves, moveTick) && n.world.crowd == nil { // a crowd's leader moves once
+	if over(&n.moves, moveTick) && n.world.crowd == nil { // a crowd's leader changes once
 		n.move()
 	}
 }

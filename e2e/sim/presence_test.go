@@ -16,7 +16,7 @@ func TestNobodySeemsToLeave(t *testing.T) {
 	for seed := range seeds(t, count) {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
-		w.theme, w.shape.chaos, w.quiet = leadersMove, 10*second, 20
+		w.theme, w.shape.chaos, w.quiet = leadersChange, 10*second, 20
 		if w.guarded(); len(w.faults) > 0 {
 			w.report(t)
 			return
@@ -36,7 +36,7 @@ func (g shardGateway) checkPresence(p *nodepb.Presence) {
 	if !p.GetOnline() && !p.GetUndecided() {
 		g.checkRedirected(p.GetUser())
 	}
-	if w.theme != leadersMove || p.GetOnline() || w.leads(g.shard) != g.node {
+	if w.theme != leadersChange || p.GetOnline() || w.leads(g.shard) != g.node {
 		return
 	}
 	if p.GetUndecided() {

@@ -196,7 +196,7 @@ func (g gate) Unknown(conn route.Conn) {
 	g.sessions[g.loop].Unknown(conn)
 }
 
-func (g gate) Moved(lived func(user string) bool) { g.sessions[g.loop].Moved(lived) }
+func (g gate) LeaderChanged(lived func(user string) bool) { g.sessions[g.loop].LeaderChanged(lived) }
 func (g gate) Unsure(lived func(user string) bool, before time.Time) {
 	g.sessions[g.loop].Unsure(lived, before)
 }

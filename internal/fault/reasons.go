@@ -78,7 +78,7 @@ const (
 	ReasonLookupLimit = "too_many_lookups"
 
 	// unavailable: The request changed nothing, because its shard is changing leader. Retry with backoff.
-	ReasonShardMoved = "shard_moved"
+	ReasonLeaderChanged = "shard_moved"
 	// unavailable: The before-send hook gave no verdict. Resend the outbox with backoff.
 	ReasonUnchecked = "unchecked"
 	// unavailable: An older SDK must first look up keys that were hidden from it (docs/upgrading.md#older-sdks-under-the-rules). Resend the outbox after `retryAfterMs`.

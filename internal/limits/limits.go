@@ -226,7 +226,7 @@ const (
 	PendingDetaches = 256 << 20        // bytes of detaches kept for retry, per peer: about four million
 	Resubscriptions = 256              // attachments and watches that are sent again in one round of the loop
 	ResubscribeTime = time.Millisecond // the time that a round spends on them
-	HibernatedScan  = 4096             // hibernated sessions scanned in one round after shards have moved
+	HibernatedScan  = 4096             // hibernated sessions scanned in one round after leaders have changed
 	EvictScan       = 512              // hibernated actors of one shard scanned per tick for stale sessions
 	EvictDetach     = 32               // actors of one shard whose stale sessions are evicted per tick; each may need loading
 )

@@ -13,6 +13,6 @@ const (
 
 // Devices that a draining node has sent to another.
 const (
-	MoveWait = 5 * time.Second // how long such a device still counts as online
-	Moves    = 65_536          // moves of one shard within that time; beyond them, the oldest end early
+	RedirectWait = 5 * time.Second // how long such a device still counts as online
+	Redirects    = 65_536          // redirects of one shard within that time; beyond them, the oldest end early
 )

@@ -22,8 +22,8 @@ type openAttach struct {
 
 func (w attachWindow) full() bool { return len(w) >= limits.AttachWindow }
 
-// moved frees the places of requests that went to a former leader.
-func (w attachWindow) moved(affected func(user string) bool) {
+// leaderChanged frees the places of requests that went to a former leader.
+func (w attachWindow) leaderChanged(affected func(user string) bool) {
 	maps.DeleteFunc(w, func(_ uint64, a openAttach) bool { return affected(a.user) })
 }
 
@@ -53,7 +53,7 @@ type openWatch struct {
 
 func (w watchWindow) full() bool { return len(w) >= limits.AttachWindow }
 
-func (w watchWindow) moved(affected func(user string) bool) {
+func (w watchWindow) leaderChanged(affected func(user string) bool) {
 	maps.DeleteFunc(w, func(open openWatch, _ int64) bool { return affected(open.user) })
 }
 

@@ -33,7 +33,7 @@ func congested(t *testing.T) *scene {
 func TestHelloWaitsForTheWindow(t *testing.T) {
 	for _, free := range []func(*Gateway){
 		func(g *Gateway) { g.Deliver(100, &nodepb.Attached{}) },
-		func(g *Gateway) { g.Moved(anyUser) },
+		func(g *Gateway) { g.LeaderChanged(anyUser) },
 	} {
 		s := congested(t)
 		free(s.g)
@@ -78,7 +78,7 @@ func TestReattachmentsWaitForTheWindow(t *testing.T) {
 	now := g.now()
 	g.now = func() time.Time { return now }
 	g.users = tell(func(string, nodepb.Input) error { told++; return nil })
-	g.Moved(anyUser)
+	g.LeaderChanged(anyUser)
 	for windows := 1; windows <= 2; windows++ {
 		for range 100 {
 			g.Flush()

@@ -45,7 +45,7 @@ func (g *Gateway) Closed(conn uint64) {
 		g.rates.release(s.active.rateState)
 	}
 	if s.user != "" && (s.hello == nil || !s.hello.unsent) { // attached, or about to be
-		g.tell(s.user, &nodepb.Detach{Origin: s.origin(), Acked: s.cursor, Moving: s.moving})
+		g.tell(s.user, &nodepb.Detach{Origin: s.origin(), Acked: s.cursor, Redirected: s.redirected})
 	}
 }
 
@@ -169,7 +169,7 @@ func (g *Gateway) GoAway(conn uint64, reconnectAfter time.Duration, alternates [
 		Reason: "the node is restarting", ReconnectAfterMs: uint32(reconnectAfter.Milliseconds()),
 		Alternates: alternates,
 	}}})
-	s.moving = s.state == attached && hasOtherNode && reconnectAfter < limits.MoveWait
+	s.redirected = s.state == attached && hasOtherNode && reconnectAfter < limits.RedirectWait
 	if !s.leaving {
 		s.leaving = true
 		g.leavers++
@@ -190,7 +190,7 @@ func (g *Gateway) closeIfLeaving(s *session) bool {
 
 // Reattaching reports whether sessions have yet to attach to the new leaders of their shards.
 func (g *Gateway) Reattaching() bool {
-	return len(g.reattach.first)+len(g.reattach.later)+len(g.moves.recent)+len(g.moves.scans) > 0
+	return len(g.reattach.first)+len(g.reattach.later)+len(g.leaders.recent)+len(g.leaders.scans) > 0
 }
 
 // Leaving returns how many sessions got GoAway and still have a send in flight. It is a

@@ -32,7 +32,7 @@ func TestStaleEpochHoldsUpLaterSends(t *testing.T) {
 	s := newGroupScene(t, nil)
 	s.g.UseLevel(func() feature.Level { return feature.Level8 })
 	s.write(epochSendLine(1, "7"))
-	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.ShardMoved()})
+	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.LeaderChanged()})
 	s.write(epochSendLine(2, "8"))
 	s.retryAfter(limits.RetryEvery)
 	s.expect("g_1: send 1 after 0 id 1 …", "g_1: send 1 after 0 id 1 …", "g_1: send 2 after 1 id 2 …")

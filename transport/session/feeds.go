@@ -98,7 +98,7 @@ func (fs *feeds) lost(group string) {
 	}
 }
 
-func (fs *feeds) moved(affected func(id string) bool) {
+func (fs *feeds) leaderChanged(affected func(id string) bool) {
 	for _, f := range fs.all {
 		if affected(f.group) {
 			f.askAt = 0

@@ -10,7 +10,7 @@ import (
 
 // finalAck is the cursor of a session that has ended. Its acks and its Detach may have gone to
 // a leader whose term ends before they are durable. So the cursor is kept until Detached
-// arrives, and sent again: at once when the shard moves, with the device's next hello on this
+// arrives, and sent again: at once when the shard's leader changes, with the device's next hello on this
 // node, and otherwise with growing pauses.
 type finalAck struct {
 	origin *nodepb.Origin
@@ -32,7 +32,7 @@ type finalAcks struct {
 	*env
 	mu    sync.Mutex // held to change of or a cursor, which other loops read
 	of    map[deviceKey]*finalAck
-	first []*finalAck // their shards have moved
+	first []*finalAck // their shards have new leaders
 	later []*finalAck // in the order of their turns
 }
 
@@ -89,8 +89,8 @@ func (w *finalAcks) end(f *finalAck) {
 	}
 }
 
-// moved makes the final acks of the affected users due at once.
-func (w *finalAcks) moved(affected func(user string) bool) {
+// leaderChanged makes the final acks of the affected users due at once.
+func (w *finalAcks) leaderChanged(affected func(user string) bool) {
 	w.later = slices.DeleteFunc(w.later, func(f *finalAck) bool {
 		if f.over || !affected(f.origin.GetUser()) {
 			return f.over
@@ -136,7 +136,7 @@ func (w *finalAcks) retryDue() {
 }
 
 // retry sends the cursor unless it is backing off: a leader with a slow disk may still
-// respond. It queues the ack first, because Tell may call Moved.
+// respond. It queues the ack first, because Tell may call LeaderChanged.
 func (w *finalAcks) retry(f *finalAck, now int64) {
 	f.turn = now + retryRefused.Microseconds()
 	w.later = append(w.later, f)

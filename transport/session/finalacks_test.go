@@ -35,9 +35,9 @@ func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 	s.expect()
 	s.flushFor(retryRefused)
 	s.expect("alice: detach")
-	s.g.Moved(func(string) bool { return true })
+	s.g.LeaderChanged(func(string) bool { return true })
 	if !s.g.Due() {
-		t.Error("the loop may wait, though the shard has moved")
+		t.Error("the loop may wait, though the leader has changed")
 	}
 	s.g.Flush()
 	s.expect("alice: detach")

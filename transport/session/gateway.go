@@ -27,7 +27,7 @@ type Gateway struct {
 	rates     rateStates
 	deadlines deadlines
 	rules     ruleQueue
-	moves     moves
+	leaders   leaderChanges
 	reattach  reattacher
 	rolls     rolls
 	retry     retrier
@@ -124,7 +124,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.siblings = []*Gateway{g}
 	g.finalAcks.env, g.rules.part, g.tokens.part = e, p, p
 	g.pulls = pullWindow{part: p, open: map[uint64]int{}}
-	g.pacer.part, g.pings.part, g.moves.part = p, p, p
+	g.pacer.part, g.pings.part, g.leaders.part = p, p, p
 	g.pacer.pinger, _ = conns.(Pinger)
 	g.output.part, g.throttle.part, g.deadlines.part, g.reattach.part = p, p, p, p
 	g.sender.part, g.delivery.part, g.presence.part, g.retry.part = p, p, p, p
@@ -145,7 +145,7 @@ func (g *Gateway) UseLimiter(l *overload.Limiter) { g.overload = l }
 // Flush does a bounded step of background work, and sends the frames written in this round.
 // The loop calls it at the end of each round.
 func (g *Gateway) Flush() {
-	g.moves.advance()
+	g.leaders.advance()
 	g.table.hibernateSome()
 	if g.rates.behind {
 		g.rates.expire()
@@ -166,10 +166,10 @@ func (g *Gateway) Flush() {
 
 // Due reports whether Flush has work to do at once, so that the loop must not sleep.
 func (g *Gateway) Due() bool {
-	afterMove := g.finalAcks.due(g.clock()) || g.moves.due() || g.reattach.due() || g.rolls.due()
+	afterLeaderChange := g.finalAcks.due(g.clock()) || g.leaders.due() || g.reattach.due() || g.rolls.due()
 	freeingMemory := g.table.toScan > 0 || g.rates.behind
 	writing := len(g.output.dirty)+g.subscriptions.due()+len(g.feeds.writing) > 0
-	return g.throttle.decoding || afterMove || freeingMemory || writing
+	return g.throttle.decoding || afterLeaderChange || freeingMemory || writing
 }
 
 // Sweep enforces deadlines, hibernates idle sessions and frees unused memory. The loop calls

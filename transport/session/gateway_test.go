@@ -404,7 +404,7 @@ func TestKickWaitsForSendsInFlight(t *testing.T) {
 	}
 
 	s := kicked()
-	s.reply(&nodepb.Refused{Tag: 2, Fault: fault.ShardMoved()})
+	s.reply(&nodepb.Refused{Tag: 2, Fault: fault.LeaderChanged()})
 	s.retryAfter(limits.RetryEvery)
 	s.expect("close 4103 unlinked", "alice: detach")
 

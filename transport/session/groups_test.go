@@ -84,7 +84,7 @@ func TestReattachingBringsTheAccount(t *testing.T) {
 	s := newScene(t, nil)
 	s.g.UseLevel(func() feature.Level { return feature.Groups })
 	s.attach()
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()
 	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5, Account: 77})
 	s.write(groupSendLine(1))

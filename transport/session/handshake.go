@@ -103,7 +103,7 @@ func (h *handshake) identified(s *session, m *clientpb.Hello, who Identity) {
 // attach asks the user's actor to make the connection its device's session.
 func (h *handshake) attach(s *session, who Identity, a Arrival, heartbeat *durationpb.Duration, attach *nodepb.Attach) {
 	s.user, s.device = who.User, who.Device
-	s.moves = h.g.moves.count // those during the check of its token do not concern it
+	s.changesSeen = h.g.leaders.count // those during the check of its token do not concern it
 	s.state, s.helloAt = attaching, h.clock()
 	s.hello = &pendingHello{attach: attach}
 	s.heartbeat = h.cfg.heartbeat(heartbeat)
@@ -147,20 +147,20 @@ func (g *Gateway) Congested() bool {
 
 // pendingHello is a hello that awaits its response.
 type pendingHello struct {
-	attach  *nodepb.Attach
-	waiting bool // for the window, or for the retrier after a refusal
-	unsent  bool // no actor can know the connection
-	moved   bool // its shard has moved since the last attempt
+	attach        *nodepb.Attach
+	waiting       bool // for the window, or for the retrier after a refusal
+	unsent        bool // no actor can know the connection
+	leaderChanged bool // its shard has changed leader since the last attempt
 }
 
 // attempt passes the pending hello to the user's actor.
 func (h *handshake) attempt(s *session) {
 	hello := s.hello
-	hello.waiting, hello.moved = false, false
+	hello.waiting, hello.leaderChanged = false, false
 	err := h.window.tell(h.env, s, hello.attach)
-	hello.unsent = err != nil // an earlier attempt was refused
-	hello.moved = false       // Tell reports a move before it uses the new leader
-	if err == nil || errors.Is(err, fault.ErrShardMoved) && h.g.retry.takesHello(s) {
+	hello.unsent = err != nil   // an earlier attempt was refused
+	hello.leaderChanged = false // Tell reports a leader change before it uses the new leader
+	if err == nil || errors.Is(err, fault.ErrLeaderChanged) && h.g.retry.takesHello(s) {
 		return
 	}
 	h.g.close(s, CloseUnavailable, "the user's shard has no leader")
@@ -176,7 +176,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		return
 	}
 	if f := m.GetError(); f != nil {
-		if f.GetReason() == fault.ReasonShardMoved && h.g.retry.takesHello(s) {
+		if f.GetReason() == fault.ReasonLeaderChanged && h.g.retry.takesHello(s) {
 			return
 		}
 		if s.enc == frames.EventStream {
@@ -198,7 +198,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		h.g.releaseHeld(s)
 		return
 	}
-	if s.hello.moved {
+	if s.hello.leaderChanged {
 		h.g.reattach.detach(s)
 		return
 	}

@@ -24,7 +24,7 @@ type pending struct {
 	tried    int64  // when its last attempt began
 	waiting  bool   // it has no open attempt
 	unsure   bool   // an attempt was lost
-	hopeless bool   // its last attempt found the shard unavailable, and not just moving
+	hopeless bool   // its last attempt found the shard unavailable, and not just changing leader
 }
 
 // open returns how many seconds the send has been in flight.

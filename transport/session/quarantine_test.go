@@ -11,7 +11,7 @@ import (
 // A quarantine outlasts the session's own retries, so the client gets its cause at once.
 func TestQuarantinedSendIsNotRepeated(t *testing.T) {
 	s := inFlight(t, 1)
-	s.g.Moved(is("bob"))
+	s.g.LeaderChanged(is("bob"))
 	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.Quarantined("user")})
 	s.write(sendLine(2))
 	s.expect(errorLine(1, "unavailable"), errorLine(2, "failed_precondition"))

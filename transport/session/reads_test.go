@@ -35,7 +35,7 @@ func TestReadsAreResent(t *testing.T) {
 			case "refused by the link":
 				s.noLeader = true
 			case "adrift":
-				s.g.Moved(is("alice"))
+				s.g.LeaderChanged(is("alice"))
 			}
 			s.trace = nil
 			s.write(readLine("bob", 1), readLine("carol", 2), readLine("bob", 3))
@@ -44,11 +44,11 @@ func TestReadsAreResent(t *testing.T) {
 			}
 			s.noLeader = false
 			s.now = s.now.Add(5 * time.Second)
-			s.g.Moved(is("alice"))
+			s.g.LeaderChanged(is("alice"))
 			s.again()
 			s.expect("alice: pull after 0", "alice: read 2 of carol", "alice: read 3 of bob")
 			s.now = s.now.Add(limits.ReadsKeptFor + time.Second)
-			s.g.Moved(is("alice"))
+			s.g.LeaderChanged(is("alice"))
 			s.again()
 			s.expect("alice: pull after 0")
 		})
@@ -60,7 +60,7 @@ func TestReadsOutliveALeaderlessPeriod(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.write(readLine("bob", 1))
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.write(readLine("carol", 2))
 	s.now = s.now.Add(10 * limits.ReadsKeptFor)
 	s.g.readClock()
@@ -74,7 +74,7 @@ func TestReadsOutliveABusyLeader(t *testing.T) {
 		s := newScene(t, nil)
 		s.attach()
 		s.write(readLine("bob", 1), readLine("carol", 2))
-		s.g.Moved(is("alice"))
+		s.g.LeaderChanged(is("alice"))
 		s.now = s.now.Add(limits.ReadsKeptFor + time.Second)
 		s.g.readClock()
 		s.g.Flush()
@@ -116,7 +116,7 @@ func TestRefusedReadIsNotResent(t *testing.T) {
 	s.attach()
 	s.write(readLine("bob", 1), readLine("carol", 2))
 	s.reply(&nodepb.Refused{Ref: 1, Fault: fault.New(fault.InvalidArgument, "", "beyond")})
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.again()
 	s.expect("alice: pull after 0", "alice: read 2 of carol")
 }
@@ -129,7 +129,7 @@ func TestMoreReadsThanAreKept(t *testing.T) {
 	for i := range limits.ReadsKept + 1 {
 		s.write(readLine(fmt.Sprintf("u%d", i), 1))
 	}
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.again()
 	if last := s.trace[len(s.trace)-1]; last != "close 1013 recent reads may have been lost; reconnect and send them again" {
 		t.Error(s.trace)

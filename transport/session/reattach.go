@@ -16,7 +16,7 @@ import (
 // Actors forget both when their term ends. The session attaches again under its old number, by
 // which recipients know its sends, and continues after the last entry that it wrote. When a
 // node dies this affects a third of all sessions at once, so the work is paced and hibernated
-// sessions are woken a few at a time: see moves. Those for which something waits go first: see rolls.
+// sessions are woken a few at a time: see leaderChanges. Those for which something waits go first: see rolls.
 // Watches have a queue of their own, because somebody looks at them.
 type reattacher struct {
 	part
@@ -76,11 +76,11 @@ func (g *Gateway) Lost(conn uint64, user string) {
 	}
 }
 
-// moved queues the session's attachment if that was with a former leader.
-func (r *reattacher) moved(s *session, affected func(user string) bool, at int64) {
+// leaderChanged queues the session's attachment if that was with a former leader.
+func (r *reattacher) leaderChanged(s *session, affected func(user string) bool, at int64) {
 	switch {
 	case s.state == attaching:
-		s.hello.moved = s.hello.moved || affected(s.user)
+		s.hello.leaderChanged = s.hello.leaderChanged || affected(s.user)
 	case affected(s.user):
 		r.detachSince(s, at)
 		if s.behind {
@@ -88,7 +88,7 @@ func (r *reattacher) moved(s *session, affected func(user string) bool, at int64
 		}
 	}
 	if s.active != nil && s.state != closing {
-		r.g.retry.moved(s, affected)
+		r.g.retry.leaderChanged(s, affected)
 	}
 }
 

@@ -48,7 +48,7 @@ func TestSessionReattachesToNewLeader(t *testing.T) {
 			if how == "lost" {
 				s.g.Lost(7, "alice")
 			} else {
-				s.g.Moved(is("alice"))
+				s.g.LeaderChanged(is("alice"))
 			}
 			s.g.Flush()
 			s.expect("alice: attach 1 acked 3 resumes 5")
@@ -71,8 +71,8 @@ func TestSessionReattachesToNewLeader(t *testing.T) {
 // read. A session that believed the answer would pull from an actor that ignores it, and get nothing more.
 func TestAnswerAfterItsLossAttachesNothing(t *testing.T) {
 	for how, lose := range map[string]func(*Gateway){
-		"lost":  func(g *Gateway) { g.Lost(7, "alice") },
-		"moved": func(g *Gateway) { g.Moved(is("alice")) },
+		"lost":    func(g *Gateway) { g.Lost(7, "alice") },
+		"changed": func(g *Gateway) { g.LeaderChanged(is("alice")) },
 	} {
 		t.Run(how, func(t *testing.T) {
 			s := newScene(t, nil)
@@ -101,7 +101,7 @@ func TestDetachedSession(t *testing.T) {
 	s.attach()
 	s.reply(aPush(0, 3))
 	s.trace, s.noLeader = nil, true
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()
 	for range 20 {
 		s.now = s.now.Add(retryRefused)
@@ -132,7 +132,7 @@ func TestDetachedSession(t *testing.T) {
 func TestDetachedSessionSendsNothing(t *testing.T) {
 	s := inFlight(t, 0)
 	s.noLeader = true
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()
 	s.noLeader = false
 	s.write(sendLine(1))
@@ -148,7 +148,7 @@ func TestDetachedSessionSendsNothing(t *testing.T) {
 func TestDetachedSessionInAMinorityRefusesAtOnce(t *testing.T) {
 	s := inFlight(t, 0)
 	s.noLeader = true
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()
 	s.write(sendLine(1))
 	s.expect(`< {"ref":1,"error":{"id":"` + uuidOf(1) + `","code":"unavailable",…`)
@@ -159,7 +159,7 @@ func TestDetachedSessionInAMinorityRefusesAtOnce(t *testing.T) {
 func TestSlowAnswerAttaches(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()
 	first := s.lastAttach()
 	for range 3 {
@@ -178,7 +178,7 @@ func TestSlowAnswerAttaches(t *testing.T) {
 func TestLateRefusalDetaches(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()
 	s.now = s.now.Add(retryUnanswered)
 	s.g.Flush()
@@ -186,7 +186,7 @@ func TestLateRefusalDetaches(t *testing.T) {
 	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5})
 	s.expect("alice: pull after 0")
 
-	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Error: fault.New(fault.Unavailable, fault.ReasonShardMoved, "moved")})
+	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Error: fault.New(fault.Unavailable, fault.ReasonLeaderChanged, "changedAt")})
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 0 resumes 5")
 }
@@ -196,7 +196,7 @@ func TestAckedBeforeALateAnswer(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.reply(aPush(0, 7))
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()
 	asked := s.lastAttach()
 	s.reply(&nodepb.Attached{Tag: asked, Error: fault.New(fault.Unavailable, "", "busy")})
@@ -208,12 +208,12 @@ func TestAckedBeforeALateAnswer(t *testing.T) {
 }
 
 // A session whose hello the old leader leaves unanswered must reconnect. Nothing was delivered to it.
-func TestMovedWhileAttaching(t *testing.T) {
+func TestLeaderChangeWhileAttaching(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
 	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.trace = nil
-	s.g.Moved(is("alice"))
+	s.g.LeaderChanged(is("alice"))
 	s.expect()
 	s.g.Unsure(is("alice"), s.now)
 	s.expect("close 1013 the attachment was lost; reconnect")
@@ -225,7 +225,7 @@ func TestWatchBeginsAgain(t *testing.T) {
 	s.attach()
 	s.write(`{"watch":{"users":["bob","carol"]}}`)
 	s.trace = nil
-	s.g.Moved(is("bob"))
+	s.g.LeaderChanged(is("bob"))
 	s.g.Flush()
 	s.expect("bob: watch")
 	s.g.Lost(7, "carol")
@@ -236,18 +236,18 @@ func TestWatchBeginsAgain(t *testing.T) {
 	s.expect("carol: watch")
 }
 
-// A request that was sent to the shard before it moved, and is unanswered, is repeated. Later
+// A request that was sent to the shard before its leader changed, and is unanswered, is repeated. Later
 // requests, and those to other shards, are not.
 func TestUnsure(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.write(sendLine(1))
-	moved := s.now.Add(time.Millisecond)
-	s.g.Unsure(is("carol"), moved)
+	changedAt := s.now.Add(time.Millisecond)
+	s.g.Unsure(is("carol"), changedAt)
 	s.g.Unsure(is("bob"), s.now)
 	s.retryAfter(time.Second)
 	s.expect("bob: send 1 …")
-	s.g.Unsure(is("bob"), moved)
+	s.g.Unsure(is("bob"), changedAt)
 	s.retryAfter(time.Second)
 	s.expect("bob: send 1 …")
 }
@@ -287,14 +287,14 @@ func TestResubscriptionsArePaced(t *testing.T) {
 		}
 		return nil
 	})
-	g.Moved(func(string) bool { return true })
+	g.LeaderChanged(func(string) bool { return true })
 	for g.Due() {
 		before := told
 		g.Flush()
 		if n := len(g.table.awake); n-told > limits.Resubscriptions+1 {
 			t.Fatalf("%d are awake, and %d have attached", n, told)
 		}
-		if n := told - before; n > limits.Resubscriptions || n == 0 && g.Due() && len(g.moves.scans) == 0 {
+		if n := told - before; n > limits.Resubscriptions || n == 0 && g.Due() && len(g.leaders.scans) == 0 {
 			t.Fatalf("%d in one round", n)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // retrier repeats sends and hellos after a change of leader, so that the client does not have to.
 //
-// A conversation stalls when its shard moves or one of its sends must be repeated. New sends then
+// A conversation stalls when its shard changes leader, or one of its sends must be repeated. New sends then
 // wait too. Once every attempt is answered or lost, all waiting sends are repeated in order. They
 // keep their numbers, so a lost attempt that still arrives is as good as its repetition.
 //
@@ -37,7 +37,7 @@ func (g *Gateway) Unknown(conn uint64) {
 func (g *Gateway) Unsure(affected func(user string) bool, before time.Time) {
 	at := before.Sub(g.start).Microseconds() + 1
 	for _, s := range g.deadlines.waitingSessions() {
-		if h := s.hello; s.state == attaching && h.moved && !h.waiting && affected(s.user) {
+		if h := s.hello; s.state == attaching && h.leaderChanged && !h.waiting && affected(s.user) {
 			g.reattach.detach(s)
 		}
 		g.retry.lose(s, func(p *pending) bool { return p.tried < at && affected(p.peer) })
@@ -57,9 +57,9 @@ func (r *retrier) lose(s *session, matches func(*pending) bool) {
 	}
 }
 
-// moved stalls the conversations with the affected users. Otherwise new sends could push a send
+// leaderChanged stalls the conversations with the affected users. Otherwise new sends could push a send
 // whose response is lost out of the recipient's idempotency window.
-func (r *retrier) moved(s *session, affected func(user string) bool) {
+func (r *retrier) leaderChanged(s *session, affected func(user string) bool) {
 	for i := range s.active.pending {
 		if p := &s.active.pending[i]; !p.inReview && affected(p.peer) {
 			s.active.sequences.get(p.peer).stalled = true
@@ -69,10 +69,10 @@ func (r *retrier) moved(s *session, affected func(user string) bool) {
 
 // takes reports whether it has dealt with the refusal of a send, which then gets no error.
 func (r *retrier) takes(s *session, p *pending, f *nodepb.Fault) bool {
-	moved := f.GetReason() == fault.ReasonShardMoved
+	leaderChanged := f.GetReason() == fault.ReasonLeaderChanged
 	shardUnavailable := fault.Code(f.GetCode()) == fault.Unavailable && !fault.IsQuarantined(f)
 	transient := shardUnavailable || f.GetReason() == fault.ReasonOutOfOrder
-	p.hopeless = shardUnavailable && !moved
+	p.hopeless = shardUnavailable && !leaderChanged
 	switch {
 	case p.unsure && !transient:
 		r.g.closeUnsure(s)
@@ -80,7 +80,7 @@ func (r *retrier) takes(s *session, p *pending, f *nodepb.Fault) bool {
 		r.hold(s, p)
 	case p.doomed || r.bytes >= limits.RetryBytes/len(r.g.siblings):
 		return false
-	case moved || transient && s.active.sequences.get(p.peer).stalled:
+	case leaderChanged || transient && s.active.sequences.get(p.peer).stalled:
 		r.hold(s, p)
 	default:
 		return false
@@ -181,7 +181,7 @@ func (r *retrier) repeat(s *session, p *pending, last map[string]uint64) {
 	case before != nil && before.waiting:
 		r.postpone(s, p)
 	case previous == 0 && !p.unsure && (r.expired(p.read, limits.RetryFor) || p.hopeless && r.expired(p.read, limits.RetryUnavailableFor)):
-		r.g.sender.refuse(s, uint32(p.number), fault.ShardMoved())
+		r.g.sender.refuse(s, uint32(p.number), fault.LeaderChanged())
 	default:
 		last[p.peer] = p.number
 		p.waiting, p.previous = false, previous
@@ -202,7 +202,7 @@ func (r *retrier) expired(since int64, limit time.Duration) bool {
 	return r.clock()-since >= limit.Microseconds()
 }
 
-// takesHello reports whether it will repeat a hello that was refused because its shard moved.
+// takesHello reports whether it will repeat a hello that was refused because its shard changed leader.
 func (r *retrier) takesHello(s *session) bool {
 	if r.expired(s.helloAt, limits.RetryFor) {
 		return false

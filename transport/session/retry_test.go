@@ -41,7 +41,7 @@ func outOfOrderFault() *nodepb.Fault {
 func TestRefusedSendsAreRepeatedInOrder(t *testing.T) {
 	s := inFlight(t, 3)
 	s.reply(&nodepb.Sent{Tag: 1, Order: 1})
-	s.reply(&nodepb.Refused{Tag: 2, Fault: fault.ShardMoved()})
+	s.reply(&nodepb.Refused{Tag: 2, Fault: fault.LeaderChanged()})
 	s.write(sendLine(4))
 	s.retryAfter(limits.RetryEvery)
 	s.expect(`< {"ref":1,"sent":…`) // 3 is still open
@@ -54,7 +54,7 @@ func TestRefusedSendsAreRepeatedInOrder(t *testing.T) {
 // A shard that stays without a leader is reported, and the sends behind keep their order.
 func TestRefusedSendsAreNotRepeatedForever(t *testing.T) {
 	s := inFlight(t, 1)
-	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.ShardMoved()})
+	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.LeaderChanged()})
 	s.write(sendLine(2))
 	s.retryAfter(limits.RetryFor)
 	s.expect(errorLine(1, "unavailable"), errorLine(2, "failed_precondition"))
@@ -77,7 +77,7 @@ func TestLostSendsAreRepeated(t *testing.T) {
 
 // An error would tell the client that the message was not accepted.
 func TestLostSendsGetNoError(t *testing.T) {
-	for _, f := range []*nodepb.Fault{fault.ShardMoved(), outOfOrderFault(), fault.CopiesFull(), fault.New(fault.NotFound, "", "to")} {
+	for _, f := range []*nodepb.Fault{fault.LeaderChanged(), outOfOrderFault(), fault.CopiesFull(), fault.New(fault.NotFound, "", "to")} {
 		s := inFlight(t, 1)
 		s.g.Unknown(7)
 		s.retryAfter(limits.RetryEvery)
@@ -104,9 +104,9 @@ func TestLostSendIsNotRepeatedOutsideTheWindow(t *testing.T) {
 }
 
 // New sends wait until the old leader's responses have come or are given up.
-func TestNewSendsWaitAfterAMove(t *testing.T) {
+func TestNewSendsWaitAfterALeaderChange(t *testing.T) {
 	s := inFlight(t, 1)
-	s.g.Moved(func(user string) bool { return user == "bob" })
+	s.g.LeaderChanged(func(user string) bool { return user == "bob" })
 	s.write(sendLine(2))
 	s.retryAfter(limits.RetryEvery)
 	s.expect()
@@ -119,7 +119,7 @@ func TestNewSendsWaitAfterAMove(t *testing.T) {
 func TestWaitingSendsAreBounded(t *testing.T) {
 	s := inFlight(t, 1)
 	s.g.retry.bytes = limits.RetryBytes - 1
-	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.ShardMoved()})
+	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.LeaderChanged()})
 	s.write(sendLine(2))
 	s.expect(errorLine(2, "unavailable"))
 }
@@ -130,20 +130,20 @@ func TestHelloIsRepeated(t *testing.T) {
 	s.open()
 	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.trace = nil
-	s.g.Moved(anyUser)
-	s.reply(&nodepb.Attached{Error: fault.ShardMoved()})
+	s.g.LeaderChanged(anyUser)
+	s.reply(&nodepb.Attached{Error: fault.LeaderChanged()})
 	s.retryAfter(limits.RetryEvery)
 	s.reply(&nodepb.Attached{Session: 5})
 	s.expect("alice: attach 1 acked 0", "alice: pull after 0", `< {"ref":1,"welcome":…`)
 }
 
 // A send outlasts a slow handover. It is refused sooner once the router expects no leader.
-func TestSendsWaitOnlyForAMovingShard(t *testing.T) {
+func TestSendsWaitOnlyForAShardThatChangesLeader(t *testing.T) {
 	s := inFlight(t, 1)
-	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.ShardMoved()})
+	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.LeaderChanged()})
 	s.retryAfter(2 * time.Second)
 	s.expect("bob: send 1 after 0 …")
-	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.ShardMoved()})
+	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.LeaderChanged()})
 	s.noLeader = true
 	s.retryAfter(limits.RetryEvery)
 	s.retryAfter(limits.RetryEvery)

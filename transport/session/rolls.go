@@ -135,7 +135,7 @@ func (g *Gateway) hurried(conn uint64, m *nodepb.Hurry) {
 	}
 }
 
-// prefer hurries a session for which entries wait. If that fails, the next move hurries it again.
+// prefer hurries a session for which entries wait. If that fails, the next leader change hurries it again.
 func (r *reattacher) prefer(s *session) {
 	s.behind = true
 	_ = r.hurry(s) // after an error the session stays queued

@@ -58,7 +58,7 @@ func TestSessionWithAnEntryOvertakesTheQueue(t *testing.T) {
 			for conn := range uint64(limits.AttachWindow) {
 				s.g.reattach.window[100+conn] = openAttach{user: "other"}
 			}
-			s.g.Moved(is("alice"))
+			s.g.LeaderChanged(is("alice"))
 			s.g.Flush()
 			s.expect()
 			news(s)
@@ -72,7 +72,7 @@ func TestSessionWithAnEntryOvertakesTheQueue(t *testing.T) {
 		s.attach()
 		s.g.Deliver(7, aPush(1, 2))
 		s.expect("alice: pull after 0")
-		s.g.Moved(anyUser)
+		s.g.LeaderChanged(anyUser)
 		s.g.Flush()
 		s.expect(attach, "idle: attach…")
 	})

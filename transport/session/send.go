@@ -156,7 +156,7 @@ func (sn *sender) forward(s *session, ref uint32, c *sequence, n *nodepb.Send, i
 // begin makes the first attempt at a send, unless its conversation is stalled.
 func (sn *sender) begin(s *session, c *sequence, p *pending) {
 	if c.stalled {
-		sn.refused(s, &nodepb.Refused{Tag: uint32(p.number), Fault: fault.ShardMoved()})
+		sn.refused(s, &nodepb.Refused{Tag: uint32(p.number), Fault: fault.LeaderChanged()})
 		return
 	}
 	sn.attempt(s, p)
@@ -181,8 +181,8 @@ func (sn *sender) attempt(s *session, p *pending) {
 	n.Unhurried = s.active.budget.NearlySpent(sn.at, sn.cfg.Limits.costLimit())
 	switch err := sn.users.Tell(p.peer, n); {
 	case err == nil:
-	case errors.Is(err, fault.ErrShardMoved):
-		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.ShardMoved()})
+	case errors.Is(err, fault.ErrLeaderChanged):
+		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.LeaderChanged()})
 	default:
 		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.New(fault.Unavailable, "", "the recipient's shard has no leader; try again")})
 	}
@@ -191,8 +191,8 @@ func (sn *sender) attempt(s *session, p *pending) {
 // awaitAttachment holds a send while the session's own actor does not know it, because that actor may
 // have unlinked the device. Where no leader is to be expected, as in a minority, it refuses the send.
 func (sn *sender) awaitAttachment(s *session, tag uint32) {
-	f := fault.ShardMoved()
-	if err := sn.g.reattach.hurry(s); err != nil && !errors.Is(err, fault.ErrShardMoved) {
+	f := fault.LeaderChanged()
+	if err := sn.g.reattach.hurry(s); err != nil && !errors.Is(err, fault.ErrLeaderChanged) {
 		f = fault.New(fault.Unavailable, "", "the sender's shard has no leader; try again")
 	}
 	if s.state == attached { // the response to Attach may have closed it

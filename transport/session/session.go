@@ -50,8 +50,8 @@ type session struct {
 	stream stream
 	// leaving: goAway was written.
 	leaving bool
-	// moving: that goAway has sent the device to another node, where it should be in a moment.
-	moving bool
+	// redirected: that goAway has sent the device to another node, where it should be in a moment.
+	redirected bool
 	// drained is set once the frame of that name was written.
 	drained bool
 	// retryHello: the last hello was refused with a retryable error.
@@ -102,12 +102,12 @@ type session struct {
 	anonymous *budget   // before hello; nil until something is charged
 	active    *activity // nil for a session that has sent nothing since it woke
 
-	check   *tokenCheck   // while the worker has its token
-	hello   *pendingHello // while attaching
-	helloAt int64         // when its last hello was accepted or refused; see env.clock
-	index   int           // in table.awake
-	touched uint32        // table.sweeps at its last event
-	moves   uint32        // see moves.count
+	check       *tokenCheck   // while the worker has its token
+	hello       *pendingHello // while attaching
+	helloAt     int64         // when its last hello was accepted or refused; see env.clock
+	index       int           // in table.awake
+	touched     uint32        // table.sweeps at its last event
+	changesSeen uint32        // see leaderChanges.count
 }
 
 // ended reports whether the client's frames are ignored from now on.

@@ -217,8 +217,8 @@ func (c *subscriptions) lost(s *session, group string) {
 	}
 }
 
-// moved gives up the requests to channels that have a new leader.
-func (c *subscriptions) moved(affected func(id string) bool) {
+// leaderChanged gives up the requests to channels that have a new leader.
+func (c *subscriptions) leaderChanged(affected func(id string) bool) {
 	for _, s := range c.behind {
 		if sub := s.active.channels.reading; sub != nil && affected(sub.group) {
 			c.lost(s, sub.group)

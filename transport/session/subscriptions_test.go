@@ -157,7 +157,7 @@ func TestSlowSubscriberReadsTheLog(t *testing.T) {
 
 func TestChannelRequestsAreRepeated(t *testing.T) {
 	for name, lose := range map[string]func(*scene){
-		"moved":    func(s *scene) { s.g.Moved(is("g_1")) },
+		"changed":  func(s *scene) { s.g.LeaderChanged(is("g_1")) },
 		"rejected": func(s *scene) { s.g.Lost(7, "g_1"); s.g.Lost(gatewayID, "g_1") },
 		"overdue":  func(s *scene) { s.now = s.now.Add(followAgain) },
 	} {

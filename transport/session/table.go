@@ -48,16 +48,16 @@ func (t *table) find(conn uint64) *session {
 		}
 		t.add(s)
 		t.g.rolls.woke(conn, n)
-		t.g.moves.woke(s, n)
+		t.g.leaders.woke(s, n)
 	}
-	t.g.moves.catchUp(s)
+	t.g.leaders.catchUp(s)
 	s.touched = t.sweeps
 	return s
 }
 
 // add adds a new or woken session to those that are awake.
 func (t *table) add(s *session) {
-	s.touched, s.index, s.moves = t.sweeps, len(t.awake), t.g.moves.count
+	s.touched, s.index, s.changesSeen = t.sweeps, len(t.awake), t.g.leaders.count
 	t.byConn[s.conn] = s
 	t.awake = append(t.awake, s)
 	t.woken++
@@ -115,7 +115,7 @@ func (t *table) hibernateSome() {
 			t.next = 0
 		}
 		s := t.awake[t.next]
-		t.g.moves.catchUp(s)
+		t.g.leaders.catchUp(s)
 		if t.sweeps-s.touched >= idleSweeps {
 			t.g.delivery.expireReads(s, t.clock())
 		}

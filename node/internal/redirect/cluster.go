@@ -10,7 +10,7 @@ type Cluster struct {
 	Nodes      []Node // those that take clients, always in the same order
 	OwnURL     string // of the draining node
 	DataNodes  int
-	Drains     int  // nodes that are moving their clients, with this one
+	Drains     int  // nodes that are redirecting their clients, with this one
 	Overloaded bool // work queues up on some node
 
 	AcceptRate float64 // clients a second that a node admits even under load; above 0

@@ -15,7 +15,7 @@ const (
 	catchUp = 250 * time.Millisecond
 	// nodesKept outlasts a gap in the heartbeats, which must not send everybody away at once.
 	nodesKept = 5 * time.Second
-	// placeEvery is long against the time in which a moved client shows in its new node's connections.
+	// placeEvery is long against the time in which a redirected client shows in its new node's connections.
 	placeEvery = 10 * time.Second
 
 	noWait      = time.Millisecond // SDKs add no random wait to this value; JSON would leave 0 out

@@ -104,7 +104,7 @@ func (n *List) Unknown(requests []Request) {
 				n.Add(func(g Gateway) { g.Unknown(r.conn) })
 			}
 		case nodepb.RefuseAttach: // an attachment ends with the term in any case
-			n.Refuse([]Request{r}, fault.ShardMoved())
+			n.Refuse([]Request{r}, fault.LeaderChanged())
 		default:
 			n.Refuse([]Request{r}, fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "the outcome is not known; send it again with the same id"))
 		}

@@ -1429,7 +1429,7 @@ type Heartbeat struct {
 	HelloTime uint32 `protobuf:"varint,15,opt,name=hello_time,json=helloTime,proto3" json:"hello_time,omitempty"`
 	// The most connections that the node takes, or 0 for any number.
 	MaxConnections uint32 `protobuf:"varint,16,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
-	// How many nodes are moving their clients. It comes with gateways, which leaves those nodes out.
+	// How many nodes are redirecting their clients. It comes with gateways, which leaves those nodes out.
 	Drains        uint32 `protobuf:"varint,17,opt,name=drains,proto3" json:"drains,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -9,8 +9,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-func (p *phone) move() {
-	p.tell(&nodepb.Detach{Origin: p.origin, Moving: true})
+func (p *phone) redirect() {
+	p.tell(&nodepb.Detach{Origin: p.origin, Redirected: true})
 	p.offline()
 }
 
@@ -29,18 +29,18 @@ func (w *phones) expectPresence(want string) {
 	}
 }
 
-// Watchers hear nothing of a device that a drain moves, and its departure loads nobody. Its next disconnect is an ordinary one.
-func TestMoveIsNotShown(t *testing.T) {
+// Watchers hear nothing of a device that a drain redirects, and its departure loads nobody. Its next disconnect is an ordinary one.
+func TestRedirectIsNotShown(t *testing.T) {
 	w := newPhones(t)
 	bob := w.connect("bob", 20)
 	w.watch("bob")
 	w.hibernate()
 
-	w.do("bob", &nodepb.Detach{Origin: bob, Moving: true})
+	w.do("bob", &nodepb.Detach{Origin: bob, Redirected: true})
 	w.after(time.Second)
 	w.expectPresence("")
-	if w.loads != 0 || !w.shard.AwaitsMoves() {
-		t.Errorf("%d loads; the shard awaits a move: %t", w.loads, w.shard.AwaitsMoves())
+	if w.loads != 0 || !w.shard.AwaitsRedirects() {
+		t.Errorf("%d loads; the shard awaits a redirect: %t", w.loads, w.shard.AwaitsRedirects())
 	}
 	w.watch("bob")
 	w.expectPresence("true")
@@ -50,13 +50,13 @@ func TestMoveIsNotShown(t *testing.T) {
 	w.do("bob", &nodepb.Detach{Origin: bob})
 	w.after(time.Second)
 	w.expectPresence("false")
-	w.after(2 * limits.MoveWait)
+	w.after(2 * limits.RedirectWait)
 	w.expectPresence("")
 }
 
-// A user whose moved device stays away goes offline once, after the wait, whatever its other device does meanwhile.
-func TestMoveWithoutReturn(t *testing.T) {
-	for _, tabletMoves := range []bool{false, true} {
+// A user whose redirected device stays away goes offline once, after the wait, whatever its other device does meanwhile.
+func TestRedirectWithoutReturn(t *testing.T) {
+	for _, tabletRedirected := range []bool{false, true} {
 		w := newPhones(t)
 		w.link("bob")
 		w.link("bob")
@@ -64,50 +64,50 @@ func TestMoveWithoutReturn(t *testing.T) {
 		w.watch("bob")
 		w.hibernate()
 
-		w.do("bob", &nodepb.Detach{Origin: phone, Moving: true})
-		w.do("bob", &nodepb.Detach{Origin: tablet, Moving: tabletMoves})
-		w.after(limits.MoveWait - time.Second)
+		w.do("bob", &nodepb.Detach{Origin: phone, Redirected: true})
+		w.do("bob", &nodepb.Detach{Origin: tablet, Redirected: tabletRedirected})
+		w.after(limits.RedirectWait - time.Second)
 		w.expectPresence("")
 		w.after(time.Second)
 		w.after(time.Second)
 		w.expectPresence("false")
-		if !w.shard.AwaitsMoves() {
+		if !w.shard.AwaitsRedirects() {
 			t.Error("the shard may change its leader before a slow disk has that")
 		}
 		w.after(expiryTime)
-		if w.shard.AwaitsMoves() {
-			t.Error("the shard still awaits a move")
+		if w.shard.AwaitsRedirects() {
+			t.Error("the shard still awaits a redirect")
 		}
 	}
 }
 
-// The backend hears nothing of a move either, even from a new leader that never knew the session.
-func TestMoveRaisesNoWebhook(t *testing.T) {
+// The backend hears nothing of a redirect either, even from a new leader that never knew the session.
+func TestRedirectRaisesNoWebhook(t *testing.T) {
 	w := newWebhookWorld(t, []string{"user.online", "user.offline"})
 	bob := w.register("bob2")
 	bob.connect()
 	w.expectEvents("bob2: user.online")
-	bob.move()
+	bob.redirect()
 	w.expectEvents()
 	bob.connect()
-	w.jump(2 * limits.MoveWait)
+	w.jump(2 * limits.RedirectWait)
 	w.expectEvents()
 
-	bob.move()
-	w.jump(limits.MoveWait)
+	bob.redirect()
+	w.jump(limits.RedirectWait)
 	w.expectEvents("bob2: user.offline")
 
-	bob.tell(&nodepb.Detach{Origin: &nodepb.Origin{User: "bob2", Device: 1, Conn: 999, Session: 1}, Moving: true})
+	bob.tell(&nodepb.Detach{Origin: &nodepb.Origin{User: "bob2", Device: 1, Conn: 999, Session: 1}, Redirected: true})
 	bob.connect()
 	w.expectEvents()
 }
 
-// A message just before or during a move causes a notification only if the device stays away.
-func TestMoveCausesNoEarlyPush(t *testing.T) {
+// A message just before or during a redirect causes a notification only if the device stays away.
+func TestRedirectCausesNoEarlyPush(t *testing.T) {
 	c := newPushChat(t)
 	c.bob.connect()
 	c.ann.sendTo("bob2")
-	c.bob.move()
+	c.bob.redirect()
 	c.cat.sendTo("bob2")
 	c.expectPushes()
 	c.bob.fetch()
@@ -115,9 +115,9 @@ func TestMoveCausesNoEarlyPush(t *testing.T) {
 	c.expectPushes()
 
 	c.bob.connect()
-	c.bob.move()
-	c.jump(limits.MoveWait / 2)
+	c.bob.redirect()
+	c.jump(limits.RedirectWait / 2)
 	c.ann.sendTo("bob2")
-	c.jump(limits.MoveWait / 2)
+	c.jump(limits.RedirectWait / 2)
 	c.expectPushes("bob2/1 ann1")
 }

@@ -21,9 +21,9 @@ func wakeMany(t *testing.T, many int) *Gateway {
 }
 
 // No round looks at all sessions, and none is missed while others end and hibernate.
-func TestMovesArePaced(t *testing.T) {
+func TestLeaderChangesArePaced(t *testing.T) {
 	const many = 20 * limits.Resubscriptions
-	for name, announce := range map[string]func(*Gateway, func(string) bool){"moved": (*Gateway).Moved, "unreachable": (*Gateway).Unreachable} {
+	for name, announce := range map[string]func(*Gateway, func(string) bool){"changed": (*Gateway).LeaderChanged, "unreachable": (*Gateway).Unreachable} {
 		g, rng := wakeMany(t, many), rand.New(rand.NewPCG(1, 1))
 		asked, inRound := map[string]int{}, 0
 		affected := func(user string) bool { asked[user]++; inRound++; return false }
@@ -42,14 +42,14 @@ func TestMovesArePaced(t *testing.T) {
 		}
 		for user, n := range asked {
 			if n != 2 {
-				t.Fatalf("%s: %s learned of %d moves, want 2", name, user, n)
+				t.Fatalf("%s: %s learned of %d changes, want 2", name, user, n)
 			}
 		}
 	}
 }
 
 // The device may have been unlinked, so a send must not get ahead of the pass.
-func TestSessionLearnsOfAMoveBeforeItsNextFrame(t *testing.T) {
+func TestSessionLearnsOfALeaderChangeBeforeItsNextFrame(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.g.table.find(7)
@@ -69,9 +69,9 @@ func TestHibernatedSessionKeepsWatching(t *testing.T) {
 		want []string
 	}{
 		{func() { s.g.Deliver(7, &nodepb.Presence{User: "bob", Online: true}) }, []string{`< {"presence":{"user":"bob","online":true}}`}},
-		{func() { s.g.Moved(is("carol")) }, nil},
+		{func() { s.g.LeaderChanged(is("carol")) }, nil},
 		{func() { s.g.Unreachable(is("bob")) }, nil},
-		{func() { s.g.Moved(is("bob")) }, []string{"bob: watch"}},
+		{func() { s.g.LeaderChanged(is("bob")) }, []string{"bob: watch"}},
 		{func() { s.g.Closed(7) }, []string{"bob: unwatch", "alice: detach"}},
 	} {
 		if !s.hibernate() {
@@ -102,7 +102,7 @@ func TestWatchesOvertakeIdleSessions(t *testing.T) {
 			return nil
 		})
 
-		g.Moved(anyUser)
+		g.LeaderChanged(anyUser)
 		for range 100 {
 			g.Flush()
 		}

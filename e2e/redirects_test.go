@@ -10,7 +10,7 @@ import (
 )
 
 // A node stops. A watcher never sees its client offline that reconnects elsewhere, and does see the one that stays away.
-func TestClusterHidesMoves(t *testing.T) {
+func TestClusterHidesRedirects(t *testing.T) {
 	c := startCluster(t, 3, "--shards=8")
 	tokens := c.people(1, "watcher", "returns", "leaves")
 	stopping, other := c.nodes[0], c.nodes[1]
@@ -37,7 +37,7 @@ func TestClusterHidesMoves(t *testing.T) {
 }
 
 // A node that starts again at once takes its shards back, and the next one to stop gives its own away.
-// The backend still hears of each moved client that stays away.
+// The backend still hears of each redirected client that stays away.
 func TestClusterReportsThoseWhoStayAway(t *testing.T) {
 	r := newEventReceiver(t, 1000)
 	c := startCluster(t, 3, append(r.flags, "--webhook-events=user.offline")...)
