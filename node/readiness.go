@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/cluster/status"
 )
 
 var (
-	errNotLeading = errors.New("a shard has no leader yet")
+	errNotLeading = errors.New(status.NoLeaderYet)
 	errNoLeaders  = errors.New("no shard has a leader: the node is starting, or has no majority")
 	errNoGateway  = errors.New("this node does not have the role gateway")
 	errLeaving    = errors.New("this node is leaving its cluster")

@@ -49,9 +49,10 @@ func (c *call) list(ctx context.Context) error {
 		return c.print(s.Members)
 	}
 	table(c.out, func(w io.Writer) {
-		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tREACHABLE\tROLES\tZONE\tGROUPS\tLEADS\tCLIENTS")
+		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tREACHABLE\tROLES\tZONE\tGROUPS\tLEADS\tCLIENTS\tGOSSIP\tNAME")
 		for _, m := range s.Members {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", m.Number, m.Node, m.State, yes(m.Answers), strings.Join(m.Roles, ","), m.Zone, m.Groups, m.Leads, m.Clients)
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", m.Number, m.Node, m.State, yes(m.Answers), strings.Join(m.Roles, ","), m.Zone, m.Groups, m.Leads,
+				cmp.Or(m.Clients, "-"), cmp.Or(m.Gossip, "-"), shown(cmp.Or(m.Name, "-")))
 		}
 	})
 	return nil

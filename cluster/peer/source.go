@@ -117,7 +117,11 @@ func (l *Links) serveStream(stream grpc.ServerStream) error {
 	from, err := l.admit(stream.Context(), greeting)
 	if err != nil {
 		l.cfg.Metrics.Refused.Inc()
-		l.cfg.Logger.Warn("refused a link from another node", "from", greeting.GetFrom(), "err", err)
+		if errors.Is(err, ErrUnknown) { // it has the cluster's credentials, and is faster than gossip
+			l.cfg.Logger.Info("a node of the cluster calls before this one has heard of it; the link opens once it has", "from", greeting.GetFrom())
+		} else {
+			l.cfg.Logger.Warn("refused a link from another node", "from", greeting.GetFrom(), "err", err)
+		}
 		return status.Error(codes.FailedPrecondition, err.Error())
 	}
 	ctx, cancel := context.WithCancel(stream.Context())

@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/rookery-im/rookery/cluster/control"
@@ -23,6 +24,9 @@ type Problem struct {
 
 // NotReady is the kind of problem that often follows from another, so it is listed last.
 const NotReady = "not-ready"
+
+// NoLeaderYet is in the cause of such a problem while the node knows no leader for a shard.
+const NoLeaderYet = "a shard has no leader yet"
 
 // maxText is how many characters of a cause, and of a next step, a report carries.
 const maxText = 500
@@ -75,16 +79,17 @@ func problemsOf(reported []*controlpb.Problem) (all []Problem) {
 }
 
 // Problems describes each problem of each member and zone, with its next step. Summary covers
-// unreachable members and replicas.
+// unreachable members, replicas and shards without a leader.
 func (s Cluster) Problems() []string {
+	isOutage := slices.ContainsFunc(s.Groups, func(g RaftGroup) bool { return g.Group != 0 && !hasLeader(s, g) })
 	var causes, effects []string
 	for _, m := range s.Members {
 		for _, p := range slices.Concat(m.Problems, m.stateProblems()) {
-			text := m.describe(p)
-			if p.Kind == NotReady {
-				effects = append(effects, text)
-			} else {
-				causes = append(causes, text)
+			repeatsSummary := isOutage && strings.Contains(p.Cause, NoLeaderYet)
+			if p.Kind != NotReady {
+				causes = append(causes, m.describe(p))
+			} else if !repeatsSummary {
+				effects = append(effects, m.describe(p))
 			}
 		}
 	}

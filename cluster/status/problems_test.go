@@ -68,9 +68,8 @@ func TestAnyCauseFitsAReport(t *testing.T) {
 	}
 }
 
-// A standalone node is as its operator wants it. One that listens for others still waits for them,
-// or has lost them with its data directory.
-func TestOneNodeIsOKOnlyIfStandalone(t *testing.T) {
+// A single server is as its operator wants it, whether or not others could join it.
+func TestOneHealthyNodeIsOK(t *testing.T) {
 	for name, change := range map[string]func(*control.Member, *controlpb.Report){
 		"standalone":   func(*control.Member, *controlpb.Report) {},
 		"in a cluster": func(m *control.Member, _ *controlpb.Report) { m.Peer = "10.0.0.1:7947" },
@@ -80,7 +79,7 @@ func TestOneNodeIsOKOnlyIfStandalone(t *testing.T) {
 		v, report := viewOf("a", []uint16{1}, []uint16{1}), &controlpb.Report{Leads: []*controlpb.RaftGroup{led(0, 1, "a"), led(1, 1, "a")}}
 		v.Members[0].Roles, v.Members[0].Peer = []string{control.RoleData, control.RoleGateway}, ""
 		change(&v.Members[0], report)
-		if s := Of(v, Reports{"a": report}); s.OK != (name == "standalone") || s.FullyReplicated {
+		if s := Of(v, Reports{"a": report}); s.OK != (name == "standalone" || name == "in a cluster") || s.FullyReplicated {
 			t.Errorf("%s: OK is %v: %s", name, s.OK, s.Summary())
 		}
 	}
@@ -92,5 +91,19 @@ func TestAWrongClockComesBeforeUnreachableNodes(t *testing.T) {
 	s := Of(viewOf("abc", []uint16{1, 2, 3}, []uint16{1, 2, 3}), Reports{"c": {Problems: []*controlpb.Problem{wrong}}})
 	if got := s.Summary(); !strings.Contains(got, "On node 3: its clock is far ahead") || strings.Contains(got, "Start") {
 		t.Error(got)
+	}
+}
+
+// In an outage every node lacks leaders. That must not bury the line that says why.
+func TestAnOutageIsReportedOnce(t *testing.T) {
+	waiting := []*controlpb.Problem{{Kind: NotReady, Cause: "it is not ready (" + NoLeaderYet + ")"}}
+	v, reports := viewOf("abc", []uint16{1, 2, 3}, []uint16{1, 2, 3}), Reports{"c": {Problems: waiting}}
+	if s := Of(v, reports); !strings.Contains(s.Summary(), "2 of 3 nodes are unreachable") || len(s.OtherProblems()) > 0 {
+		t.Errorf("%q, and also %q", s.Summary(), s.OtherProblems())
+	}
+
+	reports["a"], reports["b"] = &controlpb.Report{Leads: []*controlpb.RaftGroup{led(0, 1, "abc"), led(1, 1, "abc")}}, &controlpb.Report{}
+	if got := Of(v, reports).Summary(); !strings.Contains(got, NoLeaderYet) {
+		t.Errorf("one node alone finds no leader: %q", got)
 	}
 }

@@ -28,7 +28,7 @@ type Cluster struct {
 	// Backup is absent unless a node has backup-to.
 	Backup *Backup `json:"backup,omitempty"`
 	// OK is true if users are served and nothing needs the operator. Summary then begins with OK,
-	// unless the node is standalone.
+	// unless the cluster is a single node.
 	OK bool `json:"ok"`
 	// FullyReplicated is true if every group has a leader and three healthy replicas
 	// on the wanted nodes, and so has every media file. That takes at least three data nodes.
@@ -54,6 +54,8 @@ type Member struct {
 	Gossip  string    `json:"gossip"`
 	Peer    string    `json:"peer"`
 	Clients string    `json:"clients"`
+	// Name is its node-name, if it has one.
+	Name string `json:"name,omitempty"`
 	// Groups counts its replicas, and Leads those that are leaders.
 	Groups int `json:"groups"`
 	Leads  int `json:"leads"`
@@ -166,7 +168,7 @@ func (r Replica) healthy() bool { return !r.Learner && r.Active && r.Lag <= maxL
 func (s *Cluster) memberOf(m control.Member, report *controlpb.Report) Member {
 	st := Member{
 		Number: m.Number, Node: m.Node, State: m.State.String(), Since: m.Since.UTC(), Answers: report != nil, Roles: m.Roles, Zone: m.Zone, Version: m.Version,
-		Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients, Standby: report.GetStandby(), Links: linksOf(report.GetLinks()),
+		Name: m.Name, Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients, Standby: report.GetStandby(), Links: linksOf(report.GetLinks()),
 		Problems: problemsOf(report.GetProblems()), Warnings: problemsOf(report.GetWarnings()),
 	}
 	if m.State == control.Ready && !st.Answers {

@@ -9,13 +9,17 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 )
 
-// healthyStandalone is the best summary of a node that does not listen for others.
-const healthyStandalone = "NOT FULLY REPLICATED: three replicas need three data nodes, and this node is standalone. It is healthy, and holds the only copy of the data."
+// The best summaries of a single node: one that does not listen for others, and one that they could join.
+const (
+	healthyStandalone = "NOT FULLY REPLICATED: three replicas need three data nodes, and this node is standalone. It is healthy, and holds the only copy of the data."
+	healthySoleMember = "NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has 1. It is healthy, and holds the only copy of the data. " +
+		"Add nodes with --join or --join-token."
+)
 
-// Healthy reports whether the summary is OK, or that of a standalone node without a fault.
+// Healthy reports whether the summary is OK, or that of a single node without a fault.
 func (s Cluster) Healthy() bool {
 	summary := s.Summary()
-	return strings.HasPrefix(summary, "OK") || summary == healthyStandalone
+	return strings.HasPrefix(summary, "OK") || summary == healthyStandalone || summary == healthySoleMember
 }
 
 // OtherProblems returns the problems that the summary does not name.
@@ -75,6 +79,7 @@ func (s Cluster) Summary() string {
 		}
 		return start
 	}
+	isIntactSingleNode := len(s.Members) == 1 && (s.Members[0].Media == nil || s.Members[0].Media.Missing == 0)
 	const electing = "Every node is reachable. If this lasts, check the nodes' logs."
 	switch {
 	case leaderless > 0 && leaderless == int(s.Shards):
@@ -91,8 +96,10 @@ func (s Cluster) Summary() string {
 		return "DEGRADED: all data has three replicas, but " + advice("")
 	case s.FullyReplicated:
 		return "OK: fully replicated. Every Raft group has three replicas."
-	case len(s.Members) == 1 && s.Members[0].Peer == "" && (s.Members[0].Media == nil || s.Members[0].Media.Missing == 0):
+	case isIntactSingleNode && s.Members[0].Peer == "":
 		return healthyStandalone
+	case isIntactSingleNode:
+		return healthySoleMember
 	case dataNodes < control.Replicas:
 		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join or --join-token."))
 	case underReplicated > 0:
