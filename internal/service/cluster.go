@@ -35,7 +35,7 @@ type Cluster struct {
 
 // Join adds a node that inherits.
 func (c Cluster) Join(n Node) Cluster {
-	n.Record = c.Offer()
+	n.Record = c.offerTo(n.Stated)
 	maps.DeleteFunc(n.Record, func(name string, s Source) bool {
 		own := n.Stated[name]
 		if !Settings[name].Deletes {

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -52,26 +53,44 @@ func (c Cluster) Inheritance(id string) Inheritance {
 
 // Offer returns what a new node without settings of its own inherits. Where the members differ, that is
 // the safest value, or else the oldest member's. The default of a member that uses the setting counts.
-func (c Cluster) Offer() Record {
-	offer := Record{}
-	for name, rule := range c.inUse() {
-		if rule.Deletes {
-			if limit := c.highest(name).Value; limit != "" {
-				offer[name] = Source{Value: limit}
-			} else if s, remembered := c.Remembered[name]; remembered {
-				offer[name] = s
-			}
-			continue
-		}
+// The settings of one feature all come from one member.
+func (c Cluster) Offer() Record { return c.offerTo(nil) }
 
-		best := c.safest(name)
-		hasDefault := func(n Node) bool { return n.Roles&rule.UsedBy != 0 && n.Stated != nil && isEmpty(n.value(name)) }
-		defaultWins := slices.ContainsFunc(c.Nodes, hasDefault) && !saferThanDefault(name, best.Value)
-		if best.Value != "" && !defaultWins && !c.isEnding(name) {
+// offerTo is Offer for a node with these statements.
+func (c Cluster) offerTo(stated Values) Record {
+	offer := Record{}
+	take := func(name string, from Cluster) {
+		delete(offer, name)
+		if best, found := from.choose(name); found && !c.isEnding(name) {
 			offer[name] = best
 		}
 	}
+
+	for name, rule := range c.inUse() {
+		if !rule.Deletes {
+			take(name, c)
+		} else if limit := c.highest(name).Value; limit != "" {
+			offer[name] = Source{Value: limit}
+		} else if s, remembered := c.Remembered[name]; remembered {
+			offer[name] = s
+		}
+	}
+
+	for _, f := range features {
+		model := Cluster{Nodes: c.model(f, cmp.Or(stated[f.main], offer[f.main].Value)), Remembered: c.Remembered}
+		for _, name := range f.details {
+			take(name, model)
+		}
+	}
 	return offer
+}
+
+// choose returns the safest value of a setting, unless that is the default.
+func (c Cluster) choose(name string) (best Source, found bool) {
+	best, usedBy := c.safest(name), Settings[name].UsedBy
+	hasDefault := func(n Node) bool { return n.Roles&usedBy != 0 && n.Stated != nil && isEmpty(n.value(name)) }
+	defaultWins := slices.ContainsFunc(c.Nodes, hasDefault) && !saferThanDefault(name, best.Value)
+	return best, best.Value != "" && !defaultWins
 }
 
 // inUse returns the limits that delete, and the other settings that the cluster has a value for.

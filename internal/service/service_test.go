@@ -2,6 +2,8 @@ package service
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -109,6 +111,42 @@ func TestDiffers(t *testing.T) {
 	} {
 		if got := c.Differs(name); got != c.want {
 			t.Errorf("%s: %v", what, got)
+		}
+	}
+}
+
+// However the members differ, a new node has all settings of a feature as one of them has them.
+func TestAFeatureComesFromOneMember(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for _, f := range features {
+		names := append([]string{f.main}, f.details...)
+		for range 200 {
+			var c Cluster
+			for number := range uint16(3) {
+				stated := Values{f.main: []string{`"a"`, `"b"`}[random.IntN(2)]}
+				if f.main == "registration" {
+					stated[f.main] = []string{`"webhook"`, `"closed"`}[random.IntN(2)]
+				}
+				for _, name := range f.details {
+					stated[name] = []string{"", `["x"]`, `["y","z"]`}[random.IntN(3)]
+					if name == "before-send-on-failure" {
+						stated[name] = []string{"", `"allow"`, `"refuse"`}[random.IntN(3)]
+					}
+				}
+				c.Nodes = append(c.Nodes, Node{ID: fmt.Sprint(number + 1), Number: number + 1, Roles: Data | Gateway, Stated: stated})
+			}
+
+			n := Node{ID: "4", Number: 4, Roles: Data | Gateway, Stated: Values{}}
+			if random.IntN(2) == 0 {
+				n.Stated[f.main] = c.Nodes[2].Stated[f.main]
+			}
+			got := c.Join(n).Inheritance(n.ID).Over(n.Stated)
+			isModel := func(m Node) bool {
+				return !slices.ContainsFunc(names, func(name string) bool { return got[name] != m.Stated[name] })
+			}
+			if !slices.ContainsFunc(c.Nodes, isModel) {
+				t.Fatalf("a node with %v joins %v, and has %v", n.Stated, c.Nodes, got)
+			}
 		}
 	}
 }

@@ -8,10 +8,10 @@
 //	Place               Stored in            Written by                            Ended by
 //	Cluster.Set         the settings' row    ctl setting set                       ctl setting unset
 //	Node.Stated         the member's row     the node's start                      its next start
-//	Node.Record         the member's row     its join, or a limit that it holds    its own statement, or ctl setting unset
+//	Node.Record         the member's row     its join, or a limit that it holds    its own statement, or ctl setting unset --yes
 //
 //	Node.Limits         the member's row     the node's start, defaults included   its next start
-//	Cluster.Remembered  the settings' row    a restore, the last gateway's stop    the next such node's join, or ctl setting unset
+//	Cluster.Remembered  the settings' row    a restore, the last gateway's stop    the next such node's join, or ctl setting unset --yes
 //	history, its quota  the settings' row    package retention                     ctl setting set
 //
 // Only the leader of the meta group applies these rules to the rows, and the log carries the result. So
@@ -113,11 +113,17 @@ var Defaults = map[string]int64{
 	"rate-signals": 64, "rate-requests": 64, "rate-server": 5000,
 }
 
-func saferThanDefault(name, value string) bool {
-	if n, listed := Defaults[name]; listed {
-		return Safer(name, value, number(n))
+func saferThanDefault(name, value string) bool { return Safer(name, value, orDefault(name, "")) }
+
+// orDefault replaces an empty value with one that ranks as the default does.
+func orDefault(name, value string) string {
+	if !isEmpty(value) {
+		return value
 	}
-	return Safer(name, value, "")
+	if n, listed := Defaults[name]; listed {
+		return number(n)
+	}
+	return ""
 }
 
 // IsZero reports whether a value is absent, empty, false or 0.
