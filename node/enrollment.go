@@ -36,23 +36,41 @@ func (p ClusterConfig) resolved(data string) ClusterConfig {
 	return p
 }
 
-// withAddresses fills in the last start's addresses. With a new gossip address they no longer
-// apply, and the peer address is the next port.
+// withAddresses fills in the addresses. Those of the last start apply only to a start without a gossip
+// address. Otherwise the peer address is the next port.
 func (p ClusterConfig) withAddresses(last enroll.Addresses) ClusterConfig {
 	if at, err := initAddress(p.Init); err == nil {
 		p.Gossip = cmp.Or(p.Gossip, at.String())
 	}
-	if at, err := netip.ParseAddrPort(p.Gossip); err == nil && p.Gossip != last.Gossip {
+	if p.Gossip == "" {
+		p.Gossip, p.Peer, p.Advertise = last.Gossip, cmp.Or(p.Peer, last.Peer), cmp.Or(p.Advertise, last.Advertise)
+	}
+	if at, err := netip.ParseAddrPort(p.Gossip); err == nil && p.Peer == "" {
 		if at.Port() != 0 {
 			at = netip.AddrPortFrom(at.Addr(), at.Port()+1)
 		}
-		last.Peer, last.Advertise = at.String(), ""
+		p.Peer = at.String()
 	}
-	p.Gossip, p.Peer, p.Advertise = cmp.Or(p.Gossip, last.Gossip), cmp.Or(p.Peer, last.Peer), cmp.Or(p.Advertise, last.Advertise)
 	if len(p.Join) == 0 && p.Init == "" {
 		p.Join = last.Join
 	}
 	return p
+}
+
+// addressesToRemember returns the addresses for a later start without flags. A peer or advertise from a
+// file or a variable is given at each start, so it must end when it is taken out.
+func (c *Config) addressesToRemember() enroll.Addresses {
+	at := enroll.Addresses(c.Place.addresses())
+	if c.Settings == nil {
+		return at
+	}
+	fields := map[string]*string{"peer": &at.Peer, "advertise": &at.Advertise}
+	for _, s := range c.Settings.List(nil) {
+		if field := fields[s.Name]; field != nil && (s.Source == "file" || s.Source == "variable") {
+			*field = ""
+		}
+	}
+	return at
 }
 
 func initAddress(text string) (netip.AddrPort, error) {
@@ -114,7 +132,10 @@ func (c *Config) checkAllowedRoles() error {
 // connectWithOwnCA is connect for a cluster that runs its own CA.
 func (c *credentials) connectWithOwnCA(cfg *Config, data *datadir.Dir, a *agent.Agent) error {
 	p, dir, log := cfg.Place, enroll.In(cfg.Data), cfg.Log.With("part", "enroll")
-	at := enroll.Addresses(p.addresses())
+	at := cfg.addressesToRemember()
+	if last, _ := dir.Addresses(); last.Advertise != "" && p.Advertise == "" { // Look reports the error
+		log.Warn("the node no longer advertises the address of its last start; if other nodes need that, set advertise", "last", last.Advertise)
+	}
 	switch v := a.View(); {
 	case p.Init != "" && (v == nil || len(v.Members) == 1):
 		created, err := dir.Init(data.Cluster(), data.Node(), at)

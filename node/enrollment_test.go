@@ -39,3 +39,30 @@ func TestMemberRefusesAnotherClustersToken(t *testing.T) {
 	cfg.Place.JoinToken = ""
 	w.end(w.start(cfg.Data, func(c *Config) { *c = cfg }))
 }
+
+// An address that is taken out of the settings ends. Only a start without flags reuses the last flags.
+func TestWhichAddressesAreRemembered(t *testing.T) {
+	const gossip, nextPort, peer, outside = "10.0.0.1:7946", "10.0.0.1:7947", "10.0.0.1:9000", "192.0.2.1"
+	for _, c := range []struct{ source, nextGossip, wantPeer, wantAdvertise string }{
+		{"flag", "", peer, outside},
+		{"flag", gossip, nextPort, ""},
+		{"file", "", nextPort, ""},
+		{"file", gossip, nextPort, ""},
+		{"variable", "", nextPort, ""},
+	} {
+		first := Config{Place: ClusterConfig{Gossip: gossip, Peer: peer, Advertise: outside}, Settings: givenBy{source: c.source}}
+		next := ClusterConfig{Gossip: c.nextGossip}.withAddresses(first.addressesToRemember())
+		if next.Gossip != gossip || next.Peer != c.wantPeer || next.Advertise != c.wantAdvertise {
+			t.Errorf("%+v: the next start has %+v", c, next.addresses())
+		}
+	}
+}
+
+type givenBy struct {
+	SettingTable
+	source string
+}
+
+func (g givenBy) List(map[string]string) []Setting {
+	return []Setting{{Name: "peer", Source: g.source}, {Name: "advertise", Source: g.source}}
+}
