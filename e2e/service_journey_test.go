@@ -179,7 +179,7 @@ func TestServiceOutlivesItsFirstNode(t *testing.T) {
 	restored.ctlFails("permanently deletes", "setting", "unset", "time-to-live")
 	restored.ctl("setting", "unset", "time-to-live", "--yes")
 	restored.expectSetting("time-to-live", "30d", "default")
-	restored.ctl("setting", "unset", "before-send-url")
+	restored.ctl("setting", "unset", "before-send-url", "--yes")
 	restored.awaitSend(token, "order")
 }
 

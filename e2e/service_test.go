@@ -97,7 +97,8 @@ func TestJoinedNodesDoTheServicesWork(t *testing.T) {
 	second.expectSetting("registration", "webhook", "cluster")
 	second.awaitSend(token, "the backend says no")
 	for _, name := range []string{"registration", "before-send-url", "webhook-url", "backup-to"} {
-		first.ctl("setting", "unset", name)
+		first.ctlFails("on node 2, 3 from", "setting", "unset", name)
+		first.ctl("setting", "unset", name, "--yes")
 	}
 	first.ctl("status", "--check", "--wait", "1m")
 	third.awaitSend(token, "order")
@@ -138,6 +139,30 @@ func TestOneNodesSettingsStayThere(t *testing.T) {
 			s.expectSetting(name, value, "default")
 		}
 	}
+}
+
+// Only --yes ends a copied value. Without the filter, the bot's webhook would get everybody's messages.
+func TestARepeatedUnsetDoesNothingMore(t *testing.T) {
+	t.Parallel()
+	receiver := newEventReceiver(t, 1000)
+	secret := "--webhook-secret-file=" + receiver.flags[5]
+	c := &cluster{t: t}
+	first := c.add("--shards=1", secret, "--webhook-url="+receiver.flags[3], "--webhook-users=bot")
+	second := c.add(secret)
+	second.waitReady()
+
+	first.set("webhook-users", "bot,helper")
+	first.ctl("setting", "unset", "webhook-users")
+	first.ctlFails(`on node 2 from "bot" to no filter`, "setting", "unset", "webhook-users")
+	second.expectSetting("webhook-users", "bot", "cluster")
+
+	first.set("webhook-users", "bot,helper")
+	for range 2 {
+		first.ctl("setting", "unset", "webhook-users", "--yes")
+		first.expectSetting("webhook-users", "bot", "flag")
+		second.expectSetting("webhook-users", "", "default")
+	}
+	first.ctl("setting", "unset", "webhook-users")
 }
 
 // A stray time-to-live neither hides the question on a gateway, nor takes effect in a restore.

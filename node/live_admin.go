@@ -1,14 +1,10 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -99,21 +95,23 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 		}
 	}
 
-	inheritors := h.cluster.View().Inheritors(name)
 	var pending []uint16
+	var ended []string
 	switch confirmed := r.URL.Query().Get("yes") == "true"; {
 	case name == retention.HistorySetting && value != "":
 		pending, err = h.history.Set(r.Context(), value, confirmed)
 	case name == retention.QuotaSetting && value != "":
 		pending, err = h.history.SetQuota(r.Context(), value, confirmed)
-	default:
+	case value != "":
 		pending, err = h.cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) error {
-			view, was := h.cluster.View(), proto.CloneOf(next)
-			view.EditSetting(next, name, value)
-			if confirmed {
-				return nil
-			}
-			return h.checkLimits(view, name, was, next)
+			was := proto.CloneOf(next)
+			next.Values[name] = value
+			return needsConfirmation(h.loweredLimits(name, was, next), confirmed)
+		})
+	default:
+		pending, err = h.cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) (err error) {
+			ended, err = h.unset(next, name, confirmed)
+			return err
 		})
 	}
 	if errors.Is(err, retention.ErrUnconfirmed) {
@@ -133,9 +131,7 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 			change.Warnings = append(change.Warnings, fmt.Sprintf("node %d: %s. %s", h.number(), w.Cause, w.Next))
 		}
 	}
-	if value == "" && len(inheritors) > 0 {
-		change.Warnings = append(change.Warnings, inheritanceWarning(name, inheritors, h.cluster.View().Inheritors(name)))
-	}
+	change.Warnings = append(change.Warnings, ended...)
 	return change, withHTTPStatus(err)
 }
 
@@ -148,17 +144,6 @@ func (h settingsAdmin) checkWebhookFilters() error {
 		}
 	}
 	return nil
-}
-
-// inheritanceWarning says what an unset has done to inherited values, which the answering node may not have.
-func inheritanceWarning(name string, before, after []uint16) string {
-	list := func(numbers []uint16) string {
-		return strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", ", ")
-	}
-	if len(after) > 0 {
-		return fmt.Sprintf("an inherited %s is still in force on node %s. Unset it once more to end that too.", name, list(after))
-	}
-	return fmt.Sprintf("the inherited %s has ended on node %s. A node that states the setting keeps its value.", name, list(before))
 }
 
 // readChange returns the setting that a request names, and its value, which is empty for a DELETE.
@@ -187,32 +172,4 @@ func (h settingsAdmin) readChange(r *http.Request) (name, value string, err erro
 		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s: this cluster is a drill, which calls no other service", typed))
 	}
 	return name, value, nil
-}
-
-// checkLimits fails if the change of a setting lowers a limit that deletes.
-func (h settingsAdmin) checkLimits(view *control.View, name string, was, next *controlpb.Settings) error {
-	for _, limit := range slices.Sorted(maps.Keys(service.DefaultLimits)) {
-		from, to := h.limitUnder(view, was, limit), h.limitUnder(view, next, limit)
-		applies := limit == name || view.Limit(limit, next) != "" // the end of backups deletes none
-		if applies && service.Safer(limit, from, to) {
-			return fmt.Errorf("lowering %s from %s to %s permanently deletes what is beyond that, on every node; %w",
-				limit, h.display(limit, from), h.display(limit, to), retention.ErrUnconfirmed)
-		}
-	}
-	return nil
-}
-
-// limitUnder returns the cluster's limit under these settings. This node's own may differ, as on a gateway.
-func (h settingsAdmin) limitUnder(view *control.View, settings *controlpb.Settings, name string) string {
-	own := h.live.configuration(view, settings).serviceValue(name)
-	if name == retention.QuotaSetting { // package retention keeps it
-		return own
-	}
-	return cmp.Or(view.Limit(name, settings), own)
-}
-
-// display returns a value as `rookery ctl setting list` shows it.
-func (h settingsAdmin) display(name, value string) string {
-	all := h.live.own.Settings.List(map[string]string{name: value})
-	return all[slices.IndexFunc(all, func(s admin.Setting) bool { return s.Name == name })].Value
 }

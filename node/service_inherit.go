@@ -133,7 +133,7 @@ func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
 	}
 
 	if names := c.unstated(); len(names) > 0 {
-		next := fmt.Sprintf("To end one on every node, run `rookery ctl setting unset %s`.", names[0])
+		next := fmt.Sprintf("To end one on every node, run `rookery ctl setting unset %s`, which shows the change and asks first.", names[0])
 		if c.LiveField(names[0]) != nil {
 			next = fmt.Sprintf("Keep or change each as in `rookery ctl setting set %s VALUE`. %s", names[0], next)
 		}

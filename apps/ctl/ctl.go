@@ -61,7 +61,8 @@ Commands:
   setting list [--json]      show this node's settings and their sources, the changed ones first
   setting set NAME VALUE     change a setting on every node, while they run
        [--yes]               do not ask before it lowers a limit that deletes; a script needs it
-  setting unset NAME [--yes] end that value, or else the inherited one, on every node
+  setting unset NAME         end that value; each node uses its own or its inherited one again
+       [--yes]               also end the inherited values, even if that lowers a limit that deletes
   user list [--json]         list the accounts
   user show ID [--json]      show an account and its devices, but no messages
   user password ID           set a new password, read from the terminal or standard input

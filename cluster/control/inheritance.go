@@ -35,14 +35,20 @@ func (v *View) Differs(name string, settings *controlpb.Settings) bool {
 	return serviceCluster(v.Members, settings, v.Level).Differs(name)
 }
 
-// Inheritors returns the numbers of the members that have inherited a setting.
-func (v *View) Inheritors(name string) (numbers []uint16) {
+// Copy is a value that a member has inherited, and the one that the member states, which may be empty.
+type Copy struct {
+	Number        uint16
+	Value, Stated string
+}
+
+// Copies returns the members' inherited values of a setting.
+func (v *View) Copies(name string) (copies []Copy) {
 	for _, m := range v.Members {
-		if m.inherited[name].Value != "" {
-			numbers = append(numbers, m.Number)
+		if value := m.inherited[name].Value; value != "" {
+			copies = append(copies, Copy{m.Number, value, m.Stated[name]})
 		}
 	}
-	return numbers
+	return copies
 }
 
 // AgreedHistory returns the part of a node's own history that may hold for the whole cluster: the shortest

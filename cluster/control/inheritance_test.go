@@ -153,7 +153,7 @@ func (h *history) unset(before outcome) {
 	name := slices.Sorted(maps.Keys(choices))[h.random.IntN(len(choices))]
 	h.note("%s is unset", name)
 	next := &controlpb.Settings{Version: h.c.View().Settings().GetVersion() + 1}
-	h.c.View().EditSetting(next, name, "")
+	h.c.View().EndInherited(next, name)
 	h.do(func(done func(error)) { h.c.PutSettings(next, done) })
 
 	for id, now := range h.outcome() {

@@ -27,18 +27,10 @@ func (v *View) Settings() *controlpb.Settings {
 	return v.settings
 }
 
-// EditSetting gives a setting its value for the whole cluster in next, which is a copy of the view's
-// settings. An empty value removes that, or else ends the inherited values.
-func (v *View) EditSetting(next *controlpb.Settings, name, value string) {
-	switch {
-	case value != "":
-		next.Values[name] = value
-	case next.Values[name] != "":
-		delete(next.Values, name)
-	default:
-		if delete(next.Remembered, name); v.Level >= feature.InheritedSettings {
-			next.Forget = name
-		}
+// EndInherited makes next, which is a copy of the view's settings, end the inherited values of a setting.
+func (v *View) EndInherited(next *controlpb.Settings, name string) {
+	if delete(next.Remembered, name); v.Level >= feature.InheritedSettings {
+		next.Forget = name
 	}
 }
 

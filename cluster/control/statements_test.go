@@ -61,7 +61,7 @@ func TestStatementsBeginAndEnd(t *testing.T) {
 			switch m := nodes[id]; {
 			case step[1] == '!':
 				next := &controlpb.Settings{Version: n.c.View().Settings().GetVersion() + 1}
-				n.c.View().EditSetting(next, c.setting, "")
+				n.c.View().EndInherited(next, c.setting)
 				n.do(func(done func(error)) { n.c.PutSettings(next, done) })
 			case step[1] == '-' && id >= 7:
 				n.do(func(done func(error)) { n.c.Expire(m, done) })
