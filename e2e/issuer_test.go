@@ -249,13 +249,22 @@ func TestOutsideIssuer(t *testing.T) {
 		t.Errorf("Rookery's own token: %v", err)
 	}
 
-	// While the issuer is down, known keys keep working. After a restart no keys are known: the
+	// While the issuer is down, known keys keep working, also after a restart. Without any keys, the
 	// issuer's tokens must be retried later, and Rookery's own tokens still work.
 	i.fail(true)
 	if _, _, err := s.hello(i.token(two, "alice", 1, time.Hour)); err != nil {
 		t.Errorf("while the issuer is down: %v", err)
 	}
 	s.stop()
+	s.restart()
+	if _, _, err := s.hello(i.token(two, "alice", 1, time.Hour)); err != nil {
+		t.Errorf("after a restart while the issuer is down: %v", err)
+	}
+	s.awaitStatus("cannot load issuer-keys")
+	s.stop()
+	if err := os.Remove(s.dataDir() + "/issuer-keys.json"); err != nil {
+		t.Fatal(err)
+	}
 	s.start()
 	eventually(t, "Rookery's own token after a restart", func() error {
 		_, _, err := s.hello(own["token"].(string))

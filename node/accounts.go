@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/callout"
 	"github.com/rookery-im/rookery/internal/cheaphash"
 	"github.com/rookery-im/rookery/internal/clock"
@@ -130,12 +132,29 @@ func (a *authenticator) buildTokens(c *liveConfig) error {
 		return a.tokens.Update(issuer, c.TokenLife)
 	}
 
-	keys, err := keyset.New(context.Background(), keyset.Config{From: i.Keys, MaxStale: i.KeysMaxStale, Log: log, Metrics: a.keyMetrics()})
+	keys, err := keyset.New(context.Background(), keyset.Config{
+		From: i.Keys, MaxStale: i.KeysMaxStale, SavedIn: filepath.Join(c.Data, "issuer-keys.json"), Log: log, Metrics: a.keyMetrics(),
+	})
 	if err == nil {
 		issuer.Keys = keys
 		a.useKeys(keys)
 	}
 	return errors.Join(settingError("issuer-keys", err), a.tokens.Update(issuer, c.TokenLife))
+}
+
+func (a *authenticator) keysWarning() *status.Problem {
+	keys := a.issuerKeys.Load()
+	if keys == nil {
+		return nil
+	}
+	err := keys.Failure()
+	if err == nil {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "issuer-keys", Cause: fmt.Sprintf("it cannot load issuer-keys (%v)", err),
+		Next: "Fix that cause. The last keys that it has loaded stay valid for issuer-keys-max-age.",
+	}
 }
 
 // useKeys replaces the issuer's key set, and keeps it current. It may be nil.

@@ -44,6 +44,8 @@ func (n *Node) openAPI() error {
 		return err
 	}
 
+	n.warnings.Add(n.auth.keysWarning)
+
 	n.apiKeys = agent.NewAPIKeys(n.cluster)
 	n.users = directory.New(directory.Config{
 		Actors: n.requests, Level: n.agent.Level, Shards: n.routing.shardCount.Load, ShardOf: n.routing.shardOf,

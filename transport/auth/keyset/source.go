@@ -54,9 +54,11 @@ type Config struct {
 	MinGap time.Duration
 	// MaxStale is how long the last good set is used; DefaultMaxStale if zero.
 	MaxStale time.Duration
-	Now      func() time.Time // time.Now if nil
-	Log      *slog.Logger     // discarded if nil
-	Metrics  *Metrics
+	// SavedIn, if set, is a file that keeps the last set of a URL, for a start while the issuer is down.
+	SavedIn string
+	Now     func() time.Time // time.Now if nil
+	Log     *slog.Logger     // discarded if nil
+	Metrics *Metrics
 }
 
 func (c *Config) fill() {
@@ -116,6 +118,7 @@ type Source struct {
 	ended   uint64    // the newest reload that has ended
 	good    uint64    // the newest reload that succeeded
 	unknown map[string]unknownKey
+	failure error // of the last reload by Run
 
 	// Owned by Run, and before it by New.
 	skipped string // the skipped keys that were last logged
@@ -154,6 +157,14 @@ func (s *Source) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := s.cfg.Now()
 		wait, err := s.load(ctx)
+		s.mu.Lock()
+		s.failure = err
+		hasNoSet := s.keys == nil
+		s.mu.Unlock()
+		if hasNoSet && s.cfg.saves() {
+			s.restore()
+		}
+
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -218,6 +229,9 @@ func (s *Source) load(ctx context.Context) (time.Duration, error) {
 	s.cfg.Metrics.reads.WithLabelValues("ok").Inc()
 	s.cfg.Metrics.keys.Set(float64(len(keys)))
 	s.take(keys, skipped, begun)
+	if s.cfg.saves() {
+		s.save(data)
+	}
 	if fresh < 0 {
 		return s.cfg.Every, nil
 	}

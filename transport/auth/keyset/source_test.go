@@ -459,3 +459,32 @@ func TestPasswordInURL(t *testing.T) {
 		}
 	}
 }
+
+// A start while the issuer is down has the keys of the last run, for as long as that would have kept them.
+func TestSavedKeys(t *testing.T) {
+	saved, err := os.ReadFile("testdata/saved.json") // read an hour before the time of synctest
+	if err != nil {
+		t.Fatal(err)
+	}
+	for what, c := range map[string]struct {
+		from     string
+		maxStale time.Duration
+		want     error
+	}{
+		"the same URL": {"https://issuer.example/keys", 2 * time.Hour, nil},
+		"too old":      {"https://issuer.example/keys", time.Minute, ErrNone},
+		"another URL":  {"https://other.example/keys", 2 * time.Hour, ErrNone},
+	} {
+		path := filepath.Join(t.TempDir(), "saved.json")
+		if err := os.WriteFile(path, saved, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			s := running(t, &script{err: errDown}, func(cfg *Config) { cfg.From, cfg.MaxStale, cfg.SavedIn = c.from, c.maxStale, path })
+			synctest.Wait()
+			if err := s.Ready(); !errors.Is(err, c.want) || !errors.Is(s.Failure(), errDown) {
+				t.Errorf("%s: ready: %v; failure: %v", what, err, s.Failure())
+			}
+		})
+	}
+}
