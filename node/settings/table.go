@@ -411,7 +411,7 @@ func storage() []Setting {
 		Name: "checkpoint-log", Scope: Machine, Doc: "Log growth that triggers a checkpoint",
 		kind: scalar(func(c *Config) *int { return &c.Node.CheckpointLog }, within(size[int](), 1<<20, 1<<30)),
 	}, {
-		Name: "disk-reserve", Scope: Machine, Doc: "Disk space that checkpoints leave free. With less, the node runs on its log and reports it in /readyz. With less than half, it does not start",
+		Name: "disk-reserve", Scope: Machine, Doc: "Disk space that checkpoints leave free. With less, the node runs on its log and reports it in /readyz",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.DiskReserve }, within(size[int64](), 1<<20, 1<<40)),
 	}, {
 		Name: "row-cache", Scope: Machine, Doc: "Memory for the rows of users and groups that have chatted lately, so that waking them reads no disk",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"sync"
 	"time"
 
@@ -290,19 +291,29 @@ func (s *Store) checkFree(reserve, need int64) error {
 	return nil
 }
 
-// ensureSpaceToOpen refuses to open on a nearly full disk, where Badger would die with SIGBUS
-// while it creates its logs and tables. It requires only half the reserve, so that a node that
-// has reached the reserve can restart.
-func ensureSpaceToOpen(cfg Config) error {
-	free, err := freeBytes(cfg.Dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
+// openMargin is for the small files that Open writes, and the index of a table.
+const openMargin = 4 * mib
+
+// CheckSpaceToOpen fails on a disk so full that Badger would die with SIGBUS while it turns its memtable
+// logs into tables. Open needs no more, so that a node which has used up its reserve can restart.
+func CheckSpaceToOpen(dir string) error {
+	free, err := freeBytes(dir)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
-	case err != nil:
+	}
+	logs, listErr := logPaths(dir)
+	if err = errors.Join(err, listErr); err != nil {
 		return fmt.Errorf("store: open: free space: %w", err)
-	case free < cfg.Reserve/2:
+	}
+
+	need := int64(openMargin)
+	for _, path := range logs {
+		length, _, _ := measure(path, math.MaxInt64) // Open reports a log that cannot be read
+		need += length
+	}
+	if free < need {
 		return fmt.Errorf("%w: %d MiB free in %s, %d MiB are needed to open it. Nothing is lost; free some space and start again",
-			ErrNoSpace, free/mib, cfg.Dir, cfg.Reserve/2/mib)
+			ErrNoSpace, free/mib, dir, (need+mib-1)/mib)
 	}
 	return nil
 }

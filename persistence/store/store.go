@@ -109,7 +109,7 @@ func openStore(cfg Config) (*Store, error) {
 	if err := checkAccess(cfg.Dir); err != nil {
 		return nil, err
 	}
-	if err := ensureSpaceToOpen(cfg); err != nil {
+	if err := CheckSpaceToOpen(cfg.Dir); err != nil {
 		return nil, err
 	}
 	if err := verifyAll(cfg); err != nil {
