@@ -136,7 +136,7 @@ func TestScheduledBackupsInLockedBucket(t *testing.T) {
 	expectWaiting(t, token, id, append(seen[len(seen)-1:], reach...)...)
 }
 
-// Wrong settings stop the node. A destination that breaks later is in the status and the metrics.
+// Wrong settings stop a first start. A destination that breaks later is in the status and the metrics.
 func TestScheduledBackupFails(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -77,6 +77,7 @@ func TestMediaInS3(t *testing.T) {
 	alice = s.mediaClient(token)
 	alice.refused(503, "try again", "POST", "/v1/media", "new")
 	s.client(token).send(t, "bob", "hello")
+	s.awaitStatus("cannot use its bucket")
 	s3.start()
 	eventually(t, "the file is served again", func() error { return alice.download(first.ID, photo) })
 

@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -90,7 +92,15 @@ func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 
 	cert, _ := selfSigned(t)
 	_, oldKey := selfSigned(t)
+	notFound := httptest.NewServer(http.NotFoundHandler())
+	defer notFound.Close()
+	secret := "webhook-secret-file: " + newEventReceiver(t, 1000).flags[5]
 	for fault, text := range map[string]string{
+		"issuer-keys: read the key set": "issuer: https://id.example\nissuer-keys: " + notFound.URL,
+		"before-send-url: it answers":   secret + "\nbefore-send-url: " + notFound.URL,
+		"address already in use":        "metrics-listen: " + notFound.Listener.Addr().String(),
+		"no other node has the role":    "roles: data",
+		"backup-key-file: stat":         "backup-to: " + t.TempDir() + "\nbackup-key-file: " + cert + ".gone",
 		"did you mean registration":     "registraton: closed",
 		"does not match":                "tls-cert: " + cert + "\ntls-key: " + oldKey,
 		"not a file of webhook secrets": "webhook-secret-file: " + cert,
@@ -99,10 +109,8 @@ func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 		reloadWith(text)
 		s.awaitLogged(fault)
 		s.waitReady()
-		offline(t, 2, fault, "config", "--data", s.dataDir(), "--config", file)
+		offline(t, 2, fault, append([]string{"config"}, s.args[1:]...)...)
 	}
-	reloadWith("metrics-listen: " + strings.TrimPrefix(refusingBackend(t), "http://"))
-	s.awaitLogged("address already in use")
 
 	reloadWith("registration: closed")
 	(&director{t: t}).awaitEnd(s, 0, "shutting down")

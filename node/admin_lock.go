@@ -16,13 +16,13 @@ type AdminLock struct {
 }
 
 // look checks the contents of the files, except those of a pipe, which can be read only once.
-func (l AdminLock) look() error {
-	if isRegular(l.TokenFile) {
+func (l AdminLock) look(files *fileProbe) error {
+	if files.isRegular(l.TokenFile) {
 		if _, err := adminkey.ReadToken(l.TokenFile); err != nil {
 			return &Fault{[]string{"admin-token-file"}, err.Error()}
 		}
 	}
-	if isRegular(l.TLSCert) && isRegular(l.TLSKey) {
+	if files.isRegular(l.TLSCert) && files.isRegular(l.TLSKey) {
 		if _, err := plaintext.KeyPair(l.TLSCert, l.TLSKey); err != nil {
 			return &Fault{[]string{"admin-tls-cert", "admin-tls-key"}, err.Error()}
 		}

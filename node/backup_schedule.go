@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/datadir"
@@ -22,7 +18,7 @@ import (
 // MaxBackupKeep is the most backups that a schedule keeps.
 const MaxBackupKeep = 10_000
 
-// backupProbe is how long a start waits for the destination of backups.
+// backupProbe is how long a first start or a check waits for the destination of backups.
 const backupProbe = 5 * time.Second
 
 // BackupConfig configures scheduled backups. A zero field means its default.
@@ -136,28 +132,28 @@ func (c Config) backupSchedule() (*backup.Schedule, error) {
 	return plan, nil
 }
 
+// checkBackupPlace refuses a directory in the data directory. One that hangs is on another file system.
 func (c Config) checkBackupPlace(plan *backup.Schedule) error {
-	if _, isDir := plan.Folder.(backup.Directory); isDir && datadir.Contains(c.Data, plan.To) {
-		return &Fault{[]string{"backup-to", "data"}, plan.To + " is inside the data directory, and would be lost with it; choose a place on another disk"}
+	if _, isDir := plan.Folder.(backup.Directory); !isDir {
+		return nil
 	}
-	return nil
+	const wait = time.Second // the first loop calls this too, and must not miss an election timeout
+	err := c.files.unlessHung(plan.To, wait, func() error {
+		if datadir.Contains(c.Data, plan.To) {
+			return &Fault{[]string{"backup-to", "data"}, plan.To + " is inside the data directory, and would be lost with it; choose a place on another disk"}
+		}
+		return nil
+	})
+	if errors.Is(err, errHangs) {
+		return nil
+	}
+	return err
 }
 
-// probeBackups fails if the destination is wrong, but not if it is down or full, because messages do not need it.
-func (c Config) probeBackups(plan *backup.Schedule) error {
-	ctx, cancel := context.WithTimeout(context.Background(), backupProbe)
+// probeBackups lists the destination.
+func probeBackups(plan *backup.Schedule) error {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), backupProbe, errHangs)
 	defer cancel()
 	_, err := plan.Folder.List(ctx, 1)
-	if ctx.Err() == nil { // or else the disk hangs
-		if err := c.checkBackupPlace(plan); err != nil {
-			return err
-		}
-	}
-	switch {
-	case errors.Is(err, media.ErrRefused), errors.Is(err, os.ErrPermission), errors.Is(err, syscall.ENOTDIR):
-		return &Fault{[]string{"backup-to"}, fmt.Sprintf("%s: %v", plan.To, err)}
-	case err != nil:
-		c.Log.Warn("cannot reach the destination of backups", "to", plan.To, "err", err)
-	}
-	return nil
+	return settingError("backup-to: "+plan.To, err)
 }

@@ -53,7 +53,11 @@ func (n *Node) openCluster() error {
 	}
 	n.checks.Add(n.agent.NameProblem)
 	n.cfg.addClusterWarnings(&n.warnings, n.agent.View)
-	return n.credentials.connect(&n.cfg, n.dir, n.agent)
+	if err := n.credentials.connect(&n.cfg, n.dir, n.agent); err != nil {
+		return err
+	}
+	n.warn(n.agent.AdvertiseWarning())
+	return nil
 }
 
 // Joined returns a channel that is closed once the node has created or joined a

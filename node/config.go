@@ -148,6 +148,8 @@ type Config struct {
 	Settings SettingTable
 
 	logLevel slog.Level // the cluster's, if it sets one
+	files    *fileProbe
+	unusable map[string]error // by setting; see dropUnusableFiles
 }
 
 // DefaultConfig returns the defaults.
@@ -178,6 +180,7 @@ func DefaultConfig() Config {
 		Login:        Rate{PerSecond: auth.AccountsPerSecond, Burst: auth.AccountsBurst},
 		Session:      session.DefaultConfig(),
 		Log:          slog.New(slog.DiscardHandler),
+		files:        new(fileProbe),
 	}
 }
 

@@ -133,8 +133,10 @@ func (c *Config) checkAllowedRoles() error {
 func (c *credentials) connectWithOwnCA(cfg *Config, data *datadir.Dir, a *agent.Agent) error {
 	p, dir, log := cfg.Place, enroll.In(cfg.Data), cfg.Log.With("part", "enroll")
 	at := cfg.addressesToRemember()
-	if last, _ := dir.Addresses(); last.Advertise != "" && p.Advertise == "" { // Look reports the error
-		log.Warn("the node no longer advertises the address of its last start; if other nodes need that, set advertise", "last", last.Advertise)
+	last, _ := dir.Addresses() // Look reports the error
+	if hasOtherPeer := last.Peer != "" && last.Peer != p.Peer; last.Gossip == p.Gossip && (hasOtherPeer || last.Advertise != "" && p.Advertise == "") {
+		log.Warn("the node no longer uses the peer or advertise of its last start; if other nodes need them, give them at each start",
+			"peer", last.Peer, "advertise", last.Advertise)
 	}
 	switch v := a.View(); {
 	case p.Init != "" && (v == nil || len(v.Members) == 1):

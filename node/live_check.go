@@ -110,7 +110,23 @@ func (v *live) Check(values map[string]string) string {
 			return err.Error()
 		}
 	}
+	if len(values) > 0 && c.Backup.To != was.Backup.To { // only then, because the loop would wait for a mount that hangs
+		if err := c.tryBackupPlace(); err != nil {
+			return err.Error()
+		}
+	}
 	return ""
+}
+
+func (c *liveConfig) tryBackupPlace() error {
+	if c.inUse().Backup.To == "" {
+		return nil
+	}
+	plan, err := c.withoutPipes().backupPlan()
+	if err != nil {
+		return nil //nolint:nilerr // tryFiles has judged that
+	}
+	return c.checkBackupPlace(plan)
 }
 
 // tryFiles reads the files of the features that are on. It calls no other service.
@@ -124,10 +140,8 @@ func (c *liveConfig) tryFiles() error {
 		}
 	}
 	if used.Backup.To != "" && !c.lacks.Stops("backup-to") {
-		plan, err := c.withoutPipes().backupPlan()
-		if errs = append(errs, err); err == nil {
-			errs = append(errs, c.checkBackupPlace(plan))
-		}
+		_, err := c.withoutPipes().backupPlan()
+		errs = append(errs, err)
 	}
 	_, err := used.Push.senders()
 	return errors.Join(append(errs, err, used.checkServiceFiles())...)

@@ -103,7 +103,9 @@ func overlay(own Config, from sources) *liveConfig {
 		taken: map[string]string{}, origins: map[string]string{}, applied: map[string]string{}, problems: map[string]string{},
 	}
 	maps.Copy(c.applied, stored.GetValues())
-	c.lacks = service.Lacks(own.Place.serviceRoles(), c.stated, c.inForce)
+	usable := maps.Clone(c.stated)
+	maps.DeleteFunc(usable, func(name, _ string) bool { return own.unusable[name] != nil })
+	c.lacks = service.Lacks(own.Place.serviceRoles(), usable, c.inForce)
 
 	if c.inherit(); stored.GetDrill() {
 		c.turnOffCalls()

@@ -81,6 +81,7 @@ func (n *Node) openMedia() error {
 		SweepEvery:     atMostTimeToLive(c.SweepEvery), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
 	})
 	n.disk.media = n.media
+	n.checks.Add(n.bucket.failure.Load)
 	n.openBackups()
 	n.agent.SetMedia(n.media)
 	return nil

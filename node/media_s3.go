@@ -7,8 +7,10 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/rookery-im/rookery/cluster/media"
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
@@ -42,7 +44,10 @@ func (c S3Config) check(check func(ok bool, settings, problem string, args ...an
 }
 
 // mediaBucket holds the bucket of media-store, or nil.
-type mediaBucket struct{ atomic.Pointer[media.Bucket] }
+type mediaBucket struct {
+	atomic.Pointer[media.Bucket]
+	failure atomic.Pointer[status.Problem] // until the bucket has first answered
+}
 
 // build replaces the bucket. Without one, files go to the data nodes, which move them there when they can.
 func (b *mediaBucket) build(c *liveConfig) (err error) {
@@ -66,15 +71,33 @@ func (c S3Config) bucket() (*media.Bucket, error) {
 	return bucket, settingError("media-s3-endpoint, media-s3-style", err)
 }
 
-// probeBucket fails if S3 refuses the settings, but not if S3 is down, because messages do not need it.
 func (c *Config) probeBucket(bucket *media.Bucket) error {
-	s3 := c.Media.S3
-	if err := bucket.Check(context.Background()); errors.Is(err, media.ErrRefused) {
-		return fmt.Errorf("media-store: %s at %s: %w", s3.URL, s3.Endpoint, err)
-	} else if err != nil {
-		c.Log.Warn("cannot reach the bucket; media is unavailable until it answers", "store", s3.URL, "endpoint", s3.Endpoint, "err", err)
+	return settingError(c.Media.S3.describe(), bucket.Check(context.Background()))
+}
+
+func (c S3Config) describe() string { return fmt.Sprintf("media-store: %s at %s", c.URL, c.Endpoint) }
+
+// watch tries each new bucket until it answers, and reports it meanwhile.
+func (b *mediaBucket) watch(ctx context.Context, settings *live) {
+	var working *media.Bucket
+	for wait := time.Duration(0); pause(ctx, wait); wait = retryMissingEvery {
+		c := settings.Load()
+		bucket := b.inForce(c)
+		var err error
+		if bucket != nil && bucket != working {
+			err = settingError(c.Media.S3.describe(), bucket.Check(ctx))
+		}
+		if err == nil || ctx.Err() != nil {
+			working = bucket
+			b.failure.Store(nil)
+			continue
+		}
+
+		problem := &status.Problem{Kind: "media-store", Cause: fmt.Sprintf("it cannot use its bucket (%v)", err), Next: "Fix that cause; the node keeps trying."}
+		if b.failure.Swap(problem) == nil {
+			c.Log.Warn("cannot reach the bucket; media is unavailable until it answers", "err", err)
+		}
 	}
-	return nil
 }
 
 // inForce returns no bucket before the first view, which may tell of a drill.

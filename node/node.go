@@ -40,10 +40,11 @@ import (
 // Node is a running node.
 type Node struct {
 	// Immutable after Start.
-	cfg      Config
-	registry *prometheus.Registry
-	meter    *status.Meter
-	clock    *clock.Clock
+	cfg       Config
+	isRestart bool // see Config.hasRun
+	registry  *prometheus.Registry
+	meter     *status.Meter
+	clock     *clock.Clock
 
 	loops      loopSet
 	first      *loop
@@ -125,10 +126,19 @@ func Start(cfg Config) (*Node, error) {
 	if err := cfg.Look(); err != nil {
 		return nil, err
 	}
+	isRestart := cfg.hasRun()
+	if isRestart {
+		cfg.dropUnusableFiles()
+	}
+	for _, err := range cfg.unusable {
+		cfg.Log.Error("starting without a file; the feature that needs it does not work", "err", err)
+	}
+	cfg.logPipes()
+
 	cfg.PublicURL = conns.CompleteURL(cfg.PublicURL)
 	cfg.Place = cfg.Place.resolved(cfg.Data)
 	n := &Node{
-		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
+		cfg: cfg, isRestart: isRestart, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
 		stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	n.cfg.Log = slog.New(leveled{cfg.Log.Handler(), &n.live.level})
@@ -137,6 +147,7 @@ func Start(cfg Config) (*Node, error) {
 	if err := n.open(); err != nil {
 		return nil, errors.Join(err, n.close())
 	}
+	n.cfg.describeRun(n.dir)
 	go n.run()
 	for _, serve := range []func() error{n.serveMetrics, n.serve} {
 		if err := serve(); err != nil {
@@ -267,6 +278,7 @@ func (n *Node) serve() error {
 	for _, l := range n.loops {
 		n.running.Go(func() { l.sessions.RunTokenWorker(ctx) })
 	}
+	n.running.Go(func() { n.bucket.watch(ctx, &n.live) })
 	n.running.Go(func() { n.users.Run(ctx) })
 	n.running.Go(func() { n.audit.Run(ctx) })
 	n.running.Go(func() { n.memberAudit.run(ctx, n.audit) })

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,33 +13,29 @@ import (
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
-// Look checks the configuration against this machine: its files must be readable,
-// and the certificate must match the data directory. It creates nothing and opens no
-// socket.
+// Look checks the configuration against this machine: its files must be readable, and the certificate
+// must match the data directory. A node that has run before may lack the file of a feature. Look creates
+// nothing and opens no socket.
 func (c Config) Look() error {
 	var errs []error
 	fault := func(settings, problem string, args ...any) {
 		errs = append(errs, &Fault{strings.Split(settings, ","), fmt.Sprintf(problem, args...)})
 	}
-	files := map[string]string{
-		"tls-cert": c.TLSCert, "tls-key": c.TLSKey,
-		"cluster-key": c.Place.Key, "node-cert": c.Place.Cert, "node-key": c.Place.CertKey, "node-ca": c.Place.CA, "cluster-secret-file": c.Place.SecretFile,
-		"admin-token-file": c.AdminLock.TokenFile, "admin-tls-cert": c.AdminLock.TLSCert, "admin-tls-key": c.AdminLock.TLSKey,
+	if c.hasRun() {
+		c.dropUnusableFiles()
 	}
-	for setting := range c.serviceFiles() {
-		files[setting] = c.filePath(setting)
-	}
+	files := c.namedFiles()
 	for _, setting := range slices.Sorted(maps.Keys(files)) {
-		if err := readable(files[setting]); err != nil {
+		if err := c.files.readable(files[setting]); err != nil {
 			fault(setting, "%v", err)
 		}
 	}
 	if len(errs) == 0 {
-		if err := errors.Join(c.Push.checkKeyFiles(), c.AdminLock.look()); err != nil {
+		if err := errors.Join(c.Push.checkKeyFiles(c.files), c.AdminLock.look(c.files)); err != nil {
 			errs = append(errs, err)
 		}
 	}
-	if info, err := os.Stat(c.Place.SecretFile); len(errs) == 0 && err == nil && info.Mode().IsRegular() {
+	if len(errs) == 0 && c.files.isRegular(c.Place.SecretFile) {
 		if _, err := certs.ReadSecret(c.Place.SecretFile); err != nil {
 			fault("cluster-secret-file", "%v", err)
 		}
@@ -58,7 +53,7 @@ func (c Config) Look() error {
 		fault("roles,join", "%s is for the first node of a cluster, which needs the role %s; to join an existing cluster, set join or join-token", c.Data, control.RoleData)
 	}
 	p := c.Place
-	if info, err := os.Stat(p.Key); err == nil && !info.Mode().IsRegular() {
+	if p.Key != "" && errors.Is(c.files.tryOpen(p.Key), errPipe) {
 		p.Key = ""
 	}
 	if len(errs) == 0 && !p.addresses().Standalone() {
@@ -71,26 +66,9 @@ func (c Config) Look() error {
 	return errors.Join(errs...)
 }
 
-// readable returns why a file cannot be read. An empty name is no error.
-func readable(file string) error {
-	if file == "" {
-		return nil
-	}
-	info, err := os.Stat(file)
-	switch {
-	case err != nil:
-		return err
-	case info.IsDir():
-		return fmt.Errorf("%s is a folder, not a file", file)
-	case !info.Mode().IsRegular():
-		return nil // a pipe can be read only once, so leave it to Start
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return err
-	}
-	return f.Close()
-}
+// hasRun reports whether a start has succeeded in the data directory. A first start refuses whatever does
+// not work, because that is most likely a mistake. A later one needs only what a running node needs.
+func (c *Config) hasRun() bool { return datadir.HasView(c.Data) }
 
 // checkCertificate returns a fault if the certificate belongs to another node or
 // cluster.

@@ -66,9 +66,9 @@ func validContact(contact string) bool {
 }
 
 // checkKeyFiles parses the key files that can be read again. It leaves pipes to Start.
-func (c PushConfig) checkKeyFiles() error {
+func (c PushConfig) checkKeyFiles(files *fileProbe) error {
 	for _, file := range []*string{&c.APNsKeyFile, &c.FCMCredentialsFile} {
-		if !isRegular(*file) {
+		if !files.isRegular(*file) {
 			*file = ""
 		}
 	}

@@ -1,189 +1,172 @@
 package node
 
 import (
-	"context"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"strconv"
+	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
-	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/certs"
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/enroll"
 	"github.com/rookery-im/rookery/internal/plaintext"
-	"github.com/rookery-im/rookery/internal/signing"
 	"github.com/rookery-im/rookery/persistence/datadir"
-	"github.com/rookery-im/rookery/transport/auth/keyset"
+	"github.com/rookery-im/rookery/persistence/store"
 )
 
-// CheckStart finds what would end a start although Validate and Look pass. It parses the files, except pipes.
-// If a node has used the data directory, it also tries the hosts to listen on, the bucket and the
-// destination of backups. It changes nothing, so that node may be running.
+// CheckStart finds what would end a start or a feature although Validate and Look pass. It parses the files,
+// except pipes. If a node has used the data directory, it compares the settings with that node's cluster, and
+// tries the addresses and services that have changed since it started. That node may be running.
 func (c Config) CheckStart() error {
-	errs := []error{c.checkServiceFiles()}
-	if isRegular(c.TLSCert) && isRegular(c.TLSKey) {
-		_, err := plaintext.KeyPair(c.TLSCert, c.TLSKey)
-		errs = append(errs, settingError("tls-cert, tls-key", err))
-	}
-	if at, err := datadir.ReadIdentity(c.Data); err != nil || !at.Begun {
-		return errors.Join(errs...) // the configuration may be for another machine
-	}
-
-	for _, a := range c.listenAddresses() {
-		errs = append(errs, settingError(a.setting, tryHost(a.address)))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	c.Place = c.Place.resolved(c.Data)
-	return errors.Join(c.checkAllowedRoles(), c.tryBucket(), c.tryBackups())
+	service, _ := strconv.Atoi(os.Getenv("MAINPID")) // systemd sets it for the commands of a reload
+	return c.checkStart(service)
 }
 
-// CheckRestart is CheckStart for the configuration that is to replace the node's. It adds what only the running node knows.
+// CheckRestart is CheckStart for the configuration that is to replace the node's.
 func (n *Node) CheckRestart(next Config) error {
-	if err := next.CheckStart(); err != nil {
-		return err
-	}
 	if filepath.Clean(next.Data) != filepath.Clean(n.cfg.Data) {
-		return fmt.Errorf("data: the node's data is in %s, not in %s; stop the node to move it", n.cfg.Data, next.Data)
+		return errOtherData(next.Data)
 	}
-	if token, err := enroll.ParseToken(next.Place.JoinToken); err == nil && !enroll.In(next.Data).JoinedWith(token) {
-		return errors.New("join-token: the node has not joined with this token; leave it out")
-	}
-	view := n.agent.View()
-	self, isMember := view.Node(n.dir.Node())
-	needsGossip := isMember && len(view.Members) > 1 && !agent.IsLoopback(self.Gossip)
-	if needsGossip && next.Place.resolved(next.Data).addresses().Standalone() {
-		return settingError("gossip", agent.ErrNoGossipAddress)
-	}
-	return n.cfg.tryNewPorts(next)
+	return next.checkStart(os.Getpid())
 }
 
-type listenAddress struct{ setting, address string }
-
-func (c Config) listenAddresses() []listenAddress {
-	p := c.Place.resolved(c.Data)
-	return []listenAddress{{"listen", c.Listen}, {"admin", c.Admin}, {"metrics-listen", c.MetricsListen}, {"gossip", p.Gossip}, {"peer", p.Peer}}
+func errOtherData(data string) error {
+	return fmt.Errorf("data: the running node does not use %s; stop the node to move its data", data)
 }
 
-// tryNewPorts listens on each port of next that the node with this configuration does not hold.
-func (c Config) tryNewPorts(next Config) error {
-	held := map[string]bool{}
-	for _, a := range c.listenAddresses() {
-		_, port, _ := net.SplitHostPort(a.address) // a socket file has none
-		held[port] = true
-	}
-
-	var errs []error
-	usedBy := map[string]string{}
-	for _, a := range next.listenAddresses() {
-		switch _, port, _ := net.SplitHostPort(a.address); {
-		case port == "" || port == "0":
-		case usedBy[a.address] != "":
-			errs = append(errs, fmt.Errorf("%s, %s: both are %s", usedBy[a.address], a.setting, a.address))
-		case !held[port]:
-			errs = append(errs, settingError(a.setting, tryListen(a.address)))
-		}
-		usedBy[a.address] = a.setting
-	}
-	return errors.Join(errs...)
+// run describes a running node. It is in the data directory, so that every process checks alike.
+type run struct {
+	Process int `json:"process"`
+	// Addresses are where it listens, and Digests stand for the other settings that a check tries.
+	Addresses map[string]string `json:"addresses"`
+	Digests   map[string]string `json:"digests"`
 }
 
-// tryHost checks that an address belongs to this machine, or that the folder of a socket file exists.
-func tryHost(address string) error {
-	if address == "" {
+func (c *Config) run() run {
+	var secret []byte
+	if c.files.isRegular(c.Place.SecretFile) {
+		read, _ := certs.ReadSecret(c.Place.SecretFile) // Look reports the error
+		secret = cmp.Or(read, &certs.Secret{}).GossipKey
+	} else if c.files.isRegular(c.Place.Key) {
+		secret, _ = readKey(c.Place.Key)
+	}
+
+	r := run{Process: os.Getpid(), Addresses: c.listenAddresses(), Digests: map[string]string{}}
+	for name, value := range map[string]any{
+		"advertise": c.Place.Advertise, "disk-reserve": c.DiskReserve, "cluster-key": secret,
+		"issuer-keys": c.Issuer.Keys, "issuer": c.Issuer.Name + c.Web.ClientID,
+		"before-send-url": c.BeforeSend.URL, "webhook-url": c.Events.URL, "registration-webhook": c.Webhook.URL,
+		"media-store": c.Media.S3.describe(), "backup-to": absoluteLocation(c.Backup.To) + c.Backup.S3.Endpoint,
+	} {
+		r.Digests[name] = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, value)))
+	}
+	return r
+}
+
+func (c *Config) describeRun(dir *datadir.Dir) {
+	description, _ := json.Marshal(c.run()) // strings always marshal
+	if err := dir.SetRunning(description); err != nil {
+		c.Log.Warn("cannot describe this run, so the check before a reload does not know what has changed", "err", err)
+	}
+}
+
+// startCheck compares a configuration with what the data directory tells of its node.
+type startCheck struct {
+	own       *Config
+	inForce   *liveConfig
+	last      run // zero if the node does not run
+	next      run
+	isService bool // this process has the node's rights
+
+	view *control.View // may be nil
+	self control.Member
+}
+
+// changed reports whether a setting differs from that of the running node.
+func (s startCheck) changed(setting string) bool {
+	return s.last.Digests[setting] != "" && s.last.Digests[setting] != s.next.Digests[setting]
+}
+
+// checkStart is for a restart of the given process, which is 0 if that is unknown.
+func (c Config) checkStart(process int) error {
+	if err := errors.Join(c.checkServiceFiles(), c.checkClientCertificate()); err != nil {
+		return err
+	}
+
+	c.Place = c.Place.resolved(c.Data)
+	s := startCheck{own: &c, next: c.run(), isService: process != 0}
+	at, _ := datadir.ReadIdentity(c.Data) // Start reports the error with more detail
+	dir := datadir.ReadOutside(c.Data)
+	isDescribed := json.Unmarshal(dir.Running, &s.last) == nil // an older version describes no run
+	if process != 0 && s.last.Process != process && (isDescribed || !at.Begun) {
+		return errOtherData(c.Data)
+	}
+	if !at.Begun {
+		return nil // the configuration may be for another machine
+	}
+
+	if view, err := control.Decode(dir.View); err == nil && dir.View != nil {
+		s.view = view
+	}
+	s.self, _ = s.view.Node(at.Node)
+	settings := &live{own: &c, self: control.Member{Node: at.Node, Roles: c.Place.Roles, Limits: c.ownLimits(), Stated: c.statements()}}
+	s.inForce = settings.configuration(s.view, s.view.Settings())
+	return errors.Join(s.checkMembership(), s.checkDisk(dir.Stores), s.tryAddresses(), s.tryServices())
+}
+
+func (c Config) checkClientCertificate() error {
+	if !c.files.isRegular(c.TLSCert) || !c.files.isRegular(c.TLSKey) {
 		return nil
 	}
-	if strings.Contains(address, "/") {
-		_, err := os.Stat(filepath.Dir(address))
-		return err
+	pair, err := plaintext.KeyPair(c.TLSCert, c.TLSKey)
+	if err == nil && time.Now().After(pair.Leaf.NotAfter) {
+		err = fmt.Errorf("%s expired at %s", c.TLSCert, pair.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return err
-	}
-	return tryListen(net.JoinHostPort(host, "0"))
+	return settingError("tls-cert, tls-key", err)
 }
 
-func tryListen(address string) error {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return err
+// checkMembership finds the settings with which the node would lose its cluster, or the cluster its service.
+func (s startCheck) checkMembership() error {
+	p := s.own.Place
+	errs := []error{s.own.checkAllowedRoles()}
+	if token, err := enroll.ParseToken(p.JoinToken); err == nil && !enroll.In(s.own.Data).JoinedWith(token) {
+		errs = append(errs, errors.New("join-token: the node has not joined with this token; leave it out"))
 	}
-	return l.Close()
-}
+	if s.self.Node == "" {
+		return errors.Join(errs...)
+	}
 
-func (c Config) tryBucket() error {
-	if c.Media.S3.URL == "" || c.hasPipe() {
-		return nil
+	others := slices.DeleteFunc(slices.Clone(s.view.Members), func(m control.Member) bool { return m.Node == s.self.Node })
+	if len(others) > 0 && !agent.IsLoopback(s.self.Gossip) && p.addresses().Standalone() {
+		errs = append(errs, settingError("gossip", agent.ErrNoGossipAddress))
 	}
-	bucket, err := c.Media.withDefaults().S3.bucket()
-	if err != nil {
-		return err
+	if len(others) > 0 && s.changed("cluster-key") {
+		errs = append(errs, errors.New("cluster-secret-file, cluster-key: the running node has another secret, so it would lose the other nodes; stop all nodes to change it"))
 	}
-	defer bucket.Close()
-	return c.probeBucket(bucket)
-}
-
-func (c Config) tryBackups() error {
-	if c.Backup.To == "" || !c.Place.isDataNode() || c.hasPipe() {
-		return nil
-	}
-	plan, err := c.backupSchedule()
-	if err != nil {
-		return err
-	}
-	return c.probeBackups(plan)
-}
-
-// checkServiceFiles parses the service's files that Look only opens.
-func (c Config) checkServiceFiles() error {
-	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(c.serviceFiles())) {
-		if path := c.filePath(name); isRegular(path) {
-			errs = append(errs, c.parseServiceFile(name, path))
+	for _, role := range s.self.Roles {
+		isLast := !slices.ContainsFunc(others, func(m control.Member) bool { return m.Has(role) })
+		if isLast && !slices.Contains(p.Roles, role) {
+			errs = append(errs, fmt.Errorf("roles: no other node has the role %s; add one first", role))
 		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, s.inForce.refusesClients())...)
 }
 
-func (c Config) parseServiceFile(name, path string) (err error) {
-	switch name {
-	case "push-apns-key-file", "push-fcm-credentials-file": // Look parses these
-	case "webhook-secret-file", "registration-webhook-secret-file":
-		_, err = signing.Read(path)
-		err = settingError(name, err)
-	case "issuer-keys":
-		_, err = keyset.New(context.Background(), keyset.Config{From: path})
-		err = settingError(name, err)
-	case "web-app-icon":
-		_, err = readIcon(path)
-		err = settingError(name, err)
-	case "issuer-client-secret-file":
-		_, err = c.Web.clientSecret()
-	case "backup-key-file":
-		_, _, err = (&backup.Options{KeyFile: &path, Prefix: "backup-"}).Resolve(".")
-	default:
-		_, err = readCredential(name, path)
+func (s startCheck) checkDisk(stores []string) error {
+	if free, err := store.FreeBytes(s.own.Data); err == nil && s.changed("disk-reserve") && free < s.own.DiskReserve {
+		return fmt.Errorf("disk-reserve: only %d MiB are free, so checkpoints would stop", free>>20)
 	}
-	return err
-}
-
-// hasPipe reports whether one of the service's files can be read only once.
-func (c Config) hasPipe() bool {
-	for name := range c.serviceFiles() {
-		if path := c.filePath(name); path != "" && !isRegular(path) {
-			return true
+	for _, dir := range stores {
+		if err := store.CheckSpaceToOpen(dir); errors.Is(err, store.ErrNoSpace) {
+			return settingError("data", err)
 		}
 	}
-	return false
-}
-
-func isRegular(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular()
+	return nil
 }

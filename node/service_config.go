@@ -80,7 +80,7 @@ func (c *Config) filePath(name string) string {
 func (c *Config) serviceValue(name string) string {
 	value := c.ServiceField(name)
 	switch {
-	case c.filePath(name) != "":
+	case c.filePath(name) != "", c.unusable[name] != nil:
 		return service.File
 	case name == retention.QuotaSetting && c.HistoryQuota == 0:
 		value = int64(math.MaxInt64)

@@ -103,8 +103,15 @@ func (c *liveConfig) refusesClients() error {
 
 func (v *live) lackProblems() (found []status.Problem) {
 	c := v.Load()
+	for _, name := range slices.Sorted(maps.Keys(c.unusable)) {
+		found = append(found, status.Problem{
+			Kind:  "missing-file",
+			Cause: fmt.Sprintf("it has started without a file (%v), so the work that needs it waits or is left to other nodes", c.unusable[name]),
+			Next:  "Repair the file, and restart the node.",
+		})
+	}
 	for _, need := range c.lacks {
-		if c.problems[need.For] == "" {
+		if c.problems[need.For] == "" && c.unusable[need.File] == nil {
 			found = append(found, status.Problem{
 				Kind:  "missing-file",
 				Cause: fmt.Sprintf("it lacks %v, so that work waits or is left to other nodes", need),

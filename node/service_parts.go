@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -8,7 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 
+	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/service"
 )
@@ -47,22 +50,32 @@ func (n *Node) openServiceParts() error {
 
 	c := n.live.Load()
 	for _, p := range n.parts {
-		if err := p.follow(c); err != nil && !p.inherits(c) {
+		if err := p.follow(c); err != nil && !p.inherits(c) && len(c.unusable) == 0 {
 			return err
 		}
 	}
 	return n.probeDestinations(c)
 }
 
-// probeDestinations refuses a wrong bucket or directory in the node's own settings.
+// probeDestinations refuses a wrong bucket or directory in the node's own settings. A restart does not
+// try them, because messages do not need them. The status reports those that fail.
 func (n *Node) probeDestinations(c *liveConfig) error {
-	if bucket := n.bucket.Load(); bucket != nil && n.cfg.Media.S3.URL != "" && c.applied["media-store"] == "" {
-		if err := c.probeBucket(bucket); err != nil {
-			return err
+	var errs []error
+	if bucket := n.bucket.Load(); !n.isRestart && bucket != nil && n.cfg.Media.S3.URL != "" && c.applied["media-store"] == "" {
+		errs = append(errs, ifRefused(c.probeBucket(bucket)))
+	}
+	if plan := n.schedule.plan; plan != nil && n.cfg.Backup.To != "" && c.applied["backup-to"] == "" {
+		if errs = append(errs, c.checkBackupPlace(plan)); !n.isRestart {
+			errs = append(errs, ifRefused(probeBackups(plan)))
 		}
 	}
-	if n.schedule.plan != nil && n.cfg.Backup.To != "" && c.applied["backup-to"] == "" {
-		return c.probeBackups(n.schedule.plan)
+	return errors.Join(errs...)
+}
+
+// ifRefused returns the error of a destination that refuses the settings, and nil for one that is down or full.
+func ifRefused(err error) error {
+	if errors.Is(err, media.ErrRefused) || errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+		return err
 	}
 	return nil
 }
@@ -92,11 +105,14 @@ func (p *servicePart) follow(c *liveConfig) error {
 	return err
 }
 
-// withoutPipes makes the files that are pipes read as empty. Opening one could stop the loop for good.
+// withoutPipes makes the files that are pipes, or that hang, read as empty. Opening one could stop the loop for good.
 func (c *liveConfig) withoutPipes() *liveConfig {
 	safe := *c
 	for _, path := range safe.serviceFiles() {
-		if info, err := os.Stat(*path); err == nil && !info.Mode().IsRegular() {
+		if *path == "" {
+			continue
+		}
+		if err := c.files.tryOpen(*path); errors.Is(err, errPipe) || errors.Is(err, errHangs) {
 			*path = os.DevNull
 		}
 	}

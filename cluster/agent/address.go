@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -120,4 +121,21 @@ func listenForPeers(listen func(network, address string) (net.Listener, error), 
 	}
 	defer func() { _ = l.Close() }()
 	return listen("tcp", peer)
+}
+
+// CheckAdvertise fails if the advertised name gives no address that other nodes could use.
+func (a Addresses) CheckAdvertise() error {
+	_, _, _, err := a.resolve()
+	return err
+}
+
+// AdvertiseWarning reports that the node has started without DNS. Call it after Connect.
+func (a *Agent) AdvertiseWarning() *status.Problem {
+	if a.network.unresolved == nil {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "advertise", Cause: fmt.Sprintf("it advertises its last address, %s, because the name did not resolve at its start (%v)", a.Host(), a.network.unresolved),
+		Next: "Check the name, and restart the node if its address has changed.",
+	}
 }

@@ -50,12 +50,13 @@ type network struct {
 	linkMetrics *peer.Metrics
 
 	// Set by connect. A standalone node has no gossip and no listener.
-	host     string // the IP address at which other nodes reach this one
-	peerHost string // the same for links, which may listen on another
-	tls      *TLS
-	keys     memberKeys
-	gossip   *membership.Membership
-	listener net.Listener
+	host       string // the IP address at which other nodes reach this one
+	peerHost   string // the same for links, which may listen on another
+	unresolved error  // why host is that of the last run
+	tls        *TLS
+	keys       memberKeys
+	gossip     *membership.Membership
+	listener   net.Listener
 
 	// Owned by the loop.
 	links        *peer.Links
@@ -217,12 +218,19 @@ func (n *network) alive() map[string]bool {
 	return alive
 }
 
-// resolveAddresses waits for the advertised name if nodes are started unattended.
+// resolveAddresses waits for the advertised name if nodes are started unattended, because their addresses
+// change at each start. Any other member does without DNS, and keeps its last address.
 func (n *network) resolveAddresses() (gossip, peer, host string, err error) {
 	for {
 		gossip, peer, host, err = n.cfg.Addresses.resolve()
 		var dns *net.DNSError
-		if n.cfg.Expect == 0 || !errors.As(err, &dns) || time.Since(n.views.start) > advertiseWait {
+		isUnresolved := errors.As(err, &dns)
+		if last, _ := n.views.latest().Node(n.node); isUnresolved && n.cfg.Expect == 0 && last.Gossip != "" {
+			n.unresolved = err
+			host, _ = SplitHost(last.Gossip)
+			return gossip, peer, host, nil
+		}
+		if n.cfg.Expect == 0 || !isUnresolved || time.Since(n.views.start) > advertiseWait {
 			return gossip, peer, host, err
 		}
 		n.log.Info("waiting for the advertised name to resolve", "err", err)

@@ -70,7 +70,10 @@ func ParseLocation(location string) (dir string, err error) {
 		return "", err
 	}
 	first, _, _ := strings.Cut(filepath.ToSlash(dir), "/")
-	if _, err := os.Lstat(first); err != nil && notPath.MatchString(first) {
+	if !notPath.MatchString(first) {
+		return dir, nil
+	}
+	if _, err := os.Lstat(first); err != nil {
 		return "", errors.New("this looks like an option, another user's home or another machine; give a full path, or begin a relative one with ./")
 	}
 	return dir, nil

@@ -27,6 +27,8 @@ const (
 	takeOverAfter = 10 * time.Second
 	retryAfter    = 5 * time.Minute
 	pollEvery     = 5 * time.Second
+	// firstLook is how long a directory may be silent at the start before the status says so.
+	firstLook = 5 * time.Second
 )
 
 var errLeaseLost = errors.New("the node has lost contact with the cluster during the backup")
@@ -76,6 +78,7 @@ type scheduler struct {
 	hidden   map[string]bool // see series
 	last     lastRun
 	tried    bool      // since the node started, or its disk came back
+	looked   bool      // watchDisk has run
 	diskErr  string    // why the directory cannot take a backup now
 	dueSince time.Time // zero unless last has been seen to need a successor
 }
@@ -100,12 +103,21 @@ func (s *scheduler) run() {
 
 // watchDisk notices a missing disk before a backup is due, and on the nodes whose turn it is not.
 func (s *scheduler) watchDisk() {
-	was, err := s.diskErr, s.plan.Disk.check(s.ctx)
+	ctx := s.ctx
+	if !s.looked {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, firstLook, errors.New("its file system does not respond"))
+		defer cancel()
+	}
+	s.looked = true
+
+	was, err := s.diskErr, s.plan.Disk.check(ctx)
 	switch {
 	case s.ctx.Err() != nil:
 	case err != nil:
 		if s.diskErr = brief(fmt.Errorf("%s: %w", s.plan.To, err)); s.diskErr != was {
 			s.cfg.Log.Error("scheduled backups cannot be stored", "err", s.diskErr)
+			s.publish(nil) // the next step may wait for that disk
 		}
 	case was != "":
 		s.diskErr, s.tried = "", false

@@ -13,27 +13,31 @@ import (
 )
 
 const configHelp = `Check the configuration and print it as YAML, with the source of each value.
-It takes the flags of rookery serve and starts nothing.
+It takes the flags of rookery serve and starts nothing. If a node runs in the data
+directory, it also tries the addresses and services that have changed since its start.
 
 Usage:
   rookery config [flags]
 `
 
 // config prints the configuration that serve would run with.
-func config(_ context.Context, args []string, std streams) error {
+func config(ctx context.Context, args []string, std streams) error {
 	defaults := settings.Switch{Name: "defaults", Doc: "Print a starter file with every setting at its default, commented out."}
 	secrets := settings.Switch{Name: "show-secrets", Doc: "Print whole URLs, with their secrets, in a terminal too."}
 	environ := os.Environ()
 	if slices.Contains(args, "--"+defaults.Name) {
 		environ = nil // the environment must not affect the defaults
 	}
-	e, err := settings.Load(args, environ, defaults, secrets)
+	e, err := unlessInterrupted(ctx, 0, func() (*settings.Effective, error) {
+		e, err := settings.Load(args, environ, defaults, secrets)
+		if err == nil && !e.Switch(defaults.Name) {
+			err = nodeConfig(e).CheckStart()
+		}
+		return e, err
+	})
 	if errors.Is(err, flag.ErrHelp) {
 		settings.WriteHelp(std.out, configHelp, defaults, secrets)
 		return nil
-	}
-	if err == nil && !e.Switch(defaults.Name) {
-		err = e.Config.Node.CheckStart()
 	}
 	if err != nil {
 		return &usageError{err}

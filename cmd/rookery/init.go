@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 
-	"github.com/rookery-im/rookery/internal/version"
 	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/node/settings"
 )
@@ -41,15 +40,15 @@ func initCluster(ctx context.Context, args []string, std streams) error {
 	if e, err = settings.Load(slices.Concat([]string{"--init-cluster=127.0.0.1"}, args), os.Environ()); err != nil {
 		return &usageError{err}
 	}
-	cfg, defaults := e.Config.Node, node.DefaultConfig()
+	cfg, defaults := nodeConfig(e), node.DefaultConfig()
 	if cfg.Place.Gossip == "" {
 		return &usageError{errors.New("set gossip to this machine's address, such as 10.0.0.1:7946")}
 	}
-	cfg.Version, cfg.Settings, cfg.Log = version.String(), e, logger(std.err, e.Config)
+	cfg.Log = logger(std.err, e.Config)
 	// It takes no clients, and may lack the service's right to low ports.
 	cfg.Listen, cfg.ACME, cfg.Backup = "127.0.0.1:0", defaults.ACME, defaults.Backup
 	keepPrivate()
-	n, err := node.Start(cfg)
+	n, err := startNode(ctx, cfg)
 	if err != nil {
 		return err
 	}

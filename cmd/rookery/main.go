@@ -47,7 +47,7 @@ type runFunc func(ctx context.Context, args []string, std streams) error
 func commands() []command {
 	return []command{
 		{"serve", "[flags]", "run a node (rookery serve --help lists the flags)", serve},
-		{"init", "--gossip ADDR [flags]", "create a cluster that other nodes join with tokens", initCluster},
+		{"init", "--gossip ADDR [flags]", "create a cluster that other nodes join with tokens", interruptible(initCluster)},
 		{"chat", "[flags]", "chat in this terminal", func(ctx context.Context, args []string, std streams) error {
 			return runChat(ctx, args, std.in, std.out, std.err)
 		}},

@@ -20,7 +20,7 @@ import (
 )
 
 const serveHelp = `Run a node. SIGTERM, SIGINT or SIGHUP shuts it down gracefully.
-Outside a terminal, it ignores SIGHUP while its settings or their files have a fault.
+Outside a terminal, it ignores SIGHUP while rookery config finds a fault in its settings.
 
 Usage:
   rookery serve [flags]
@@ -63,7 +63,10 @@ const (
 )
 
 func runNode(ctx context.Context, args []string, std streams, kinds connectionKinds) error {
-	e, err := settings.LoadPartly(args, os.Environ())
+	e, err := unlessInterrupted(ctx, stopStartWithin, func() (*settings.Effective, error) { return settings.LoadPartly(args, os.Environ()) })
+	if errors.Is(err, errInterrupted) {
+		return nil
+	}
 	if errors.Is(err, flag.ErrHelp) {
 		settings.WriteHelp(std.out, serveHelp)
 		return nil
@@ -79,13 +82,25 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	return err
 }
 
+// nodeConfig returns the node's configuration, which knows the source of each value.
+func nodeConfig(e *settings.Effective) node.Config {
+	cfg := e.Config.Node
+	cfg.Version, cfg.Settings = version.String(), e
+	return cfg
+}
+
+// startNode gives up on a start after a signal. That is as safe as a crash, and the node has served nobody yet.
+func startNode(ctx context.Context, cfg node.Config) (*node.Node, error) {
+	return unlessInterrupted(ctx, stopStartWithin, func() (*node.Node, error) { return node.Start(cfg) })
+}
+
 // checkReload reads the settings anew, and returns why the node could not start with them.
 func checkReload(n *node.Node, args []string) error {
 	next, err := settings.Load(args, os.Environ())
 	if err != nil {
 		return err
 	}
-	return n.CheckRestart(next.Config.Node)
+	return n.CheckRestart(nodeConfig(next))
 }
 
 func runConfigured(ctx context.Context, e *settings.Effective, args []string, std streams, kinds connectionKinds) error {
@@ -94,8 +109,8 @@ func runConfigured(ctx context.Context, e *settings.Effective, args []string, st
 	isService, hasTerminal := underSystemd(), inTerminal() // a terminal can no longer be recognized once it has hung up
 	log := logger(std.err, e.Config)
 	followMemoryLimit(e, memlimit.FromCgroup, log)
-	cfg := e.Config.Node
-	cfg.Version, cfg.Settings, cfg.Log = version.String(), e, log
+	cfg := nodeConfig(e)
+	cfg.Log = log
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
 	for _, warning := range e.Warnings {
 		cfg.Log.Warn(warning)
@@ -118,7 +133,11 @@ func runConfigured(ctx context.Context, e *settings.Effective, args []string, st
 		cfg.Log.Warn("accepting simulated sockets; use this node only for benchmarks")
 	}
 	defer offloadHashing(&cfg)()
-	n, err := node.Start(cfg)
+	n, err := startNode(ctx, cfg)
+	if errors.Is(err, errInterrupted) {
+		cfg.Log.Info("shutting down before the start has finished")
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -17,23 +17,42 @@ import (
 // cleanUpWithin is how long an interrupted command may take to remove what it has begun.
 const cleanUpWithin = 15 * time.Second
 
-// interruptible lets a signal end a command that is stuck in the kernel, as on a pipe or a hung
-// mount. The command's goroutine then ends with the process.
+// stopStartWithin is how long a signal waits for a start, so that a quick one ends in order.
+const stopStartWithin = 2 * time.Second
+
+var errInterrupted = errors.New("interrupted while waiting for a file")
+
+// unlessInterrupted lets a signal end a call that is stuck in the kernel, as on a pipe or a hung
+// mount. The call's goroutine then ends with the process.
+func unlessInterrupted[T any](ctx context.Context, grace time.Duration, call func() (T, error)) (T, error) {
+	var result, zero T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = call()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return result, err
+	case <-time.After(grace):
+		return zero, errInterrupted
+	}
+}
+
+// interruptible is unlessInterrupted for a command that writes files.
 func interruptible(run runFunc) runFunc {
 	return func(ctx context.Context, args []string, std streams) error {
-		result := make(chan error, 1)
-		go func() { result <- run(ctx, args, std) }()
-		select {
-		case err := <-result:
-			return err
-		case <-ctx.Done():
+		_, err := unlessInterrupted(ctx, cleanUpWithin, func() (any, error) { return nil, run(ctx, args, std) })
+		if errors.Is(err, errInterrupted) {
+			return fmt.Errorf("%w; delete what the command has left", err)
 		}
-		select {
-		case err := <-result:
-			return err
-		case <-time.After(cleanUpWithin):
-			return errors.New("interrupted while waiting for a file; delete what the command has left")
-		}
+		return err
 	}
 }
 

@@ -35,6 +35,10 @@ var unexpanded = regexp.MustCompile(`^(~[\w.-]+[/\\]|\$\w+[/\\]|\$HOME$|\$\{\w+.
 // It refuses a path that starts with a variable. A path that exists as it is written stays as
 // it is, so that no one loses a data directory.
 func Path(path string) (string, error) {
+	// Any other path is not looked up, because its mount may hang.
+	if !strings.HasPrefix(path, "~") && !unexpanded.MatchString(path) {
+		return path, nil
+	}
 	if _, err := os.Lstat(path); err == nil {
 		return path, nil
 	}

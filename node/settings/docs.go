@@ -25,7 +25,7 @@ An empty value counts: 'ROOKERY_TLS_CERT=' overrides a certificate set in the fi
     rookery serve --help        # list the settings
 
 **Checking.** 'rookery config' takes the flags of 'rookery serve' and starts nothing. It makes
-[the check before a reload](status.md#the-check-before-a-reload), which reads the named files. It reports all errors in the settings at once, each with
+[the check before a reload](status.md#the-check-before-a-reload), which reads the named files and may call the named services. It reports all errors in the settings at once, each with
 its source, and exits with 2. An unknown name is an error, with a suggestion. So is an unknown 'ROOKERY_' variable, except
 'ROOKERY_BIN' and 'ROOKERY_TORTURE' (for tests), 'ROOKERY_PASSWORD' and 'ROOKERY_INVITE' (for the chat),
 'ROOKERY_LIBRARY' and 'ROOKERY_URL' (for the SDKs and their examples), and the service variables of Kubernetes and Docker. 'ROOKERY_PORT=9000' is a warning: the port is part of 'listen'.

@@ -31,18 +31,27 @@ func (g given) tidy() (texts []string, warning string, err error) {
 	for _, text := range g.texts {
 		meant := trim(text)
 		if g.setting.kind.path {
-			if _, err := os.Lstat(text); err == nil {
-				if meant != text || strings.HasPrefix(text, "~") {
-					warning = fmt.Sprintf("%s: %s exists under exactly that name, so it is used as written", g.where, show(text))
-				}
+			expanded, err := plaintext.Path(meant)
+			isPlain := err == nil && expanded == text && !strings.HasPrefix(text, "~")
+			switch {
+			case isPlain: // not looked up, because its mount may hang
+			case exists(text):
+				warning = fmt.Sprintf("%s: %s exists under exactly that name, so it is used as written", g.where, show(text))
 				meant = text
-			} else if meant, err = plaintext.Path(meant); err != nil {
+			case err != nil:
 				return nil, "", err
+			default:
+				meant = expanded
 			}
 		}
 		texts = append(texts, meant)
 	}
 	return texts, warning, nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
 }
 
 // split splits a list at commas and white space. The list may be in quotes or brackets, and

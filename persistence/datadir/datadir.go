@@ -208,6 +208,7 @@ func (d *Dir) Close() error {
 	if d.lock == nil {
 		return nil
 	}
+	d.clearRunning()
 	err := release(d.lock)
 	d.lock = nil
 	if err != nil {

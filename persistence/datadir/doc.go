@@ -6,11 +6,13 @@
 //	backup-to  the directory that scheduled backups last used
 //	ballot     the vote for the cluster's creator, with bootstrap-expect
 //	clock      the last known time of day
+//	running    what the node runs with, while it does, for the check before a reload
 //	log/       the Raft log
 //	store/     Badger
 //	media/     uploaded files, once there are any (package files)
 //
 // The file refused-copy keeps a directory that was recognised as a copy from starting.
+// The file issuer-keys.json has an identity provider's last public keys (package keyset).
 //
 // A lost part is never mistaken for an empty one. After Established, Open refuses a
 // directory without its log or store, and one that has them but no identity. Before
