@@ -97,6 +97,8 @@ type Context struct {
 	// Webhooks selects the events to report with the Webhook effect. It is nil, and selects
 	// none, if webhooks are off or the feature level is too low.
 	Webhooks *hook.Filter
+	// WebhooksFull is set while the shard drops new events.
+	WebhooksFull bool
 	// Traced are the users about whose messages a step returns Output.Events.
 	Traced observe.Traced
 	// Unreachable reports whether a connection's node has stopped answering. It

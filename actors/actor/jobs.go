@@ -14,6 +14,8 @@ type Enqueue struct {
 	Job   *storepb.Job
 	// BestEffort jobs are dropped once the queue is half full.
 	BestEffort bool
+	// Required jobs are never dropped. A core makes one only while its Context says that the queue has room.
+	Required bool
 }
 
 func (Enqueue) effect() {}

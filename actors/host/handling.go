@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/internal/job"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -153,7 +154,7 @@ func (s *Shard) context(id string, now uint64) actor.Context {
 	ctx.Lag, ctx.Traced = s.cfg.Lag(), s.cfg.Tracer.Traced()
 	ctx.Redirected = s.redirects.devicesOf(id)
 	if ctx.Level >= feature.Jobs {
-		ctx.Webhooks = s.cfg.Webhooks
+		ctx.Webhooks, ctx.WebhooksFull = s.cfg.Webhooks, s.jobs[job.Webhooks].full()
 	}
 	return ctx
 }

@@ -167,12 +167,14 @@ func (q *jobQueue) enqueue(b *batch, e actor.Enqueue) {
 	life, _ := q.id.Limits()
 	latest := j.GetCreated() + millis.Of(life)
 	j.Expires = min(cmp.Or(j.GetExpires(), latest), latest)
-	if q.size >= q.capacity || e.BestEffort && q.size >= q.capacity/2 {
+	if q.full() && !e.Required || e.BestEffort && q.size >= q.capacity/2 {
 		q.cfg.Jobs.Overflowed(q.id)
 		return
 	}
 	q.add(b, j)
 }
+
+func (q *jobQueue) full() bool { return q.size >= q.capacity }
 
 func (q *jobQueue) add(b *batch, j *storepb.Job) {
 	q.last, q.jobs, q.size = q.last+1, q.jobs+1, q.size+jobSize(j)
@@ -296,7 +298,7 @@ func (q *jobQueue) deleteFinished(batches *batcher, failed *jobQueue) {
 		q.write(batches.openFor(patience.Unawaited), number, nil)
 		switch {
 		case aside == nil:
-		case q != failed && failed.size >= failed.capacity:
+		case q != failed && failed.full():
 			q.cfg.Jobs.Overflowed(job.Failed)
 		default:
 			failed.add(batches.openFor(patience.Lazy), aside)

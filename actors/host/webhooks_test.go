@@ -96,6 +96,26 @@ func TestEventsForNamedUsers(t *testing.T) {
 	w.expectEvents()
 }
 
+// With a full mailbox and a full queue of events, the message would be stored nowhere.
+func TestFullMailboxOfABotWhoseWebhookIsDown(t *testing.T) {
+	w := newWebhookWorld(t, nil, "bot")
+	alice := w.register("alice")
+	w.ask("bot", &nodepb.Ask{Body: &nodepb.Ask_Register{Register: &nodepb.Register{}}})
+	for _, r := range w.each() {
+		r.SetWebhooks(r.cfg.Webhooks, 1)
+	}
+	w.must(w.ask("bot", alice.message("1", 0)))
+	w.must(w.ask("bot", alice.message("2", 0)))
+	if f := w.ask("bot", alice.message("3", 0)).GetFault(); f.GetCode() != string(fault.MailboxFull) {
+		t.Errorf("while the queue is full: %v", f)
+	}
+
+	w.expectEvents("alice bot: message.accepted 1")
+	w.rest()
+	w.must(w.ask("bot", alice.message("3", 0)))
+	w.expectEvents("alice bot: message.accepted 3")
+}
+
 // Nothing empties the mailbox of a bot without a device, so a quota must not silence it.
 func TestFullMailboxOfABot(t *testing.T) {
 	w := newWebhookWorld(t, nil, "bot", "linked")

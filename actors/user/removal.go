@@ -304,7 +304,7 @@ func (f removals) accept(r *removal) {
 	c.sender.Of(send).Accept(send, notice.GetOrder(), notice.GetTime(), u.ctx.Level, x)
 	u.convs.listSenders(c)
 	if silentControl := found.IsControl() && silent; !r.unseen && !silentControl {
-		u.raiseAccepted(notice)
+		u.raiseAccepted(notice, false)
 	}
 	if r.unseen || silent {
 		c.lose(notice.GetOrder())

@@ -199,7 +199,7 @@ func (in *intake) accept() {
 		wrapBlocked(msg)
 	}
 	if !in.ignored {
-		u.raiseAccepted(msg)
+		u.raiseAccepted(msg, in.unstored)
 	}
 	if in.wrapped || !in.discarded() {
 		rows.Accept.Entry = in.fillEntry(out)

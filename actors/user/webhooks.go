@@ -16,9 +16,11 @@ import (
 // directionKey orders the events about a peer's messages to this user. No id has a space.
 func (st *step) directionKey(peer string) string { return peer + " " + st.user }
 
-func (st *step) raiseAccepted(m *storepb.Message) {
+func (st *step) raiseAccepted(m *storepb.Message, isOnlyCopy bool) {
 	if st.ctx.Webhooks.WantsFor(hook.MessageAccepted, st.user) {
-		st.effect(actor.Webhook(hook.MessageAccepted, st.directionKey(m.GetFrom()), &storepb.WebhookEvent{User: st.user, Message: m}))
+		report := actor.Webhook(hook.MessageAccepted, st.directionKey(m.GetFrom()), &storepb.WebhookEvent{User: st.user, Message: m})
+		report.Required = isOnlyCopy
+		st.effect(report)
 	}
 }
 
@@ -85,9 +87,12 @@ func (st *step) raiseChange(typ hook.Type) {
 }
 
 // webhookOnly reports whether a message that a quota refuses is accepted for the webhook alone.
-// A bot needs no device, and then nothing empties its mailbox.
+// A bot needs no device, and then nothing empties its mailbox. The event is the only stored copy of
+// such a message, so the refusal stands while the webhooks' queue is full.
 func (in *intake) webhookOnly(refusal *nodepb.Fault) bool {
+	if refusal.GetCode() != string(fault.MailboxFull) || len(in.u.devices.list) > 0 || in.u.ctx.WebhooksFull {
+		return false
+	}
 	hooks := in.u.ctx.Webhooks
-	return len(in.u.devices.list) == 0 && refusal.GetCode() == string(fault.MailboxFull) && hooks.WantsFor(hook.MessageAccepted, in.u.id) &&
-		(hooks.Named(in.u.id) || in.u.account.GetProfile().GetBot())
+	return hooks.WantsFor(hook.MessageAccepted, in.u.id) && (hooks.Named(in.u.id) || in.u.account.GetProfile().GetBot())
 }
