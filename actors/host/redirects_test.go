@@ -10,7 +10,7 @@ import (
 )
 
 func (p *phone) redirect() {
-	p.tell(&nodepb.Detach{Origin: p.origin, Redirected: true})
+	p.tell(&nodepb.Detach{Origin: p.origin, Moving: true})
 	p.offline()
 }
 
@@ -36,7 +36,7 @@ func TestRedirectIsNotShown(t *testing.T) {
 	w.watch("bob")
 	w.hibernate()
 
-	w.do("bob", &nodepb.Detach{Origin: bob, Redirected: true})
+	w.do("bob", &nodepb.Detach{Origin: bob, Moving: true})
 	w.after(time.Second)
 	w.expectPresence("")
 	if w.loads != 0 || !w.shard.AwaitsRedirects() {
@@ -64,8 +64,8 @@ func TestRedirectWithoutReturn(t *testing.T) {
 		w.watch("bob")
 		w.hibernate()
 
-		w.do("bob", &nodepb.Detach{Origin: phone, Redirected: true})
-		w.do("bob", &nodepb.Detach{Origin: tablet, Redirected: tabletRedirected})
+		w.do("bob", &nodepb.Detach{Origin: phone, Moving: true})
+		w.do("bob", &nodepb.Detach{Origin: tablet, Moving: tabletRedirected})
 		w.after(limits.RedirectWait - time.Second)
 		w.expectPresence("")
 		w.after(time.Second)
@@ -97,7 +97,7 @@ func TestRedirectRaisesNoWebhook(t *testing.T) {
 	w.jump(limits.RedirectWait)
 	w.expectEvents("bob2: user.offline")
 
-	bob.tell(&nodepb.Detach{Origin: &nodepb.Origin{User: "bob2", Device: 1, Conn: 999, Session: 1}, Redirected: true})
+	bob.tell(&nodepb.Detach{Origin: &nodepb.Origin{User: "bob2", Device: 1, Conn: 999, Session: 1}, Moving: true})
 	bob.connect()
 	w.expectEvents()
 }

@@ -122,13 +122,13 @@ func (ss *sessions) detach(m *nodepb.Detach) {
 		d.next = actor.Attachment{}
 	default:
 		// A new leader may not have learned of the session before it was redirected.
-		if !m.GetRedirected() || d.online() {
+		if !m.GetMoving() || d.online() {
 			return
 		}
 	}
 
 	ss.u.devices.markSeen(d)
-	if !d.online() && m.GetRedirected() {
+	if !d.online() && m.GetMoving() {
 		ss.u.beginRedirect(d.number())
 	} else if !d.online() {
 		ss.u.push.recheck(d, 0)

@@ -23,7 +23,7 @@ func detachUnloaded(ctx actor.Context, id string, attachments []actor.Attachment
 	conn := m.GetOrigin().GetConn()
 	i := slices.IndexFunc(attachments, func(a actor.Attachment) bool { return a.Conn == conn })
 	if i < 0 {
-		return actor.Output{}, m.GetAcked() == 0 && !m.GetRedirected()
+		return actor.Output{}, m.GetAcked() == 0 && !m.GetMoving()
 	}
 	ended := attachments[i]
 	if !ended.CaughtUp || m.GetAgain() || m.GetAcked() > ended.Pushed {
@@ -36,7 +36,7 @@ func detachUnloaded(ctx actor.Context, id string, attachments []actor.Attachment
 	}
 	st.put(mailbox.Seen, mailbox.U32(ended.Device), &storepb.SeenRow{LastSeen: ctx.Now})
 	isBack := slices.ContainsFunc(attachments, func(a actor.Attachment) bool { return a.Device == ended.Device && a.Next })
-	if m.GetRedirected() && !isBack {
+	if m.GetMoving() && !isBack {
 		st.beginRedirect(ended.Device)
 	}
 	staysOnline := slices.ContainsFunc(attachments, func(a actor.Attachment) bool { return a.Conn != conn && !a.Parked() })

@@ -45,7 +45,7 @@ func (g *Gateway) Closed(conn uint64) {
 		g.rates.release(s.active.rateState)
 	}
 	if s.user != "" && (s.hello == nil || !s.hello.unsent) { // attached, or about to be
-		g.tell(s.user, &nodepb.Detach{Origin: s.origin(), Acked: s.cursor, Redirected: s.redirected})
+		g.tell(s.user, &nodepb.Detach{Origin: s.origin(), Acked: s.cursor, Moving: s.redirected})
 	}
 }
 

@@ -19,7 +19,7 @@ func TestGoAwayTellsTheActorOfARedirect(t *testing.T) {
 		s.attach()
 		s.g.GoAway(7, c.wait, nil, c.hasOtherNode)
 		s.g.Closed(7)
-		if m, ok := s.told[len(s.told)-1].(*nodepb.Detach); !ok || m.GetRedirected() != c.redirected {
+		if m, ok := s.told[len(s.told)-1].(*nodepb.Detach); !ok || m.GetMoving() != c.redirected {
 			t.Errorf("%+v: the actor is told %v", c, s.told)
 		}
 	}

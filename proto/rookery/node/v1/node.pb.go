@@ -202,8 +202,8 @@ type Detach struct {
 	Acked uint64 `protobuf:"varint,2,opt,name=acked,proto3" json:"acked,omitempty"`
 	// again repeats only acked. It ends no session, and may be dropped.
 	Again bool `protobuf:"varint,3,opt,name=again,proto3" json:"again,omitempty"`
-	// redirected says that the device was sent to another node, and should be back in a moment. Older nodes ignore this.
-	Redirected    bool `protobuf:"varint,4,opt,name=redirected,proto3" json:"redirected,omitempty"`
+	// moving says that the device was sent to another node, and should be back in a moment. Older nodes ignore this.
+	Moving        bool `protobuf:"varint,4,opt,name=moving,proto3" json:"moving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -259,9 +259,9 @@ func (x *Detach) GetAgain() bool {
 	return false
 }
 
-func (x *Detach) GetRedirected() bool {
+func (x *Detach) GetMoving() bool {
 	if x != nil {
-		return x.Redirected
+		return x.Moving
 	}
 	return false
 }
@@ -8438,14 +8438,12 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05acked\x18\x03 \x01(\x04R\x05acked\x12\x16\n" +
 	"\x06client\x18\x04 \x01(\tR\x06client\x12\x14\n" +
 	"\x05after\x18\x05 \x01(\x04R\x05after\x12\x18\n" +
-	"\aresumes\x18\x06 \x01(\x04R\aresumes\"\x85\x01\n" +
+	"\aresumes\x18\x06 \x01(\x04R\aresumes\"}\n" +
 	"\x06Detach\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
 	"\x05acked\x18\x02 \x01(\x04R\x05acked\x12\x14\n" +
-	"\x05again\x18\x03 \x01(\bR\x05again\x12\x1e\n" +
-	"\n" +
-	"redirected\x18\x04 \x01(\bR\n" +
-	"redirected\"\x8b\x01\n" +
+	"\x05again\x18\x03 \x01(\bR\x05again\x12\x16\n" +
+	"\x06moving\x18\x04 \x01(\bR\x06moving\"\x8b\x01\n" +
 	"\x04Pull\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1f\n" +

@@ -180,9 +180,9 @@ func (m *Detach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Redirected {
+	if m.Moving {
 		i--
-		if m.Redirected {
+		if m.Moving {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -10551,7 +10551,7 @@ func (m *Detach) SizeVT() (n int) {
 	if m.Again {
 		n += 2
 	}
-	if m.Redirected {
+	if m.Moving {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -15162,7 +15162,7 @@ func (m *Detach) UnmarshalVT(dAtA []byte) error {
 			m.Again = bool(v != 0)
 		case 4:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Redirected", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Moving", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -15179,7 +15179,7 @@ func (m *Detach) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.Redirected = bool(v != 0)
+			m.Moving = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
