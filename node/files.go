@@ -36,10 +36,14 @@ func (p *fileProbe) unlessHung(path string, wait time.Duration, call func() erro
 		p = new(fileProbe)
 	}
 	if _, isHung := p.hung.Load(path); !isHung {
-		done := make(chan error, 1)
-		go func() { done <- call() }()
+		var err error
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			err = call()
+		}()
 		select {
-		case err := <-done:
+		case <-done:
 			return err
 		case <-time.After(wait):
 		}
