@@ -175,7 +175,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		if f.Name == "connects" && isPeak(s) {
 			check(f.Value.String() != "0", "connects: peak needs visits; the scenario phones runs without them")
 		}
-		if (f.Name == "rolling-restart" || f.Name == "restart-one") && f.Value.String() == "true" {
+		if slices.Contains([]string{"rolling-restart", "restart-one", "kill-one"}, f.Name) && f.Value.String() == "true" {
 			check(o.self && o.nodes >= 3 && o.beside == "", "%s: requires --self and --nodes 3 or more, without --beside", f.Name)
 		}
 		if f.Name == "beside" {

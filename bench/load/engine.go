@@ -82,6 +82,7 @@ type Engine struct {
 	sweptAt    int64
 	failure    string // see Status
 	fatal      string
+	crash      *crash // or nil
 
 	visits     visits
 	heartbeats *pace.Schedule
@@ -328,6 +329,8 @@ func (e *Engine) obey(o Order) Reply {
 		err = e.begin(*o.Drive)
 	case o.OpenChats != nil:
 		e.openChats(o.OpenChats)
+	case o.ExpectCrash != nil:
+		e.crash = newCrash(*o.ExpectCrash, len(e.setup.Targets), len(e.conns), e.now())
 	case o.Mark:
 		hello := e.report.Hello // of connects, not of what is measured
 		e.report = newReport()
@@ -342,6 +345,9 @@ func (e *Engine) obey(o Order) Reply {
 	r := Reply{Status: e.status()}
 	if o.Recent {
 		r.Recent, e.recent = e.recent, latency.New()
+	}
+	if o.EndCrash && e.crash != nil {
+		r.Crash, e.crash = e.crash.end(), nil
 	}
 	if o.Report {
 		e.overdue()

@@ -11,7 +11,7 @@ import (
 
 // Setup describes an engine's users and flows. It is sent once.
 type Setup struct {
-	// Targets are where devices connect. They take them in turn, and try the next after a failure.
+	// Targets are where devices connect. They take them in turn, and try another after a failure.
 	Targets []endpoint.Endpoint `json:"targets"`
 	// Run and FirstFlow make ids: flow i of this engine is FirstFlow+i.
 	Run       ledger.Run `json:"run"`
@@ -145,7 +145,12 @@ type Mix struct {
 func (m Mix) sum() float64 { return m.Send + m.Read + m.Typing + m.Watch + m.Restart }
 
 // Cut closes the connections of a span of users at once.
-type Cut struct{ Span }
+type Cut struct {
+	Span
+	// Crashed closes only those to the target of Order.ExpectCrash, and their devices return. It does
+	// the kernel's work for simulated sockets, which outlive their process.
+	Crashed bool `json:"crashed,omitempty"`
+}
 
 // OpenChat makes a user's first device watch the presence of another user, also after a reconnect.
 type OpenChat struct {
@@ -160,6 +165,10 @@ type Order struct {
 	Drive     *Drive     `json:"drive,omitempty"`
 	Cut       *Cut       `json:"cut,omitempty"`
 	OpenChats []OpenChat `json:"openChats,omitempty"`
+	// ExpectCrash names the target that is about to be killed. Until EndCrash, its connections do not count as lost.
+	ExpectCrash *int `json:"expectCrash,omitempty"`
+	// EndCrash asks for the CrashReport.
+	EndCrash bool `json:"endCrash,omitempty"`
 	// Mark begins what is measured: latencies of what is to be sent from now on
 	// are kept, those from before are forgotten.
 	Mark bool `json:"mark,omitempty"`
@@ -188,6 +197,7 @@ type Reply struct {
 	Status Status             `json:"status"`
 	Report *Report            `json:"report,omitempty"`
 	Recent *latency.Histogram `json:"recent,omitempty"`
+	Crash  *CrashReport       `json:"crash,omitempty"`
 }
 
 func (r Reply) err() error {

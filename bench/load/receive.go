@@ -106,6 +106,9 @@ func (e *Engine) goLive(i int, now int64) {
 	e.live++
 	e.lastDrain = now
 	e.report.Hello.Record(time.Duration(now - c.helloAt))
+	if e.crash != nil {
+		e.crash.onLive(i, c, now)
+	}
 	if e.setup.Browsers && c.user >= 0 {
 		e.startBrowser(i, now)
 	}
@@ -199,6 +202,9 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 		return
 	}
 	e.arrived = now
+	if e.crash != nil {
+		e.crash.onDeliver(int(fl.conn), i, time.Duration(now-intended), now)
+	}
 	if idle := int64(e.setup.IdleAfter); idle > 0 && now-c.usedAt > idle {
 		e.counts.woke++
 	}

@@ -98,8 +98,13 @@ func (e *Engine) unwish(i int) {
 func (e *Engine) cut(c Cut) {
 	from, to := e.span(c.Span)
 	for i := from; i < to; i++ {
-		e.unwish(i)
-		e.drop(i)
+		switch {
+		case !c.Crashed:
+			e.unwish(i)
+			e.drop(i)
+		case e.conns[i].state == live && e.crash.isOnDeadNode(&e.conns[i]):
+			e.lose(i, errCrashed)
+		}
 	}
 }
 
@@ -160,27 +165,38 @@ func (e *Engine) lose(i int, why error) {
 		e.counts.sentAway++
 		c.target = c.returnTo
 		e.later = append(e.later, timer{returnAt, int32(i)})
+	case state == live && e.crash.isOnDeadNode(c):
+		e.crash.states[i] = away
+		e.redial(i)
 	case state == live:
 		e.lost++
 		if len(e.losses) < lossesMax {
 			e.losses = append(e.losses, fmt.Sprintf("%s: %v", e.name(i), why))
 		}
-		e.redial(i, e.now()+backoff(e.rng, &c.retry))
+		e.redial(i)
 	default:
 		e.retries++
 		e.failure = fmt.Sprintf("%s, %v: %v", e.setup.Targets[c.target].URL(), state, why)
-		e.redial(i, e.now()+backoff(e.rng, &c.retry))
+		e.redial(i)
 	}
 }
 
-// redial makes a device try the next address at a time.
-func (e *Engine) redial(i int, at int64) {
+// redial makes a device try another address after its backoff.
+func (e *Engine) redial(i int) {
 	c := &e.conns[i]
 	c.target = e.nextTarget(c)
-	e.later = append(e.later, timer{at, int32(i)})
+	e.later = append(e.later, timer{e.now() + backoff(e.rng, &c.retry), int32(i)})
 }
 
-func (e *Engine) nextTarget(c *conn) uint16 { return (c.target + 1) % uint16(len(e.setup.Targets)) }
+// nextTarget returns a random other address at a first failure, so that a node's devices spread as
+// those of the SDKs do. After that it returns the addresses in turn, so that each is tried.
+func (e *Engine) nextTarget(c *conn) uint16 {
+	targets, step := len(e.setup.Targets), 1
+	if c.retry == 0 && targets > 1 {
+		step += e.rng.IntN(targets - 1)
+	}
+	return uint16((int(c.target) + step) % targets)
+}
 
 // backoff returns the wait that docs/protocol.md asks for after so many failures, and counts one more.
 func backoff(rng *rand.Rand, failures *uint8) int64 {

@@ -30,6 +30,15 @@ type Browsers struct {
 	ConnectsPerSecond    float64 `json:"connectsPerSecond"`
 }
 
+// Crash has the figures of --kill-one.
+type Crash struct {
+	Clients            float64 `json:"clients"`           // of the dead node
+	MedianAwaySeconds  float64 `json:"medianAwaySeconds"` // from the kill until such a client is drained again
+	LongestAwaySeconds float64 `json:"longestAwaySeconds"`
+	MostShares         float64 `json:"mostShares"`       // the most of them that one survivor took, over an equal share
+	OthersWorstP99Ms   float64 `json:"othersWorstP99Ms"` // of one second's deliveries among the other clients
+}
+
 const browsersPrefix = "browsers."
 
 // zeroIsMeasured reports whether 0 is a value of a figure, and does not mean that it is left out.

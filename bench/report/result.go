@@ -106,6 +106,7 @@ type Result struct {
 	Costs           Costs              `json:"costs,omitzero"`
 
 	Restart Restart `json:"restart,omitzero"`
+	Crash   Crash   `json:"crash,omitzero"`
 
 	// floor, and phones with direct chats
 	Floor      Chat    `json:"floor,omitzero"`

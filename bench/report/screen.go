@@ -17,7 +17,8 @@ var trafficFigures = strings.Fields(`beside.cpuRatio highestRate restart.seconds
 	visitsPerSecond visitMs.p99 serverCores residentBytes mixed.deliveryMicros direct.deliveryMicros sentMs.p99`)
 
 // browsersFigures are what a reader of browsers wants first.
-var browsersFigures = strings.Fields(`restart.movedPerSecond restart.worstP99Ms deliverMs.p99 browsers.refusedSends browsers.loopBusy
+var browsersFigures = strings.Fields(`crash.clients crash.medianAwaySeconds crash.longestAwaySeconds crash.mostShares crash.othersWorstP99Ms
+	restart.movedPerSecond restart.worstP99Ms deliverMs.p99 browsers.refusedSends browsers.loopBusy
 	browsers.mostBytesPerSession browsers.stayersLongestWaitMs browsers.stayersShedSends`)
 
 var detail = regexp.MustCompile(`\.(p95|p999|p9999)$|^(clientCpu|resident\.|diskSync|window1\.)`)

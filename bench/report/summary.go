@@ -69,6 +69,10 @@ func (r *Result) mainFigure() string {
 	if b := r.Beside; b != nil && b.CPURatio > 0 {
 		return fmt.Sprintf("the server took %.2f times the CPU of %s", b.CPURatio, b.Binary)
 	}
+	if c := r.Crash; c.Clients > 0 {
+		return fmt.Sprintf("the dead node's %s clients were back within %s s, and in the others' worst second, 99%% took at most %s ms",
+			Number(c.Clients), Number(c.LongestAwaySeconds), Number(c.OthersWorstP99Ms))
+	}
 	if r.Browsers != nil && r.DeliverMs != nil {
 		return fmt.Sprintf("with %s browsers on simulated sockets, 99%% took at most %s ms", count(uint64(r.Sessions)), Number(r.DeliverMs.P99))
 	}

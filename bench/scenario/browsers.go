@@ -23,6 +23,7 @@ type Browsers struct {
 	Accounts       string
 	CountsOnly     bool
 	RestartOne     bool
+	KillOne        bool
 
 	kept string // the folder in Accounts that PrepareData has chosen
 }
@@ -69,6 +70,7 @@ func (b *Browsers) Flags(fs *flag.FlagSet) {
 	fs.StringVar(&b.Accounts, "accounts", "bench-accounts", "keep the accounts and their tokens in this `directory`, for later runs of the same command")
 	fs.BoolVar(&b.CountsOnly, "counts-only", false, "allow a late generator, for a test on a busy machine; the report notes it")
 	fs.BoolVar(&b.RestartOne, "restart-one", false, "with --nodes 3: in one more phase of traffic, one node gets SIGTERM and starts again")
+	fs.BoolVar(&b.KillOne, "kill-one", false, "with --nodes 3: in one more phase of traffic, one node gets SIGKILL, and its clients go to the others")
 }
 
 // Settings of the node.
@@ -87,6 +89,7 @@ func (b *Browsers) Validate() error {
 	f.durations(b.During, b.Warm)
 	f.check(b.Rest > 0, "rest: %v must be positive", b.Rest)
 	f.check(b.Accounts != "", "accounts: must name a directory")
+	f.check(!b.KillOne || !b.RestartOne, "kill-one: cannot be combined with --restart-one, which leaves that node without clients")
 	return f.err()
 }
 
@@ -117,6 +120,7 @@ func (b *Browsers) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 		func() error { return b.measureIdle(ctx, w, r) },
 		func() error { return b.measureTraffic(ctx, w, r, memory) },
 		func() error { return b.measureRestart(ctx, w, r) },
+		func() error { return b.measureCrash(ctx, w, r) },
 		func() error { return b.measureLeaving(ctx, w, r) },
 		func() error { return w.Finish(ctx, r) },
 	} {
@@ -319,6 +323,17 @@ func (b *Browsers) measureRestart(ctx context.Context, w *World, r *report.Resul
 
 func allAreLive(s load.Status) bool { return s.Live == s.Wanted }
 
+func (w *World) cutInBatches(ctx context.Context, all load.Cut) error {
+	for from := all.From; from < all.To; from += cutAtOnce {
+		batch := all
+		batch.From, batch.To = from, min(from+cutAtOnce, all.To)
+		if _, err := w.fleet.All(ctx, load.Order{Cut: &batch}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // measureLeaving closes nearly all connections without a close frame, as a proxy does that dies.
 func (b *Browsers) measureLeaving(ctx context.Context, w *World, r *report.Result) error {
 	f := r.Browsers
@@ -327,13 +342,9 @@ func (b *Browsers) measureLeaving(ctx context.Context, w *World, r *report.Resul
 	s.Overload, s.Most = true, browsersTimeout+b.Rest
 	s.Begin = func(ctx context.Context) error {
 		began = time.Now()
-		for from := b.stayers(); from < b.Sessions; from += cutAtOnce {
-			if _, err := w.fleet.All(ctx, load.Order{Cut: &load.Cut{Span: load.Span{From: from, To: from + cutAtOnce}}}); err != nil {
-				return err
-			}
-		}
+		err := w.cutInBatches(ctx, load.Cut{Span: load.Span{From: b.stayers(), To: b.Sessions}})
 		f.CutSeconds = time.Since(began).Seconds()
-		return nil
+		return err
 	}
 	s.Until = func(ctx context.Context) (bool, error) {
 		if !gone.IsZero() {

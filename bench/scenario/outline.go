@@ -45,7 +45,7 @@ func Outline(s Scenario, fs *flag.FlagSet, nodes int) (what string, takes time.D
 // With default flags: the phases of the scenarios that have several, and the minutes of work outside phases.
 var (
 	usualPhases  = map[string]int{"pairs": 4, "devices": 4, "saturate": 5, "media": 6, "webhooks": 4, "groups": 6, "history": 6, "join": 2}
-	setupMinutes = map[string]int{"large": 20, "history": 3, "offline": 1, "waiting": 1, "join": 1, "recover": 1, "cold": 1}
+	setupMinutes = map[string]int{"large": 20, "history": 3, "offline": 1, "waiting": 1, "join": 1, "recover": 1, "cold": 1, "browsers": 1}
 )
 
 func times(n int, each time.Duration) time.Duration { return time.Duration(n) * each }

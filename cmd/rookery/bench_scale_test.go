@@ -51,3 +51,17 @@ func TestBenchBrowsersForgetsEarlierRuns(t *testing.T) {
 		t.Errorf("%+v", b)
 	}
 }
+
+// One command kills one of three nodes with TLS under traffic. Its clients return to both survivors, and no message is lost.
+func TestBenchKillOne(t *testing.T) {
+	r, said := benchRun(t, "browsers", "--nodes", "3", "--tls", "--kill-one", "--accounts", t.TempDir(), "--sessions", "150", "--rate", "50",
+		"--rest", "500ms", "--during", "100ms", "--counts-only", "--serve-flag", "--hibernate-after=1s")
+	c := r.Crash
+	isAboutAThird := c.Clients >= 30 && c.Clients <= 70 // a client whose first attempt fails takes another node
+	if !isAboutAThird || c.MedianAwaySeconds <= 0 || c.LongestAwaySeconds < c.MedianAwaySeconds || c.MostShares < 1 || c.MostShares > 1.6 || c.OthersWorstP99Ms == 0 {
+		t.Errorf("%+v\n%s", c, said)
+	}
+	if r.Incomplete != "" || r.LostConnections != 0 || len(r.Stops) != 1 || r.Browsers.Left != 120 {
+		t.Errorf("%d connections were lost, stops %v, and %.0f sessions left\n%s", r.LostConnections, r.Stops, r.Browsers.Left, said)
+	}
+}

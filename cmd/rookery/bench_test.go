@@ -314,6 +314,8 @@ func TestBenchCalls(t *testing.T) {
 		{[]string{"phones", "--rate", "100,0,300"}, 2, "rate: 0"},
 		{[]string{"phones", "--connects", "1000"}, 2, "offline users"},
 		{[]string{"peak", "--self", "--rolling-restart"}, 2, "rolling-restart: requires --self and --nodes 3"},
+		{[]string{"browsers", "--sessions", "1", "--kill-one"}, 2, "kill-one: requires --self and --nodes 3"},
+		{[]string{"browsers", "--sessions", "1", "--nodes", "3", "--kill-one", "--restart-one"}, 2, "kill-one: cannot be combined"},
 		{[]string{"peak", "--accounts", "100"}, 2, "accounts: 100"},
 		{[]string{"pairs", "--self", "--delete-users"}, 2, "cannot be combined"},
 		{[]string{"relay"}, 2, "bench floor"},
