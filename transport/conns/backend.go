@@ -32,9 +32,18 @@ func (c *Conns) backend(id ID) backend {
 	return c.loop
 }
 
-// backendEvents is the poll.Handler of both backends.
+// backendEvents is the poll.Handler of both backends. An event takes the time anew, because the node may have
+// stalled since the round began. A timer that the event starts would otherwise have expired already.
 type backendEvents struct{ c *Conns }
 
-func (h backendEvents) Data(id ID, b []byte)    { h.c.data(id, b) }
-func (h backendEvents) Wrote(id ID, left int)   { h.c.wrote(id, left) }
+func (h backendEvents) Data(id ID, b []byte) {
+	h.c.setTime(h.c.cfg.Clock())
+	h.c.data(id, b)
+}
+
+func (h backendEvents) Wrote(id ID, left int) {
+	h.c.setTime(h.c.cfg.Clock())
+	h.c.wrote(id, left)
+}
+
 func (h backendEvents) Gone(id ID, cause error) { h.c.gone(id, cause) }

@@ -31,7 +31,8 @@ type Conns struct {
 	index    uint64   // in siblings
 
 	// Owned by the loop's goroutine.
-	now        tick // of this round
+	now        tick // of this round, or of its latest event
+	stallEnded tick // when now last advanced by more than stallMin
 	table      table
 	inputs     inputs
 	buffers    *poll.Buffers
@@ -96,8 +97,14 @@ func New(cfg Config, h Handler) (*Conns, error) {
 	return c, nil
 }
 
-// setTime sets the time of the round.
-func (c *Conns) setTime(now time.Time) { c.now = c.tickAt(now) }
+// setTime advances the time that the timers use.
+func (c *Conns) setTime(t time.Time) {
+	now := c.tickAt(t)
+	if now-c.now > ticks(stallMin) {
+		c.stallEnded = now
+	}
+	c.now = now
+}
 
 func (c *Conns) tickAt(t time.Time) tick { return tick(1).plus(tick(t.Sub(c.start) / tickLength)) }
 

@@ -118,6 +118,7 @@ func (c *Conns) keep(id ID, r *record, held []byte) {
 // dispatch handles one result of the parser.
 func (c *Conns) dispatch(id ID, r *record, ev ws.Event) {
 	r.heard(c.now)
+	r.flags |= sentFrame
 	switch ev.Kind {
 	case ws.GotMessage:
 		r.partial = never

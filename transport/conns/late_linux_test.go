@@ -27,9 +27,12 @@ func (s *stepped) Closed(id ID, _ uint16, err error) { s.closed[id] = err }
 
 func (s *stepped) Message(id ID, _ Opcode, data []byte) {
 	s.clock.advance(s.work)
-	if string(data) == "ping" {
+	switch string(data) {
+	case "ping":
 		s.conns.Send(id, []byte("pong"))
 		s.conns.PostponePing(id)
+	case "close":
+		s.conns.Close(id, ws.CloseTryLater, "later")
 	}
 }
 
@@ -247,4 +250,58 @@ func TestSlowLoopRefusesClients(t *testing.T) {
 	if run(time.Second, 400*time.Microsecond); refuses() {
 		t.Fatalf("after 40 have left: %+v", s.conns.Gate.Verdict())
 	}
+}
+
+// A node that is stopped, or whose machine is paused, usually stalls while it waits for events.
+func TestStallInTheMiddleOfARound(t *testing.T) {
+	start := func(t *testing.T) (*stepped, steppedClient) {
+		s := newStepped(t, Config{})
+		client := s.connect(1)[0]
+		s.conns.SetDeadline(client.id, s.clock.now().Add(10*time.Second), 4002)
+		return s, client
+	}
+	// The round has taken its time before the stall, and reads after it.
+	readAfterStall := func(s *stepped, client steppedClient, message string) {
+		s.send([]steppedClient{client}, frame(ws.Text, message))
+		s.clock.advance(20 * time.Second)
+		s.must(s.conns.loop.Wait(0))
+	}
+
+	t.Run("before a hello is read", func(t *testing.T) {
+		s, client := start(t)
+		readAfterStall(s, client, "hello")
+		s.roundAfter(0)
+		s.expectClosed(0, "while its token is checked")
+	})
+	t.Run("after a hello is read", func(t *testing.T) {
+		s, client := start(t)
+		s.send([]steppedClient{client}, frame(ws.Text, "hello"))
+		s.roundAfter(0)
+		s.roundAfter(20 * time.Second)
+		s.expectClosed(0, "while its token is checked")
+		s.roundAfter(helloCheck)
+		s.expectClosed(1, "after the time for the check")
+	})
+	t.Run("before a message that closes", func(t *testing.T) {
+		s, client := start(t)
+		readAfterStall(s, client, "close")
+		s.roundAfter(0)
+		got := make([]byte, 256)
+		n, _ := syscall.Read(client.fd, got)
+		if want := ws.AppendClose(nil, ws.CloseTryLater, "later"); string(got[:max(n, 0)]) != string(want) {
+			t.Errorf("the client has read %q, want %q", got[:max(n, 0)], want)
+		}
+	})
+}
+
+// A frame earns no more time from a node that is not late.
+func TestEarlyFrameDoesNotExtendHello(t *testing.T) {
+	s := newStepped(t, Config{})
+	clients := s.connect(1)
+	s.conns.SetDeadline(clients[0].id, s.clock.now().Add(10*time.Second), 4002)
+	s.send(clients, frame(ws.Text, "no hello"))
+	for range 40 {
+		s.roundAfter(250 * time.Millisecond)
+	}
+	s.expectClosed(1, "at the deadline")
 }

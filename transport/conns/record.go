@@ -73,6 +73,7 @@ const (
 	wasPinged     // so record.pinged no longer tells its age
 	pingQueued    // the first ping since record.seen waits to be written
 	owesAnswer    // a ping has been written since record.seen
+	sentFrame     // the client has completed a message or a control frame
 	helloExtended // see extendHello
 )
 

@@ -32,7 +32,7 @@ func (r *record) notePing(now tick) {
 // noteAllWritten is called when a connection has no output left.
 func (c *Conns) noteAllWritten(id ID, r *record) {
 	if r.state == open && r.flags&pingQueued != 0 {
-		r.startAnswerTime(c.tickAt(c.cfg.Clock())) // the round may have stalled since c.now
+		r.startAnswerTime(c.now)
 		c.table.schedule(id, c.nextCheck(r))
 	}
 }
@@ -63,19 +63,21 @@ func (c *Conns) readIfOverdue(id ID, r *record) {
 	}
 }
 
-// A hello that was read within helloJustRead before its deadline gets helloCheck more.
 const (
+	// stallMin is twice the default Config.Sweep, which is the longest that a loop with connections waits.
+	stallMin = 500 * time.Millisecond
+	// A hello gets helloCheck more if the loop has had less than helloJustRead for it by its deadline.
 	helloJustRead = 500 * time.Millisecond
 	helloCheck    = 2 * time.Second
 )
 
-// extendHello moves the deadline of an unauthenticated connection, once, if a frame has only just been read. That may
-// be a hello that has waited for the loop, and whose token a worker is now checking.
-func (r *record) extendHello(now tick) {
-	isFirstDeadline := r.flags&(isAuthenticated|helloExtended) == 0 && r.end.reached(now)
-	justRead := r.seen != r.pinged && !r.seen.after(helloJustRead).reached(now) // both begin as the time of opening
-	if isFirstDeadline && justRead {
-		r.end = now.after(helloCheck)
+// extendHello moves the deadline of an unauthenticated connection, once, if it has sent a frame and the loop has only
+// just read that or come out of a stall. The frame may be a hello whose token a worker is still checking.
+func (c *Conns) extendHello(r *record) {
+	isFirstDeadline := r.flags&(isAuthenticated|helloExtended) == 0 && r.end.reached(c.now)
+	isRecent := func(t tick) bool { return t != never && c.now-t < ticks(helloJustRead) }
+	if isFirstDeadline && r.flags&sentFrame != 0 && (isRecent(r.seen) || isRecent(c.stallEnded)) {
+		r.end = c.now.after(helloCheck)
 		r.flags |= helloExtended
 	}
 }

@@ -104,7 +104,7 @@ func (c *Conns) checkTimers(id ID, r *record) {
 		return // its input has closed it
 	}
 
-	r.extendHello(c.now)
+	c.extendHello(r)
 	if f := c.overdue(r); f.code != 0 {
 		c.beginClose(id, r, f)
 		return
