@@ -57,6 +57,11 @@ func newLink(ctx context.Context, id uint64, enc Encoding, post func(context.Con
 	return l
 }
 
+// upgradeRefusedError is a dial that got the status 503.
+type upgradeRefusedError struct{ error }
+
+func (e upgradeRefusedError) Unwrap() error { return e.error }
+
 // run dials, and serves the connection until it ends.
 func (l *link) run(dial dialer, url string) {
 	defer l.ended()
@@ -64,7 +69,8 @@ func (l *link) run(dial dialer, url string) {
 	s, err := dial(dialling, url, func() { l.post(l.ctx, core.Pinged{Conn: l.id}) })
 	cancel()
 	if err != nil {
-		l.post(l.ctx, core.Lost{Conn: l.id, Err: fmt.Errorf("connect: %w", err)})
+		_, refused := errors.AsType[upgradeRefusedError](err)
+		l.post(l.ctx, core.Lost{Conn: l.id, Err: fmt.Errorf("connect: %w", err), Refused: refused})
 		return
 	}
 	defer s.CloseNow()
@@ -211,6 +217,9 @@ func dialWebSocket(enc Encoding, h *http.Client) dialer {
 		if err != nil {
 			if resp != nil && resp.Body != nil {
 				resp.Body.Close()
+			}
+			if resp != nil && resp.StatusCode == http.StatusServiceUnavailable {
+				return nil, upgradeRefusedError{err}
 			}
 			return nil, err
 		}

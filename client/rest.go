@@ -169,7 +169,7 @@ func (c *Client) listNodes(e core.ListNodes) {
 		c.log().Debug("cannot list the cluster's nodes", "err", err)
 		return
 	}
-	in := core.Nodes{Endpoints: slices.DeleteFunc(answer.Nodes, func(p core.Endpoint) bool {
+	in := core.Nodes{Configured: c.url.webSocket(), Endpoints: slices.DeleteFunc(answer.Nodes, func(p core.Endpoint) bool {
 		_, err := c.url.alternate(p.URL)
 		return err != nil
 	})}

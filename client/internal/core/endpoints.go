@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -24,6 +25,8 @@ type endpoints struct {
 	list      []Endpoint // the next to be tried first
 	fetchedAt time.Time
 	at        string // the URL that was dialled last, as Dial has it
+
+	configured string // what an empty at stands for
 }
 
 // listNodes requests the node list, unless it is recent.
@@ -34,11 +37,18 @@ func (c *connection) listNodes() {
 	}
 }
 
+// listNodesIfUnknown asks a node that refuses WebSockets for the others. A client that has just started knows none.
+func (c *connection) listNodesIfUnknown() {
+	if len(c.endpoints.list) == 0 {
+		c.env.do(ListNodes{Alternate: c.endpoints.at})
+	}
+}
+
 // nodes stores the node list, beginning at a random one of the other nodes. The server's order is by
 // load, which is out of date when a node fails, and would send all of its clients to the same one.
-func (c *connection) nodes(list []Endpoint) {
+func (c *connection) nodes(in Nodes) {
 	p := &c.endpoints
-	p.list = slices.Clone(list[:min(len(list), endpointsKept)])
+	p.list, p.configured = slices.Clone(in.Endpoints[:min(len(in.Endpoints), endpointsKept)]), in.Configured
 	p.last(c.isCurrent)
 
 	others := slices.IndexFunc(p.list, c.isCurrent)
@@ -49,8 +59,10 @@ func (c *connection) nodes(list []Endpoint) {
 	p.list = slices.Concat(p.list[first:others], p.list[:first], p.list[others:])
 }
 
-// isCurrent reports whether the client was last connected to that node.
-func (c *connection) isCurrent(e Endpoint) bool { return e.Node == c.node || e.URL == c.endpoints.at }
+// isCurrent reports whether the client was last connected to that node, or has dialled it last.
+func (c *connection) isCurrent(e Endpoint) bool {
+	return e.Node == c.node || e.URL == cmp.Or(c.endpoints.at, c.endpoints.configured)
+}
 
 // chooseNextNode directs the next attempt to another node, if the last node asked
 // for that or the configured URL is unreachable. It cycles through all nodes,

@@ -84,7 +84,10 @@ type NoToken struct {
 }
 
 // Nodes is the response to ListNodes, best node first.
-type Nodes struct{ Endpoints []Endpoint }
+type Nodes struct {
+	Endpoints  []Endpoint
+	Configured string // the WebSocket URL of the configured address
+}
 
 // Dialled reports that the connection is open; Frame and the like follow.
 type Dialled struct{ Conn uint64 }
@@ -101,9 +104,10 @@ type Pinged struct{ Conn uint64 }
 // Lost reports that the connection ended, or could not be opened. Code is the
 // close code, 0 where there was none.
 type Lost struct {
-	Conn uint64
-	Code int
-	Err  error
+	Conn    uint64
+	Code    int
+	Err     error
+	Refused bool // the upgrade got 503, as from a node that is full or drains
 }
 
 // Close stops the machine gracefully.

@@ -184,7 +184,7 @@ func (m *Machine) network(in Input) {
 	case NoToken:
 		m.auth.noToken(in)
 	case Nodes:
-		m.conn.nodes(in.Endpoints)
+		m.conn.nodes(in)
 	case Dialled:
 		if in.Conn == m.conn.id && m.conn.state == dialling {
 			m.conn.hello()
@@ -200,6 +200,9 @@ func (m *Machine) network(in Input) {
 	case Lost:
 		if in.Conn == m.conn.id && m.conn.state >= dialling {
 			m.conn.lost(in.Code, in.Err)
+			if in.Refused {
+				m.conn.listNodesIfUnknown()
+			}
 		}
 	case Close:
 		m.close()

@@ -523,6 +523,7 @@ export class Client {
         if (this.#closed || JSON.stringify(event.state) === JSON.stringify(this.#state)) return;
         if (event.state.status !== "online") this.#presence.clear();
         else if (this.#state.status !== "online") void this.#login.http.learnNodes(this.#closing.signal);
+        if (event.state.status === "offline" && event.state.error) void this.#login.http.learnNodesIfUnknown(this.#closing.signal);
         this.#state = event.state;
         break;
       case "queued":

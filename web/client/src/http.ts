@@ -105,6 +105,11 @@ export class Http {
     }
   }
 
+  /** Fetches the list if there has never been one. A node that is full refuses WebSockets, but still names the others. */
+  async learnNodesIfUnknown(signal: AbortSignal): Promise<void> {
+    if (this.#listedAt === -Infinity) await this.learnNodes(signal);
+  }
+
   /** Returns where to connect after a failure. Every second attempt goes to the configured address, because the others may be private. */
   after(failed: string): string {
     const next = failed === this.configured ? this.#others.shift() : undefined;

@@ -357,3 +357,15 @@ test("an idle client pings ten times in five minutes, the first time before the 
   assert.ok(times[0] <= 28, `the first ping came after ${times[0]} s`);
   assert.deepEqual([times.length, FakeSocket.all.length], [10, 1]);
 });
+
+test("a client that has never been welcomed leaves a node that refuses it", async (t) => {
+  const { open, pass } = setUp(t);
+  const client = await open();
+  for (let refusals = 0; refusals < 2; refusals++) {
+    socket().close(1006);
+    await turn();
+    await pass(2000);
+  }
+  assert.deepEqual(FakeSocket.all.map(({ url }) => new URL(url).port), ["1", "1", "2"]);
+  await client.close();
+});
