@@ -115,7 +115,7 @@ export class ClientLog extends Log {
   async #findCause(): Promise<string> {
     try {
       await new Http(this.#url, false).send(jsonRequest("GET", "/v1/nodes", undefined, { signal: this.#closing }));
-      return `${this.#url} answers REST calls; check that every proxy passes WebSockets`;
+      return `${this.#url} answers REST calls; check that every proxy passes WebSockets, and that the node is not full`;
     } catch (e) {
       return problemOf(e).message;
     }
