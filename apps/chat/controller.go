@@ -326,7 +326,9 @@ func (d *controller) dismiss(gone map[string][]uint64) {
 	}
 }
 
-func (d *controller) rewrite() error { return d.history.Rewrite(d.model.Events()) }
+func (d *controller) rewrite() error {
+	return d.history.Rewrite(append(d.model.Events(), d.model.EarlyChanges()...))
+}
 
 // report shows an error, unless it only follows from being offline, which is already
 // shown.

@@ -20,9 +20,10 @@ func TestOnlyTheAuthorEditsAndDeletes(t *testing.T) {
 	m.Step(Arrived{Conversation: "carol", ID: "c1", From: "carol", Order: 1, Time: hlc(1)})
 	elsewhere := changeBy("bob", KindDeletion, "b1", 2, "")
 	elsewhere.Conversation = "carol"
-	for _, e := range []Arrived{changeBy("alice", KindEdit, "b1", 2, "forged"), changeBy("alice", KindDeletion, "b1", 2, ""), elsewhere} {
+	for _, e := range []Arrived{changeBy("alice", KindEdit, "b1", 2, "forged"), changeBy("alice", KindDeletion, "b1", 2, "")} {
 		does(t, m, e)
 	}
+	does(t, m, elsewhere, Save{elsewhere}) // it waits for a target in its own conversation
 	want(t, m, "received bob: one\n")
 
 	m.Step(changeBy("bob", KindEdit, "b1", 3, "two"))

@@ -41,6 +41,7 @@ type Model struct {
 	bots          map[string]bool
 	focus         Focus
 	serverAhead   time.Duration
+	early         []Arrived // oldest first; see early.go
 
 	loose       draft     // the input's text while no conversation is open
 	typingSent  time.Time // zero: not typing, as far as the other side knows
@@ -162,7 +163,7 @@ func (m *Model) arrived(e Arrived) []Effect {
 		e.Body.Kind = "ignored " + e.Body.Kind // it becomes a line of its own
 	}
 	if e.Body.isChange() {
-		return m.changeArrived(e)
+		return append(m.keepIfEarly(e), m.changeArrived(e)...)
 	}
 	c := m.at(e.Conversation)
 	e, pagedChanges := c.takeOver(e)
@@ -182,6 +183,7 @@ func (m *Model) arrived(e Arrived) []Effect {
 	for _, change := range pagedChanges {
 		out = append(out, m.Step(change)...)
 	}
+	out = append(out, m.applyEarly(e)...)
 	out = append(out, m.markRead()...)
 	return append(out, m.watch()...)
 }

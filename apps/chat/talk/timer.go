@@ -73,8 +73,7 @@ func (m *Model) stepTimers(e Event) []Effect {
 			return m.arrived(e.Arrived)
 		}
 	case Aged:
-		var out []Effect
-		gone := false
+		out, gone := m.expireEarly(e.At.Add(m.serverAhead)), false
 		for _, c := range m.conversations {
 			for _, l := range c.expire(e.At.Add(m.serverAhead)) {
 				out, gone = append(out, m.dismiss(c, l)...), true
@@ -83,6 +82,7 @@ func (m *Model) stepTimers(e Event) []Effect {
 		if gone { // as after a deletion
 			return append(append(out, m.saveDraft(m.Open)...), Purge{})
 		}
+		return out
 	}
 	return nil
 }
