@@ -4,6 +4,7 @@ import { isGroup } from "../ids.js";
 import type { StoredEvent } from "../types.js";
 import type { Model } from "./model.js";
 import { markRead } from "./reading.js";
+import { dropExpiredChanges, nextExpiryOfChanges } from "./rules/early.js";
 import { isChannel } from "./rules/kinds.js";
 import { chatEnd, chatStart, localPosition } from "./rules/positions.js";
 import type { Chat, Message, Records } from "./rules/rows.js";
@@ -19,13 +20,17 @@ export function startExpiry(model: Model): Promise<void> {
   const expire = coalesce(async () => {
     // The device's clock may have changed since it was last compared.
     if (model.client.state.status === "connecting") return;
-    const next = await model.storage.read((tables) => tables.nextExpiry());
-    if (next === undefined) return;
+    await model.refresh();
+    const waiting = [...model.chats.values()].filter(({ earlyChanges }) => earlyChanges);
+    const nextMessage = (await model.storage.read((tables) => tables.nextExpiry())) ?? Infinity;
+    const next = Math.min(nextMessage, ...waiting.map(nextExpiryOfChanges));
+    if (next === Infinity) return;
 
     const now = model.serverTime();
     if (next > now) return model.later("expire", Math.min(next - now, longestWaitMs), expire);
     await model.write(async (writer) => {
       for (const message of await writer.tables.expired(now)) await writer.remove(message);
+      for (const { id } of waiting) dropExpiredChanges(await writer.chat(id), now);
     });
   });
   model.written.add(() => model.attempt(expire()));
@@ -73,7 +78,7 @@ function noteCleared(chat: Chat, now: number): void {
 
   chat.clearedAt = localPosition(Math.max(now, chat.time));
   chat.spans = [{ from: chatStart, to: chatEnd }];
-  chat.forgotten = chat.sealed = undefined;
+  chat.forgotten = chat.sealed = chat.earlyChanges = undefined;
 }
 
 /** Notes the deletions that this device has sent, because the server cannot read an encrypted one. */

@@ -2,6 +2,7 @@
 import { isGroup } from "../../ids.js";
 import type { Message as Accepted } from "../../types.js";
 import { amend } from "./amend.js";
+import { keepEarlyChange, takeEarlyChanges } from "./early.js";
 import { isSuspect } from "./kinds.js";
 import { takeEarlyReport } from "./receipts.js";
 import { forgetTarget, noteSentChange } from "./reports.js";
@@ -33,7 +34,16 @@ export async function recordChange(records: Records, chat: Chat, change: Change)
 async function recordWithoutTarget(records: Records, chat: Chat, change: Change): Promise<void> {
   const replyTo = targetOfRemovedReaction(chat, change);
   if (replyTo) return recordChange(records, chat, { ...change, replyTo, content: { type: "reaction", emoji: "" } });
-  if (change.source === "live") chat.missedChanges = (chat.missedChanges ?? 0) + 1;
+  if (change.source !== "live") return;
+  chat.missedChanges = (chat.missedChanges ?? 0) + 1;
+  keepEarlyChange(chat, change);
+}
+
+/** Records the changes that have come before the import of the message with this id. */
+export async function recordEarlyChanges(records: Records, chat: Chat, id: string): Promise<void> {
+  for (const change of takeEarlyChanges(chat, ({ replyTo }) => replyTo === id)) {
+    await recordChange(records, chat, { ...change, source: "live" });
+  }
 }
 
 /** Without history, the server removes a reaction by a deletion that names only the reaction's id. */

@@ -1,7 +1,7 @@
 // The path of an arriving message: whether it is stored, what it replaces, when it disappears and whether it is unread.
 import type { Message as Accepted } from "../../types.js";
 import { withEarlyEdit } from "./amend.js";
-import { recordChange } from "./changes.js";
+import { recordChange, recordEarlyChanges } from "./changes.js";
 import { changesOthers, isAmendment, isChannel, isPlaceholder, isSuspect, isUnknownControl } from "./kinds.js";
 import { carriesMarks, endRequest, recordMarks } from "./marks.js";
 import { isMentioned } from "./mentions.js";
@@ -45,6 +45,7 @@ export async function recordMessage(records: Records, arrival: Arrival): Promise
 
   const taken = stored && !mayReplace(stored, arrival, me);
   const message = taken ? imported : await store(records, chat, arrival, content, stored);
+  if (arrival.source === "import") await recordEarlyChanges(records, chat, arrival.id);
   if (!message || !becomesUnread(chat, message, arrival, me)) return undefined;
   addUnread(chat, message.order);
   return message;

@@ -1,6 +1,6 @@
 // What the model keeps: a row for each message, and one for each chat. storage/format.ts has their stored form.
 import { isGroup } from "../../ids.js";
-import type { Content, Group, Outgoing, Protection, VaultEvent } from "../../types.js";
+import type { Content, Group, Message as Accepted, Outgoing, Protection, VaultEvent } from "../../types.js";
 import type { ChatContent } from "../api.js";
 
 /** Changes the message that it replies to, and is not shown itself. */
@@ -194,6 +194,13 @@ interface Deletions {
   uncleared?: string[];
   /** The latest reactions of a direct chat, oldest first. Without history, the server removes one by its id alone. */
   reacted?: { id: string; target: string; user: string }[];
+  /** Oldest first; see early.ts. */
+  earlyChanges?: EarlyChange[];
+}
+
+/** An edit, a deletion or a reaction whose target was not stored when it came. */
+export interface EarlyChange extends Accepted {
+  content: Amendment;
 }
 
 /** What the user's devices share; see marks.ts. */
