@@ -22,7 +22,11 @@ type balancer struct {
 	noticesBy atomic.Pointer[time.Time] // in this drain; nil without a balancer
 }
 
-func (b *balancer) noteProbe() { b.probedAt.Store(new(time.Now())) }
+// answer notes a request to /servingz, and returns the verdict for it.
+func (b *balancer) answer(serving func() error) error {
+	b.probedAt.Store(new(time.Now()))
+	return serving()
+}
 
 // isPresent reports whether something polls /servingz, or other nodes have this node's URL.
 func (b *balancer) isPresent(to redirect.Cluster) bool {

@@ -238,7 +238,7 @@ func (n *Node) openTransport() error {
 }
 
 func (n *Node) openSessions() error {
-	metrics := n.sessionMetrics()
+	metrics := sessionMetrics(n.registry, n.meter)
 	misled := misledClients{clock: n.clock, cluster: n.cluster, live: &n.live}
 	n.rules = rules.New(n.requests, misled, func() rules.Config { return n.live.Load().Rules }, n.agent.Level, n.registry)
 	var gateways []*session.Gateway

@@ -3,6 +3,9 @@ package node
 import (
 	"net/http"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
@@ -17,8 +20,8 @@ func (n *Node) overview(r *http.Request) (any, error) {
 }
 
 // sessionMetrics registers the sessions' metrics, and gives the meter those that the page charts.
-func (n *Node) sessionMetrics() *session.Metrics {
-	m := session.NewMetrics(n.registry)
-	n.meter.Watch(m.Sessions, m.Sents, m.Delivers, m.Posts, m.Faults, m.Overdue, m.SentSeconds)
+func sessionMetrics(registry *prometheus.Registry, meter *status.Meter) *session.Metrics {
+	m := session.NewMetrics(registry)
+	meter.Watch(m.Sessions, m.Sents, m.Delivers, m.Posts, m.Faults, m.Overdue, m.SentSeconds)
 	return m
 }

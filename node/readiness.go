@@ -75,18 +75,12 @@ func (n *Node) serving() error {
 	return n.verdict(r)
 }
 
-// answerBalancer is serving for a request to /servingz.
-func (n *Node) answerBalancer() error {
-	n.drain.balancer.noteProbe()
-	return n.serving()
-}
-
-// servingClients is answerBalancer for the client address.
+// servingClients is serving for the client address.
 func (n *Node) servingClients() error {
 	if !n.cfg.Place.isGateway() {
 		return errNoGateway
 	}
-	return cmp.Or(n.answerBalancer(), n.live.Load().refusesClients())
+	return cmp.Or(n.drain.balancer.answer(n.serving), n.live.Load().refusesClients())
 }
 
 // verdict adds to the loop's verdict what the loop does not know.
