@@ -32,9 +32,9 @@ await test("a slow upload does not split an album, and a wait for the connection
   assert.deepEqual(bubbleSizes(sentAt(0, photo, { time: 9000 }), sentAt(5000, photo, { time: 9001 })), [1, 1]);
 });
 
-await test("release 0.7 forwards an album one photo at a time", () => {
+await test("each forward is an album of its own, however soon the next one follows", () => {
   const forwarded = { ...photo, forwarded: true } as const;
-  assert.deepEqual(bubbleSizes(sentAt(0, forwarded), sentAt(900, forwarded), sentAt(901), sentAt(902, forwarded), sentAt(9000, forwarded)), [2, 1, 1, 1]);
+  assert.deepEqual(bubbleSizes(sentAt(0, forwarded), sentAt(1, forwarded), sentAt(1000, forwarded), sentAt(1001), sentAt(1002, forwarded)), [2, 1, 1, 1]);
 });
 
 await test("the server's time stands in for an id that has none", () => {

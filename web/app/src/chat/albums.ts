@@ -5,8 +5,6 @@ import { isSuspect, textOf, type Message } from "../../../client/src/internal";
 
 /** The app makes the ids of an album at once, so this only allows for a busy device and a coarse clock. */
 const longestGapMs = 250;
-/** Release 0.7 asks the server before it makes the id of each forwarded photo. A person takes longer to forward again. */
-const longestForwardGapMs = 4000;
 
 /** The ticks of a message that nothing has gone wrong with, in the order in which it gets them. */
 const ordinaryTicks: Tick[] = ["waiting", "sent", "delivered", "read"];
@@ -30,9 +28,8 @@ function sendTime({ id, time }: Message): number {
 }
 
 export function wereSentTogether(a: Message, b: Message): boolean {
-  const forwarded = "forwarded" in a.body;
-  const sameOrigin = a.from === b.from && forwarded === "forwarded" in b.body;
-  return sameOrigin && Math.abs(sendTime(a) - sendTime(b)) <= (forwarded ? longestForwardGapMs : longestGapMs);
+  const sameOrigin = a.from === b.from && "forwarded" in a.body === "forwarded" in b.body;
+  return sameOrigin && Math.abs(sendTime(a) - sendTime(b)) <= longestGapMs;
 }
 
 /** A tile has no space for a warning. */

@@ -52,6 +52,19 @@ test("all copies are stored while the server is silent, and leave in order after
   assert.ok(second.client.outbox.every(({ content }) => "forwarded" in content));
 });
 
+test("a copy's id has the time of the forward, not that of its storing, because albums are told by it", async (t) => {
+  const { sender, rows, receive } = await open(t, () => new Promise(() => undefined));
+  await receive(file("document", "m_1"));
+  const originals = await rows("ann");
+  const now = Date.now();
+  const clock = t.mock.method(Date, "now", () => now);
+  const first = sender.forward(originals, "bob");
+  clock.mock.mockImplementation(() => now + 2000);
+  await Promise.all([first, sender.forward(originals, "bob")]);
+  const times = (await rows("bob")).map(({ id }) => parseInt(id.replace("-", "").slice(0, 12), 16));
+  assert.deepEqual(times, [now, now + 2000]);
+});
+
 test("a request that fails is repeated, and a refused copy can be tried again", async (t) => {
   const failures = [
     new RookeryError("network", "cannot reach the server", { retryable: true }),

@@ -62,13 +62,15 @@ export class Sender {
   /** Stores copies of these messages. It reads them again, because they may have changed or gone since they were chosen. */
   forward(chosen: Message[], conversation: string): Promise<void> {
     const model = this.#model;
+    // Albums are told by the times in their ids, so these must not wait until earlier messages are stored.
+    const ids = chosen.map(() => newId());
     return this.#inOrder(async () => {
       const stored = await Promise.all(chosen.map(({ chat, id }) => model.message(chat, id)));
       const originals = stored.filter((message) => message !== undefined).sort(byPosition);
-      const copies = originals.flatMap((original) => {
+      const copies = originals.flatMap((original, i) => {
         const { body, expiresAt = Infinity } = original;
         if (!isContent(body) || expiresAt <= model.serverTime()) return [];
-        return { id: newId(), content: { ...body, forwarded: true as const }, original };
+        return { id: ids[i] ?? newId(), content: { ...body, forwarded: true as const }, original };
       });
       await this.#hold(conversation, copies);
     });
