@@ -9,6 +9,7 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -64,9 +65,18 @@ func (ds *devices) isLastReader(d *device) bool {
 	return canRead(d.number()) && !slices.ContainsFunc(ds.others(d.number()), canRead)
 }
 
-// leastNeeded returns the device that a login at the limit replaces.
-func (ds *devices) leastNeeded() *device {
+// botDeviceName is what the SDKs call a bot's device. They set ReplaceOldest for it without asking anybody.
+const botDeviceName = "Rookery bot"
+
+// leastNeeded returns the device that a login at the limit replaces, or nil. A bot replaces only a bot.
+func (ds *devices) leastNeeded(login *nodepb.LinkDevice) *device {
 	candidates := slices.DeleteFunc(slices.Clone(ds.list), ds.isLastReader)
+	if login.GetName() == botDeviceName {
+		candidates = slices.DeleteFunc(candidates, func(d *device) bool { return d.row.GetName() != botDeviceName })
+	}
+	if len(candidates) == 0 {
+		return nil
+	}
 	return slices.MinFunc(candidates, func(a, b *device) int { return cmp.Compare(ds.lastUsed(a), ds.lastUsed(b)) })
 }
 

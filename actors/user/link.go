@@ -92,7 +92,7 @@ func (f links) link(ask *nodepb.Ask) {
 	var replaced *device
 	if len(f.u.devices.list) >= limits.Devices {
 		f.u.acks.applyHeld()
-		replaced = f.u.devices.leastNeeded()
+		replaced = f.u.devices.leastNeeded(m)
 	}
 	d := f.u.devices.link(m)
 	var ending []actor.Attachment
@@ -120,6 +120,8 @@ func (f links) refuse(m *nodepb.LinkDevice) *nodepb.Fault {
 		return tooManyGroups("a bot in more than %d groups can have no device; use the server API and webhooks", limits.GroupsPerUser)
 	case atLimit && !m.GetReplaceOldest():
 		return f.tooManyDevices()
+	case atLimit && f.u.devices.leastNeeded(m) == nil:
+		return fault.New(fault.FailedPrecondition, fault.ReasonDeviceLimit, "the user has %d devices, which is the limit, and a bot replaces only a bot's device; unlink one", limits.Devices)
 	case atLimit && f.u.ctx.OutboxFull, f.u.answers.cannotTellGroups():
 		return fault.OutboxFull()
 	case f.u.sessions.anyUnreachable():

@@ -273,6 +273,25 @@ func TestReplaceOldest(t *testing.T) {
 	}
 }
 
+func TestBotReplacesOnlyABot(t *testing.T) {
+	h := newHome(t)
+	bot := &nodepb.LinkDevice{Name: botDeviceName, ReplaceOldest: true}
+	for range limits.Devices {
+		h.clock(time.Minute)
+		h.link(bot)
+	}
+	if got, want := h.state("bob").devices.others(0), []uint32{1, 2, 5, 6, 7, 8, 9, 10, 11, 12}; !slices.Equal(got, want) {
+		t.Errorf("the devices are %v, want %v", got, want)
+	}
+	for range limits.Devices {
+		h.clock(time.Minute)
+		h.link(&nodepb.LinkDevice{Name: "laptop", ReplaceOldest: true})
+	}
+	if a := h.link(bot); a.GetFault().GetReason() != fault.ReasonDeviceLimit {
+		t.Errorf("among a person's ten devices: %v", a)
+	}
+}
+
 // The answer waits for the sessions to close, as it does for a single unlink.
 func TestLogoutOthers(t *testing.T) {
 	h := newHome(t)
