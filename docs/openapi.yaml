@@ -5045,7 +5045,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, device_lost, other_server, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, overloaded, vault_changed, vault_full]
+          examples: [unknown_field, token_expired, device_unlinked, device_lost, other_server, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, file_lost, overloaded, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

@@ -89,6 +89,8 @@ const (
 	ReasonQuarantined = "quarantined"
 	// unavailable: An upload is refused, because the remaining space is kept for messages. Retry later; messages and downloads continue.
 	ReasonDiskFull = "disk_full"
+	// unavailable: Every copy of a file is missing or damaged. Waiting does not help; ask for the file to be sent again.
+	ReasonFileLost = "file_lost"
 	// unavailable: A REST request may or may not have succeeded. Resend a message with the same id; after a change of devices, check `GET /v1/devices`.
 	ReasonOutcomeUnknown = "outcome_unknown"
 )

@@ -83,6 +83,8 @@ func (a *API) serveFile(c *rest.Call, id, caching string) (rest.Reply, *nodepb.F
 		c.Log.Warn("cannot read a media file", "file", view.GetFile().GetName(), "err", err)
 	}
 	switch {
+	case a.cfg.Service.Lost(err) && !out.begun:
+		return rest.Reply{}, fault.New(fault.Unavailable, fault.ReasonFileLost, "the server has no intact copy of the file")
 	case err != nil && !out.begun:
 		return rest.Reply{}, fault.New(fault.Unavailable, "", "no intact copy of the file can be reached; try again")
 	case out.status == http.StatusRequestedRangeNotSatisfiable:
