@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -31,7 +32,7 @@ func isTransient(err error) bool {
 // isClusterFault reports whether a crash or a partition can be why a call has failed. A timeout
 // does not tell, because a handler can exceed its own limit at every attempt.
 func isClusterFault(err error) bool {
-	if said, ok := errors.AsType[*Error](err); ok && (said.Reason == ReasonQuarantined || said.Reason == ReasonDiskFull) {
+	if said, ok := errors.AsType[*Error](err); ok && slices.Contains([]string{ReasonQuarantined, ReasonDiskFull, ReasonFileLost}, said.Reason) {
 		return false
 	}
 	return errors.Is(err, ErrOffline) || isOutage(err) && !errors.Is(err, context.DeadlineExceeded)

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	contentpb "github.com/rookery-im/rookery/proto/rookery/content/v1"
 )
 
 // keepUnavailable keeps the connection alive and refuses every send. It returns the highest ack.
@@ -115,6 +117,44 @@ func TestBotWaitsOutAPartition(t *testing.T) {
 			}
 		})
 	}
+}
+
+type withoutLength struct{ fakeREST }
+
+func (w withoutLength) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := w.fakeREST.RoundTrip(r)
+	if err == nil {
+		resp.ContentLength = -1
+	}
+	return resp, err
+}
+
+// The file's last block is damaged, so each download first breaks off.
+func TestBotSkipsALostFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, rest, requests := newFakeServer(t), answeringREST(), 0
+		file := &contentpb.Media{Id: "m_" + strings.Repeat("a", 48), Size: 100, Sha256: strings.Repeat("0", 64)}
+		rest["GET /v1/media/"+file.GetId()] = func(string) (int, string) {
+			if requests++; requests == 1 {
+				return http.StatusOK, "the first block"
+			}
+			return http.StatusServiceUnavailable, `{"code":"unavailable","reason":"file_lost"}`
+		}
+		c := connectTo(t, s, Config{HTTPClient: &http.Client{Transport: withoutLength{rest}}, Logger: (&notes{}).logger()})
+		stop := startBot(t, c, func(ctx context.Context, _ *Incoming) error {
+			requests = 0
+			_, err := c.ReadMedia(ctx, file, nil)
+			return err
+		})
+		conn := s.greet()
+		conn.send(messageFrom("bob", 1, "hello"))
+		if acked := conn.keepUnavailable(600); acked != 1 {
+			t.Error("the message still holds up the bot")
+		}
+		if err := errors.Join(stop(), c.Close()); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // answeringREST answers the calls with which a bot asks whether its server is available.

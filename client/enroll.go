@@ -13,14 +13,21 @@ import (
 // enrollBackoff limits the wait between two attempts to reach a server that is not up yet.
 const enrollBackoff = 5 * time.Second
 
+// botDeviceName tells the server that a login may replace only devices of the same name.
+const botDeviceName = "Rookery bot"
+
 // OpenOrRegister is Open for a program that runs unattended. If it must log in, it waits for the
 // server until ctx ends, and registers a user who does not exist. Without Config.Logger, the client
 // logs to stderr.
 //
-// It implies Config.Backlog and Config.ReplaceOldest. So a program that is deployed again without
-// its store gets the messages that have waited for it, however often that happens.
+// It implies Config.Backlog, so a program that is deployed again without its store gets the messages
+// that have waited for it. Without Config.DeviceName and Config.ReplaceOldest, it names the device
+// "Rookery bot". At the limit of devices, that replaces an earlier device of this name, and no other.
 func OpenOrRegister(ctx context.Context, cfg Config) (*Client, error) {
-	cfg.Backlog, cfg.ReplaceOldest = true, true
+	cfg.Backlog = true
+	if cfg.DeviceName == "" && !cfg.ReplaceOldest {
+		cfg.DeviceName, cfg.ReplaceOldest = botDeviceName, true
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = stderrLogger()
 	}

@@ -20,6 +20,7 @@ const (
 const (
 	ReasonMediaQuota = "media_quota"
 	ReasonDiskFull   = "disk_full"
+	ReasonFileLost   = "file_lost"
 )
 
 // Errors of files.

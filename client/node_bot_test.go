@@ -2,11 +2,13 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rookery-im/rookery/client"
 	"github.com/rookery-im/rookery/internal/waittest"
@@ -14,7 +16,8 @@ import (
 
 // deployment is one copy of an echo bot, with an empty store. It never finishes the text "hang".
 type deployment struct {
-	stop func()
+	client *client.Client
+	stop   func()
 
 	mu      sync.Mutex
 	log     strings.Builder
@@ -52,6 +55,7 @@ func deploy(t *testing.T, n *node, open func(context.Context, client.Config) (*c
 	if err != nil {
 		t.Fatal(err)
 	}
+	d.client = c
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -86,6 +90,10 @@ func TestRedeployedBot(t *testing.T) {
 		}
 	}
 	direct := client.With("bot")
+	owner := n.person("bot") // a person has logged in to the bot's account, and is now away
+	if err := open(t, owner).Close(); err != nil {
+		t.Fatal(err)
+	}
 	bot := deploy(t, n, client.OpenOrRegister)
 	for i := range 12 {
 		text := fmt.Sprint("waiting ", i)
@@ -95,6 +103,10 @@ func TestRedeployedBot(t *testing.T) {
 		if got := string(next[*client.Message](t, alice).Payload); got != text {
 			t.Fatalf("the answer to %q is %q", text, got)
 		}
+	}
+
+	if devices, err := bot.client.Devices(t.Context()); err != nil || devices[0].Device != 1 {
+		t.Errorf("the deployments have unlinked the person's device: %v, %v", devices, err)
 	}
 
 	group, _, err := alice.CreateGroup(t.Context(), client.GroupDraft{Members: []string{"bot"}})
@@ -117,15 +129,48 @@ func TestRedeployedBot(t *testing.T) {
 		return strings.Contains(got, "direct again") && strings.Contains(got, "group again")
 	})
 
-	const overlap, noBacklog = "another copy of the bot", "without the option backlog"
-	if bot.logged(overlap) || bot.logged(noBacklog) {
+	const overlap = "another copy of the bot"
+	if bot.logged(overlap) {
 		t.Errorf("the only copy logs: %s", &bot.log)
 	}
 	bot.stop()
 	bot = deploy(t, n, client.OpenOrRegister)
-	second := deploy(t, n, func(ctx context.Context, cfg client.Config) (*client.Client, error) {
-		cfg.ReplaceOldest = true
-		return client.Open(ctx, cfg)
-	})
-	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(overlap) && second.logged(noBacklog) })
+	second := deploy(t, n, client.OpenOrRegister)
+	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(overlap) })
+}
+
+// A client that was opened without Backlog would skip what has waited. Its store must not run at the next start either.
+func TestBotRefusesToSkipTheBacklog(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	alice, cfg := open(t, n.person("alice")), n.person("bot")
+	deploy(t, n, client.Open).stop()
+	if _, err := alice.Send(t.Context(), client.Text("bot", "waiting")); err != nil {
+		t.Fatal(err)
+	}
+
+	path := t.TempDir() + "/store"
+	run := func() (handled string, err error) {
+		if cfg.Store, err = client.OpenFileStore(path); err != nil {
+			t.Fatal(err)
+		}
+		c := open(t, cfg)
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		err = c.Run(ctx, func(_ context.Context, m *client.Incoming) error {
+			handled = m.Text()
+			return c.Close()
+		})
+		return handled, err
+	}
+	for range 2 {
+		if _, err := run(); !errors.Is(err, client.ErrFailedPrecondition) {
+			t.Fatalf("without Backlog: %v", err)
+		}
+	}
+	cfg.Backlog = true
+	if handled, err := run(); err != nil || handled != "waiting" {
+		t.Errorf("with Backlog, handled %q: %v", handled, err)
+	}
 }

@@ -47,7 +47,9 @@ func (c *Client) transfer(ctx context.Context, try func(context.Context, *attemp
 			c.rest.nodes.answered(a.node)
 			return nil
 		}
-		c.rest.countFailure(err)
+		if !a.advanced { // a file with a damaged block also breaks off, and only the next attempt says so
+			c.rest.countFailure(err)
+		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

@@ -147,11 +147,13 @@ export class Client {
 
   /**
    * Runs a bot: opens the client, and calls its `run`. It registers a user who does not exist, and waits for a server that is not up yet.
-   * `backlog` and `replaceOldest` are on by default, so a bot with a new store gets the messages that have waited for it.
+   * `backlog` is on by default, so a bot with a new store gets the messages that have waited for it.
+   * Without `deviceName` and `replaceOldest`, the device is named "Rookery bot". At the limit of devices, it replaces an earlier one of this name, and no other.
    */
   static async run(options: ClientOptions, handler: (message: BotMessage, client: Client) => unknown): Promise<void> {
     const { openOrWait, run } = await import("./bot.js");
-    const unattended = { ...options, backlog: options.backlog ?? true, replaceOldest: options.replaceOldest ?? true };
+    const naming = !options.deviceName && options.replaceOldest === undefined ? { deviceName: "Rookery bot", replaceOldest: true } : {};
+    const unattended = { ...options, ...naming, backlog: options.backlog ?? true };
     await run({ open: (stop) => openOrWait(() => Client.open(unattended), options, stop), attach: Client.#attach, handler, logger: options.logger });
   }
 
@@ -214,7 +216,7 @@ export class Client {
   /**
    * Passes other users' messages to the handler, in place of `receive`: those of 16 conversations at once, each in order.
    * A message is acked once its handler has resolved, or has thrown three times, which is logged. No failure counts while the server or a part of it is away.
-   * Open the client with `backlog`. Otherwise a new device skips the messages that have waited for an earlier one.
+   * If `open` has just linked the device without `backlog`, and the user has an earlier device, it logs out and rejects with `failed_precondition`.
    * It closes the client and resolves after SIGINT, SIGTERM or `close`. Any other end rejects.
    */
   async run(handler: (message: BotMessage, client: Client) => unknown): Promise<void> {

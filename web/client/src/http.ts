@@ -34,6 +34,8 @@ export interface Request<T> extends RequestOptions {
   timeoutMs?: number;
   /** Keeps the response out of the HTTP cache, which no logout can erase. */
   noStore?: boolean;
+  /** Reports whether a download has got further. Its failure then does not show an outage, because a damaged file also breaks off. */
+  hasAdvanced?: () => boolean;
   /** Reads a successful response. `progressed` restarts the timeout. */
   read: (response: Response, progressed: () => void) => Promise<T>;
 }

@@ -123,7 +123,7 @@ export class Login {
   readonly http: Http;
   /** Gets the error of each failed REST call. */
   onFailure: ((thrown: unknown) => void) | undefined;
-  /** Set if this login has linked its device without `backlog`. */
+  /** Set if this login has linked the store's first device, without `backlog`. */
   noBacklog = false;
   readonly #store: Store;
   readonly #password: string | undefined;
@@ -152,8 +152,8 @@ export class Login {
         if (saved && saved.device === options.replaceDevice) await new Login(http, store, saved, options).#confirmLost();
         const linked = await link(http, options);
         if (saved && saved.device === options.replaceDevice && saved.user !== linked.user) throw otherOwner(saved.user);
+        noBacklog = !saved && !options.credentials && !options.backlog;
         saved = { ...linked, savedAt: Date.now() };
-        noBacklog = !options.credentials && !options.backlog;
         await store.write({ ...(await handOver(store, saved)), [keys.owner]: saved.user, [keys.login]: JSON.stringify(saved) }, true);
       }
       return Object.assign(new Login(http, store, saved, options), { noBacklog });
@@ -264,7 +264,7 @@ export class Login {
     try {
       return await attempt();
     } catch (e) {
-      this.onFailure?.(e);
+      if (!request.hasAdvanced?.()) this.onFailure?.(e);
       if (!hasCode(e, "unauthenticated") || e.reason === "device_unlinked" || e.reason === "banned") throw e;
       await this.renew(used);
       return attempt();

@@ -31,7 +31,7 @@ function isTransient(thrown: unknown): boolean {
 
 /** Reports whether a crash or a partition can be why a call has failed. */
 function isClusterFault(thrown: unknown): boolean {
-  const hasOtherCause = hasCode(thrown, "unavailable") && ["quarantined", "disk_full"].includes(thrown.reason);
+  const hasOtherCause = hasCode(thrown, "unavailable") && ["quarantined", "disk_full", "file_lost"].includes(thrown.reason);
   return isOutage(thrown) && !hasOtherCause;
 }
 

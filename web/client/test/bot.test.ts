@@ -248,6 +248,19 @@ test("a bot waits for a server that is away, and for a minute for quarantined pe
   await Promise.all([client.close(), ended]);
 });
 
+test("a bot skips a file whose last block is lost, so that each download first breaks off", async (t) => {
+  const { client, pass, ended } = await startBot(t, (): Promise<unknown> => client.media.downloadPicture("m_lost"));
+  t.mock.method(globalThis, "fetch", async (url: string, { headers }: { headers: Record<string, string> }) => {
+    if (!url.includes("m_lost")) return Response.json({});
+    if (headers.Range) return Response.json({ code: "unavailable", reason: "file_lost" }, { status: 503 });
+    return new Response(new ReadableStream({ start: (body) => body.enqueue(new Uint8Array(10)), pull: (body) => body.error(new Error("cut")) }));
+  });
+  await socket().say(deliver(1, "hello"));
+  await idle(pass, 600);
+  assert.deepEqual(socket().take("ack"), [{ seq: "1" }]);
+  await Promise.all([client.close(), ended]);
+});
+
 for (const peer of ["bob", "carol"]) {
   test(`a bot skips no message of bob while the shard of ${peer} has no majority`, async (t) => {
     let away = true;
