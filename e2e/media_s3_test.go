@@ -32,7 +32,7 @@ func TestMediaInS3(t *testing.T) {
 	damaged := bytes.Clone(photo)
 	damaged[200_000] ^= 1
 	s3.put(key, damaged)
-	alice.refused(503, "no intact copy", "GET", url, "", "Range: bytes=199000-")
+	alice.refused(503, "has no intact copy", "GET", url, "", "Range: bytes=199000-")
 	if alice.download(first.ID, photo) == nil {
 		t.Error("the damaged file was served whole")
 	}
