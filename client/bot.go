@@ -57,8 +57,8 @@ func unlessCancelled(ctx context.Context, err error) error {
 // connected, because each copy of a bot handles every message.
 // Without Config.Logger, the client logs to stderr from now on.
 //
-// If Open has just linked the device without Config.Backlog, and the user has an earlier device, the
-// bot would skip the messages that wait for that one. Run then logs out and returns ErrFailedPrecondition.
+// A client from Open needs Config.Backlog. Otherwise a new device skips the messages that have
+// waited for an earlier one.
 //
 // When ctx is cancelled or Close is called, running handlers get two seconds before their context
 // ends. Run then returns nil, even if a handler ignores that. Otherwise it returns why the client
@@ -82,11 +82,8 @@ func (c *Client) Run(ctx context.Context, handle Handler) error {
 	b.handling, interrupt = context.WithCancel(context.WithoutCancel(ctx))
 	defer interrupt()
 	c.bot.Store(b)
-	err := b.requireBacklog()
-	if err == nil {
-		b.workers.Go(b.watchDevices)
-		err = b.dispatch()
-	}
+	b.workers.Go(b.watchDevices)
+	err := b.dispatch()
 	isClean := b.accepting.Err() != nil
 	b.stop()
 

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -10,37 +9,6 @@ import (
 // deviceCheckPause separates two requests for the list of devices. It also gives a device that has
 // just been linked the time to connect.
 const deviceCheckPause = time.Second
-
-// requireBacklog refuses to run on a new device that does not get the messages which wait for an earlier one.
-func (b *bot) requireBacklog() error {
-	c, own := b.client, b.client.Status().Self.Device
-	if !c.noBacklog || own == 1 {
-		return nil
-	}
-	devices, err := c.Devices(b.accepting)
-	for isTransient(err) && !b.ending() {
-		b.pause(probeInterval)
-		devices, err = c.Devices(b.accepting)
-	}
-	if !slices.ContainsFunc(devices, func(d DeviceInfo) bool { return d.Device < own }) {
-		return err
-	}
-
-	refusal := &Error{Code: ErrFailedPrecondition, Message: "the bot would skip the messages that wait for its user's earlier devices; open the client with the option backlog"}
-	if len(c.Unsent()) == 0 {
-		err = b.logOut(own) // or the next start would run with this device
-	}
-	return wrap("run", errors.Join(refusal, err))
-}
-
-// logOut unlinks the bot's device, and waits until the client has noted that in its store.
-func (b *bot) logOut(own uint32) error {
-	err := b.client.Unlink(b.accepting, own)
-	for err == nil && !b.ending() {
-		b.pause(botBackoff)
-	}
-	return err
-}
 
 // checkDevicesAfter asks for a check after an event that may come from another copy of the bot.
 func (b *bot) checkDevicesAfter(event Event) {
@@ -62,15 +30,21 @@ func (b *bot) requestDeviceCheck() {
 	}
 }
 
-// watchDevices warns once of each other device that is connected.
+// watchDevices warns once of each other device that is connected, and of a backlog that this device lacks.
 func (b *bot) watchDevices() {
 	c, warned := b.client, map[uint32]bool{}
+	mayLackBacklog := c.noBacklog
 	for !b.ending() {
 		if c.Status().State != StateOnline {
 			b.pause(botBackoff)
 			continue
 		}
-		others, _ := b.otherDevices() // after an error, the next event repeats the check
+		others, err := b.otherDevices() // after an error, the next event repeats the check
+
+		if mayLackBacklog && len(others) > 0 {
+			c.log().Warn("this device was linked without the option backlog, so the bot skips the messages that have waited for its earlier devices")
+		}
+		mayLackBacklog = mayLackBacklog && err != nil
 		for device, isConnected := range others {
 			if isConnected && !warned[device] {
 				warned[device] = true

@@ -2,13 +2,11 @@ package client_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/rookery-im/rookery/client"
 	"github.com/rookery-im/rookery/internal/waittest"
@@ -129,48 +127,15 @@ func TestRedeployedBot(t *testing.T) {
 		return strings.Contains(got, "direct again") && strings.Contains(got, "group again")
 	})
 
-	const overlap = "another copy of the bot"
-	if bot.logged(overlap) {
+	const overlap, noBacklog = "another copy of the bot", "without the option backlog"
+	if bot.logged(overlap) || bot.logged(noBacklog) {
 		t.Errorf("the only copy logs: %s", &bot.log)
 	}
 	bot.stop()
 	bot = deploy(t, n, client.OpenOrRegister)
-	second := deploy(t, n, client.OpenOrRegister)
-	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(overlap) })
-}
-
-// A client that was opened without Backlog would skip what has waited. Its store must not run at the next start either.
-func TestBotRefusesToSkipTheBacklog(t *testing.T) {
-	t.Parallel()
-	n := newNode(t)
-	alice, cfg := open(t, n.person("alice")), n.person("bot")
-	deploy(t, n, client.Open).stop()
-	if _, err := alice.Send(t.Context(), client.Text("bot", "waiting")); err != nil {
-		t.Fatal(err)
-	}
-
-	path := t.TempDir() + "/store"
-	run := func() (handled string, err error) {
-		if cfg.Store, err = client.OpenFileStore(path); err != nil {
-			t.Fatal(err)
-		}
-		c := open(t, cfg)
-		defer c.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		defer cancel()
-		err = c.Run(ctx, func(_ context.Context, m *client.Incoming) error {
-			handled = m.Text()
-			return c.Close()
-		})
-		return handled, err
-	}
-	for range 2 {
-		if _, err := run(); !errors.Is(err, client.ErrFailedPrecondition) {
-			t.Fatalf("without Backlog: %v", err)
-		}
-	}
-	cfg.Backlog = true
-	if handled, err := run(); err != nil || handled != "waiting" {
-		t.Errorf("with Backlog, handled %q: %v", handled, err)
-	}
+	second := deploy(t, n, func(ctx context.Context, cfg client.Config) (*client.Client, error) {
+		cfg.ReplaceOldest = true
+		return client.Open(ctx, cfg)
+	})
+	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(noBacklog) && second.logged(overlap) })
 }

@@ -1,6 +1,5 @@
-// Checks the other devices of a bot's user.
+// Warns a bot of the other devices of its user.
 
-import { RookeryError } from "./errors.js";
 import type { Log } from "./log.js";
 import { sleep } from "./timer.js";
 import type { ClientEvent, ConnectionState, LinkedDevice } from "./types.js";
@@ -15,33 +14,8 @@ export interface Watched {
   onAny(listener: (event: ClientEvent) => void): () => void;
 }
 
-export interface NewDevice extends Watched {
-  readonly device: number;
-  readonly outbox: unknown[];
-  logout(options: { force: boolean }): Promise<void>;
-  close(): Promise<void>;
-}
-
-/** Refuses to run on a device without `backlog`, if messages can wait for an earlier one. */
-export async function refuseAfterEarlierDevice(client: NewDevice, stop: AbortSignal): Promise<void> {
-  let devices: LinkedDevice[] | undefined = client.device === 1 ? [] : undefined;
-  while (!devices && !stop.aborted && client.state.status !== "closed") {
-    try {
-      devices = await client.account.devices();
-    } catch (e) {
-      if (!(e instanceof RookeryError && e.retryable)) throw e;
-      await sleep(Math.max(e.retryAfterMs, checkPause), stop);
-    }
-  }
-  if (!devices?.some(({ device }) => device < client.device)) return;
-
-  // Without the logout, the next start would run with this device.
-  await (client.outbox.length === 0 ? client.logout({ force: true }) : client.close());
-  throw new RookeryError("failed_precondition", "the bot would skip the messages that wait for its user's earlier devices; open the client with the option backlog");
-}
-
-/** Warns once of each other device that is connected. */
-export async function watchDevices(client: Watched, log: Log, stop: AbortSignal): Promise<void> {
+/** Warns once of each other device that is connected, and of a backlog that this device lacks. */
+export async function watchDevices(client: Watched, log: Log, noBacklog: boolean, stop: AbortSignal): Promise<void> {
   let wake = (): void => undefined;
   let isDue = true;
   client.onAny((event) => {
@@ -53,6 +27,7 @@ export async function watchDevices(client: Watched, log: Log, stop: AbortSignal)
   stop.addEventListener("abort", () => wake());
 
   const warned = new Set<number>();
+  let mayLackBacklog = noBacklog;
   for (let isFirst = true; !stop.aborted; ) {
     if (!isDue || client.state.status !== "online") {
       await new Promise<void>((resolve) => (wake = resolve));
@@ -64,6 +39,8 @@ export async function watchDevices(client: Watched, log: Log, stop: AbortSignal)
     const own = devices.find(({ current }) => current);
     if (!own) continue;
 
+    if (mayLackBacklog && devices.length > 1) log.warn("this device was linked without the option backlog, so the bot skips the messages that have waited for its earlier devices");
+    mayLackBacklog = false;
     for (const { device, lastSeen = 0 } of devices) {
       // The server gives all connected devices, and so this one, the present time.
       const isConnected = lastSeen >= (own.lastSeen ?? Infinity);

@@ -1,6 +1,6 @@
 // The work of Client.run, which loads it on demand.
 
-import { refuseAfterEarlierDevice, watchDevices, type NewDevice } from "./bot-devices.js";
+import { watchDevices, type Watched } from "./bot-devices.js";
 import { errorOf, hasCode, invalid, problemOf, RookeryError } from "./errors.js";
 import type { Handler } from "./inbox.js";
 import { describe, Log, type Logger } from "./log.js";
@@ -21,7 +21,9 @@ const slowHandler = 60_000;
 const longestLoginPause = 5000;
 const signals = ["SIGINT", "SIGTERM"];
 
-export type BotClient = Sender & Server & NewDevice;
+export interface BotClient extends Sender, Server, Watched {
+  close(): Promise<void>;
+}
 
 export interface BotSetup<C extends BotClient> {
   /** Returns the client, or nothing if the signal has ended the wait for it. */
@@ -52,7 +54,6 @@ export async function run<C extends BotClient>(setup: BotSetup<C>): Promise<void
   try {
     const client = await setup.open(stop.signal);
     if (!client) return;
-    if (setup.noBacklog) await refuseAfterEarlierDevice(client, stop.signal);
     const bot: Bot = new Bot(client, (message) => setup.handler(message, client), () => setup.attach(client, bot), log, stop);
     setup.attach(client, bot);
     client.onAny((event) => {
@@ -60,7 +61,7 @@ export async function run<C extends BotClient>(setup: BotSetup<C>): Promise<void
       if (event.type === "state" && event.state.status !== "online") bot.noteFailure(new RookeryError("offline", "the client is not online"));
       if (client.state.status === "closed") stop.abort();
     });
-    void watchDevices(client, log, stop.signal);
+    void watchDevices(client, log, setup.noBacklog ?? false, stop.signal);
     if (client.state.status === "closed") stop.abort();
 
     await stopped;

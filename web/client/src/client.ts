@@ -216,7 +216,7 @@ export class Client {
   /**
    * Passes other users' messages to the handler, in place of `receive`: those of 16 conversations at once, each in order.
    * A message is acked once its handler has resolved, or has thrown three times, which is logged. No failure counts while the server or a part of it is away.
-   * If `open` has just linked the device without `backlog`, and the user has an earlier device, it logs out and rejects with `failed_precondition`.
+   * Open the client with `backlog`. Otherwise a new device skips the messages that have waited for an earlier one.
    * It closes the client and resolves after SIGINT, SIGTERM or `close`. Any other end rejects.
    */
   async run(handler: (message: BotMessage, client: Client) => unknown): Promise<void> {

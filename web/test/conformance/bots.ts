@@ -153,12 +153,6 @@ step("a bot with an empty store answers what has waited for it, and nothing earl
   await expectReplies(cast);
 });
 
-step("a client without a backlog refuses to run as a bot", async ({ bot }) => {
-  const copy = await Client.open({ url: node.url, user: bot.user, password, logger: false });
-  await assert.rejects(copy.run(() => undefined), { code: "failed_precondition" });
-  assert.equal(copy.state.error?.reason, "device_unlinked");
-});
-
 step("a bot warns of a second copy", async ({ bot }) => {
   const copy = await Client.open({ url: node.url, user: bot.user, password, logger: false });
   try {
