@@ -36,13 +36,13 @@ func (p ClusterConfig) resolved(data string) ClusterConfig {
 	return p
 }
 
-// withAddresses fills in the addresses. Those of the last start apply only to a start without a gossip
-// address. Otherwise the peer address is the next port.
+// withAddresses fills in the remembered addresses. With a new gossip address they no longer apply.
+// A peer address that is neither given nor remembered is the next port.
 func (p ClusterConfig) withAddresses(last enroll.Addresses) ClusterConfig {
 	if at, err := initAddress(p.Init); err == nil {
 		p.Gossip = cmp.Or(p.Gossip, at.String())
 	}
-	if p.Gossip == "" {
+	if p.Gossip == "" || p.Gossip == last.Gossip {
 		p.Gossip, p.Peer, p.Advertise = last.Gossip, cmp.Or(p.Peer, last.Peer), cmp.Or(p.Advertise, last.Advertise)
 	}
 	if at, err := netip.ParseAddrPort(p.Gossip); err == nil && p.Peer == "" {
@@ -57,8 +57,8 @@ func (p ClusterConfig) withAddresses(last enroll.Addresses) ClusterConfig {
 	return p
 }
 
-// addressesToRemember returns the addresses for a later start without flags. A peer or advertise from a
-// file or a variable is given at each start, so it must end when it is taken out.
+// addressesToRemember returns the addresses for later starts. A flag may be given only once. A peer or
+// advertise from a file or a variable is given at each start, so it must end when it is taken out.
 func (c *Config) addressesToRemember() enroll.Addresses {
 	at := enroll.Addresses(c.Place.addresses())
 	if c.Settings == nil {
@@ -66,7 +66,8 @@ func (c *Config) addressesToRemember() enroll.Addresses {
 	}
 	fields := map[string]*string{"peer": &at.Peer, "advertise": &at.Advertise}
 	for _, s := range c.Settings.List(nil) {
-		if field := fields[s.Name]; field != nil && (s.Source == "file" || s.Source == "variable") {
+		isGivenEachTime := s.Value != "" && (s.Source == "file" || s.Source == "variable")
+		if field := fields[s.Name]; field != nil && isGivenEachTime {
 			*field = ""
 		}
 	}
@@ -113,7 +114,7 @@ func (c *Config) useJoinToken(data *datadir.Dir) error {
 	if !data.New() || data.Number() != 0 { // a gateway has no store, and stays New
 		return &Fault{[]string{"join-token"}, c.Data + " has been used without this token's cluster. To join it, start with an empty data directory; to run as before, leave the token out"}
 	}
-	if err := dir.Join(context.Background(), token, data.Node(), p.isDataNode(), enroll.Addresses(p.addresses())); err != nil {
+	if err := dir.Join(context.Background(), token, data.Node(), p.isDataNode(), c.addressesToRemember()); err != nil {
 		return fmt.Errorf("join-token: %w\nCheck that these addresses can be reached, or get a new token with `rookery ctl join-token`. "+
 			"If this node has lost its data directory, also `rookery ctl node remove` the old member", err)
 	}
@@ -133,11 +134,6 @@ func (c *Config) checkAllowedRoles() error {
 func (c *credentials) connectWithOwnCA(cfg *Config, data *datadir.Dir, a *agent.Agent) error {
 	p, dir, log := cfg.Place, enroll.In(cfg.Data), cfg.Log.With("part", "enroll")
 	at := cfg.addressesToRemember()
-	last, _ := dir.Addresses() // Look reports the error
-	if hasOtherPeer := last.Peer != "" && last.Peer != p.Peer; last.Gossip == p.Gossip && (hasOtherPeer || last.Advertise != "" && p.Advertise == "") {
-		log.Warn("the node no longer uses the peer or advertise of its last start; if other nodes need them, give them at each start",
-			"peer", last.Peer, "advertise", last.Advertise)
-	}
 	switch v := a.View(); {
 	case p.Init != "" && (v == nil || len(v.Members) == 1):
 		created, err := dir.Init(data.Cluster(), data.Node(), at)

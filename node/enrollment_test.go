@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -40,19 +41,20 @@ func TestMemberRefusesAnotherClustersToken(t *testing.T) {
 	w.end(w.start(cfg.Data, func(c *Config) { *c = cfg }))
 }
 
-// An address that is taken out of the settings ends. Only a start without flags reuses the last flags.
+// An address that is taken out of the file or the variables ends. A flag lasts while the gossip address does.
 func TestWhichAddressesAreRemembered(t *testing.T) {
 	const gossip, nextPort, peer, outside = "10.0.0.1:7946", "10.0.0.1:7947", "10.0.0.1:9000", "192.0.2.1"
 	for _, c := range []struct{ source, nextGossip, wantPeer, wantAdvertise string }{
 		{"flag", "", peer, outside},
-		{"flag", gossip, nextPort, ""},
+		{"flag", gossip, peer, outside},
+		{"flag", "10.0.0.2:7946", "10.0.0.2:7947", ""},
 		{"file", "", nextPort, ""},
 		{"file", gossip, nextPort, ""},
 		{"variable", "", nextPort, ""},
 	} {
 		first := Config{Place: ClusterConfig{Gossip: gossip, Peer: peer, Advertise: outside}, Settings: givenBy{source: c.source}}
 		next := ClusterConfig{Gossip: c.nextGossip}.withAddresses(first.addressesToRemember())
-		if next.Gossip != gossip || next.Peer != c.wantPeer || next.Advertise != c.wantAdvertise {
+		if next.Gossip != cmp.Or(c.nextGossip, gossip) || next.Peer != c.wantPeer || next.Advertise != c.wantAdvertise {
 			t.Errorf("%+v: the next start has %+v", c, next.addresses())
 		}
 	}
@@ -64,5 +66,5 @@ type givenBy struct {
 }
 
 func (g givenBy) List(map[string]string) []Setting {
-	return []Setting{{Name: "peer", Source: g.source}, {Name: "advertise", Source: g.source}}
+	return []Setting{{Name: "peer", Value: "given", Source: g.source}, {Name: "advertise", Value: "given", Source: g.source}}
 }
