@@ -42,6 +42,10 @@ func TestARestartNeedsOnlyWhatServes(t *testing.T) {
 	token := s.people(1, "alice", "bob")["alice/1"]
 
 	hangMount(t, mount)
+	s.stop()
+	s.restart()
+	// Whoever looks up that folder after the node cannot even exit.
+	s.awaitStatus("its file system does not respond")
 	s.set("rate-sends", "20/100")
 	offline(t, 0, "backup-to", append([]string{"config"}, s.args[1:]...)...)
 
@@ -55,7 +59,7 @@ func TestARestartNeedsOnlyWhatServes(t *testing.T) {
 	s.extra = []string{"--metrics-listen", taken.Addr().String()}
 	s.restart()
 	s.awaitSend(token, "order")
-	for _, missing := range []string{"its file system does not respond", "without a file (turn-secret-file", "serves no metrics"} {
+	for _, missing := range []string{"without a file (turn-secret-file", "serves no metrics"} {
 		s.awaitStatus(missing)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
@@ -25,8 +24,7 @@ import (
 // except pipes. If a node has used the data directory, it compares the settings with that node's cluster, and
 // tries the addresses and services that have changed since it started. That node may be running.
 func (c Config) CheckStart() error {
-	service, _ := strconv.Atoi(os.Getenv("MAINPID")) // systemd sets it for the commands of a reload
-	return c.checkStart(service)
+	return c.checkStart(os.Getenv("MAINPID") != "") // systemd sets it for the commands of a reload
 }
 
 // CheckRestart is CheckStart for the configuration that is to replace the node's.
@@ -34,7 +32,7 @@ func (n *Node) CheckRestart(next Config) error {
 	if filepath.Clean(next.Data) != filepath.Clean(n.cfg.Data) {
 		return errOtherData(next.Data)
 	}
-	return next.checkStart(os.Getpid())
+	return next.checkStart(true)
 }
 
 func errOtherData(data string) error {
@@ -43,7 +41,6 @@ func errOtherData(data string) error {
 
 // run describes a running node. It is in the data directory, so that every process checks alike.
 type run struct {
-	Process int `json:"process"`
 	// Addresses are where it listens, and Digests stand for the other settings that a check tries.
 	Addresses map[string]string `json:"addresses"`
 	Digests   map[string]string `json:"digests"`
@@ -58,7 +55,7 @@ func (c *Config) run() run {
 		secret, _ = readKey(c.Place.Key)
 	}
 
-	r := run{Process: os.Getpid(), Addresses: c.listenAddresses(), Digests: map[string]string{}}
+	r := run{Addresses: c.listenAddresses(), Digests: map[string]string{}}
 	for name, value := range map[string]any{
 		"advertise": c.Place.Advertise, "disk-reserve": c.DiskReserve, "cluster-key": secret,
 		"issuer-keys": c.Issuer.Keys, "issuer": c.Issuer.Name + c.Web.ClientID,
@@ -94,18 +91,18 @@ func (s startCheck) changed(setting string) bool {
 	return s.last.Digests[setting] != "" && s.last.Digests[setting] != s.next.Digests[setting]
 }
 
-// checkStart is for a restart of the given process, which is 0 if that is unknown.
-func (c Config) checkStart(process int) error {
+// checkStart is CheckStart. isService tells that the check is part of a running node's reload.
+func (c Config) checkStart(isService bool) error {
 	if err := errors.Join(c.checkServiceFiles(), c.checkClientCertificate()); err != nil {
 		return err
 	}
 
 	c.Place = c.Place.resolved(c.Data)
-	s := startCheck{own: &c, next: c.run(), isService: process != 0}
+	s := startCheck{own: &c, next: c.run(), isService: isService}
 	at, _ := datadir.ReadIdentity(c.Data) // Start reports the error with more detail
 	dir := datadir.ReadOutside(c.Data)
 	isDescribed := json.Unmarshal(dir.Running, &s.last) == nil // an older version describes no run
-	if process != 0 && s.last.Process != process && (isDescribed || !at.Begun) {
+	if isService && !isDescribed && !at.Begun {
 		return errOtherData(c.Data)
 	}
 	if !at.Begun {

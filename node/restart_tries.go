@@ -158,11 +158,12 @@ func (s startCheck) tryBackups() error {
 	if err != nil {
 		return err
 	}
+	// The running node may be stuck on that mount, and a process that looks it up too could not even exit.
+	if _, isDir := plan.Folder.(backup.Directory); isDir && s.last.Digests != nil && !s.changed("backup-to") {
+		return nil
+	}
 	if err := s.own.checkBackupPlace(plan); err != nil {
 		return err
-	}
-	if _, isDir := plan.Folder.(backup.Directory); isDir && s.last.Process != 0 && !s.changed("backup-to") {
-		return nil
 	}
 	return s.judgeDestination("backup-to", probeBackups(plan))
 }

@@ -40,6 +40,7 @@ const (
 type Dir struct {
 	path     string
 	lock     *os.File
+	running  *os.File // see SetRunning
 	readOnly bool
 	id       atomic.Pointer[identity] // the identity itself is immutable
 

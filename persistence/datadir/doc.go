@@ -6,7 +6,7 @@
 //	backup-to  the directory that scheduled backups last used
 //	ballot     the vote for the cluster's creator, with bootstrap-expect
 //	clock      the last known time of day
-//	running    what the node runs with, while it does, for the check before a reload
+//	running    locked while the node runs; its settings, for the check before a reload
 //	log/       the Raft log
 //	store/     Badger
 //	media/     uploaded files, once there are any (package files)

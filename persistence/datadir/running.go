@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 )
@@ -8,13 +9,34 @@ import (
 // runningName describes the node while it runs, for a check in another process. No start reads it.
 const runningName = "running"
 
-// SetRunning stores that description. Close removes it.
-func (d *Dir) SetRunning(description []byte) error { return replace(d.path, runningName, description) }
+// SetRunning stores that description, and locks it. So it counts only until Close or a crash.
+func (d *Dir) SetRunning(description []byte) (err error) {
+	if d.running, err = acquire(d.part(runningName)); err != nil {
+		return err
+	}
+	if err := d.running.Truncate(0); err != nil {
+		return err
+	}
+	_, err = d.running.WriteAt(description, 0)
+	return err
+}
 
 func (d *Dir) clearRunning() {
-	if !d.readOnly {
-		_ = os.Remove(d.part(runningName)) // a crash leaves it too
+	if d.running != nil {
+		_, _ = os.Remove(d.part(runningName)), release(d.running) // a crash leaves it too
 	}
+}
+
+func (d *Dir) readRunning() []byte {
+	stale, err := acquireShared(d.part(runningName))
+	if stale != nil {
+		_ = release(stale) // nothing was written
+	}
+	if !errors.Is(err, ErrInUse) {
+		return nil
+	}
+	description, _ := os.ReadFile(d.part(runningName)) // the node may just have stopped
+	return description
 }
 
 // Outside is what another process may read of a directory in use. A field is empty if its file cannot be read.
@@ -24,10 +46,10 @@ type Outside struct {
 	Stores []string
 }
 
-// ReadOutside takes no lock and creates nothing.
+// ReadOutside keeps no node from starting, and creates nothing.
 func ReadOutside(path string) (o Outside) {
 	d := &Dir{path: path}
-	o.Running, _ = d.read(runningName)
+	o.Running = d.readRunning()
 	o.View, _ = d.View()
 	if id, err := readIdentity(path); err == nil {
 		for loop := range max(1, id.ShardLoops) {
