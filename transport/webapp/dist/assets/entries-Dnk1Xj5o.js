@@ -1,1 +1,0 @@
-import{En as e,Jr as t,Mn as n,lr as r,vn as i}from"./main-BQmIJR_m.js";function a({chat:t,id:r}){n(),e(t,r)}function o({from:e}){return e===r()?t(`You`):i(e)}export{o as n,a as t};

@@ -1,1 +1,0 @@
-import{t}from"./account-Bgt4jZBV.js";import{Bn as e,xr as r}from"./main-BQmIJR_m.js";import{n,t as i}from"./provider-6oFrmWnm.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&e(r(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

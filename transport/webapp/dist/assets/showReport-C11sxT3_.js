@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-xCGJftBV.js","./main-BQmIJR_m.js","./rolldown-runtime-BLXQ4ufn.js","./index-Bpvy4BLL.js","./main-UPkE235z.css","./parts-CpyKpRM6.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{Bn as e,In as t,Qt as i,xr as r}from"./main-BQmIJR_m.js";import{n}from"./index-Bpvy4BLL.js";var a=i(()=>n(()=>import(`./Report-xCGJftBV.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url),t);function o(t,i,n){e(r(a,{user:t,chat:i,message:n}))}export{o as t};
