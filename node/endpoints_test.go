@@ -47,6 +47,13 @@ func TestEndpoints(t *testing.T) {
 	if !slices.Equal(to.Nodes, want) || to.DataNodes != 6 || to.Drains != 2 || !to.Overloaded {
 		t.Errorf("a drain knows %+v", to)
 	}
+
+	// Of six data nodes, three others must run. They need not take clients.
+	for _, running := range [][]uint16{{1, 2, 3}, {1, 2, 3, 4}} {
+		if to := destinationsOf(route.Loads{Running: running}, v, "a"); to.NoMajority != (len(running) == 3) {
+			t.Errorf("with the nodes %v running, a drain knows %+v", running, to)
+		}
+	}
 }
 
 // A client that is sent to an address which the certificate lacks fails there, and backs off.

@@ -36,6 +36,7 @@ func (n *Node) destinations() redirect.Cluster {
 
 	settings := n.live.Load()
 	c.AcceptRate, c.Stated = float64(cmp.Or(settings.Conns.AcceptRate, limits.AcceptRate)), settings.acceptRateStated
+	c.Stopping = n.drain.stopping.Load()
 	c.Unmeasured = n.agent.Level() < feature.HelloTimes
 	return c
 }
@@ -45,9 +46,13 @@ func destinationsOf(reported route.Loads, v *control.View, self string) redirect
 	if v == nil {
 		return c
 	}
+	othersRunning := 0 // data nodes
 	for _, m := range v.Members {
 		if m.Has(control.RoleData) {
 			c.DataNodes++
+			if m.Node != self && slices.Contains(reported.Running, m.Number) {
+				othersRunning++
+			}
 		}
 		if m.Node == self {
 			c.OwnURL = m.Clients
@@ -62,6 +67,7 @@ func destinationsOf(reported route.Loads, v *control.View, self string) redirect
 			})
 		}
 	}
+	c.NoMajority = 2*othersRunning < c.DataNodes
 	return c
 }
 

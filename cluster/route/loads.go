@@ -56,13 +56,14 @@ func (x *Router) drainsHeard() (drains uint32) {
 
 // Loads is what the nodes have reported.
 type Loads struct {
-	ByNode map[uint16]Load // of the LiveNodes
-	Drains uint32          // nodes that are redirecting their clients to those
+	ByNode  map[uint16]Load // of the LiveNodes
+	Running []uint16        // the nodes with a recent heartbeat, including those that drain
+	Drains  uint32          // nodes that are redirecting their clients to those
 }
 
 // Loads returns a copy of the latest reports.
 func (x *Router) Loads() Loads {
-	all := Loads{ByNode: map[uint16]Load{}, Drains: x.drainsHeard()}
+	all := Loads{ByNode: map[uint16]Load{}, Running: x.directory.Nodes(x.cfg.Now()), Drains: x.drainsHeard()}
 	for _, number := range x.LiveNodes() {
 		load := x.directory.nodes[number].load
 		all.ByNode[number], all.Drains = load, max(all.Drains, load.drains)

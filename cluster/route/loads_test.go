@@ -1,6 +1,7 @@
 package route
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -67,5 +68,10 @@ func TestLeaderRelaysWhatADrainNeeds(t *testing.T) {
 	y.Receive(KindHeartbeat, "2", data)
 	if got := y.Loads(); got.Drains != 2 || got.ByNode[2].HelloTime != 2*time.Millisecond || got.ByNode[2].MaxConnections != 8 {
 		t.Errorf("the gateway knows %+v", got)
+	}
+
+	y.directory.SetLoad(2, Load{Draining: true}, y.cfg.Now())
+	if got := y.Loads(); !slices.Contains(got.Running, 2) {
+		t.Errorf("a node that drains is not among the running ones: %+v", got)
 	}
 }

@@ -12,6 +12,8 @@ type Cluster struct {
 	DataNodes  int
 	Drains     int  // nodes that are redirecting their clients, with this one
 	Overloaded bool // work queues up on some node
+	Stopping   bool // the draining node is shutting down, which nobody can undo
+	NoMajority bool // without the draining node, most data nodes are down
 
 	AcceptRate float64 // clients a second that a node admits even under load; above 0
 	Stated     bool    // the rate starts at AcceptRate for each node, and never exceeds it

@@ -54,11 +54,17 @@ func NewPace(now, until time.Time, loop, loops int, transit *Transit) *Pace {
 
 // Begin begins a batch, with so many clients left.
 func (p *Pace) Begin(now time.Time, c Cluster, left int) {
+	if stopsTheCluster := c.Stopping && c.NoMajority; stopsTheCluster && p.transit.Full() {
+		c.Nodes = nil // those could not serve the clients, so their room is not worth a wait
+	}
+
 	switch {
 	case len(c.Nodes) > 0:
 		p.transit.observe(now, c)
 		p.cluster, p.seenAt = c, now
-		p.cluster.Overloaded = c.Overloaded || p.transit.Full() || p.transit.Missing()
+		missing := p.transit.Missing()
+		p.rate.unanswered = p.rate.unanswered && missing
+		p.cluster.Overloaded = c.Overloaded || p.transit.Full() || missing && !p.rate.unanswered
 	case now.Sub(p.seenAt) > nodesKept:
 		p.cluster = c
 	default:
@@ -113,6 +119,10 @@ func (p *Pace) updateRate(now time.Time, inTime float64) {
 		floor = max(floor, inTime)
 	}
 	p.rate.perSecond = max(p.rate.perSecond, floor)
+	// Clients that do not arrive even at the least rate gain nothing from a slow shutdown. The node returns sooner after a quick one.
+	if slowedInVain := p.rate.perSecond == floor && p.transit.Missing(); slowedInVain && c.Stopping && !p.rate.unanswered {
+		p.rate.perSecond, p.rate.unanswered = max(firstRate, floor), true
+	}
 	p.rate.follow(now, c, floor)
 	if c.Stated || c.Unmeasured {
 		p.rate.perSecond = min(p.rate.perSecond, admitted)

@@ -18,6 +18,7 @@ type model struct {
 	gap      time.Duration // in the heartbeats, after the first batch
 	noisy    bool          // see noise
 	lost     bool          // no client arrives
+	late     time.Duration // how long a client takes to arrive
 }
 
 type outcome struct {
@@ -38,7 +39,9 @@ func (m model) report(queue time.Duration, got []int) Cluster {
 	c := m.Cluster
 	c.AcceptRate, c.DataNodes, c.Nodes = cmp.Or(c.AcceptRate, 200), cmp.Or(c.DataNodes, 3), slices.Clone(c.Nodes)
 	for i := range c.Nodes {
-		c.Nodes[i].HelloTime = cmp.Or(m.usual, 4*time.Millisecond) + queue
+		if !m.lost || m.usual > 0 {
+			c.Nodes[i].HelloTime = cmp.Or(m.usual, 4*time.Millisecond) + queue
+		}
 		if !m.lost {
 			c.Nodes[i].Connections += got[i]
 		}
@@ -52,7 +55,7 @@ func (m model) drain() outcome {
 	limit := cmp.Or(m.limit, 30*time.Minute)
 	p := NewPace(start, start.Add(limit), 0, 1, &Transit{})
 	o := outcome{got: make([]int, len(m.Nodes))}
-	reports := slices.Repeat([]Cluster{m.report(0, o.got)}, int(800*time.Millisecond/Every))
+	reports := slices.Repeat([]Cluster{m.report(0, o.got)}, int((800*time.Millisecond+m.late)/Every))
 	var queue time.Duration
 
 	for left := m.clients; left > 0; o.took += Every {
@@ -192,10 +195,42 @@ func TestOnlyClientsThatFitLeave(t *testing.T) {
 	}
 }
 
+// A client on a slow network needs seconds to arrive, and nobody else may get its room meanwhile.
+func TestSlowClientsKeepTheirRoom(t *testing.T) {
+	for _, room := range []int{8, 500} {
+		to := Cluster{Nodes: []Node{{URL: "0", MaxConnections: room}}}
+		if o := (model{Cluster: to, clients: 1000, limit: 2 * time.Minute, late: 7 * time.Second}).drain(); o.early != room {
+			t.Errorf("%d clients left for a node with room for %d", o.early, room)
+		}
+	}
+}
+
+// A shutdown does not wait for room in a cluster that stops with it, nor for clients that never reconnect.
+func TestShutdownDoesNotWaitInVain(t *testing.T) {
+	const second, limit = time.Second, 5 * time.Minute
+	small, large := []Node{{URL: "0", MaxConnections: 10}}, nodesWith(0, 0)
+	for name, c := range map[string]struct {
+		model
+		least, most time.Duration
+	}{
+		"the cluster stops":           {model{Cluster: Cluster{Nodes: small, Stopping: true, NoMajority: true}}, nodesKept, 6 * second},
+		"the cluster stops, has room": {model{Cluster: Cluster{Nodes: large, Stopping: true, NoMajority: true}}, 10 * second, 15 * second},
+		"the cluster goes on":         {model{Cluster: Cluster{Nodes: small, Stopping: true}}, limit, limit + second},
+		"the node goes on":            {model{Cluster: Cluster{Nodes: small, NoMajority: true}}, limit, limit + second},
+		"nobody reconnects":           {model{Cluster: Cluster{Nodes: large, Stopping: true}, lost: true}, 14 * second, 18 * second},
+		"nobody gets through":         {model{Cluster: Cluster{Nodes: large, Stopping: true, Overloaded: true}, lost: true}, 95 * second, 100 * second},
+	} {
+		c.clients, c.limit = 2000, limit
+		if took := c.drain().took; took < c.least || took > c.most {
+			t.Errorf("%s: the drain took %v", name, took)
+		}
+	}
+}
+
 // Clients may be unable to reach the other nodes, whose hellos are then as quick as ever.
 func TestRateFallsIfClientsDoNotArrive(t *testing.T) {
 	const clients = 2000
-	o := model{Cluster: Cluster{Nodes: nodesWith(0, 0)}, clients: clients, lost: true}.drain()
+	o := model{Cluster: Cluster{Nodes: nodesWith(0, 0)}, clients: clients, lost: true, usual: time.Millisecond}.drain()
 	if perSecond := clients / o.took.Seconds(); perSecond > 1.2*leastRate {
 		t.Errorf("%.0f clients left in a second", perSecond)
 	}

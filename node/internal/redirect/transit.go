@@ -5,21 +5,34 @@ import (
 	"time"
 )
 
-// transitPeriod is longer than a client needs to reconnect and to show in its new node's report.
-const transitPeriod = reportDelay * 3 / 2
+const (
+	// transitPeriod is longer than a client usually needs to reconnect and to show in its new node's report.
+	transitPeriod = reportDelay * 3 / 2
+	// longestTransit is the same for a client on a slow network, or on a busy device.
+	longestTransit = 10 * time.Second
+)
 
 // Transit follows the clients that a node has sent away, until the other nodes report them.
 // The Paces of all its loops share one, so any goroutine may call it. The zero value is ready for use.
 type Transit struct {
 	mu sync.Mutex
 
-	room map[string]int // by URL: this node's part of what the last reports leave free
+	room       map[string]int   // by URL: this node's part of what the last reports leave free
+	quotas     map[string]quota // by URL
+	observedAt time.Time
 
 	// A client takes room for the period in which it left, and for the next.
 	current, previous period
 
 	missing   bool // most clients of the last periods have not arrived
 	overflows int  // clients that had to leave although no node had room
+}
+
+// quota is the room that a URL had when no client was on its way there, less the clients sent since.
+// Unlike the reports, it counts a client however late that arrives.
+type quota struct {
+	left   int
+	usedAt time.Time
 }
 
 type period struct {
@@ -35,7 +48,8 @@ func (t *Transit) observe(now time.Time, c Cluster) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.room = c.roomByURL()
+	t.room, t.observedAt = c.roomByURL(), now
+	t.renewQuotas()
 	if now.Sub(t.current.began) < transitPeriod {
 		return
 	}
@@ -48,8 +62,19 @@ func (t *Transit) observe(now time.Time, c Cluster) {
 	t.previous, t.current = t.current, next
 }
 
+func (t *Transit) renewQuotas() {
+	if t.quotas == nil {
+		t.quotas = map[string]quota{}
+	}
+	for url, free := range t.room {
+		if t.observedAt.Sub(t.quotas[url].usedAt) >= longestTransit {
+			t.quotas[url] = quota{left: free}
+		}
+	}
+}
+
 func (t *Transit) roomAt(url string) int {
-	return t.room[url] - t.previous.sent[url] - t.current.sent[url]
+	return min(t.room[url]-t.previous.sent[url]-t.current.sent[url], t.quotas[url].left)
 }
 
 func (t *Transit) hasRoomAt(url string) bool {
@@ -66,6 +91,7 @@ func (t *Transit) depart(url string, wait time.Duration) {
 	if t.roomAt(url) <= 0 {
 		t.overflows++
 	}
+	t.quotas[url] = quota{left: t.quotas[url].left - 1, usedAt: t.observedAt}
 	t.current.sent[url]++
 	if wait <= noWait {
 		t.current.prompt++
