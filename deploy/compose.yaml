@@ -4,7 +4,7 @@ name: rookery
 x-node: &node
   build: {context: .., dockerfile: deploy/Containerfile}
   restart: unless-stopped
-  # A node with very many clients takes up to 30 minutes to move them.
+  # A node with very many clients takes up to 30 minutes to redirect them.
   stop_grace_period: 31m
   # There are no ulimits, because a container does not start if they exceed what its host allows.
   cap_drop: [ALL]

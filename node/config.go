@@ -79,7 +79,7 @@ type Config struct {
 	TokenLife  time.Duration
 	TimeToLive time.Duration
 	// DrainTimeout bounds Drain. With 0, a node takes up to 15 seconds, and up to 30 minutes if its
-	// clients need that long to move to other nodes. Behind a load balancer, a node with clients first waits 11 seconds.
+	// clients need that long to be redirected. Behind a load balancer, a node with clients first waits 11 seconds.
 	DrainTimeout time.Duration
 	// CheckpointEvery is the time between checkpoints. A shorter one means less to
 	// replay at start, and more writes.

@@ -105,7 +105,7 @@ func (n *Node) redirectManyClients() time.Duration {
 	}
 	switch {
 	case nodes > 0 && (clients > redirect.First || !to.HasRoomFor(clients)):
-		n.cfg.Log.Info("moving the clients to other nodes; `rookery ctl drain` shows the progress", "clients", clients, "nodes", nodes, "within", d.limit)
+		n.cfg.Log.Info("redirecting the clients to other nodes; `rookery ctl drain` shows the progress", "clients", clients, "nodes", nodes, "within", d.limit)
 	case clients > quickClose:
 		n.cfg.Log.Info("disconnecting the clients; `rookery ctl drain` shows the progress", "clients", clients, "within", d.limit)
 		d.stopAccepting() // they have nowhere else to go, and their attempts would slow the node down

@@ -49,7 +49,7 @@ Commands:
        [--force]             remove it at once; data that only it holds is lost
        [--yes]               do not ask, and remove it even if that endangers a majority
        [--cancel]            end a removal that has not finished
-  drain [--json]             move this node's clients and leadership to other nodes, and show the progress
+  drain [--json]             redirect this node's clients, hand over its leadership, and show the progress
        [--when-safe]         first wait, up to --wait, until every majority can do without it
   undrain                    end a drain, and let the node serve again
   clock accept               confirm this node's clock, and delete what is overdue by it

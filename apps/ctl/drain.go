@@ -85,12 +85,12 @@ func (c *call) reportDrain(ctx context.Context) (stop func()) {
 	}
 }
 
-func drainProgress(left, moved int, took time.Duration) string {
+func drainProgress(left, gone int, took time.Duration) string {
 	line := fmt.Sprintf("%d sessions are left.", left)
-	if moved <= 0 {
+	if gone <= 0 {
 		return line
 	}
-	rate := float64(moved) / took.Seconds()
+	rate := float64(gone) / took.Seconds()
 	return fmt.Sprintf("%s At %.0f a second, they need %v.", line, rate, time.Duration(math.Ceil(float64(left)/rate))*time.Second)
 }
 

@@ -313,7 +313,7 @@ func connections() []Setting {
 		Name: "heartbeat-max", Scope: Machine, Doc: "Longest interval that a client may request",
 		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).HeartbeatMax }, within(duration(), time.Second, day)),
 	}, {
-		Name: "drain-timeout", Scope: Machine, Doc: "Longest graceful shutdown: move clients, finish requests, close storage. 0 means 15s, and up to 30m if the clients need that long to move or the other nodes are full",
+		Name: "drain-timeout", Scope: Machine, Doc: "Longest graceful shutdown: redirect clients, finish requests, close storage. 0 means 15s, and up to 30m if redirecting takes that long or the other nodes are full",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.DrainTimeout }, least(duration(), 0)),
 	}}
 }

@@ -53,7 +53,7 @@ service:
 
 podAnnotations: {}
 
-# A pod with very many clients takes up to 30 minutes to move them, and one with few takes about 15 s.
+# A pod with very many clients takes up to 30 minutes to redirect them, and one with few takes about 15 s.
 # If you set drain-timeout, keep this above twice that: once for the drain, and once for the shutdown.
 terminationGracePeriodSeconds: 1860
 

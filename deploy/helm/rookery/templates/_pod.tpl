@@ -90,7 +90,7 @@ template:
           {{- end }}
         # Verifying a large store can take minutes.
         startupProbe: {httpGet: {path: /healthz, port: 9091}, periodSeconds: 2, failureThreshold: 900}
-        # A hung node cannot move its clients, so it does not get the time for that.
+        # A hung node cannot redirect its clients, so it does not get the time for that.
         livenessProbe: {httpGet: {path: /healthz, port: 9091}, timeoutSeconds: 5, failureThreshold: 6, terminationGracePeriodSeconds: {{ max 1 .Values.terminationGracePeriodSeconds | min 60 }}}
         readinessProbe: {httpGet: {path: /servingz, port: 9091}, timeoutSeconds: 2, periodSeconds: 2}
         lifecycle:
