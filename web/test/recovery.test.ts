@@ -486,7 +486,6 @@ story("Ben joins by Anna's link, and she edits while he is logged out: after bot
 
   const logOut = async (app: AppPage) => {
     await app.askToLogOut();
-    await app.button("Make a recovery key").click();
     const key = await makeKey(app);
     await app.button("I have saved it").click();
     await app.page.getByText("Your recovery key brings them back.").waitFor();
