@@ -19,6 +19,10 @@ let users = 0;
 before(async () => (node = await startNode({ args: withHistory })));
 after(() => node.stop());
 
+// The folder outlives its test, because the model may still finish a call to its store after the client has closed.
+const folder = await mkdtemp(join(tmpdir(), "rookery-names-"));
+after(() => rm(folder, { recursive: true, force: true }));
+
 type Options = Partial<ClientOptions> & Pick<ChatsOptions, "onError" | "allowPlaintext">;
 
 async function logIn(t: TestContext, user: string, given: Options = {}) {
@@ -220,8 +224,6 @@ test("names cost a new device no request for each chat, and a start only a few",
     await client.account.update({ name: `Friend ${user}` });
     await ann.client.send(user, "hello");
   }
-  const folder = await mkdtemp(join(tmpdir(), "rookery-names-"));
-  t.after(() => rm(folder, { recursive: true, force: true }));
 
   async function startDevice() {
     const sender = await signUp(t);
