@@ -1,1 +1,0 @@
-import{t}from"./account-e7I4TDVv.js";import{Sr as e,Vn as r}from"./main-ClABst91.js";import{n,t as i}from"./provider-5Z42Bo35.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
