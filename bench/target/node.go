@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -173,7 +174,8 @@ func copyData(to, from string) error {
 }
 
 func (n *Node) useTLS() error {
-	pair, err := selfsigned.PEM("rookery bench")
+	// Without the address, a draining node would not tell its clients which node to go to.
+	pair, err := selfsigned.PEM("rookery bench", net.IPv4(127, 0, 0, 1))
 	if err != nil {
 		return err
 	}

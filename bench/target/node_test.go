@@ -3,6 +3,8 @@
 package target
 
 import (
+	"crypto/tls"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -34,5 +36,21 @@ func TestDeathIsReported(t *testing.T) {
 		if strings.HasPrefix(got, "node 2 (process ") != (want != "") || !strings.Contains(got, want) || strings.Contains(got, "Welcome") {
 			t.Errorf("%s: got %.200q, want %q", script, got, want)
 		}
+	}
+}
+
+// A draining node names another node to its clients only if the certificate has that node's address.
+func TestCertificateNamesTheAddressOfTheNodes(t *testing.T) {
+	n := &Node{own: &own{dir: t.TempDir()}}
+	if err := n.useTLS(); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(n.own.dir, "tls.pem")
+	pair, err := tls.LoadX509KeyPair(file, file)
+	if err == nil {
+		err = pair.Leaf.VerifyHostname("127.0.0.1")
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }

@@ -11,17 +11,21 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 )
 
-// PEM returns a new key followed by its certificate, which is valid for a year.
-func PEM(subject string) ([]byte, error) {
+// PEM returns a new key followed by its certificate, which is valid for a year and for the addresses.
+func PEM(subject string, addresses ...net.IP) ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("selfsigned: %w", err)
 	}
 	now := time.Now()
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: subject}, NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(1, 0, 0)}
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: subject}, IPAddresses: addresses,
+		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(1, 0, 0),
+	}
 	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	private, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	if err := errors.Join(certErr, keyErr); err != nil {
