@@ -50,6 +50,5 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           (cd dist && sha256sum --check --quiet SHA256SUMS)
-          awk -v heading="## ${GITHUB_REF_NAME#v}" '/^## / {inside = ($0 == heading); next} inside' dist/CHANGELOG.md |
-            sed -E "s|\]\(([^):]+)\)|]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/\1)|g" >notes.md
+          awk -v heading="## ${GITHUB_REF_NAME#v}" '/^## / {inside = ($0 == heading); next} inside' dist/CHANGELOG.md >notes.md
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "Rookery ${GITHUB_REF_NAME#v}" --notes-file notes.md dist/*
