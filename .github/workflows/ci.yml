@@ -27,10 +27,10 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # The step build only prepares for steps that share a machine.
+      # The step build only prepares for steps that share a machine, and release.yml does the work of release-all.
       - id: list
         run: |
-          steps=$(.ci/run --all --plan | xargs -n 1 | grep -vx build | jq -Rnc '[inputs]')
+          steps=$(.ci/run --all --plan | xargs -n 1 | grep -vxE 'build|release-all' | jq -Rnc '[inputs]')
           echo "steps=$steps" >>"$GITHUB_OUTPUT"
         shell: bash
 
