@@ -382,13 +382,6 @@ acme-server: $(PEBBLE) ## install the ACME and DNS servers of the end-to-end tes
 
 ##@ Packages
 
-.PHONY: cross
-cross: ## compile the server, the Go SDK and the Go part of the C library for the other supported systems
-	@set -e; for target in $(CROSS); do \
-		echo "compile for $$target"; \
-		GOOS=$${target%/*} GOARCH=$${target#*/} go build ./cmd/rookery ./client/... ./sdk/bridge; \
-	done
-
 .PHONY: dist
 dist: ## archives and Debian packages in dist/, for PLATFORMS (needs GNU tools, dpkg-deb and zip)
 	deploy/dist dist '$(VERSION)' $(PLATFORMS)
