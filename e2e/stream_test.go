@@ -134,13 +134,18 @@ func TestStreamOfASlowReader(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the stream is open", func() error { return s.metric("rookery_events_streams", 1) })
-	most := 0
+	// The last sample counts. The first ones include the garbage of filling the socket's buffers.
+	held := 0
 	eventually(t, "the stream is cut", func() error {
-		most = max(most, s.live()-before)
-		return s.metric("rookery_events_streams", 0)
+		growth := s.live() - before
+		err := s.metric("rookery_events_streams", 0)
+		if stillOpen := err != nil; stillOpen {
+			held = growth
+		}
+		return err
 	})
-	t.Logf("a client that does not read: the heap grew by %d bytes at most", most)
-	if most > 12<<20 { // 20,000 entries of an actor's index, a page or two, what waits for the stream
+	t.Logf("a client that does not read: the heap has grown by %d bytes before the cut", held)
+	if held > 12<<20 { // 20,000 entries of an actor's index, a page or two, what waits for the stream
 		t.Errorf("the heap grew beyond the bound")
 	}
 	// That stream was cut off in the middle. Now a slow reader reads the mailbox, and resumes
