@@ -22,6 +22,7 @@ const moveTimeout = 3 * waitTimeout
 // available when a second node hangs. Both get replicas again when they return, and their stale
 // data is never served.
 func TestClusterReplaces(t *testing.T) {
+	t.Parallel()
 	seed := seedtest.Seed(t)
 	c := startCluster(t, 4, "--shards", "16", "--replace-after", "3s")
 	d := &director{t: t, server: c.nodes[0], rng: rand.New(rand.NewPCG(seed, 4))}
@@ -90,6 +91,7 @@ func (s *server) awaitAlerts(want map[string]float64) {
 // its replicas, or at once by force, whether or not it learns of it. A removed node can never
 // rejoin.
 func TestClusterRemoves(t *testing.T) {
+	t.Parallel()
 	seed := seedtest.Seed(t)
 	c := startCluster(t, 5, "--shards", "16")
 	d := &director{t: t, server: c.nodes[0], rng: rand.New(rand.NewPCG(seed, 5))}

@@ -174,6 +174,7 @@ func TestSettingsMoveTheWebhook(t *testing.T) {
 
 // Closed registration reaches gateways, nodes that join or were down, and restored clusters.
 func TestClusterSettingsReachEveryNode(t *testing.T) {
+	t.Parallel()
 	hooks := newEventReceiver(t, 1000)
 	c := startCluster(t, 3, "--shards", "2", "--registration", "open", "--webhook-secret-file", hooks.flags[5])
 	first, down := c.nodes[0], c.nodes[2]

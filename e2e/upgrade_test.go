@@ -26,6 +26,7 @@ import (
 // back, upgrades it again and finalizes. No message may be lost, repeated or reordered,
 // groups must work only after finalize, and then the released binary must be kept out.
 func TestClusterUpgrade(t *testing.T) {
+	t.Parallel()
 	old, current := running(firstRelease.server(t)), running(binary(t))
 	c := &cluster{t: t, begin: old}
 	for range 3 {
