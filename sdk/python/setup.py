@@ -96,9 +96,9 @@ class Source(sdist):
         super().make_release_tree(base_dir, files)
 
         go = Path(base_dir, "go")
-        tests = shutil.ignore_patterns("*_test.*", "testdata")
+        unneeded = shutil.ignore_patterns("*_test.*", "testdata", "*.md")
         for folder in GO_SOURCES:
-            shutil.copytree(GO_ROOT / folder, go / folder, ignore=tests)
+            shutil.copytree(GO_ROOT / folder, go / folder, ignore=unneeded)
         for name in ["go.mod", "go.sum"]:
             shutil.copy(GO_ROOT / name, go)
         (go / VERSION_FILE).write_text(version() + "\n", "utf-8")
