@@ -131,7 +131,7 @@ func (n *Node) openControl(g *shard.RaftGroup, version uint32) (shard.Machine, e
 	m, err := control.New(control.Config{
 		Store: rows, Space: version, Shards: n.routing.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
 		Level: n.dir.Level(), Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),
-		MemberChanged: n.memberAudit.note,
+		MemberChanged: n.memberAudit.note, Exact: g.Exact,
 	})
 	if err != nil {
 		return nil, err

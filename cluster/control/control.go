@@ -66,6 +66,9 @@ type Config struct {
 	// Changed is called on the loop with each committed view, and by New with the stored
 	// one.
 	Changed func(*View)
+	// Exact, if set, reports whether the rows are those of one log entry. After a crash in a checkpoint they are
+	// a mixture of several, until the log is replayed. No view is published until then, because nodes keep the first of each version.
+	Exact func() bool
 	// MemberChanged, if set, is called on the loop of every replica with each join and removal that it
 	// applies, from feature.MemberAudit on. After a restart it may be called with some of them again.
 	MemberChanged func(MemberChange)
@@ -109,6 +112,7 @@ type Control struct {
 	inFlight []operation // decided, and waiting for token
 	token    uint64
 	entered  bool // the cluster and a key are known to exist in this term
+	withheld bool // the rows have changed since the last view, but were not exact
 
 	// atomic
 	view  atomic.Pointer[View]
@@ -128,6 +132,9 @@ func New(config Config) (*Control, error) {
 	if config.Changed == nil {
 		config.Changed = func(*View) {}
 	}
+	if config.Exact == nil {
+		config.Exact = func() bool { return true }
+	}
 	if config.Now == nil {
 		config.Now = time.Now
 	}
@@ -143,14 +150,16 @@ func New(config Config) (*Control, error) {
 		return nil, err
 	}
 	c.applied.invites, c.applied.records = nil, nil
+	c.view.Store(&View{})
 	if err := c.publish(); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// Tick retries the start of a term as leader, if it failed. Call it periodically.
+// Tick publishes a withheld view, and retries the start of a term as leader, if it failed. Call it periodically.
 func (c *Control) Tick() {
+	c.publishWithheld()
 	if c.state != nil && !c.entered && len(c.inFlight) == 0 {
 		c.enter()
 	}
@@ -383,6 +392,11 @@ func (c *Control) bootstrap(d *draft) error {
 
 // publish makes the applied state the current view.
 func (c *Control) publish() error {
+	c.withheld = !c.config.Exact()
+	if c.withheld {
+		return nil
+	}
+
 	v, err := c.applied.view()
 	if err != nil {
 		return err
@@ -390,4 +404,14 @@ func (c *Control) publish() error {
 	c.view.Store(v)
 	c.config.Changed(v)
 	return nil
+}
+
+// publishWithheld publishes the view that a replay has ended with. The replay's last entry may not reach Apply.
+func (c *Control) publishWithheld() {
+	if !c.withheld {
+		return
+	}
+	if err := c.publish(); err != nil {
+		c.fail(err)
+	}
 }

@@ -51,6 +51,7 @@ func (c *Control) Apply(index, term uint64, data []byte) error {
 
 // Lead loads the state, and creates the cluster if it does not exist.
 func (c *Control) Lead(term uint64) {
+	c.publishWithheld()
 	c.term = term
 	c.reload()
 	if c.state == nil {

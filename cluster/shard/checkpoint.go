@@ -99,7 +99,7 @@ func (s *Set) maybeCheckpoint() {
 		if g.applied > g.checkpointed {
 			c.marks = append(c.marks, at)
 		}
-		if g.exact() {
+		if g.Exact() {
 			c.points = append(c.points, snapshotPoint{g, g.version, at})
 		}
 	}

@@ -428,9 +428,9 @@ func (g *RaftGroup) checkpoint() Checkpoint {
 	return Checkpoint{Group: g.id, Index: g.applied, Term: g.appliedTerm, ConfState: g.conf, Data: g.data}
 }
 
-// exact reports whether the store matches the applied index. After a restart the store may be
+// Exact reports whether the store matches the applied index. After a restart the store may be
 // ahead until replay catches up.
-func (g *RaftGroup) exact() bool { return g.applied >= g.ahead }
+func (g *RaftGroup) Exact() bool { return g.applied >= g.ahead }
 
 // singleton reports whether this replica is the only voter.
 func (g *RaftGroup) singleton() bool {

@@ -157,7 +157,7 @@ func (s *Set) RaftGroups() []*RaftGroup { return s.order }
 // Replayed reports whether every group has replayed as far as the store may have been ahead at
 // startup.
 func (s *Set) Replayed() bool {
-	return !slices.ContainsFunc(s.order, func(g *RaftGroup) bool { return !g.exact() })
+	return !slices.ContainsFunc(s.order, func(g *RaftGroup) bool { return !g.Exact() })
 }
 
 // Err returns the error that stopped the Set, or nil.

@@ -137,7 +137,7 @@ func (s *agent) open(r *replica, g *shard.RaftGroup, version uint32) (err error)
 	n := s.node
 	if r.control, err = control.New(control.Config{
 		Store: n.rows, Space: version, Shards: uint32(n.world.shape.shards), Cluster: clusterID, Self: n.member(), Level: newestLevel(), Changed: s.committed,
-		Now: func() time.Time { return time.UnixMilli(int64(n.latest())) },
+		Now: func() time.Time { return time.UnixMilli(int64(n.latest())) }, Exact: g.Exact,
 	}); err != nil {
 		return err
 	}
