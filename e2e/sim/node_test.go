@@ -69,6 +69,7 @@ type node struct {
 	sessions    []*session.Gateway // by loop
 	sockets     *sockets
 	inbox       []func()
+	checkpoint  func() // the job that writes the checkpoint under way, or nil
 	wakeAt      micros // when the loop wakes; 0: not set
 	raft, host  micros // next ticks
 	sweep       micros
@@ -192,6 +193,7 @@ func (n *node) offload(work shard.Work, run func()) {
 	switch {
 	case work == shard.WorkCheckpoint:
 		takes += w.between(5*millisecond, 400*millisecond)
+		n.checkpoint = run
 	case w.census != nil:
 		takes = w.census.syncTime
 	case n.slow == 0 && !w.chance(4):
@@ -205,6 +207,7 @@ func (n *node) offload(work shard.Work, run func()) {
 		if n.up && n.incarnation == incarnation {
 			if work == shard.WorkCheckpoint {
 				w.stats.checkpoints++
+				n.checkpoint = nil
 				n.note("checkpoint is written")
 			} else {
 				w.stats.syncs++
@@ -375,13 +378,15 @@ func (n *node) crash(how end) {
 		n.ahead[r.shard] = max(n.ahead[r.shard], r.frozenAt)
 		w.fence.over(n, r)
 	}
+	if n.checkpoint != nil && w.chance(2) {
+		n.rows.crashing = true
+		n.checkpoint()
+	}
+	n.checkpoint = nil
 	if how == killed {
 		n.disk.Kill()
 	} else {
 		n.disk.PowerCut([...]faultdisk.Keep{faultdisk.Nothing, faultdisk.Nothing, faultdisk.Some, faultdisk.Pages}[w.random.IntN(4)])
-	}
-	if w.chance(2) {
-		n.rows.part()
 	}
 	n.rows = n.rows.crash()
 	n.sockets.crash(how)

@@ -19,15 +19,15 @@ import (
 // rows is a node's store: what is applied in memory, what the last checkpoint
 // wrote on the disk. A crash leaves the disk.
 type rows struct {
-	live   table
-	frozen *table // while a checkpoint is under way
-	disk   table
-	asOf   table                     // as the last completed checkpoint left it; nil before the first
-	sums   map[shard.KeySpace]uint64 // of the live rows, in no order
-	bytes  int                       // since the last freeze
-	fail   func() bool               // whether the next write fails
-	began  func()                    // told of a freeze
-	parts  int                       // writes that were cut short
+	live     table
+	frozen   *table // while a checkpoint is under way
+	disk     table
+	asOf     table                     // as the last completed checkpoint left it; nil before the first
+	sums     map[shard.KeySpace]uint64 // of the live rows, in no order
+	bytes    int                       // since the last freeze
+	crashing bool                      // the process ends in the middle of the next write
+	began    func()                    // told of a freeze
+	parts    int                       // writes that were cut short
 }
 
 // table holds rows by what their keys begin with, up to the user's id.
@@ -201,7 +201,7 @@ func (f frozenRows) Spread(time.Duration) {}
 func (f frozenRows) Expedite()            {}
 
 func (f frozenRows) Write(context.Context) error {
-	if f.r.fail != nil && f.r.fail() {
+	if f.r.crashing {
 		f.r.part()
 		return errStore
 	}
@@ -211,9 +211,6 @@ func (f frozenRows) Write(context.Context) error {
 
 // part writes every other row of the frozen state, as a crash in the middle does.
 func (r *rows) part() {
-	if r.frozen == nil {
-		return
-	}
 	r.parts++
 	some := func(key string) bool {
 		h := fnv.New32a()
@@ -243,7 +240,7 @@ func (r *rows) part() {
 // crash is the store that the next process opens.
 func (r *rows) crash() *rows {
 	next := newRows()
-	next.disk, next.live, next.fail, next.parts = r.disk, r.disk.clone(), r.fail, r.parts
+	next.disk, next.live, next.parts = r.disk, r.disk.clone(), r.parts
 	for _, b := range next.live {
 		for k, v := range b.values {
 			next.sums[spaceOf(k)] += sumOf(k[spaceBytes:], v)
