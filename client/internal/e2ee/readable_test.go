@@ -342,6 +342,59 @@ func TestTheAckOfADeviceWithoutKeysDoesNotCount(t *testing.T) {
 	}
 }
 
+// The directory can say that a device is gone before the mailbox has given that device's confirmation.
+func TestTheConfirmationOfAnUnlinkedDeviceEndsTheWarning(t *testing.T) {
+	for _, c := range []struct {
+		name, to         string
+		keyless, unacked bool
+	}{
+		{name: "direct", to: "ben"},
+		{name: "group", to: "g_1"},
+		{name: "the other device has no keys", to: "ben", keyless: true},
+		{name: "encrypted again after a lost ack", to: "g_1", unacked: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld(t)
+			anna, phone := w.link("anna"), w.link("ben")
+			tablet := w.approved(anna)
+			w.setMembers("g_1", "anna", "ben")
+			if c.keyless {
+				w.linkPlain("ben")
+			} else {
+				w.link("ben").offline = true
+			}
+			anna.send(c.to, "one")
+
+			phone.offline = true
+			id := anna.sendWithID(c.to, "two")
+			anna.offline, tablet.offline, phone.offline = true, true, false
+			w.run()
+			w.unlink(phone.env.self)
+
+			annas, tablets := anna.mailbox, tablet.mailbox
+			anna.mailbox, tablet.mailbox, anna.items, tablet.items = nil, nil, nil, nil
+			anna.offline, tablet.offline = false, false
+			anna.restart()
+			if c.unacked {
+				anna.outbox = []Outgoing{{ID: id, To: Conversation{Group: c.to}, Kind: 1, Payload: []byte("two")}}
+				var r sentRecord
+				anna.env.store.get(prefixSent+canonicalID(id), &r)
+				r.Accepted, r.Awaits = false, false
+				anna.sent.save(canonicalID(id), r)
+			}
+			anna.Contact("ben")
+			w.run()
+			anna.expect("cannotRead [ben]")
+			tablet.expect("cannotRead [ben]")
+
+			anna.mailbox, tablet.mailbox = annas, tablets
+			w.run()
+			anna.expect("canRead [ben]")
+			tablet.expect("canRead [ben]")
+		})
+	}
+}
+
 func TestAReportReachesASendersNextDevice(t *testing.T) {
 	w := newWorld(t)
 	anna, ben := w.link("anna"), w.link("ben")

@@ -28,10 +28,12 @@ func reportKey(id, user string) string { return prefixReports + id + "/" + user 
 
 // exclusion tells siblings that users cannot read a message that this device has sent.
 type exclusion struct {
-	ID      string       `json:"id"`
-	To      Conversation `json:"to"`
-	Users   []string     `json:"users"`
-	Overdue bool         `json:"overdue,omitempty"`
+	ID    string       `json:"id"`
+	To    Conversation `json:"to"`
+	Users []string     `json:"users"`
+	// Correctable means that a confirmation may yet come, so the warning needs a reportRecord.
+	// One for every message to a bot would displace the others.
+	Correctable bool `json:"overdue,omitempty"`
 }
 
 // resender stores the recipients' reports, and sends messages again to the devices that may have them.
@@ -88,7 +90,7 @@ func (rs *resender) noteUnreadable(id string, to Conversation, by Address) {
 	if !valid || slices.Contains(r.Devices, by.Device) || len(r.Devices) >= devicesPerClaim {
 		return
 	}
-	if r.Devices == nil && !r.Readable {
+	if len(r.Devices) == 0 && !r.Readable { // also after an exclusion, because SendAgain needs a report
 		rs.notifyReadability(CannotRead, id, to, by.User)
 	}
 	r.Devices = append(r.Devices, by.Device)
@@ -114,11 +116,12 @@ func (rs *resender) noteReadable(id string, to Conversation, by Address, correct
 // resolveDoubts reports the users who have devices, but none left that a message was encrypted for.
 // Those devices may have no keys, and then say nothing themselves.
 func (rs *resender) resolveDoubts(id string, r sentRecord, overdue bool) {
-	x := exclusion{ID: id, To: r.To, Overdue: overdue}
+	x := exclusion{ID: id, To: r.To, Correctable: overdue}
 	for _, user := range slices.Sorted(maps.Keys(r.Doubts)) {
 		devices := rs.directory.peer(user).Devices
 		if len(devices) > 0 && !mayBeRead(devices, r.Doubts[user], overdue) {
 			x.Users = append(x.Users, user)
+			x.Correctable = x.Correctable || mayBeConfirmed(devices, r.Doubts[user])
 		}
 	}
 	for _, user := range x.Users {
@@ -132,6 +135,12 @@ func (rs *resender) resolveDoubts(id string, r sentRecord, overdue bool) {
 		rs.excluded(x)
 		rs.siblings.tell(control{Excluded: &x})
 	}
+}
+
+// mayBeConfirmed reports whether the confirmation of a device that is gone may still be in the mailbox.
+// holders are those of the last encryption, and the server may have accepted an earlier one.
+func mayBeConfirmed(devices []deviceRecord, holders []uint32) bool {
+	return len(holders) > 0 || slices.ContainsFunc(devices, func(d deviceRecord) bool { return d.Confirms })
 }
 
 // reportUnconfirmed handles the confirmations that are overdue and not in the backlog. It returns when the next one is.
@@ -166,7 +175,7 @@ func (rs *resender) reviewDoubts(user string) {
 func (rs *resender) excluded(x exclusion) {
 	users := slices.DeleteFunc(slices.Clone(x.Users), func(user string) bool { return rs.env.store.get(reportKey(x.ID, user), &reportRecord{}) })
 	rs.notifyReadability(CannotRead, x.ID, x.To, users...)
-	if x.Overdue { // a confirmation may yet come
+	if x.Correctable {
 		for _, user := range users {
 			rs.env.store.put(reportKey(x.ID, user), reportRecord{Devices: []uint32{}, Expires: rs.env.now().Add(usedKeyRetention)})
 		}
@@ -215,8 +224,7 @@ func (rs *resender) repeatReports(sibling uint32, ids []string) {
 	}
 	for _, id := range ids {
 		if r := (sentRecord{}); users[id] != nil && rs.env.store.get(prefixSent+id, &r) {
-			// As an overdue one, it can still be corrected.
-			rs.sent.sendControl(rs.env.self.User, []uint32{sibling}, control{Excluded: &exclusion{ID: id, To: r.To, Users: users[id], Overdue: true}})
+			rs.sent.sendControl(rs.env.self.User, []uint32{sibling}, control{Excluded: &exclusion{ID: id, To: r.To, Users: users[id], Correctable: true}})
 		}
 	}
 }
