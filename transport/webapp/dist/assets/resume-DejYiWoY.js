@@ -1,1 +1,0 @@
-import{t}from"./account-Cv-zUJ2f.js";import{Sr as e,Vn as r}from"./main-Vh8dIPqZ.js";import{n,t as i}from"./provider-XA1uUPwR.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
