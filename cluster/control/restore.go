@@ -106,8 +106,8 @@ func (v *View) KeyRows(put func(key, value []byte) error) error {
 	return d.err
 }
 
-// Replay applies a log entry to the rows of a replica that is not running.
+// Replay applies a log entry to the rows of a replica that is not running. It publishes no view.
 func Replay(rows Store, space uint32, term uint64, data []byte) error {
-	config := Config{Store: rows, Changed: func(*View) {}, Logger: slog.New(slog.DiscardHandler)}
+	config := Config{Store: rows, Exact: func() bool { return false }, Logger: slog.New(slog.DiscardHandler)}
 	return (&Control{config: config, prefix: prefix(space), applied: newState()}).Apply(0, term, data)
 }
