@@ -126,6 +126,8 @@ func (w *World) warmUp(ctx context.Context, s PhaseSpec) (first sample, warm []l
 		w.openBefore = was.Open
 	}
 
+	// The timeline counts the setup's messages here, so the load must start later.
+	w.env.timeline.enter(w, s.Name+", warm-up", true)
 	if _, err := w.fleet.All(ctx, load.Order{Mark: true}); err != nil {
 		return first, warm, err
 	}
@@ -133,7 +135,6 @@ func (w *World) warmUp(ctx context.Context, s PhaseSpec) (first sample, warm []l
 		return first, warm, err
 	}
 	// The warm-up does not read the server, or a node that hangs would extend it until the outage is over.
-	w.env.timeline.enter(w, s.Name+", warm-up", true)
 	if err := pass(ctx, s.Warm); err != nil {
 		return first, warm, err
 	}

@@ -226,7 +226,7 @@ func TestBenchPhones(t *testing.T) {
 	r, _ := benchRun(t, "phones", "--users", "72", "--chats", "mixed", "--rate", "600", "--warm", "0s", "--during", "500ms", "--search=false")
 	const earlier = 72*12 + 10 + 2 // 80 users make 10 groups of 8, and 2 of 40
 	if n := r.Tally; r.SetupMessages != earlier || n.Sent <= earlier || n.Receipted != n.Sent || n.Delivered < n.Sent+10*6+2*38 || len(r.Problems) > 0 {
-		t.Errorf("the account: %+v, %v", n, r.Problems)
+		t.Errorf("%d messages of the setup, want %d; the account: %+v, %v", r.SetupMessages, earlier, n, r.Problems)
 	}
 	if r.Phases[0].Messages > 50 && (r.Mixed.Entries == 0 || r.Mixed.Mutations < r.Mixed.Entries) {
 		t.Errorf("figures are missing: %+v", r.Mixed)
