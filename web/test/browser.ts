@@ -1,6 +1,6 @@
 // Starts Chromium for the tests, and watches its pages. The program is $CHROMIUM, or Debian's.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { networkInterfaces } from "node:os";
 import type Axe from "axe-core";
@@ -10,6 +10,10 @@ import { chromium, type Browser, type BrowserContext, type LaunchOptions, type P
 declare const axe: typeof Axe;
 declare function reportViolation(text: string): void;
 
+const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
+// The import fails, because a test that failed later could leave its nodes running and never end.
+if (!existsSync(executablePath)) throw new Error(`these tests need Chromium, and ${executablePath} does not exist: install it, or set CHROMIUM to its path`);
+
 /** Starts a browser with a fake camera and microphone. It resolves only the given host names, to loopback. */
 export function startBrowser({ hosts = [] }: { hosts?: string[] } = {}): Promise<Browser> {
   return chromium.launch(launchOptions(hosts));
@@ -18,7 +22,7 @@ export function startBrowser({ hosts = [] }: { hosts?: string[] } = {}): Promise
 export function launchOptions(hosts: string[] = []): LaunchOptions {
   const rules = [...hosts.map((host) => `MAP ${host} 127.0.0.1`), "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1"];
   return {
-    executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+    executablePath,
     args: [
       "--no-proxy-server",
       `--host-resolver-rules=${rules.join(", ")}`,
