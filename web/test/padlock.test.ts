@@ -6,6 +6,24 @@ import { AppPage } from "./app-page.js";
 import { startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
 
+/**
+ * Logs in, and closes the page when it is about to upload keys again after `uploads` uploads. The first upload has the device's
+ * keys, and the second its certificate. The page itself holds the request, because one can pass a route while its page unloads.
+ */
+async function leaveDuringLogin(app: AppPage, user: string, uploads: number): Promise<void> {
+  await app.page.evaluate((uploadsLeft) => {
+    const send = fetch;
+    window.fetch = (url, request) => {
+      const isUpload = url === `${location.origin}/v1/prekeys` && request?.method === "PUT";
+      if (!isUpload || uploadsLeft-- > 0) return send(url, request);
+      return new Promise(() => Object.assign(window, { holdsUpload: true }));
+    };
+  }, uploads);
+  await app.logIn(user);
+  await until("the held upload of keys", () => app.page.evaluate(() => "holdsUpload" in window));
+  await app.leave();
+}
+
 test("no plaintext leaves while the other user's app starts", async (t) => {
   const node = await startNode({ args: ["--shards", "1"] });
   t.after(() => node.stop());
@@ -47,17 +65,19 @@ test("no plaintext leaves while the other user's app starts", async (t) => {
     assertNoPlaintext();
   });
 
-  await t.test("a message for someone who closes the page during a login stays under its padlock", async () => {
-    const ben = await open();
-    await ben.register("ben", "Ben");
-    await ben.askToLogOut();
-    await ben.confirmLogOut();
-    await anna.startChat("ben", "Ben");
+  /** Opens Anna's chat with a new user who has logged out, and returns that user's page. */
+  async function chatWithLoggedOut(user: string, name: string): Promise<AppPage> {
+    const app = await open();
+    await app.register(user, name);
+    await app.askToLogOut();
+    await app.confirmLogOut();
+    await anna.startChat(user, name);
     await anna.button("End-to-end encrypted").waitFor();
+    return app;
+  }
 
-    await ben.page.route("**/v1/prekeys", (route) => route.abort());
-    await ben.logIn("ben");
-    await ben.leave();
+  await t.test("a message for someone who closes the page during a login stays under its padlock", async () => {
+    await leaveDuringLogin(await chatWithLoggedOut("ben", "Ben"), "ben", 0);
     await anna.say("a secret for Ben");
     const tryAgain = anna.message("a secret for Ben").getByRole("button", { name: "Try again" });
     await tryAgain.waitFor();
@@ -65,6 +85,19 @@ test("no plaintext leaves while the other user's app starts", async (t) => {
     await tryAgain.click();
     await refused?.waitForElementState("hidden");
     await tryAgain.waitFor();
+    assertNoPlaintext();
+  });
+
+  await t.test("a message for someone whose new device has keys but no certificate waits, and arrives encrypted", async () => {
+    const dora = await chatWithLoggedOut("dora", "Dora");
+    await leaveDuringLogin(dora, "dora", 1);
+    await anna.say("a secret for Dora");
+    await anna.page.getByText("What you send waits here, and leaves when").waitFor();
+    await anna.waitForTick("a secret for Dora", "Waiting");
+
+    await dora.enter();
+    await dora.openChat("Anna");
+    await dora.message("a secret for Dora").waitFor();
     assertNoPlaintext();
   });
 });
