@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Locator } from "playwright-core";
 import { AppPage } from "./app-page.js";
 import { startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
@@ -34,7 +35,16 @@ test("no plaintext leaves while the other user's app starts", async (t) => {
 
   const frames: (string | Buffer)[] = [];
   anna.page.on("websocket", (socket) => socket.on("framesent", ({ payload }) => frames.push(payload)));
-  const assertNoPlaintext = () => assert.ok(frames.length > 0 && !frames.some((frame) => frame.includes("secret")));
+  const assertNoPlaintext = () => {
+    assert.ok(frames.length > 0, "the test has seen no frame of Anna's");
+    assert.ok(!frames.some((frame) => frame.includes("secret")), "Anna has sent plaintext");
+  };
+  /** Fails as soon as plaintext has left, so that a leak does not look like a timeout. */
+  const waitWithoutPlaintext = (shown: Locator) => until(String(shown), async () => {
+    const isVisible = await shown.isVisible();
+    assertNoPlaintext();
+    return isVisible;
+  });
   await anna.register("anna", "Anna");
 
   await t.test("a sign-up makes no account until the app can encrypt", async () => {
@@ -80,19 +90,18 @@ test("no plaintext leaves while the other user's app starts", async (t) => {
     await leaveDuringLogin(await chatWithLoggedOut("ben", "Ben"), "ben", 0);
     await anna.say("a secret for Ben");
     const tryAgain = anna.message("a secret for Ben").getByRole("button", { name: "Try again" });
-    await tryAgain.waitFor();
+    await waitWithoutPlaintext(tryAgain);
     const refused = await anna.message("a secret for Ben").elementHandle();
     await tryAgain.click();
     await refused?.waitForElementState("hidden");
-    await tryAgain.waitFor();
-    assertNoPlaintext();
+    await waitWithoutPlaintext(tryAgain);
   });
 
   await t.test("a message for someone whose new device has keys but no certificate waits, and arrives encrypted", async () => {
     const dora = await chatWithLoggedOut("dora", "Dora");
     await leaveDuringLogin(dora, "dora", 1);
     await anna.say("a secret for Dora");
-    await anna.page.getByText("What you send waits here, and leaves when").waitFor();
+    await waitWithoutPlaintext(anna.page.getByText("What you send waits here, and leaves when"));
     await anna.waitForTick("a secret for Dora", "Waiting");
 
     await dora.enter();
