@@ -7,11 +7,14 @@ import { AppPage } from "./app-page.js";
 import { startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
 
+/** What a new device uploads at a login, in order. */
+const uploads = ["keys", "certificate"] as const;
+
 /**
- * Logs in, and closes the page when it is about to upload keys again after `uploads` uploads. The first upload has the device's
- * keys, and the second its certificate. The page itself holds the request, because one can pass a route while its page unloads.
+ * Logs in, and closes the page before an upload reaches the server. The page itself holds the upload back,
+ * because a request can slip past `page.route` while its page unloads.
  */
-async function leaveDuringLogin(app: AppPage, user: string, uploads: number): Promise<void> {
+async function leaveDuringLogin(app: AppPage, user: string, { before }: { before: (typeof uploads)[number] }): Promise<void> {
   await app.page.evaluate((uploadsLeft) => {
     const send = fetch;
     window.fetch = (url, request) => {
@@ -19,9 +22,9 @@ async function leaveDuringLogin(app: AppPage, user: string, uploads: number): Pr
       if (!isUpload || uploadsLeft-- > 0) return send(url, request);
       return new Promise(() => Object.assign(window, { holdsUpload: true }));
     };
-  }, uploads);
+  }, uploads.indexOf(before));
   await app.logIn(user);
-  await until("the held upload of keys", () => app.page.evaluate(() => "holdsUpload" in window));
+  await until(`the held upload of the ${before}`, () => app.page.evaluate(() => "holdsUpload" in window));
   await app.leave();
 }
 
@@ -87,7 +90,7 @@ test("no plaintext leaves while the other user's app starts", async (t) => {
   }
 
   await t.test("a message for someone who closes the page during a login stays under its padlock", async () => {
-    await leaveDuringLogin(await chatWithLoggedOut("ben", "Ben"), "ben", 0);
+    await leaveDuringLogin(await chatWithLoggedOut("ben", "Ben"), "ben", { before: "keys" });
     await anna.say("a secret for Ben");
     const tryAgain = anna.message("a secret for Ben").getByRole("button", { name: "Try again" });
     await waitWithoutPlaintext(tryAgain);
@@ -99,7 +102,7 @@ test("no plaintext leaves while the other user's app starts", async (t) => {
 
   await t.test("a message for someone whose new device has keys but no certificate waits, and arrives encrypted", async () => {
     const dora = await chatWithLoggedOut("dora", "Dora");
-    await leaveDuringLogin(dora, "dora", 1);
+    await leaveDuringLogin(dora, "dora", { before: "certificate" });
     await anna.say("a secret for Dora");
     await waitWithoutPlaintext(anna.page.getByText("What you send waits here, and leaves when"));
     await anna.waitForTick("a secret for Dora", "Waiting");
