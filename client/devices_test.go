@@ -1,7 +1,6 @@
 package client
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,12 +9,6 @@ import (
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
-
-// How db1db47, and a cluster that is not finalized, refuse an option.
-var optionRefusals = map[int]string{
-	400: `{"code":"invalid_argument","reason":"unknown_field"}`,
-	409: `{"code":"failed_precondition"}`,
-}
 
 // The refresh token outlasts the process and a renewal, so that no password is needed. The
 // password is the fallback if the server refuses it.
@@ -52,49 +45,13 @@ func TestRefreshTokenReplacesThePassword(t *testing.T) {
 			t.Errorf("the client sent %v", bodies)
 		}
 
-		status, answer = 400, optionRefusals[400]
+		status, answer = 401, `{"code":"unauthenticated"}`
 		c, server := expire("correct horse")
 		defer c.Close()
 		if token := server.greet().hello.GetToken(); token != "third" {
 			t.Errorf("after a refused refresh the token is %q", token)
 		}
 	})
-}
-
-func TestOptionsFallBackOnOlderServers(t *testing.T) {
-	for status, refusal := range optionRefusals {
-		synctest.Test(t, func(t *testing.T) {
-			var did []string
-			unless := func(option, what string, code int, answer string) func(string) (int, string) {
-				return func(body string) (int, string) {
-					if strings.Contains(body, option) {
-						did = append(did, "refused "+option)
-						return status, refusal
-					}
-					did = append(did, what)
-					return code, answer
-				}
-			}
-			c := connectTo(t, newFakeServer(t), Config{
-				Store: NewMemoryStore(), Password: "correct horse", Backlog: true, ReplaceOldest: true,
-				HTTPClient: &http.Client{Transport: fakeREST{
-					"POST /v1/devices":             unless("backlog", "login", 201, `{"user":"alice","device":1,"token":"t"}`),
-					"PUT /v1/users/alice/password": unless("logoutOthers", "change", 204, ""),
-					"GET /v1/devices":              unless("-", "list", 200, `{"devices":[{"device":1,"current":true},{"device":2},{"device":3}]}`),
-					"DELETE /v1/devices/2":         unless("-", "unlink 2", 503, `{"code":"internal"}`),
-					"DELETE /v1/devices/3":         unless("-", "unlink 3", 204, ""),
-				}},
-			})
-			defer c.Close()
-			err := c.ChangePasswordAndLogoutOthers(t.Context(), "correct horse", "battery staple")
-			if !errors.Is(err, ErrInternal) || !strings.Contains(err.Error(), "the password has changed") {
-				t.Errorf("a failed unlink gives %v", err)
-			}
-			if want := []string{"refused backlog", "login", "refused logoutOthers", "change", "list", "unlink 2", "unlink 3"}; !slices.Equal(did, want) {
-				t.Errorf("refused with %d, the client did %q", status, did)
-			}
-		})
-	}
 }
 
 // A flood of typing notices displaces other events that may be lost, but not this one.

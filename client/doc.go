@@ -134,8 +134,7 @@
 // user's own copy, RemoveMessage removes a message for everyone, and Export writes all of a user's data.
 //
 // Draft.Mentions notifies users through a mute, and CustomDraft carries an application's own data.
-// Stream shows a message while it is written; others get its text in Typing events. An older server
-// gets no mentions and no streamed text, and refuses custom messages.
+// Stream shows a message while it is written; others get its text in Typing events.
 //
 // # End-to-end encryption
 //

@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// Another server calls every device unlinked. One start with a wrong URL must not cost the device and its keys.
+// Another server does not know the device. One start with a wrong URL must not cost the device and its keys.
 func TestAnotherServerCannotUnlink(t *testing.T) {
 	t.Parallel()
 	home, other := newNode(t), newNode(t)

@@ -77,35 +77,13 @@ func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 		return t.core()
 	}
 	no := core.NoToken{Method: e.Method, Refused: errors.Is(err, ErrUnauthenticated), Err: fmt.Errorf("get a token: %w", err)}
-	no.Refused = no.Refused || e.Method == core.ByRefresh && optionRefused(err)
 	var said *Error
 	if errors.As(err, &said) {
 		no.Gone = said.Reason == ReasonDeviceUnlinked
 		no.Foreign = said.Reason == ReasonOtherServer
 		no.After = said.RetryAfter
 	}
-	if no.Gone && e.FormerURL != "" {
-		return c.confirmUnlinked(ctx, e, no)
-	}
 	return no
-}
-
-// confirmUnlinked checks that a new URL leads to the device's server, because an older one calls any
-// unknown device unlinked. Only the server that signed a token gives a reason for refusing it.
-func (c *Client) confirmUnlinked(ctx context.Context, e core.GetToken, gone core.NoToken) core.NoToken {
-	err := c.rest.do(ctx, http.MethodPost, pathTokens, e.FormerToken, nil, nil)
-	said, ok := errors.AsType[*Error](err)
-	switch {
-	case !ok || said.Code != ErrUnauthenticated:
-		return core.NoToken{Method: e.Method, Err: errors.Join(err, gone.Err)}
-	case said.Reason != "":
-		return gone
-	}
-	return core.NoToken{Method: e.Method, Foreign: true, Err: &Error{
-		Code:    ErrUnauthenticated,
-		Reason:  ReasonOtherServer,
-		Message: "this server does not know the store's device, which is from " + e.FormerURL + "; correct the URL, or use a new store",
-	}}
 }
 
 // bearer returns this device's current token. It gets another if there is none, or only the expired one.

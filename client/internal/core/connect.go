@@ -52,7 +52,6 @@ type session struct {
 	bucket    float64
 	filled    time.Time
 	watchAt   time.Time // when to resend watch
-	older     bool      // the server knows neither mentions nor drafts
 	paced     bool      // goAway has asked for pacedWait
 	drafts    []Typing  // that wait for their turn
 }
@@ -160,7 +159,6 @@ func (c *connection) welcome(w *clientpb.Welcome) {
 	if c.auth.device.User != w.GetUser() || c.auth.device.Device != w.GetDevice() {
 		c.auth.adoptDevice(w.GetUser(), w.GetDevice())
 	}
-	c.auth.adoptURL()
 	c.auth.adjustRenewal()
 	c.auth.refusals, c.err = 0, nil
 	c.awayUntil, c.alternates = time.Time{}, nil

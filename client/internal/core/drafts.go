@@ -65,8 +65,9 @@ func (d *drafts) send() {
 		return
 	}
 	t := s.drafts[0]
-	if s.drafts = slices.Delete(s.drafts, 0, 1); s.older || t.Draft == "" {
-		t.ID, t.Draft = "", ""
+	s.drafts = slices.Delete(s.drafts, 0, 1)
+	if t.Draft == "" {
+		t.ID = ""
 	}
 	rate := float64(draftsPerSecond)
 	limit := d.conn.limits.GetSignals() // a draft counts as a signal

@@ -67,13 +67,11 @@ func TestDraftsArePacedAndEndWithTheirMessage(t *testing.T) {
 	}
 }
 
-// An older server refuses a whole send for one new field. The next message must not pass it meanwhile.
-func TestAnOlderServerGetsNoNewFields(t *testing.T) {
+// A server without history has no use for the ids of files, so it does not learn them.
+func TestOnlyAServerWithHistoryGetsMedia(t *testing.T) {
 	p := newWriter(t)
 	p.writes(Queue{Send: &clientpb.Send{Id: "1", To: toBob, Mentions: []string{"bob"}, Media: []string{"m"}}}, "1[bob] []")
-	p.writes(Queue{Send: &clientpb.Send{Id: "2", To: toBob}})
-	p.writes(p.heard(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{Id: "1", Reason: unknownField}}}), "1[] []", "2[] []")
-	p.writes(Typing{Conversation: toBob, On: true, ID: "3", Draft: "a"}, "typing ")
+	p.writes(Queue{Send: &clientpb.Send{Id: "2", To: toBob}}, "2[] []")
 }
 
 // A file would expire before its message if a restart lost its id.

@@ -42,9 +42,6 @@ type GetToken struct {
 	Token  string
 
 	Refresh, ServerID string // with ByRefresh
-
-	// If the device last worked at another URL: that URL, and the token that this one has refused.
-	FormerURL, FormerToken string
 }
 
 // Dial opens a connection. Alternate is a URL that the server named; empty

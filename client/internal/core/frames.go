@@ -84,8 +84,6 @@ func (m *Machine) refused(ref uint32, e *clientpb.Error) {
 		m.outbox.sendRefused(e)
 	case kind == refHello:
 		m.conn.helloRefused(e)
-	case kind == refTyping && e.GetReason() == unknownField:
-		m.conn.session.older = true
 	case kind == refRead:
 		m.reads.refused(ref, e)
 	case kind == refSubscribe:

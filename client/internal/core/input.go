@@ -70,7 +70,7 @@ type Token struct {
 	Life   time.Duration // by the issuer's clock; 0 if unknown
 
 	Refresh  string // a new refresh token, or empty
-	ServerID string // empty from an older server
+	ServerID string
 }
 
 // NoToken reports that GetToken failed.

@@ -32,7 +32,6 @@ const (
 
 // Config of a machine.
 type Config struct {
-	URL                 string
 	User                string // may be empty with a source
 	HasPassword         bool
 	HasSource           bool

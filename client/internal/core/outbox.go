@@ -24,7 +24,6 @@ type entry struct {
 	own       bool   // the cipher sent it, so the application does not know of it
 	tried     bool   // it was transmitted in this run
 	encrypted bool   // as it was last transmitted
-	mentions  bool   // it was last transmitted with mentions, which the server may not know
 	blocks    bool   // on this connection, the server takes no other message of its lane first
 }
 
@@ -39,8 +38,8 @@ type lane struct {
 	queued   bool // in outbox.runnable
 	sealing  bool // it waits for the cipher
 	stalled  bool // it was last held for a quarantine, or has long been unavailable
-	// alone is set while the last message sent has a payload for each device, or mentions that the server
-	// may not know. The server lets later messages pass one that it refuses for those, so they wait for its answer.
+	// alone is set while the last message sent has a payload for each device. The server lets later
+	// messages pass one that it refuses for naming the wrong devices, so they wait for its answer.
 	alone bool
 }
 
@@ -244,14 +243,26 @@ func (o *outbox) transmit(l *lane, e *entry) {
 		e.encrypted = wire.GetKind() != e.send.GetKind() || !bytes.Equal(wire.GetPayload(), e.send.GetPayload())
 		o.env.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
 	}
-	wire = o.conn.fit(wire)
-	e.mentions = len(wire.GetMentions()) > 0 && !o.conn.history
-	l.alone = len(wire.GetPayloads()) > 0 || e.mentions
+	if !o.conn.history {
+		wire = withoutMedia(wire)
+	}
+	l.alone = len(wire.GetPayloads()) > 0
 	e.inFlight, e.tried, e.blocks = true, true, false
 	l.inFlight++
 	o.inFlight++
 	o.conn.session.bucket--
 	o.conn.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: wire}}, refSend)
+}
+
+// withoutMedia leaves out the ids of a message's files, which only a server with history needs.
+// The outbox keeps the ids, because the next connection's server may have history.
+func withoutMedia(s *clientpb.Send) *clientpb.Send {
+	if len(s.GetMedia()) == 0 {
+		return s
+	}
+	s = proto.CloneOf(s)
+	s.Media = nil
+	return s
 }
 
 // refill refills the token bucket that keeps this client below the server's rate.
@@ -336,7 +347,7 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 	if e == nil || e.settled {
 		return
 	}
-	if o.mismatched(e, x) || o.tooNew(e, x) {
+	if o.mismatched(e, x) {
 		return
 	}
 	if !x.GetRetryable() {

@@ -81,8 +81,6 @@ export class Drafts {
     this.#unsent.delete(id);
     this.#pause.set(pauseMs, () => this.#sendNext());
     if (!plain || utf8(text).length > draftBytes) return this.typing(conversation, true);
-    this.#context.session?.send({ case: "typing", value: { conversation: wireConversation(conversation), on: true, id, draft: text } }, ({ reason }) => {
-      if (reason === "unknown_field" && !this.#finished.has(`${this.#user} ${id}`)) this.typing(conversation, true);
-    });
+    this.#context.session?.send({ case: "typing", value: { conversation: wireConversation(conversation), on: true, id, draft: text } }, () => undefined);
   }
 }

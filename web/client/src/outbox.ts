@@ -35,8 +35,6 @@ interface Entry {
   form?: "plain" | "encrypted" | "perDevice";
   /** Set while this connection's server takes no other message of the conversation first. */
   blocks?: boolean;
-  /** Set if it was transmitted with `media` or `mentions`, which an older server refuses. */
-  extended?: boolean;
   /** Its result, while that waits for the handler. */
   reported?: Result;
 }
@@ -77,8 +75,6 @@ export class Outbox {
   readonly #check: PlaintextCheck | undefined;
   #inFlight = 0;
   #sealing = 0;
-  /** Whether this connection's server knows `media` and `mentions`, once it has answered a message with them. */
-  #extensions: boolean | undefined;
   // A token bucket keeps the client below the server's rate.
   #tokens = Infinity;
   #filledAt = 0;
@@ -141,7 +137,6 @@ export class Outbox {
   disconnected(): void {
     this.#timer.clear();
     this.#inFlight = 0;
-    this.#extensions = undefined;
     for (const lane of this.#lanes.values()) {
       lane.heldUntil = undefined;
       lane.sealing?.abort();
@@ -174,8 +169,8 @@ export class Outbox {
         lane.heldUntil = undefined;
       }
       for (const entry of head) {
-        // The server lets later messages pass one that it refuses for naming the wrong devices, or for an unknown field.
-        if (lane.sealing ?? (entry.state === "sent" && (entry.form === "perDevice" || (entry.extended && !this.#extensions)))) break;
+        // The server lets later messages pass one that it refuses for naming the wrong devices.
+        if (lane.sealing ?? (entry.state === "sent" && entry.form === "perDevice")) break;
         if (entry.state !== "waiting") continue;
         if (this.#tokens < 1) wait = Math.min(wait, (1 - this.#tokens) / perMs);
         if (this.#tokens < 1 || this.#inFlight + this.#sealing >= (inFlight || Infinity)) break;
@@ -183,7 +178,6 @@ export class Outbox {
         const { cipher } = this.#context;
         if ((cipher ?? this.#check) && !tooLarge(session, entry.send)) void this.#seal(cipher, session, lane, entry);
         else this.#transmit(session, entry, entry.send);
-        if (entry.extended && !this.#extensions) break;
       }
     }
     if (wait < Infinity) this.#timer.set(Math.ceil(wait), () => this.pump());
@@ -216,8 +210,6 @@ export class Outbox {
     entry.blocks = false;
     entry.form = !encrypted ? "plain" : send.payloads.length > 0 ? "perDevice" : "encrypted";
     this.#inFlight++;
-    if (this.#extensions === false) send = { ...send, media: [], mentions: [] };
-    entry.extended = send.media.length + send.mentions.length > 0;
     session.send({ case: "send", value: send }, (error) => this.refused(entry.send.id, error));
   }
 
@@ -226,7 +218,6 @@ export class Outbox {
     if (entry?.state !== "sent") return;
     this.#inFlight--;
     this.#lane(entry).failures = 0;
-    if (entry.extended) this.#extensions = true;
     // The before-send hook has rewritten it. The server has no say in the content of an encrypted message.
     if (payload && entry.form === "plain") {
       entry.send = { ...entry.send, payload };
@@ -239,11 +230,6 @@ export class Outbox {
     const entry = this.#byId.get(id);
     if (entry?.state !== "sent") return;
     this.#inFlight--;
-    if (entry.extended && error.reason === "unknown_field") {
-      this.#extensions = false;
-      entry.state = "waiting";
-      return this.pump();
-    }
     const mismatch = error.reason === "devices_mismatch" && entry.form !== "plain";
     if (!error.retryable && !mismatch) return this.#settle(entry, { error });
     entry.state = "waiting";

@@ -248,7 +248,7 @@ test("drafts leave ten times a second at most, and none follows its message in e
   assert.deepEqual(drafts, ["early"]);
 });
 
-test("the outbox keeps files and mentions, and drops them for an older server without changing the order", async (t) => {
+test("the outbox keeps files and mentions across a restart", async (t) => {
   const { open } = setUp(t);
   const store = memoryStore();
   const first = await open(store);
@@ -257,10 +257,8 @@ test("the outbox keeps files and mentions, and drops them for an older server wi
   await first.close();
   await open(store);
   await socket().welcome();
-  const sends = () => socket().take("send").map((send) => [send.id, send.media, send.mentions]);
-  assert.deepEqual(sends(), [[id, ["m_1"], ["bob"]]]);
-  await socket().say({ error: { id, code: "invalid_argument", reason: "unknown_field" } });
-  assert.deepEqual(sends(), [[id, undefined, undefined], [next.id, undefined, undefined]]);
+  const sends = socket().take("send").map((send) => [send.id, send.media, send.mentions]);
+  assert.deepEqual(sends, [[id, ["m_1"], ["bob"]], [next.id, undefined, undefined]]);
 });
 
 test("the result of a rewritten message has the new text, also after a restart", async (t) => {
