@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -40,23 +39,18 @@ func (c *cluster) Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, err
 
 // Without a majority a call waits only briefly, and its entry or a gap arrives later.
 func TestAuditWithoutMajority(t *testing.T) {
-	for name, c := range map[string]struct {
-		level, stored feature.Level
-		dir, want     string
-	}{
-		"the node restarts":    {level: feature.Journals, want: `"outcome":"done"`},
-		"the node has no view": {stored: feature.Journals, want: `"outcome":"done"`},
-		"the disk fails":       {level: feature.Journals, dir: "gone", want: `"action":"gap","target":{"writes":"2"}`},
-		"below the level":      {level: feature.Level7},
+	for name, c := range map[string]struct{ dir, want string }{
+		"the node restarts": {want: `"outcome":"done"`},
+		"the disk fails":    {dir: "gone", want: `"action":"gap","target":{"writes":"2"}`},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began, dir := time.Now(), t.TempDir()
 			actors := &cluster{back: began.Add(time.Minute)}
 			var running sync.WaitGroup
-			start := func(level feature.Level) *Audit {
+			start := func() *Audit {
 				a := NewAudit(AuditConfig{
 					Now:      time.Now,
-					Journals: Journals{actors, func() feature.Level { return level }}, StoredLevel: c.stored, Dir: filepath.Join(dir, c.dir), Log: slog.New(slog.DiscardHandler),
+					Journals: Journals{actors}, Dir: filepath.Join(dir, c.dir), Log: slog.New(slog.DiscardHandler),
 				})
 				life := 2 * time.Minute
 				if c.dir == "" && time.Since(began) == 0 {
@@ -69,16 +63,16 @@ func TestAuditWithoutMajority(t *testing.T) {
 				})
 				return a
 			}
-			a := start(c.level)
+			a := start()
 			e, stored := a.Begin(httptest.NewRequest(http.MethodPost, "/v1/drain", nil), ByOperator, "none")
 			if a.End(e, http.StatusOK); stored != (c.dir == "") || time.Since(began) > limits.AuditWait {
 				t.Errorf("%s: stored is %t after %v", name, stored, time.Since(began))
 			}
 			running.Wait()
-			start(feature.Journals)
+			start()
 			running.Wait()
 			left, _ := os.ReadDir(a.writers[ByOperator].dir)
-			if !strings.Contains(actors.got, c.want) || c.want == "" && actors.got != "" || len(left) > 0 {
+			if !strings.Contains(actors.got, c.want) || len(left) > 0 {
 				t.Errorf("%s: the cluster got %s, and %d files are left", name, actors.got, len(left))
 			}
 		})

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -53,7 +52,7 @@ func TestEntriesAboutAUser(t *testing.T) {
 	)
 	slices.Reverse(want)
 
-	j := Journals{log, func() feature.Level { return feature.Journals }}
+	j := Journals{log}
 	var got []string
 	for page := (EntryPage{}); !page.End; {
 		var f *nodepb.Fault

@@ -19,8 +19,8 @@ func (s *Sender) LastTime() (time uint64) {
 	return time
 }
 
-// AcceptedFromRecovery reports whether an order is the last of a device, and was given at feature
-// level 8 or later.
+// AcceptedFromRecovery reports whether an order is the last of a device, and was given by
+// release 0.3 or later.
 func (s *Sender) AcceptedFromRecovery(order uint64) bool {
 	for i := range s.devices {
 		if d := &s.devices[i]; d.order == order && d.ranked {

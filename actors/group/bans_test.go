@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/group/core"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -18,9 +17,6 @@ func (h *channelHost) ban(by, user string) {
 func TestBans(t *testing.T) {
 	const denied, banned = "permission_denied", "permission_denied banned"
 	h := newChannelHost(t, "bob", "carol", "dave")
-	h.ban("alice", "bob")
-	h.expect("failed_precondition")
-	h.ctx.Level = feature.GroupBans
 	h.set("alice", "dave", roleAdmin.Enum())
 	h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: &nodepb.UpdateGroup{WhoMayAdd: storepb.GroupSettings_EVERYONE.Enum()}}})
 	h.ask("carol", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_CreateInvite{CreateInvite: &nodepb.CreateInvite{Hash: []byte{1}, Expires: h.ctx.Now + 1}}})
@@ -49,7 +45,6 @@ func TestBans(t *testing.T) {
 // Bans are bounded, and go with their group.
 func TestBanLimit(t *testing.T) {
 	h := newChannelHost(t, "bob")
-	h.ctx.Level = feature.GroupBans
 	for _, user := range numbered(limits.GroupBans) {
 		h.ban("alice", user)
 	}

@@ -69,7 +69,8 @@ func (h *channelHost) Scan(kind byte, prefix, from []byte, fn func(suffix, value
 
 // newChannelHost returns a channel that alice owns.
 func newChannelHost(t *testing.T, subscribers ...string) *channelHost {
-	h := &channelHost{t: t, rows: map[string][]byte{}, ctx: actor.Context{Now: 1e12, Expiry: 1e12, Level: feature.Channels}}
+	h := &channelHost{t: t, rows: map[string][]byte{}, ctx: actor.Context{Now: 1e12, Expiry: 1e12, Level: feature.Newest}}
+	h.ctx.Rows = h
 	h.load(nil)
 	h.ask("alice", createChannel(subscribers...))
 	h.out = nil
@@ -136,6 +137,9 @@ func (h *channelHost) perform(e actor.Effect) string {
 		}
 		return h.receive(msg)
 	case actor.Relay:
+		if e.Step.GetChannelChange() == nil {
+			return "ask " + e.Step.GetTo()
+		}
 		return fmt.Sprint("tell ", e.Step.GetTo(), " ", e.Step.GetChannelChange().GetChange())
 	}
 	return fmt.Sprintf("%T", e)
@@ -305,7 +309,7 @@ func TestOnlyAnAdminInheritsAChannel(t *testing.T) {
 	h.deleteAccount("alice")
 	h.remove("carol", "carol")
 	h.list("dave", "")
-	h.expect("tell dave ROLE_CHANGED", "tell alice REMOVED", "tell carol REMOVED", "ok", "end true bob=MEMBER dave=OWNER")
+	h.expect("ask dave", "tell dave ROLE_CHANGED", "tell alice REMOVED", "tell carol REMOVED", "ok", "end true bob=MEMBER dave=OWNER")
 	h.deleteAccount("dave")
 	h.read("bob", 0)
 	h.expect("not_found")
@@ -350,13 +354,10 @@ func TestFollowersLearnOfADeletion(t *testing.T) {
 		},
 		"owner's account deleted": func(h *channelHost) { h.deleteAccount("alice") },
 	} {
-		for level := feature.Channels; level <= feature.Newest; level++ {
-			h := newChannelHost(t, "bob")
-			h.ctx.Level = level
-			h.follow(1, 0)
-			if end(h); !slices.Contains(h.out, "recheck") {
-				t.Errorf("%s at level %d: got %q, want a recheck", name, level, h.out)
-			}
+		h := newChannelHost(t, "bob")
+		h.follow(1, 0)
+		if end(h); !slices.Contains(h.out, "recheck") {
+			t.Errorf("%s: got %q, want a recheck", name, h.out)
 		}
 	}
 }
@@ -383,7 +384,14 @@ func TestDeletedChannelTellsEachMemberOnce(t *testing.T) {
 		want = append(want, "tell "+user+" DELETED")
 	}
 	h.expect(want...)
-	if len(h.rows) != 4 { // the marker, the counters, and the two ends of the log
+
+	// What a removal needs stays for a time to live.
+	for i := 0; i < 100 && h.core.Deadline() != 0; i++ {
+		h.ctx.Now = max(h.ctx.Now, h.core.Deadline())
+		h.ctx.Expiry = h.ctx.Now
+		h.step(actor.Tick{Expiry: h.ctx.Expiry})
+	}
+	if len(h.rows) != 5 { // the marker, the counters, the two ends of the log, and its row of expiry
 		t.Errorf("rows left: %q", slices.Sorted(maps.Keys(h.rows)))
 	}
 }
@@ -405,10 +413,4 @@ func TestChannelLimits(t *testing.T) {
 	h.load(nil)
 	h.set("alice", "bob", nil)
 	h.expect("unavailable", "failed_precondition", "failed_precondition too_many_members")
-
-	clear(h.rows)
-	h.load(nil)
-	h.ctx.Level = feature.Groups
-	h.ask("alice", createChannel())
-	h.expect("failed_precondition")
 }

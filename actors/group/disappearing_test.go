@@ -9,7 +9,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/group/grouplog"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -20,7 +19,6 @@ import (
 // it later, even while the clock is not trusted. A page of nothing else still moves them forward.
 func TestChannelStepsOverDisappearedPosts(t *testing.T) {
 	h := newChannelHost(t, "bob")
-	h.ctx.Level, h.ctx.Rows = feature.Timers, h
 	order := uint64(1)
 	post := func(kind clientpb.Kind, payload string) {
 		order++
@@ -67,7 +65,6 @@ func TestChannelStepsOverDisappearedPosts(t *testing.T) {
 // An entry that expires before its timer ends needs no mark. Pages apply the timer to one without a mark too.
 func TestEntryThatExpiresBeforeItDisappears(t *testing.T) {
 	h := newChannelHost(t)
-	h.ctx.Level, h.ctx.Rows = feature.Timers, h
 	timers := []*storepb.GroupTimer{{Seconds: 60}}
 	h.core.(*group).row.Timers = timers
 	h.post("alice", 1, 1000)

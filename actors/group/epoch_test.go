@@ -17,7 +17,7 @@ func TestEpochsDoNotRepeatAfterARestore(t *testing.T) {
 		if restored <= era.Floor() || g.memberEpoch(&storepb.GroupMemberRow{Epoch: 3}, era) != restored {
 			t.Errorf("era %d begins with epoch %d", era, restored)
 		}
-		s := step{group: g, output: core.Output{ID: "g_1", Ctx: actor.Context{Level: feature.EncryptedGroups, Era: era}}}
+		s := step{group: g, output: core.Output{ID: "g_1", Ctx: actor.Context{Level: feature.Newest, Era: era}}}
 		if next := s.raiseEpoch(); next != restored+1 {
 			t.Errorf("epoch %d follows %d", next, restored)
 		}

@@ -69,7 +69,7 @@ func TestFindLooksBehindARemovedMessage(t *testing.T) {
 func TestFindTrustsTheHistory(t *testing.T) {
 	for _, keep := range []uint64{0, actor.Forever} {
 		h := &channelHost{t: t, rows: map[string][]byte{}}
-		h.ctx = actor.Context{Now: 1e12, Level: feature.Level8, History: actor.Retention{For: keep}, Rows: h}
+		h.ctx = actor.Context{Now: 1e12, Level: feature.Newest, History: actor.Retention{For: keep}, Rows: h}
 		h.load(nil)
 		h.ask("alice", createChannel())
 		name := "news"

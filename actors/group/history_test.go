@@ -15,7 +15,7 @@ import (
 // author's deletion, for a device that kept the message.
 func TestLogLeavesOutEditsOfAHiddenMessage(t *testing.T) {
 	h := &channelHost{t: t, rows: map[string][]byte{}}
-	h.ctx = actor.Context{Now: 1e12, Level: feature.Level8, History: actor.Retention{For: actor.Forever}, Rows: h}
+	h.ctx = actor.Context{Now: 1e12, Level: feature.Newest, History: actor.Retention{For: actor.Forever}, Rows: h}
 	h.load(nil)
 	h.ask("alice", createChannel())
 	send := func(order uint64, kind clientpb.Kind, target []byte, payload string) {
@@ -44,7 +44,7 @@ func TestLogLeavesOutEditsOfAHiddenMessage(t *testing.T) {
 // A group's log leaves out a message that has disappeared, also if its sender gave it no ttl.
 func TestLogLeavesOutWhatHasDisappeared(t *testing.T) {
 	h := &channelHost{t: t, rows: map[string][]byte{}}
-	h.ctx = actor.Context{Now: 1e12, Expiry: 1e12, Level: feature.Level8, Rows: h}
+	h.ctx = actor.Context{Now: 1e12, Expiry: 1e12, Level: feature.Newest, Rows: h}
 	h.load(nil)
 	h.hold = true // its effects are for branches
 	apply := func() {

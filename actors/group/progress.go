@@ -62,8 +62,8 @@ func advance(m *storepb.GroupMemberRow, w *storepb.Watermark) (moved, lost bool)
 	return moved, lost
 }
 
-// takeProgress takes the watermarks that a branch reports. A report that repeats proves the feature
-// level. Any other comes only once, so it is stored now.
+// takeProgress takes the watermarks that a branch reports. A report that does not repeat was left
+// in an outbox by a release before 0.3. It comes only once, so it is stored now.
 func (t *step) takeProgress(report *storepb.GroupProgress) {
 	p := &t.progress
 	t.output.Lazy = true

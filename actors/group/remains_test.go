@@ -7,7 +7,6 @@ import (
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group/core"
 	"github.com/rookery-im/rookery/actors/group/grouplog"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -15,7 +14,6 @@ import (
 // One step empties a bounded part of the log. The row still says whether later members could read a message.
 func TestDeletionProceedsInBoundedSteps(t *testing.T) {
 	h := newChannelHost(t)
-	h.ctx.Level, h.ctx.Rows = feature.Removals, h
 	h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: &nodepb.UpdateGroup{PastVisible: new(true)}}})
 	for order := range uint64(grouplog.TrimBatch) {
 		h.ctx.Now++ // the channel's rate

@@ -7,7 +7,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -30,7 +29,6 @@ func TestHistoryOutlastsTheLastMember(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := chatKeeping(t, actor.Forever)
-			c.level = feature.Level9
 			alice := create(c)
 			id := alice.say(team, "secret", nil)
 			alice.say(team, "stays", nil)
@@ -65,11 +63,9 @@ func TestHistoryOfAnAbandonedGroupEnds(t *testing.T) {
 	for name, end := range map[string]func(*chat){
 		"with the retention":    func(c *chat) { leave(c); c.jump(48 * time.Hour) },
 		"with the last account": func(c *chat) { c.deleteAccount("alice") },
-		"at once below level 9": func(c *chat) { c.level = feature.Level8; leave(c) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := chatKeeping(t, uint64((24 * time.Hour).Milliseconds()))
-			c.level = feature.Level9
 			c.team("alice")[0].say(team, "secret", nil)
 			end(c)
 			c.rest()

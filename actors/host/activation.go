@@ -176,7 +176,8 @@ func (t *actorTable) give(x arrival) error {
 	case !validID(id):
 		return ErrID
 	case quarantined != nil && x.pair != nil:
-		return s.quarantine.park(quarantined, x)
+		s.quarantine.park(quarantined, x)
+		return nil
 	case quarantined != nil:
 		return nil // a posted step may be lost
 	case a == nil && s.cfg.Kinds.Of(id) == nil:

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -19,7 +18,6 @@ func mentioning(users ...string) func(*nodepb.Send) {
 func TestMentionPassesAMute(t *testing.T) {
 	for _, endless := range []bool{true, false} {
 		c := newPushChat(t)
-		c.level = feature.Level8
 		mute := &nodepb.SetMute{Peer: team, Muted: true}
 		if !endless {
 			mute.Until = c.now + 1<<30
@@ -62,7 +60,6 @@ func TestMentionPassesAMute(t *testing.T) {
 // A flood of long drafts is thinned out, and leaves the group's rate to messages.
 func TestDraftsGiveWayToMessages(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Level8
 	c.cat.block("ann1")
 	connect(c.chat, c.bob, c.cat)
 	draft := strings.Repeat("a", limits.Draft)
@@ -78,7 +75,6 @@ func TestDraftsGiveWayToMessages(t *testing.T) {
 // The mark alone makes a bot, without webhook-users.
 func TestReceiptsDoNotWaitForAMarkedBot(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Level8
 	alice := c.team("alice", "bot2")[0]
 	c.logOut("bot2")
 	connect(c, alice)
@@ -95,7 +91,6 @@ func TestReceiptsDoNotWaitForAMarkedBot(t *testing.T) {
 // Mentions travel outside the ciphertext, so they pass a mute in an encrypted group too.
 func TestMentionInAnEncryptedGroup(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Level8
 	on := true
 	c.must(c.call("ann1", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: &nodepb.UpdateGroup{Encrypted: &on}}}))
 	c.bob.mute(&nodepb.SetMute{Peer: team, Muted: true})

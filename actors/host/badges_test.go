@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -29,7 +28,6 @@ func (p *phone) dismiss(peer string, orders ...uint64) {
 func TestDeletedMessagesAreNotUnread(t *testing.T) {
 	for to, peer := range map[string]string{"bob2": "ann1", team: team} {
 		c := newChat(t, 1000)
-		c.level = feature.Level8
 		phones := c.team("ann1", "bob2", "cat2")
 		ann, bob, cat, tablet := phones[0], phones[1], phones[2], c.link("ann1")
 		expect := func(unread int) {
@@ -69,7 +67,6 @@ func TestDeletedMessagesAreNotUnread(t *testing.T) {
 // The phone's badge follows every fall of the count, if its app can take that.
 func TestBadgeIsUpdated(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Level8
 	desktop, target := c.link("bob2"), fcmTarget("first")
 	desktop.setTarget(fcmTarget("did not ask"))
 	target.Badges = true
@@ -107,7 +104,6 @@ func TestBadgeIsUpdated(t *testing.T) {
 // A burst has one notification, whose badge may count only the first message.
 func TestBadgeCountsTheRestOfABurst(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Level8
 	c.link("bob2").setTarget(fcmTarget("did not ask"))
 	target := fcmTarget("first")
 	target.Badges = true

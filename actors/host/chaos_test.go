@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -56,7 +55,6 @@ func TestUserChaos(t *testing.T) {
 			w.loadOffTheLoop().limit = 3
 			w.missEvery(rapid.SampledFrom([]int{1, 3, 1000}).Draw(rt, "reads for each miss"))
 		}
-		w.level = rapid.SampledFrom([]feature.Level{feature.ParkedSteps, feature.ParkedSteps - 1}).Draw(rt, "level")
 		w.lead(1)
 		shard := func(t *rapid.T) *rig { return w.shards[rapid.Uint32Range(1, 2).Draw(t, "shard")] }
 		rt.Repeat(map[string]func(*rapid.T){

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -43,7 +42,6 @@ func (p *phone) markRead(peer string, order uint64) {
 
 func newListChat(t *testing.T) *chat {
 	c := newChat(t, 1000)
-	c.level = feature.Jobs
 	return c
 }
 

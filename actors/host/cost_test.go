@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -50,7 +49,6 @@ func (c *cost) Delete(k []byte) {
 // figures; explain any increase there.
 func TestCostOfOneMessage(t *testing.T) {
 	w := newTalk(t)
-	w.level = feature.Newest
 	var costs []*cost
 	for _, r := range w.each() {
 		c := &cost{rig: r, Store: r.store}
@@ -115,11 +113,12 @@ func TestSendsInARow(t *testing.T) {
 	w.expect(`
 		-- shard 2: read confirmed
 		10 < sent 2 order 2
-		-- shard 2: committed accept bob2/7
+		-- shard 2: committed accept bob2/7, out 1#2
 		10 < sent 3 order 3
 		10 < sent 4 order 4
 		10 < sent 5 order 5
 		10 < sent 6 order 6
 		10 < sent 7 order 7
+		step 2>1 #2
 	`)
 }

@@ -134,12 +134,12 @@ func TestEarlyReceiptIsLost(t *testing.T) {
 	w.expect(`tell 2>1`)
 	w.after(300*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
-		-- shard 2: committed delete bob2/[2], out 1#1
-		step 2>1 #1
-		-- shard 1: committed append alice/2, in 2#1
+		-- shard 2: committed delete bob2/[2], out 1#2
+		step 2>1 #2
+		-- shard 1: committed append alice/2, in 2#2
 		10 < push 2 after 1 ""
-		confirm 2>1 #1
-		-- shard 2: committed trim 1#1-1
+		confirm 2>1 #2
+		-- shard 2: committed trim 1#2-2
 	`)
 }
 
@@ -159,11 +159,11 @@ func TestEarlyReceiptTwice(t *testing.T) {
 	w.trace.Reset()
 	w.after(limits.AckDeferral + 300*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
-		-- shard 2: committed delete bob2/[2], out 1#1
-		step 2>1 #1
-		-- shard 1: committed in 2#1
-		confirm 2>1 #1
-		-- shard 2: committed trim 1#1-1
+		-- shard 2: committed delete bob2/[2], out 1#2
+		step 2>1 #2
+		-- shard 1: committed in 2#2
+		confirm 2>1 #2
+		-- shard 2: committed trim 1#2-2
 	`)
 }
 
@@ -187,11 +187,11 @@ func TestEarlyReceiptInALostBatch(t *testing.T) {
 	`)
 	w.after(limits.AckDeferral + 300*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
-		-- shard 2: committed delete bob2/[2], out 1#1
-		step 2>1 #1
-		-- shard 1: committed append alice/2, in 2#1
-		confirm 2>1 #1
-		-- shard 2: committed trim 1#1-1
+		-- shard 2: committed delete bob2/[2], out 1#2
+		step 2>1 #2
+		-- shard 1: committed append alice/2, in 2#2
+		confirm 2>1 #2
+		-- shard 2: committed trim 1#2-2
 	`)
 }
 
@@ -219,10 +219,10 @@ func TestAckIsForgotten(t *testing.T) {
 		21 < attached, session 2.1, last 2
 		-- shard 2: read confirmed
 		21 < page after 0 up to 2: [2]
-		-- shard 2: committed delete bob2/[2], out 1#1
-		step 2>1 #1
-		-- shard 1: committed in 2#1
-		confirm 2>1 #1
+		-- shard 2: committed delete bob2/[2], out 1#2
+		step 2>1 #2
+		-- shard 1: committed in 2#2
+		confirm 2>1 #2
 	`)
 }
 
@@ -249,12 +249,12 @@ func TestInputsAroundADeferredAck(t *testing.T) {
 	w.tell("bob2", &nodepb.Detach{Origin: w.bob})
 	w.after(150*time.Millisecond + limits.BookkeepingDelay)
 	w.expect(`
-		-- shard 2: committed delete bob2/[2 3], out 1#1, *storepb.Mutation_Row
-		step 2>1 #1
-		-- shard 1: committed append alice/2, in 2#1
+		-- shard 2: committed delete bob2/[2 3], out 1#2, *storepb.Mutation_Row
+		step 2>1 #2
+		-- shard 1: committed append alice/2, in 2#2
 		10 < push 2 after 1 ""
-		confirm 2>1 #1
-		-- shard 2: committed trim 1#1-1
+		confirm 2>1 #2
+		-- shard 2: committed trim 1#2-2
 	`)
 	if l.deferred != nil {
 		t.Error("an ack still waits")

@@ -10,7 +10,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -50,7 +49,6 @@ func TestDeleteQuarantinedUser(t *testing.T) {
 			for i := range uint64(2 * limits.DeletedPage) {
 				c.shards[2].store.Put(c.shards[2].cfg.Space.Key("bob2", 'H', mailbox.U64(i)...), []byte("secret"))
 			}
-			c.level = feature.Newest
 			c.damage(2, "bob2", mailbox.Kind(row.Kind), row.Suffix, row.Value)
 			c.expectQuarantined("bob2")
 			if err := c.shards[2].TakeStep(1, c.shards[2].relay.inbox.Pair(1).Next(), copyTo("bob2", "secret")); err != nil {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -30,8 +29,6 @@ func TestBothUsersRememberATimer(t *testing.T) {
 			t.Errorf("with %s: %v, want %v until %d", peer, row, want, encryptedAt)
 		}
 	}
-	set(ann, "bob2", 1) // leaves no row that would prevent a rollback
-	c.level = feature.Level8
 	set(ann, "bob2", 60)
 	set(bob, "ann1", 0)
 	c.crash(1)

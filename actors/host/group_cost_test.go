@@ -9,7 +9,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/user"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
@@ -57,7 +56,6 @@ func (c meteredCore) Step(ctx actor.Context, in actor.Input) actor.Output {
 // meteredChat has actors that hibernate after a second, in the shards from 3 on.
 func meteredChat(t *testing.T, shards int, cost *groupCost) *chat {
 	c := newChat(t, 100)
-	c.level = feature.Newest
 	kinds := append(group.Kinds(group.Settings{TimeToLive: limits.TimeToLive, Members: 200, DeliveriesPerSecond: 1000, ShardOf: shardOf}), user.Kind(user.DefaultSettings()))
 	for i, kind := range kinds {
 		kinds[i].Load = func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -43,27 +42,7 @@ func TestAbsentDeviceBlocksNoGroupMessages(t *testing.T) {
 	browser := c.link("bob2")
 	bob.connect()
 	c.rest()
-	ann.talk(bob, 1, 4)
-
-	// Before finalize the messages wait in the branch, also across an activation.
-	ann.send("5")
-	c.rest()
-	c.crash(2)
-	bob.connect()
-	c.rest()
-	bob.expect()
-
-	// Afterwards a device that only lists gets them with its first request.
-	c.level = feature.Level3
-	c.crash(2)
-	bob.waiting()
-	bob.expect("5")
-	bob.written = 0
-	bob.connect()
-	c.rest()
-	bob.expect("5")
-	bob.ack()
-	ann.talk(bob, 6, 7)
+	ann.talk(bob, 1, 7)
 
 	// Only what the phone has acked is dropped.
 	for i := 8; i <= 12; i++ {
@@ -83,7 +62,6 @@ func TestAbsentDeviceBlocksNoGroupMessages(t *testing.T) {
 // A new device gets what waits in groups only if it asks for the backlog.
 func TestGroupBacklog(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Level3
 	phones := c.team("ann1", "bob2")
 	ann, removed := phones[0], phones[1]
 	removed.connect()
@@ -109,7 +87,6 @@ func TestGroupBacklog(t *testing.T) {
 // A lost phone leaves a full quota that nobody acks, and that may not be dropped.
 func TestLostDeviceBlocksNoNewDevice(t *testing.T) {
 	c := newChat(t, 4)
-	c.level = feature.Level3
 	phones := c.team("ann1", "bob2")
 	ann, lost := phones[0], phones[1]
 	for _, text := range []string{"1", "2", "3"} {
@@ -134,7 +111,6 @@ func TestLostDeviceBlocksNoNewDevice(t *testing.T) {
 // Each lost device leaves a full quota of its own.
 func TestSeveralLostDevicesBlockNoNewDevice(t *testing.T) {
 	c := newChat(t, 4)
-	c.level = feature.Level3
 	phones := c.team("ann1", "bob2")
 	ann, bob := phones[0], phones[1]
 	for _, texts := range []string{"abc", "defg", "hijk"} {

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -45,22 +44,16 @@ func certify(certificate string) *nodepb.Ask {
 // newEncryptedTeam returns an encrypted group of ann1 and bob2, and bob's phone.
 func newEncryptedTeam(t *testing.T) (*chat, *phone) {
 	c := newChat(t, 100)
-	c.level = feature.Level8
 	bob := c.team("ann1", "bob2")[1]
 	c.must(c.update("bob2", &nodepb.UpdateGroup{Encrypted: proto.Bool(true)}))
 	return c, bob
 }
 
-// A group from before the upgrade gets an epoch. Any member may encrypt it, for good and without an event.
+// A group of release 0.2 gets an epoch. Any member may encrypt it, for good and without an event.
 func TestGroupBecomesEncrypted(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Level7
-	c.team("ann1", "bob2")
+	c.openOld("plain-group")
 	on := &nodepb.UpdateGroup{Encrypted: proto.Bool(true)}
-	if c.update("ann1", on).GetFault() == nil || c.view().GetEpoch() != 0 || c.memberEpochs() != nil {
-		t.Fatalf("below the level: %v", c.view())
-	}
-	c.level = feature.Level8
 	c.link("bob2")
 	plain := c.view()
 	if plain.GetEpoch() != 1 || !slices.Equal(c.memberEpochs(), []uint64{0, 0}) {
@@ -148,7 +141,6 @@ func TestChangeOfKeysWaitsForGroups(t *testing.T) {
 // A stale send is refused, and holds up those behind it. All of them can be sent again.
 func TestStaleEpochKeepsTheOrder(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Level8
 	phones := c.team("ann1", "bob2", "cat2")
 	ann, cat := phones[0], phones[2]
 	var number uint64

@@ -7,38 +7,40 @@ import (
 
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// A disappearing message must not stay on disk behind an older entry, even if it precedes the upgrade.
+// A disappearing message must not stay on disk behind an older entry, even if release 0.2 has stored it.
 func TestExpiredEntriesLeaveTheMiddleOfALog(t *testing.T) {
-	for _, level := range []feature.Level{feature.Level7, feature.Level8} {
+	const brief = 130
+	const kept = 1 + 1 + brief + 1 // the order of the last message
+	for name, begin := range map[string]func(*chat) []*phone{
+		"old rows": func(c *chat) []*phone { return c.openOld("brief-messages", "alice", "bob2") },
+		"new rows": func(c *chat) []*phone {
+			phones := c.team("alice", "bob2")
+			c.must(c.ask(team, phones[0].message("a day", 24*time.Hour)))
+			for range brief {
+				c.must(c.ask(team, phones[0].message("brief", time.Minute)))
+			}
+			c.must(phones[0].send("kept"))
+			return phones
+		},
+	} {
 		c := newChat(t, 100)
-		c.level = level
-		phones := c.team("alice", "bob2")
+		phones := begin(c)
 		alice, bob := phones[0], phones[1]
 		expect := func(after time.Duration, kind mailbox.Kind, want int) {
 			t.Helper()
 			c.jump(after)
 			c.jump(10 * time.Minute)
 			if own, copied := c.stored(1, team, kind), c.stored(2, group.BranchID(team), kind); own != want || copied != want {
-				t.Fatalf("level %d: the group has %d rows and the branch %d, want %d", level, own, copied, want)
+				t.Fatalf("%s: the group has %d rows and the branch %d, want %d", name, own, copied, want)
 			}
 		}
-		c.must(c.ask(team, alice.message("a day", 24*time.Hour)))
-		for range 300 {
-			c.must(c.ask(team, alice.message("brief", time.Minute)))
-		}
-		kept := alice.send("kept").GetSent().GetOrder()
 		c.rest()
-		if level < feature.Level8 {
-			expect(time.Hour, 'X', 0)
-		}
-		c.level = feature.Level8
 		expect(time.Hour, mailbox.Entry, 3)
 		c.must(c.ask(team, alice.message("last", time.Minute)))
 		c.rest()
@@ -61,7 +63,6 @@ func TestExpiredEntriesLeaveTheMiddleOfALog(t *testing.T) {
 // A long log takes several passes, and has more spans than its row keeps.
 func TestExpiredPostsLeaveALongLog(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Level8
 	alice := c.register("alice")
 	c.must(c.call("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{Create: &nodepb.CreateGroup{Channel: true}}}))
 	const each = 3000
@@ -87,8 +88,6 @@ func TestGroupRemembersItsTimer(t *testing.T) {
 		m.GetSend().Kind, m.GetSend().Timer = uint32(clientpb.Kind_CONTROL), timer
 		c.must(c.ask(team, m))
 	}
-	control(`{"timer":{"seconds":1}}`, nil) // below the feature level
-	c.level = feature.Level8
 	c.must(alice.send(`{"timer":{"seconds":2}}`))
 	for _, payload := range []string{`{"timer":{"seconds":60}}`, `{"timer":{}}`, ` {"timer": {"seconds": "90"}, "new": 1}`, `{"timer":{"seconds":-1}}`, `{"edit":{"text":"timer"}}`} {
 		control(payload, nil)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +10,6 @@ import (
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/host/internal/fifo"
 	"github.com/rookery-im/rookery/actors/host/internal/patience"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -28,7 +28,7 @@ func TestGroupProgressIsRepeatedUntilStored(t *testing.T) {
 	} {
 		for wait := 200 * time.Millisecond; wait < 2*time.Second; wait += 150 * time.Millisecond {
 			c := newChat(t, 100)
-			c.level, c.shards[2].cfg.Idle = feature.Level8, 100*time.Millisecond
+			c.shards[2].cfg.Idle = 100 * time.Millisecond
 			phones := c.team("alice", "bob2", "carol")
 			connect(c, phones[1])
 			order := phones[0].send("hello").GetSent().GetOrder()
@@ -49,14 +49,10 @@ func TestGroupProgressIsRepeatedUntilStored(t *testing.T) {
 	}
 }
 
-// The row of progress is unknown to older versions, is bounded, and keeps no former member's name.
+// The row of progress is bounded, and keeps no former member's name.
 func TestGroupProgressRow(t *testing.T) {
-	for _, want := range []struct {
-		level         feature.Level
-		members, rows int
-	}{{feature.Level7, 4, 0}, {feature.Level8, 4, 1}, {feature.Level8, 130, 0}} {
+	for _, want := range []struct{ members, rows int }{{4, 1}, {130, 0}} {
 		c := meteredChat(t, 16, &groupCost{})
-		c.level = want.level
 		var names []string
 		for i := range want.members {
 			names = append(names, fmt.Sprintf("u%d-in-%d", i, 3+i%16))
@@ -75,6 +71,20 @@ func TestGroupProgressRow(t *testing.T) {
 		if row, _, _ := c.shards[1].rowsOf(team).Get('R', nil); strings.Contains(string(row), names[1]) {
 			t.Errorf("%+v: the row names a former member", want)
 		}
+	}
+}
+
+// Release 0.2 had no row of progress, and sent each report once, through the outbox.
+func TestOldReportsAreKept(t *testing.T) {
+	c := newChat(t, 100)
+	c.openOld("report-in-outbox")
+	if who := c.whoReceived("alice", 2); !slices.Contains(who, "carol") {
+		t.Errorf("at first, received by %v", who)
+	}
+	c.after(5 * time.Second)
+	c.crash(1)
+	if who := c.whoReceived("alice", 2); fmt.Sprint(who) != "[bob2 carol]" {
+		t.Errorf("received by %v", who)
 	}
 }
 
@@ -108,7 +118,6 @@ func TestOfferEndsWithItsDroppedBatch(t *testing.T) {
 // A branch waits with its report only while another of its members may have something to add.
 func TestBranchReportsOnceItsMembersHaveAcked(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Newest
 	phones := c.team("alice", "bob2", "carol2")
 	connect(c, phones...)
 	order := phones[0].send("hello").GetSent().GetOrder()

@@ -6,19 +6,22 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // chatWithBot is a chat in which webhook-users names bot2.
-func chatWithBot(t *testing.T, level feature.Level) *chat {
+func chatWithBot(t *testing.T) *chat {
 	c := newChat(t, 100)
-	c.level = level
 	filter, err := hook.NewFilter([]string{"message.accepted"}, []string{"bot2"})
 	if err != nil {
 		t.Fatal(err)
+	}
+	adjust := c.adjust
+	c.adjust = func(cfg *Config) {
+		adjust(cfg)
+		cfg.Webhooks = filter
 	}
 	for _, r := range c.each() {
 		r.SetWebhooks(filter, 0)
@@ -39,28 +42,32 @@ func (c *chat) logOut(user string) {
 	c.manage(user, &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: 1}})
 }
 
-// An owner who cannot act leaves a group that nobody can manage. What happened before the upgrade counts too.
+// An owner who cannot act leaves a group that nobody can manage. Release 0.2 told a group nothing of its members.
 func TestSuccessorCanAct(t *testing.T) {
-	for _, level := range []feature.Level{feature.Level7, feature.Level8} {
-		for _, channel := range []bool{false, true} {
-			c := chatWithBot(t, level)
-			c.register("alice")
-			c.must(c.call("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{Create: &nodepb.CreateGroup{Channel: channel}}}))
-			for _, name := range []string{"bob2", "bot2", "carol", "dave"} {
-				if c.register(name); name == "bot2" {
-					c.logOut(name)
-				}
-				c.must(c.set("alice", name, storepb.GroupMember_ADMIN.Enum()))
+	create := func(c *chat, kind string) {
+		c.register("alice")
+		c.must(c.call("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{Create: &nodepb.CreateGroup{Channel: kind == "channel"}}}))
+		for _, name := range []string{"bob2", "bot2", "carol", "dave"} {
+			if c.register(name); name == "bot2" {
+				c.logOut(name)
 			}
-			c.ban("bob2", true)
-			c.ban("carol", true)
-			c.ban("carol", false)
-			c.level = feature.Level8
+			c.must(c.set("alice", name, storepb.GroupMember_ADMIN.Enum()))
+		}
+		c.ban("bob2", true)
+		c.ban("carol", true)
+		c.ban("carol", false)
+	}
+	open := func(c *chat, kind string) { c.openOld("admins-of-a-" + kind) }
+
+	for rows, begin := range map[string]func(*chat, string){"old rows": open, "new rows": create} {
+		for _, kind := range []string{"group", "channel"} {
+			c := chatWithBot(t)
+			begin(c, kind)
 			c.must(c.remove("alice", "alice"))
 			c.after(2 * time.Second)
 			c.ban("carol", true) // an owner who has taken over is an owner like any other
 			if got := c.members("dave"); !slices.Equal(got, []string{"bob2 ADMIN", "bot2 ADMIN", "carol OWNER", "dave ADMIN"}) {
-				t.Errorf("level %d, channel %v: %v", level, channel, got)
+				t.Errorf("%s of a %s: %v", rows, kind, got)
 			}
 		}
 	}
@@ -68,19 +75,24 @@ func TestSuccessorCanAct(t *testing.T) {
 
 // A bot never acks, unless it has a device.
 func TestReceiptsDoNotWaitForABot(t *testing.T) {
-	for _, level := range []feature.Level{feature.Level7, feature.Level8} {
-		c := chatWithBot(t, level)
-		phones := c.team("alice", "bob2", "bot2")
+	for rows, begin := range map[string]func(*chat) []*phone{
+		"old rows": func(c *chat) []*phone { return c.openOld("group-with-bot", "alice", "bob2") },
+		"new rows": func(c *chat) []*phone {
+			phones := c.team("alice", "bob2", "bot2")
+			c.logOut("bot2")
+			return phones
+		},
+	} {
+		c := chatWithBot(t)
+		phones := begin(c)
 		alice, bob := phones[0], phones[1]
 		expect := func(when string, delivered, read uint64) {
 			t.Helper()
 			c.after(3 * time.Second)
 			if r := alice.receipt; r.GetDelivered() != delivered || r.GetRead() != read || len(r.GetUndelivered()) > 0 {
-				t.Errorf("level %d, %s: receipt %v", level, when, r)
+				t.Errorf("%s, %s: receipt %v", rows, when, r)
 			}
 		}
-		c.logOut("bot2")
-		c.level = feature.Level8
 		connect(c, alice, bob)
 		first := alice.send("hello").GetSent().GetOrder()
 		c.rest()
@@ -102,7 +114,6 @@ func TestReceiptCountsTheLastRecipientWhoLeft(t *testing.T) {
 	for _, then := range []string{"nothing", "another joins", "it returns", "a crash", "its account is gone"} {
 		for _, reads := range []bool{false, true} {
 			c := newChat(t, 100)
-			c.level = feature.Level8
 			phones := c.team("alice", "bob2")
 			alice, bob := phones[0], phones[1]
 			c.register("carol")
@@ -146,7 +157,6 @@ func TestReceiptCountsTheLastRecipientWhoLeft(t *testing.T) {
 func TestBanEndsByItself(t *testing.T) {
 	for then, want := range map[string]string{"nothing": "bob2 OWNER", "a crash": "bob2 OWNER", "a ban without an end": "bob2 MEMBER"} {
 		c := newChat(t, 100)
-		c.level = feature.Level9
 		c.team("alice", "bob2", "carol")
 		until := c.now + uint64(time.Hour.Milliseconds())
 		c.manage("bob2", &nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}, BannedUntil: until})

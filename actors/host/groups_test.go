@@ -11,7 +11,6 @@ import (
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -292,6 +291,10 @@ func TestDeletedGroupLeavesNoEntries(t *testing.T) {
 	phones[0].ack()
 	phones[1].ack()
 	c.after(2 * time.Second)
+	if n := c.stored(1, group.BranchID(team), mailbox.Entry) + c.stored(2, group.BranchID(team), mailbox.Entry); n != 0 {
+		t.Errorf("the branches keep %d entries that every member has acked", n)
+	}
+	c.jump(limits.TimeToLive + time.Hour) // until then the group keeps what a removal needs
 	for _, id := range []string{team, group.BranchID(team)} {
 		if n := c.stored(1, id, mailbox.Entry) + c.stored(2, id, mailbox.Entry) + c.stored(1, id, 'M') + c.stored(2, id, 'M'); n != 0 {
 			t.Errorf("%s keeps %d entries and members", id, n)
@@ -328,24 +331,28 @@ func TestGroupTypingAndRate(t *testing.T) {
 
 // Under lost transfers, dropped batches, crashes, hibernation, removals and changing members, each
 // device must in the end have been shown exactly its part of the log, in order, and the sender
-// must have its last receipt. The feature level rises at any moment.
+// must have its last receipt. The group may be one that release 0.2 has created.
 func TestGroupChaos(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		c := newChat(t, rapid.SampledFrom([]int{4, 100}).Draw(rt, "quota"))
-		phones := c.team("alice", "bob", "bob2", "eve2")
+		var phones []*phone
+		if names := []string{"alice", "bob", "bob2", "eve2"}; rapid.Bool().Draw(rt, "old rows") {
+			phones = c.openOld("new-group", names...)
+		} else {
+			phones = c.team(names...)
+		}
 		c.missEvery(rapid.SampledFrom([]int{1, 3, 10, 1000}).Draw(rt, "reads for each miss"))
 		alice, others := phones[0], phones[1:]
 		phone, shard := rapid.SampledFrom(others), rapid.Uint32Range(1, 2)
 		var ids [][]byte
 		rt.Repeat(map[string]func(*rapid.T){
-			"level": func(*rapid.T) { c.level = feature.Newest },
 			"send": func(*rapid.T) {
 				ask := alice.message("x", 0)
 				ids = append(ids, ask.GetSend().GetId())
 				c.start(team, ask)
 			},
 			"removal": func(t *rapid.T) {
-				if len(ids) > 0 && c.level >= feature.Level8 {
+				if len(ids) > 0 {
 					ask := c.removal("alice", team, rapid.SampledFrom(ids).Draw(t, "id"))
 					if ask.GetGroup().GetRemoveMessage().GetFound().GetOrder() != 0 {
 						c.erasing = true

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,9 +12,9 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/internal/oldrows"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/actors/user/pushtoken"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -49,7 +50,6 @@ func newChat(t testing.TB, mailboxEntries int) *chat {
 	settings := user.DefaultSettings()
 	settings.MailboxEntries = mailboxEntries
 	kinds := append(group.Kinds(group.Settings{TimeToLive: settings.TimeToLive, Members: 5, DeliveriesPerSecond: 1000, ShardOf: shardOf}), user.Kind(settings), pushtoken.Kind())
-	c.level = feature.Groups
 	c.adjust = func(cfg *Config) { cfg.Kinds, cfg.Gateway = kinds, c }
 	for _, r := range c.each() {
 		c.adjust(&r.cfg)
@@ -58,6 +58,32 @@ func newChat(t testing.TB, mailboxEntries int) *chat {
 	c.loadOffTheLoop()
 	c.lead(1)
 	return c
+}
+
+// openOld gives a new chat the rows of an earlier release, and returns the first device of each named user.
+func (c *chat) openOld(fixture string, names ...string) (phones []*phone) {
+	f := oldrows.Read(c.t, fixture)
+	c.now, c.ids = f.Numbers["now"], f.Numbers["ids"]
+	for name, number := range f.Numbers {
+		if user, ok := strings.CutPrefix(name, "account/"); ok {
+			c.accounts[user] = number
+		}
+	}
+
+	for _, r := range c.each() {
+		clear(r.store.rows)
+		for key, value := range f.Rows {
+			if strings.HasPrefix(key, string(r.cfg.Space.Prefix())) {
+				r.store.rows[key] = value
+			}
+		}
+		c.crash(r.cfg.Shard)
+	}
+
+	for _, name := range names {
+		phones = append(phones, &phone{chat: c, origin: &nodepb.Origin{User: name, Device: 1}})
+	}
+	return phones
 }
 
 // log fails the test if a shard logs an error, such as the panic of an actor.

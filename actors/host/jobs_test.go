@@ -8,7 +8,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user/directory"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -90,7 +89,6 @@ type jobWorld struct {
 
 func newJobWorld(t *testing.T, capacity int) jobWorld {
 	w := jobWorld{&chat{world: newWorld(t), term: 1}, &manualRunner{}}
-	w.level = feature.Jobs
 	w.load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return &enqueuer{}, nil }
 	w.adjust = func(cfg *Config) {
 		cfg.Jobs, cfg.WebhookQueue, cfg.Kinds = w.runner, capacity, append(cfg.Kinds, directory.Kind())

@@ -4,14 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // A user's devices hear when a certificate is replaced, and a flood of replacements does not fill the mailbox.
 func TestReplacedCertificateIsReported(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Level7
 	bob := c.register("bob2")
 	tablet := c.link("bob2")
 	expect := func(by *phone, certificates string, want ...uint32) {
@@ -27,17 +25,15 @@ func TestReplacedCertificateIsReported(t *testing.T) {
 			t.Errorf("after %q, devices %v are reported, want %v", certificates, got, want)
 		}
 	}
-	expect(bob, "ab")
-	c.level = feature.Level8
+	expect(bob, "a")
 	expect(tablet, "aa")
 	expect(tablet, "b", 2)
 	expect(bob, "cdef", 2, 1)
 }
 
-// Keys from before the upgrade count, and those of a name's former owner do not.
+// The keys of a device that has gone count, and those of a name's former owner do not.
 func TestHadKeys(t *testing.T) {
 	c := newChat(t, 100)
-	c.level = feature.Level7
 	bob := c.register("bob2")
 	expect := func(when string, want bool) {
 		t.Helper()
@@ -48,7 +44,6 @@ func TestHadKeys(t *testing.T) {
 	}
 	c.must(c.ask(bob.own(certify("a"))))
 	bob.unlink(bob)
-	c.level = feature.Level8
 	expect("logged out", true)
 	bob = c.link("bob2")
 	expect("with a device that has no keys", true)

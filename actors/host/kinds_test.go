@@ -59,6 +59,7 @@ func (c *counter) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 // shards exactly once, the feature level, hibernation and recovery.
 func TestSecondKind(t *testing.T) {
 	w := newWorld(t)
+	w.level = feature.Newest - 1
 	w.lead(1)
 	expectCount := func(want int) {
 		t.Helper()

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/observe"
 )
@@ -59,7 +58,6 @@ func TestTraceShowsOnlyWhatIsDurable(t *testing.T) {
 // Expiry and the quota delete silently, and long after the send, when only a row has the id.
 func TestTraceNamesWhatAMailboxDiscards(t *testing.T) {
 	c := newChat(t, limits.SenderShare) // one entry for each sender
-	c.level = feature.Newest
 	ann, bob := c.register("ann1"), c.register("bob2")
 	c.link("bob2") // it never acks
 	c.must(c.ask("bob2", ann.message("brief", time.Minute)))

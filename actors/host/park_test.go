@@ -57,9 +57,10 @@ func TestParkedWhileHibernated(t *testing.T) {
 	w.expect("")
 	w.settle()
 	w.expect(`
-		-- shard 2: committed accept bob2/1
+		-- shard 2: committed *storepb.Mutation_Row, accept bob2/1, out 1#1
 		9 < sent 1 order 1
 		1099511627777 < *nodepb.Woken
+		step 2>1 #1
 	`)
 	w.after(2 * time.Minute)
 	if s.actors.records.Attachments != 0 || s.actors.records.Used != 0 {
@@ -136,9 +137,10 @@ func TestParkedWhenTheActorBreaks(t *testing.T) {
 	w.write(1)
 	w.settle()
 	w.expect(`
-		-- shard 2: committed accept bob2/1
+		-- shard 2: committed *storepb.Mutation_Row, accept bob2/1, out 1#1
 		9 < sent 1 order 1
 		1099511627778 < *nodepb.Woken
+		step 2>1 #1
 	`)
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -213,7 +212,6 @@ func TestDeferredAckOutlastsTheWaitForRows(t *testing.T) {
 // returns later.
 func TestGroupMessagesReadNothingOnTheLoop(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Newest
 	c.ann.connect()
 	sleep := func() {
 		c.after(2 * DefaultIdle)
@@ -245,7 +243,6 @@ func TestGroupMessagesReadNothingOnTheLoop(t *testing.T) {
 func TestExpiryReadsTheBacklogOffTheLoop(t *testing.T) {
 	for _, active := range []bool{false, true} {
 		w := newTalk(t)
-		w.level = feature.Newest
 		w.tell("bob2", &nodepb.Detach{Origin: w.bob})
 		const ttl = 5 * DefaultIdle
 		for tag := range uint32(40) {

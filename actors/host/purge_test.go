@@ -7,7 +7,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -19,7 +18,6 @@ const secretReaction, noReaction, laterReaction = `{"reaction":{"emoji":"secret"
 // its author has replaced goes without a notice, which would clear the later one.
 func TestRemovalOfAReaction(t *testing.T) {
 	withAndWithoutHistory(t, func(t *testing.T, c *chat) {
-		c.level = feature.ReactionRemovals
 		phones := c.team("alice", "bob2")
 		alice, bob := phones[0], phones[1]
 		c.link("alice")
@@ -46,7 +44,6 @@ func TestRemovalOfAReaction(t *testing.T) {
 // Once a group's log has expired, its history still leads to a reaction, to an author's messages, and to who has left.
 func TestRemovalsBehindTheLog(t *testing.T) {
 	c := chatKeeping(t, actor.Forever)
-	c.level = feature.Purges
 	phones := c.team("alice", "bob2", "carol")
 	target := phones[1].say(team, "stays", nil)
 	reaction, spam := phones[0].say(team, secretReaction, target), phones[0].say(team, "spam", nil)
@@ -81,7 +78,6 @@ func TestRemovalsBehindTheLog(t *testing.T) {
 // Devices may still have a message that has left a group's log and history, so a purge lists it, once.
 func TestPurgeOfExpiredGroupMessages(t *testing.T) {
 	withAndWithoutHistory(t, func(t *testing.T, c *chat) {
-		c.level = feature.Purges
 		alice := c.team("alice", "bob2")[0]
 		brief := alice.draft("brief", nil)
 		brief.GetSend().Ttl = 1000
@@ -114,7 +110,6 @@ func (c *chat) purgedOrders() (orders []uint64) {
 // A purge takes one account's messages up to the end of its ban, whatever happens to the name meanwhile.
 func TestPurgeScope(t *testing.T) {
 	c := chatKeeping(t, actor.Forever)
-	c.level = feature.Purges
 	c.register("bob2")
 	send := func(p *phone) {
 		c.rest()

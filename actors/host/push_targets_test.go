@@ -3,9 +3,7 @@ package host
 import (
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -46,11 +44,7 @@ func TestNewestRegistrationTakesTheToken(t *testing.T) {
 	again := c.link("bob2")
 	again.setTarget(fcmTarget("first"))
 	c.expectTargets("-+", c.bob, again)
-	if c.storedTokens() != 0 {
-		t.Fatal("a token is stored below its feature level")
-	}
 
-	c.level = feature.Level8
 	shared := fcmTarget("first")
 	shared.Shared = true
 	c.bob.setTarget(shared)
@@ -75,14 +69,14 @@ func TestNewestRegistrationTakesTheToken(t *testing.T) {
 	}
 }
 
-// Among targets from before the upgrade the last linked device wins, and any new registration beats them.
+// Among the targets of release 0.2 the last linked device wins, and any new registration beats them.
 func TestOlderTargetsAreClaimed(t *testing.T) {
-	c := newPushChat(t)
-	c.jump(time.Second)
-	later := c.link("ann1")
-	later.setTarget(fcmTarget("first"))
-	c.cat.setTarget(fcmTarget("second"))
-	c.level = feature.Level8
+	c := &pushChat{chat: newChat(t, 1000)}
+	phones := c.openOld("push-targets", "ann1", "bob2", "cat2")
+	c.ann, c.bob, c.cat = phones[0], phones[1], phones[2]
+	later := &phone{chat: c.chat, origin: &nodepb.Origin{User: "ann1", Device: 2}}
+	c.expectTargets("+++-", c.bob, later, c.cat, c.ann)
+
 	c.ann.setTarget(fcmTarget("second"))
 	for _, user := range []string{"ann1", "bob2", "cat2"} {
 		c.must(c.ask(user, &nodepb.Ask{Body: &nodepb.Ask_ClaimPush{ClaimPush: &nodepb.ClaimPush{Device: 1}}}))
@@ -93,7 +87,6 @@ func TestOlderTargetsAreClaimed(t *testing.T) {
 // Only an unbroken run of days drops a target.
 func TestUnresolvedTargetIsDropped(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Level8
 	for _, unresolved := range []bool{true, true, false, true, true, true} {
 		c.expectTargets("+", c.bob)
 		c.jump(limits.PushUnresolved * 2 / 3)

@@ -9,7 +9,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/user"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -68,7 +67,6 @@ func (u recordingUser) Step(ctx actor.Context, in actor.Input) actor.Output {
 
 func newPushChat(t *testing.T) *pushChat {
 	c := &pushChat{chat: newChat(t, 1000)}
-	c.level = feature.Jobs
 	users := c.shards[1].cfg.Kinds.Of("ann1") // all shards share the table
 	load := users.Load
 	users.Load = func(id string, rows actor.Rows, attachments []actor.Attachment) (actor.Core, error) {
@@ -204,7 +202,6 @@ func TestPushOncePerBurst(t *testing.T) {
 // The badge that follows a burst must not take the place of the burst's alert at Apple.
 func TestBadgeKnowsOfAnUnackedAlert(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.WaitingAlerts
 	target := fcmTarget("second")
 	target.Badges = true
 	c.bob.setTarget(target)
@@ -339,12 +336,15 @@ func TestPushTargetEndsWithItsDevice(t *testing.T) {
 	tablet := c.link("bob2")
 	c.ann.sendTo("bob2")
 	j := c.expectPushes("bob2/1 ann1")
+	claimed := c.now
 	tablet.setTarget(fcmTarget("tablet"))
 	c.jump(time.Minute)
 	c.expectPushes() // the message is older than that target
 
 	drop := func(token string) {
-		c.must(c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_DropPushTarget{DropPushTarget: &nodepb.DropPushTarget{Device: 2, Target: fcmTarget(token)}}}))
+		target := fcmTarget(token)
+		target.Claimed = claimed
+		c.must(c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_DropPushTarget{DropPushTarget: &nodepb.DropPushTarget{Device: 2, Target: target}}}))
 	}
 	drop("an earlier token")
 	c.ann.sendTo("bob2")
@@ -394,7 +394,6 @@ func TestCallWakesADeviceOnce(t *testing.T) {
 // A member that has muted a group for good needs no notification, so its branch lets it sleep.
 func TestMutedMemberIsNotActivated(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Level8
 	send := func() (activated bool) {
 		c.jump(2 * time.Minute)
 		c.jump(2 * time.Minute)
@@ -416,10 +415,4 @@ func TestMutedMemberIsNotActivated(t *testing.T) {
 	c.bob.mute(&nodepb.SetMute{Peer: team, Muted: true, Until: c.now + 1000})
 	send()
 	c.expectPushes("bob2/1 " + team)
-
-	c.level = feature.Level7
-	c.bob.mute(&nodepb.SetMute{Peer: team, Muted: true})
-	if !send() {
-		t.Error("the branch stopped waking a member, and an older version would not end that")
-	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -17,7 +16,6 @@ import (
 
 func quarantineWorld(t *testing.T) *world {
 	w := newWorld(t)
-	w.level = feature.ParkedSteps
 	w.lead(1)
 	return w
 }
@@ -158,22 +156,6 @@ func TestLostBatchOfATrial(t *testing.T) {
 	w.expectQuarantined()
 	w.shards[2].drop()
 	w.after(time.Second)
-	w.expectTexts("bob2", "x")
-}
-
-// Before finalize no step may be parked, because the old release would never deliver it. None may be lost either.
-func TestStepsStayInTheOutboxBelowTheLevel(t *testing.T) {
-	w := quarantineWorld(t)
-	w.level = feature.ParkedSteps - 1
-	w.bugs["bob2"] = "step"
-	w.tell("alice", sendTo(7, 1, "copy bob2 x"))
-	w.after(30 * time.Second)
-	if rows := len(w.shards[2].store.rows); rows != 0 {
-		t.Errorf("the shard has written %d rows", rows)
-	}
-
-	clear(w.bugs)
-	w.after(limits.LongestTrial)
 	w.expectTexts("bob2", "x")
 }
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/internal/oldrows"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -191,14 +191,11 @@ func TestDeletionEmptiesALongLog(t *testing.T) {
 	alice.expectNotices(1)
 }
 
-// A group that was deleted before the upgrade has no log, but its branches still give up what waits.
+// A group that release 0.2 has deleted has no log, but its branches still give up what waits.
 func TestRemovalInAGroupDeletedBeforeTheUpgrade(t *testing.T) {
 	c := chatKeeping(t, 0)
-	c.level = feature.Level7
-	phones := c.team("alice", "bob2")
-	id := phones[0].say(team, "secret", nil)
-	c.deleteTeam("alice")
-	c.level = feature.Level8
+	phones := c.openOld("deleted-group", "alice", "bob2")
+	id := append(make([]byte, 8), mailbox.U64(oldrows.Read(t, "deleted-group").Numbers["secret"])...)
 	if found := c.findAsBackend(id).GetFoundMessage(); !found.GetGroupDeleted() || found.GetLast() != 0 {
 		t.Fatalf("found %v", found)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -30,7 +29,7 @@ func withAndWithoutHistory(t *testing.T, test func(t *testing.T, c *chat)) {
 func chatKeeping(t *testing.T, millis uint64) *chat {
 	c := newChat(t, 40)
 	adjust := c.adjust
-	c.level, c.adjust = feature.Level8, func(cfg *Config) {
+	c.adjust = func(cfg *Config) {
 		adjust(cfg)
 		copy(cfg.Kinds, group.Kinds(group.Settings{TimeToLive: time.Hour, Members: 5, DeliveriesPerSecond: 1000, HistoryBytes: 16 << 10, ShardOf: shardOf}))
 		cfg.History = func() actor.Retention { return actor.Retention{For: millis} }

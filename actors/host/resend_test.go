@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -26,7 +25,6 @@ func randomID(n int) []byte {
 
 func newResender(t *testing.T, kind string, idOf func(int) []byte) *resender {
 	c := newChat(t, 10_000)
-	c.level = feature.Newest
 	switch kind {
 	case "channel":
 		return &resender{phone: c.channel("alice", "bob2")[0], to: team, idOf: idOf}

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -17,7 +16,6 @@ import (
 func TestRewritesAreKeptForDuplicates(t *testing.T) {
 	for _, to := range []string{"bob2", team} {
 		c := newChat(t, 1000)
-		c.level = feature.Level8
 		alice := c.team("alice", "bob2")[0]
 		for i := range byte(limits.IdempotencyWindow + 2) {
 			again := alice.message("hi", 0)
@@ -75,7 +73,6 @@ func TestRemovalDeletesRewrites(t *testing.T) {
 func TestDeletionDeletesRewrites(t *testing.T) {
 	for to, want := range map[string]int{"bob2": 1, team: 0} {
 		c := newChat(t, 1000)
-		c.level = feature.Level8
 		phones := c.team("alice", "carol", "bob2")
 		for i := range limits.RewritesPerTick + 10 {
 			c.rest()

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -20,7 +19,6 @@ func inBothKindsOfChat(t *testing.T, test func(t *testing.T, ann, bob *phone, to
 	for to, peer := range map[string]string{"bob2": "ann1", team: team} {
 		t.Run(to, func(t *testing.T) {
 			c := chatKeeping(t, actor.Forever)
-			c.level = feature.Level9
 			phones := c.team("ann1", "bob2")
 			test(t, phones[0], phones[1], to, peer)
 		})
@@ -200,7 +198,6 @@ func TestAKeptMessageIsUnreadWithoutItsDevice(t *testing.T) {
 
 func TestBadgeFallsWithAClearedChat(t *testing.T) {
 	c := newPushChat(t)
-	c.level = feature.Level9
 	target := fcmTarget("first")
 	target.Badges = true
 	c.bob.setTarget(target)

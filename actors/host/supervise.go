@@ -93,8 +93,8 @@ func (a *activation) suspend(f *guard.Fault, out *notices.List) {
 func (a *activation) giveUp(r *faultRecord) {
 	q := &a.shard.quarantine
 	for _, x := range a.inputs.arrivals {
-		if x.pair != nil && q.park(r, x) != nil {
-			x.pair.Abandon()
+		if x.pair != nil {
+			q.park(r, x)
 		}
 	}
 	if a.handling.input != nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -54,9 +53,7 @@ func TestMemberWithoutADeviceKeepsNoDisappearedMessage(t *testing.T) {
 // The copy that a bot shares with a device goes when that device has it, however late.
 func TestDisappearedMessageWaitsOnlyForDevices(t *testing.T) {
 	c := chatKeeping(t, 0)
-	c.level = feature.Level7 // so only their own rows tell of the devices that stay away
-	phones := c.team("alice", "bob2", "bot2", "gone2")
-	c.level = feature.Level8
+	phones := c.openOld("group-of-four", "alice", "bob2", "bot2", "gone2") // so only their own rows tell of the devices that stay away
 	alice, bob, gone := phones[0], phones[1], phones[3]
 	phones[2].logOut()
 	alice.setTimer(60)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/actors/ranges"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -22,7 +21,6 @@ func TestReceiptAfterADeviceIsReplaced(t *testing.T) {
 			for _, backlog := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s/%s/backlog=%v", how, kind, backlog), func(t *testing.T) {
 					c := newChat(t, 100)
-					c.level = feature.Level8
 					phones := c.team("ann1", "bob2")
 					ann, old, to := phones[0], phones[1], "bob2"
 					first := ann.message("first", 0)
@@ -118,7 +116,6 @@ func TestAckOfALaterDeviceWithoutKeys(t *testing.T) {
 	for _, newcomer := range []string{"has no keys", "is the only device", "publishes keys", "will ask"} {
 		t.Run(newcomer, func(t *testing.T) {
 			c := newChat(t, 100)
-			c.level = feature.Level8
 			phones := c.team("ann1", "bob2")
 			ann, old := phones[0], phones[1]
 			connect(c, ann)

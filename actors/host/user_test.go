@@ -59,11 +59,11 @@ func TestRealUsers(t *testing.T) {
 	})
 	w.settle()
 	w.expect(`
-		-- shard 2: committed accept bob2/1, out 1#1
+		-- shard 2: committed *storepb.Mutation_Row, accept bob2/1, out 1#1
 		11 < sent 5 order 1
 		20 < push 1 after 0 "hello"
 		step 2>1 #1
-		-- shard 1: committed append alice/2, in 2#1
+		-- shard 1: committed *storepb.Mutation_Row, append alice/2, in 2#1
 		12 < push 2 after 0 "hello"
 		confirm 2>1 #1
 	`)
@@ -76,7 +76,7 @@ func TestRealUsers(t *testing.T) {
 	w.expect(`
 		-- shard 2: committed delete bob2/[1], out 1#2, trim 1#1-1
 		step 2>1 #2
-		-- shard 1: committed append alice/3, in 2#2
+		-- shard 1: committed *storepb.Mutation_Row, append alice/3, in 2#2
 		confirm 2>1 #2
 		-- shard 2: committed trim 1#2-2
 	`)

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -20,7 +19,6 @@ func newWebhookWorld(t *testing.T, types []string, users ...string) jobWorld {
 		t.Fatal(err)
 	}
 	w := jobWorld{newChat(t, 8), &manualRunner{}}
-	w.level = feature.Jobs
 	for _, r := range w.each() {
 		r.cfg.Jobs, r.cfg.Webhooks = w.runner, filter
 	}
@@ -68,14 +66,6 @@ func TestAReadRaisesDelivered(t *testing.T) {
 	bob.markRead("alice", 1)
 	w.expectEvents("alice bob: message.delivered 1", "alice bob: message.read 1")
 	bob.fetch()
-	w.expectEvents()
-}
-
-// An older node would not know the rows.
-func TestNoEventsBelowTheFeatureLevel(t *testing.T) {
-	w := newWebhookWorld(t, nil)
-	w.level = feature.Jobs - 1
-	w.team("alice", "bob")[0].send("hi")
 	w.expectEvents()
 }
 

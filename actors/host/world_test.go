@@ -60,7 +60,7 @@ const start = 1_750_000_000_000
 // newWorld has shards 1 and 2: users whose name ends in a digit live in that
 // shard, all others in shard 1.
 func newWorld(t testing.TB) *world {
-	w := &world{t: t, now: start, bugs: map[string]string{}, shards: map[uint32]*rig{}, system: NewSystem()}
+	w := &world{t: t, now: start, level: feature.Newest, bugs: map[string]string{}, shards: map[uint32]*rig{}, system: NewSystem()}
 	w.load = func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error) {
 		return loadFake(w, id, rows, att)
 	}

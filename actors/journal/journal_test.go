@@ -62,7 +62,7 @@ func (w *world) step(in actor.Input) actor.Output {
 		w.core, _ = load(w.id, w, nil)
 		w.core.(*journal).maxSize = w.maxSize
 	}
-	out := w.core.Step(actor.Context{Now: w.now, Level: feature.Journals, Rows: w, Joined: uint64(len(w.batches)), Settled: w.settled}, in)
+	out := w.core.Step(actor.Context{Now: w.now, Level: feature.Newest, Rows: w, Joined: uint64(len(w.batches)), Settled: w.settled}, in)
 	w.batches = append(w.batches, out.Mutations)
 	return out
 }
@@ -98,8 +98,8 @@ func TestReports(t *testing.T) {
 		w.ask(report("bob", 1), most+1)
 		w.ask(report("bob", 2), "unavailable")
 		w.ask(resolveFirst("other"), "not_found")
-		w.ask(resolveFirst("alice1"), "")
-		w.ask(resolveFirst("alice1"), "")
+		w.ask(resolveFirst("alice1"), 1)
+		w.ask(resolveFirst("alice1"), 1)
 		w.ask(report("alice", 1), 1)
 		w.now += dayMillis
 		w.ask(report("alice", 2), 2)

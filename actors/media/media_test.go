@@ -55,7 +55,7 @@ func (s *stored) load() actor.Core {
 }
 
 func (s *stored) step(in actor.Input) actor.Output {
-	out := s.load().Step(actor.Context{Now: s.now, Expiry: s.now, Level: feature.Level8, History: s.history}, in)
+	out := s.load().Step(actor.Context{Now: s.now, Expiry: s.now, Level: feature.Newest, History: s.history}, in)
 	for _, e := range out.Effects {
 		if relay, ok := e.(actor.Relay); ok {
 			s.relayed = append(s.relayed, relay.Step)

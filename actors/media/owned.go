@@ -30,7 +30,7 @@ func (u *uploads) take(step *storepb.MediaStep) {
 }
 
 // ownedQuery answers a Find for all ids. The index adds those whose step is on its way, and those
-// from before feature level 8.
+// that releases before 0.3 have stored.
 type ownedQuery struct {
 	ask     *nodepb.Ask
 	indexed *nodepb.UploadsView

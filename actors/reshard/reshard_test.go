@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/group/grouplog"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -159,7 +160,7 @@ func TestBranchesAreSplitAndMerged(t *testing.T) {
 	expectCopy(t, from, want)
 }
 
-// A new branch looks for disappeared messages at once, since the old ones' records of them are not copied.
+// A new branch finds out when its messages disappear, since the old ones' records of that are not copied.
 func TestBranchStillDeletesDisappearedMessages(t *testing.T) {
 	const id = "b:g_1"
 	from := memory{}
@@ -168,7 +169,7 @@ func TestBranchStillDeletesDisappearedMessages(t *testing.T) {
 	from.set(1, id, mailbox.Entry, mailbox.U64(1), &storepb.Entry{Seq: 1, Expires: 9, Disappears: 5})
 	to, err := copyToThree(from)
 	var row storepb.LogExpiryRow
-	if err = errors.Join(err, row.UnmarshalVT(to[string(space(3).Key(id, 'X'))])); err != nil || len(row.GetSpans()) != 1 || row.GetSpans()[0].GetDue() != 1 {
+	if err = errors.Join(err, row.UnmarshalVT(to[string(space(3).Key(id, 'X'))])); err != nil || len(row.GetSpans()) != 1 || row.GetSpans()[0].GetDue() != 5+uint64(grouplog.TrimMargin.Milliseconds()) {
 		t.Errorf("the branch has %v: %v", &row, err)
 	}
 }

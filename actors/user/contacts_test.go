@@ -10,7 +10,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user/table"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -21,7 +20,6 @@ const dayMillis = uint64(24 * time.Hour / time.Millisecond)
 // contactWorld has Bob, with one device and these contacts.
 func contactWorld(t *testing.T, contacts ...string) *world {
 	w := newWorld(t.Fatalf)
-	w.level = feature.Contacts
 	w.registerSpelling("bob")
 	w.request(0, &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}})
 	for _, user := range contacts {
@@ -63,8 +61,7 @@ func viewRequest(at uint64) *nodepb.Ask {
 
 // Adding an id as a contact must not make its first lookup free, on any day.
 func TestContactsCountOnce(t *testing.T) {
-	w := contactWorld(t, "released")
-	w.level = feature.CountedLookups
+	w := homeFrom(t, "contact").world
 	w.setContact("before", true)
 	w.setContact("new", true)
 	w.cold("bob", 0, &nodepb.Ask{Body: &nodepb.Ask_ChargeLookup{ChargeLookup: &nodepb.ChargeLookup{Users: []string{"before", "after"}}}})
@@ -136,22 +133,20 @@ func TestLookupLimitIsPerDay(t *testing.T) {
 	expect(1, dayMillis+1)
 }
 
-// A second device repeats the first one's lookup. The row that allows it must not exist below its
-// level, and must not outlive the next day.
+// A second device repeats the first one's lookup. The row that allows it must not outlive the next day.
+// Release 0.2 stored only the count.
 func TestOnlyNewIDsCount(t *testing.T) {
-	for level, want := range map[feature.Level]uint32{feature.Keys: 4, feature.CountedLookups: 3} {
-		w := contactWorld(t)
-		w.level = level
+	for want, w := range map[uint32]*world{3: contactWorld(t), 2 + 3: homeFrom(t, "contact").world} {
 		for _, users := range [][]string{{"a", "b"}, {"b", "c"}} {
 			w.cold("bob", 0, &nodepb.Ask{Body: &nodepb.Ask_ChargeLookup{ChargeLookup: &nodepb.ChargeLookup{Ids: 2, Users: users}}})
 		}
 		w.done()
-		if got := w.state("bob").account.GetLookedUp(); got != want || slices.Contains(w.featureKeys(), "L") != (level == feature.CountedLookups) {
-			t.Errorf("level %d counts %d ids, with the rows %q", level, got, w.featureKeys())
+		if got := w.state("bob").account.GetLookedUp(); got != want || !slices.Contains(w.featureKeys(), "L") {
+			t.Errorf("%d ids are counted, want %d, with the rows %q", got, want, w.featureKeys())
 		}
 		w.clock(48 * time.Hour)
-		if w.done(); len(w.featureKeys()) > 0 {
-			t.Errorf("level %d keeps %q", level, w.featureKeys())
+		if w.done(); slices.Contains(w.featureKeys(), "L") {
+			t.Errorf("the rows %q are kept", w.featureKeys())
 		}
 	}
 }

@@ -129,7 +129,7 @@ func (ds *devices) lastUsed(d *device) uint64 {
 
 // link adds the device, and tells the others of it.
 func (ds *devices) link(m *nodepb.LinkDevice) *device {
-	ds.u.account.SkippedDevices = ds.u.skippedDevicesToStore()
+	ds.u.account.SkippedDevices = ds.u.skippedDevices()
 	ds.u.account.LastDevice = ds.u.lastDevice() + 1
 	ds.u.putAccount()
 	row := &storepb.DeviceRow{Device: ds.u.account.GetLastDevice(), Name: m.GetName(), Linked: ds.u.ctx.Now}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/user/keys"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -17,9 +16,8 @@ import (
 const overAMonth = 31 * 24 * time.Hour
 
 // newEmptyHome has Bob without a device.
-func newEmptyHome(t *testing.T, level feature.Level) *home {
+func newEmptyHome(t *testing.T) *home {
 	h := &home{world: newWorld(t.Fatalf), t: t}
-	h.level = level
 	h.run("register bob")
 	return h
 }
@@ -69,19 +67,17 @@ func (h *home) listDevices(by uint32) *nodepb.DeviceList {
 
 // A login that was never approved must not outlast the device that has the chats.
 func TestLastReaderOutlastsItsAbsence(t *testing.T) {
-	for _, level := range []feature.Level{feature.Level8, feature.Evictions} {
-		h := newEmptyHome(t, level)
-		h.logIn(true)
-		h.logIn(false)
-		h.run("attach bob/2", "restart")
-		h.clock(overAMonth)
-		h.run("devices bob/2")
-		if h.state("bob").devices.get(1) == nil {
-			t.Fatalf("at level %d, the only approved device is unlinked", level)
-		}
+	h := newEmptyHome(t)
+	h.logIn(true)
+	h.logIn(false)
+	h.run("attach bob/2", "restart")
+	h.clock(overAMonth)
+	h.run("devices bob/2")
+	if h.state("bob").devices.get(1) == nil {
+		t.Fatal("the only approved device is unlinked")
 	}
 
-	h := newEmptyHome(t, feature.Evictions)
+	h = newEmptyHome(t)
 	h.logIn(true)
 	h.logIn(false)
 	h.clock(overAMonth)
@@ -97,7 +93,7 @@ func TestLastReaderOutlastsItsAbsence(t *testing.T) {
 }
 
 func TestLoginAtTheLimitSparesTheLastReader(t *testing.T) {
-	h := newEmptyHome(t, feature.Evictions)
+	h := newEmptyHome(t)
 	h.logIn(true)
 	for range limits.Devices {
 		h.logIn(false)
@@ -108,7 +104,7 @@ func TestLoginAtTheLimitSparesTheLastReader(t *testing.T) {
 
 // A client erases its chats on device_unlinked, and keeps them on device_lost.
 func TestEvictedDeviceLearnsTheCause(t *testing.T) {
-	h := newEmptyHome(t, feature.Evictions)
+	h := newEmptyHome(t)
 	for range 3 {
 		h.logIn(true)
 	}
@@ -128,7 +124,7 @@ func TestEvictedDeviceLearnsTheCause(t *testing.T) {
 }
 
 func TestEvictedDevicesAreBounded(t *testing.T) {
-	h := newEmptyHome(t, feature.Evictions)
+	h := newEmptyHome(t)
 	h.unchecked = true
 	for range limits.Devices + limits.EvictedDevices + 1 {
 		h.logIn(false)
@@ -139,7 +135,7 @@ func TestEvictedDevicesAreBounded(t *testing.T) {
 
 // The login of a new phone must not make the lost one look as if it had just been used.
 func TestDevicesShowTheirLastUse(t *testing.T) {
-	h := newEmptyHome(t, feature.Evictions)
+	h := newEmptyHome(t)
 	h.logIn(true)
 	lastUse := h.now
 	h.clock(2 * overAMonth)
@@ -151,7 +147,7 @@ func TestDevicesShowTheirLastUse(t *testing.T) {
 }
 
 func TestRenameDevice(t *testing.T) {
-	h := newEmptyHome(t, feature.DeviceNames)
+	h := newEmptyHome(t)
 	h.logIn(true)
 	h.logIn(true)
 	rename := func(device uint32) *nodepb.Fault {

@@ -34,7 +34,6 @@ func notesWorld(t *testing.T) *world {
 	})
 	w := newWorld(t.Fatalf)
 	w.kind = newKind(DefaultSettings(), []userFeature{accountFeature(), deviceFeature(), blockFeature(), notes})
-	w.level = feature.Newest
 	w.request(0, &nodepb.Ask{Body: &nodepb.Ask_Register{Register: &nodepb.Register{}}})
 	for range 2 {
 		w.request(0, &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}})
@@ -94,7 +93,7 @@ func TestHandlersAreGuarded(t *testing.T) {
 	if f := w.request(3, writeNote()); f.GetReason() != fault.ReasonDeviceUnlinked {
 		t.Errorf("from an unlinked device: %v", f)
 	}
-	w.level = feature.Base
+	w.level = feature.Newest - 1
 	if f := w.request(1, writeNote()); f.GetCode() != string(fault.FailedPrecondition) || !strings.Contains(f.GetMessage(), "upgrade finalize") {
 		t.Errorf("below the feature level: %v", f)
 	}

@@ -8,10 +8,10 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// header is the user's MailboxRow. From feature level 8 on it is extended by the head, each
-// device's cursor and the tables in use. A message and its ack then rewrite one row instead of
-// three, and an activation knows every key that it must read. The first write extends the row, and
-// the Head and Cursor rows are ignored from then on.
+// header is the user's MailboxRow, extended by the head, each device's cursor and the tables in use.
+// So a message and its ack rewrite one row instead of three, and an activation knows every key that
+// it must read. A restore and releases before 0.3 leave separate Head and Cursor rows. The first write
+// extends the header, and those rows are ignored from then on.
 type header struct {
 	u        *State
 	extended bool

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/user/keys"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -16,7 +15,6 @@ import (
 // has asked again, has forgotten, or has been refused too many others.
 func TestHiddenKeysAreCorrected(t *testing.T) {
 	w := newWorld(t.Fatalf)
-	w.level = feature.HiddenKeys
 	w.registerSpelling("bob")
 	const older, current = 1, 2
 	for device, version := range []uint32{0, 2} {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user/table"
-	"github.com/rookery-im/rookery/internal/feature"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -20,7 +19,7 @@ type historyWorld struct{ *world }
 
 func newHistoryWorld(t *testing.T) historyWorld {
 	w := newServerWorld(t, "alice", "bob")
-	w.level, w.history = feature.History, actor.Retention{For: actor.Forever}
+	w.history = actor.Retention{For: actor.Forever}
 	return historyWorld{w}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/user/table"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -19,7 +18,6 @@ import (
 // keyWorld has Bob with so many devices. Each has an identity, and a last-resort key of kind "a".
 func keyWorld(t *testing.T, devices uint32) *world {
 	w := newWorld(t.Fatalf)
-	w.level = feature.Keys
 	w.registerSpelling("bob")
 	for device := uint32(1); device <= devices; device++ {
 		w.request(0, &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}})

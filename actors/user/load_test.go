@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/oldrows"
 	"github.com/rookery-im/rookery/actors/user/table"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -77,23 +78,25 @@ func decodeRows(b []byte) userRows {
 // FuzzLoad: rows that are damaged give an error, or a state that keeps its own
 // invariants and does not panic at the next input.
 func FuzzLoad(f *testing.F) {
-	rows := populatedWorld(f).rowsOf("bob")
+	old := appliedRows{oldrows.Read(f, "two-devices").Rows, string(space.User("bob"))}
 	kinds := map[byte]bool{}
-	f.Add(encodeRows(rows))
-	for i, r := range rows {
-		kinds[r.key[0]] = true
-		short := slices.Clone(rows)
-		short[i] = row{r.key[:len(r.key)-1], r.value}
-		if len(r.key) > 1 {
-			f.Add(encodeRows(short))
+	for _, rows := range []userRows{populatedWorld(f).rowsOf("bob"), old.sorted("")} {
+		f.Add(encodeRows(rows))
+		for i, r := range rows {
+			kinds[r.key[0]] = true
+			short := slices.Clone(rows)
+			short[i] = row{r.key[:len(r.key)-1], r.value}
+			if len(r.key) > 1 {
+				f.Add(encodeRows(short))
+			}
+			long := slices.Clone(rows)
+			long[i] = row{slices.Concat(r.key, []byte{0}), r.value}
+			f.Add(encodeRows(long))
+			cut := slices.Clone(rows)
+			cut[i] = row{r.key, r.value[:len(r.value)/2]}
+			f.Add(encodeRows(cut))
+			f.Add(encodeRows(slices.Delete(slices.Clone(rows), i, i+1)))
 		}
-		long := slices.Clone(rows)
-		long[i] = row{slices.Concat(r.key, []byte{0}), r.value}
-		f.Add(encodeRows(long))
-		cut := slices.Clone(rows)
-		cut[i] = row{r.key, r.value[:len(r.value)/2]}
-		f.Add(encodeRows(cut))
-		f.Add(encodeRows(slices.Delete(slices.Clone(rows), i, i+1)))
 	}
 	for _, k := range []mailbox.Kind{
 		mailbox.Account, table.Blocks, mailbox.Cursor, mailbox.Device, mailbox.Entry, mailbox.Head,
@@ -203,7 +206,8 @@ func TestMailboxFull(t *testing.T) {
 	send := func(id string) *nodepb.Fault {
 		out := s.Step(actor.Context{Now: w.now, Rows: w.rowsOf("bob")}, &nodepb.Send{Origin: &nodepb.Origin{Conn: 9, User: "dave", Device: 1}, To: "bob", Id: messageID(id)})
 		for _, e := range out.Effects {
-			if r, ok := e.(actor.ToConn).Msg.(*nodepb.Refused); ok {
+			answer, _ := e.(actor.ToConn)
+			if r, ok := answer.Msg.(*nodepb.Refused); ok {
 				return r.GetFault()
 			}
 		}
@@ -223,8 +227,8 @@ func TestMailboxFull(t *testing.T) {
 	}
 	entries, bytes := s.index.entries, s.index.bytes
 	for name, fill := range map[string]func(){
-		"entries": func() { s.index.entries = 20_000 },
-		"bytes":   func() { s.index.bytes = 64 << 20 },
+		"entries": func() { s.index.entries = 21_000 },
+		"bytes":   func() { s.index.bytes = 65 << 20 },
 	} {
 		fill()
 		if f := send("full " + name); f.GetCode() != string(fault.MailboxFull) || !f.GetRetryable() {

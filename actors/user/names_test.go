@@ -8,7 +8,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -37,7 +36,7 @@ func TestOneSpellingAtATime(t *testing.T) {
 	spellings := []string{"marta", "Marta", "MARTA"}
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t.Fatalf)
-		w.level, w.holding = feature.ReservedNames, true
+		w.holding = true
 		owners := func() []string {
 			list := slices.DeleteFunc(slices.Clone(spellings), func(user string) bool { return !w.state(user).exists() })
 			if len(list) > 1 {
@@ -75,7 +74,6 @@ func TestOneSpellingAtATime(t *testing.T) {
 // The report of a deletion can arrive after the name was reserved for the same id again.
 func TestLateReleaseKeepsANewReservation(t *testing.T) {
 	w := newWorld(t.Fatalf)
-	w.level = feature.ReservedNames
 	w.registerSpelling("Marta")
 	w.holding = true
 	w.deleteAsOperator("Marta")
@@ -96,7 +94,7 @@ func TestNextOwnerHasItsOwnShare(t *testing.T) {
 	w := newWorld(t.Fatalf)
 	set := DefaultSettings()
 	set.MailboxEntries = share * limits.SenderShare
-	w.level, w.kind = feature.ReservedNames, newKind(set, features())
+	w.kind = newKind(set, features())
 	w.registerSpelling("bob")
 	for generation := range uint32(2) {
 		for n := range share + 1 {

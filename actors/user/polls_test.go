@@ -14,7 +14,7 @@ import (
 func TestSignalsWaitForTheNextPoll(t *testing.T) {
 	s := newState("bob", &kind{})
 	d := s.devices.add(&storepb.DeviceRow{Device: 1}, 0)
-	s.step = &step{ctx: actor.Context{Now: 1, Level: feature.RESTFrames}}
+	s.step = &step{ctx: actor.Context{Now: 1, Level: feature.Newest}}
 	signal := func(n, size int) {
 		for i := range n {
 			s.polls.keep(d, &nodepb.Ring{Bytes: append(make([]byte, size), byte(i))})

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -15,7 +14,6 @@ import (
 // target, which is notified of a message from Dan.
 func worldWithAllTables(t *testing.T) *world {
 	w := populatedWorld(t)
-	w.level = feature.Newest
 	w.setContact("alice", true)
 	w.postStatus(&storepb.StatusRow{}, "hello")
 	keys := &nodepb.PutKeys{Identity: &storepb.IdentityRow{Suite: "s", Identity: []byte("i")}, Prekeys: []*storepb.Prekey{{Kind: "k", Id: "1", Key: []byte("p")}}}
@@ -66,7 +64,6 @@ func TestPrepareReadsAheadForFeatures(t *testing.T) {
 // The first push target needs the conversation of each group, also of one that is only reserved.
 func TestFirstPushTargetWithAReservedGroup(t *testing.T) {
 	w := contactWorld(t)
-	w.level = feature.Newest
 	target := &nodepb.SetPushTarget{Target: &storepb.PushTarget{Destination: "d"}}
 	w.request(1, &nodepb.Ask{Body: &nodepb.Ask_List{List: &nodepb.List{}}})
 	w.request(1, &nodepb.Ask{Body: &nodepb.Ask_ReserveGroup{ReserveGroup: &nodepb.ReserveGroup{Group: "g_1"}}})

@@ -10,7 +10,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -21,12 +20,7 @@ import (
 func TestPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPlay(t)
-		upgrade := p.number(60, "upgrade")
-		for i := range rapid.SampledFrom([]int{10, 40, 100}).Draw(t, "length") {
-			if i == upgrade {
-				p.say("finalize")
-				p.w.level = feature.Newest
-			}
+		for range rapid.SampledFrom([]int{10, 40, 100}).Draw(t, "length") {
 			p.act()
 			p.w.done()
 		}

@@ -47,7 +47,7 @@ func (f pushTargets) takeFromOthers(d *device, target *storepb.PushTarget) {
 	}
 }
 
-// claimOlder claims the targets that were set below feature level 8. Their time is that of
+// claimOlder claims the targets that releases before 0.3 have stored. Their time is that of
 // their device's linking. It reports whether the claim of the device will answer the request.
 func (f pushTargets) claimOlder(device uint32, request uint64) (answers bool) {
 	if !pushtoken.NeedsClaims(f.u.account) {

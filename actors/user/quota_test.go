@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -24,7 +23,7 @@ type home struct {
 
 func newHome(t *testing.T) *home {
 	h := &home{world: newWorld(t.Fatalf), t: t}
-	h.level, h.kind.settings.MailboxEntries = feature.Level3, 8
+	h.kind.settings.MailboxEntries = 8
 	h.run("register bob", "link bob phone", "link bob browser", "restack bob/1 1")
 	return h
 }
@@ -176,14 +175,15 @@ func TestUnackedEntriesAreNeverDropped(t *testing.T) {
 	h.expect(2, 0, 0, "c1", "a1", "a2", "d1", "e1", "f1", "g1", "h1")
 }
 
-// Older nodes do not know the row that counts skipped entries.
-func TestNothingIsDroppedBeforeFinalize(t *testing.T) {
-	h := newHome(t)
-	h.level = feature.Groups
-	h.writeAcked("a1", "a2")
-	h.refused("a", fault.ReasonSenderShare)
-	h.level = feature.Level3
-	h.write("a3")
+// Release 0.1 stored the head and each cursor in a row of its own. They hold until the first write, and after it.
+func TestSeparateCursorsAreRead(t *testing.T) {
+	h := homeFrom(t, "two-devices")
+	h.expect(1, 0, 0, "a3")
+	h.expect(2, 0, 0, "a2", "c1", "a3")
+	h.write("a4")
+	h.run("restart")
+	h.expect(1, 0, 0, "a3", "a4")
+	h.expect(2, 0, 0, "a2", "c1", "a3", "a4")
 }
 
 // A response can be lost, so the count repeats until the device has moved past it.
@@ -370,7 +370,6 @@ func TestBacklogCountsInTheQuota(t *testing.T) {
 // Linking one device after another does not grow a mailbox without bound.
 func TestStrandedMessagesAreBounded(t *testing.T) {
 	h := newHome(t)
-	h.level = feature.Newest
 	for range limits.Devices - 2 {
 		h.write("a1", "a2")
 		h.link(&nodepb.LinkDevice{})

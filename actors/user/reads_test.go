@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -18,7 +17,6 @@ func TestWithheldReadRaisesNoWebhook(t *testing.T) {
 	}
 	for who, want := range map[string]int{"everyone": 1, "nobody": 0} {
 		p := newPair(t)
-		p.level = feature.WithheldReads
 		p.run("send alice/1 bob A rest", "attach bob/1", "read bob/1 alice 1", "send alice/1 bob B rest", fmt.Sprint("receipts bob/1 ", who))
 
 		read := &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_Read{Read: &nodepb.Read{Peer: "alice", Order: 2}}}

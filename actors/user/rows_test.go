@@ -31,7 +31,6 @@ func (w *world) stored(user string) *State {
 // A user with thousands of blocks and groups must wake up as cheaply as any other.
 func TestActivationReadsOnlyTheRowsOfItsPeers(t *testing.T) {
 	w := populatedWorld(t)
-	w.level = feature.Newest
 	for i := range 5 {
 		w.request(1, &nodepb.Ask{Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: fmt.Sprint("u", i), Blocked: true}}})
 		w.request(1, &nodepb.Ask{Body: &nodepb.Ask_ReserveGroup{ReserveGroup: &nodepb.ReserveGroup{Group: fmt.Sprint("g_", i)}}})
@@ -66,7 +65,6 @@ func TestActivationReadsOnlyTheRowsOfItsPeers(t *testing.T) {
 // The store lags behind an open batch, so reading it must not bring back a deleted row.
 func TestDeletedRowIsNotReadAgain(t *testing.T) {
 	w := populatedWorld(t)
-	w.level = feature.Newest
 	w.reload("bob", nil)
 	s, rows := w.state("bob"), w.rowsOf("bob")
 	w.step("bob", blockRequest("carol", false))
@@ -199,7 +197,6 @@ func TestNextOwnerIsNoContactAfterHibernation(t *testing.T) {
 // Once a name's next owner has looked at the profile, the former owner's messages get no receipts.
 func TestProfileRequestNotesTheNextOwner(t *testing.T) {
 	w := populatedWorld(t)
-	w.level = feature.Newest
 	w.cold("alice", 1, &nodepb.Ask{Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}}})
 	w.cold("bob", 0, &nodepb.Ask{Body: &nodepb.Ask_Read{Read: &nodepb.Read{Peer: "alice", Order: 1}}})
 	if read, told := w.state("bob").convs.get("alice").read, w.state("alice").convs.get("bob").theirs.read; read != 1 || told != 0 {

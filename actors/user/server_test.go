@@ -5,13 +5,11 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 func newServerWorld(t *testing.T, users ...string) *world {
 	w := newWorld(t.Fatalf)
-	w.level = feature.Jobs
 	for _, user := range users {
 		w.registerSpelling(user)
 	}

@@ -30,7 +30,7 @@ func waysToShutOut() map[string]*nodepb.Ask {
 
 // answer runs one input, and returns the last answer to a request that it causes, or nil.
 func (d *driver) answer(in actor.Input, unknownSessions bool) (answer *nodepb.Answer) {
-	ctx := actor.Context{Now: 1_750_000_000_000, Level: feature.Level3, UnknownSessions: unknownSessions}
+	ctx := actor.Context{Now: 1_750_000_000_000, Level: feature.Newest, UnknownSessions: unknownSessions}
 	for _, e := range d.state.Step(ctx, in).Effects {
 		if to, ok := e.(actor.ToConn); ok {
 			if a, ok := to.Msg.(*nodepb.Answer); ok {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -20,7 +19,6 @@ type pair struct{ *home }
 
 func newPair(t *testing.T) pair {
 	p := pair{&home{world: newWorld(t.Fatalf), t: t}}
-	p.level = feature.Level8
 	for _, user := range []string{"alice", "bob"} {
 		p.run("register "+user, "link "+user+" phone", "link "+user+" browser", "privacy "+user+"/1 contacts")
 	}
@@ -120,13 +118,9 @@ func TestSilentMessagesMakeNoContact(t *testing.T) {
 	p.expectContacts(true)
 }
 
-// Below the level nothing new may be stored, and the contacts of that time stay.
+// Release 0.2 took a silent message for the start of a chat, and the contacts of that time stay.
 func TestEarlierContactsStay(t *testing.T) {
-	p := newPair(t)
-	p.level = feature.Level7
-	p.exchange("alice", "bob", true)
-	p.exchange("bob", "alice", true)
-	p.level = feature.Level8
+	p := pair{homeFrom(t, "silent-exchange")}
 	p.exchange("alice", "bob", true)
 	p.exchange("bob", "alice", true)
 	p.expectContacts(true)
@@ -196,14 +190,6 @@ func TestBlockLetsKeysThrough(t *testing.T) {
 	if r := p.state("alice").convs.get("bob").theirs; r.delivered != 6 || !sameRanges(r.undelivered, spans(1, 6)) {
 		t.Fatalf("after the block Alice has the receipt %+v, want all undelivered", r)
 	}
-}
-
-// Keys pass a block only from the level on.
-func TestBlockDiscardsKeysBelowTheLevel(t *testing.T) {
-	p := blockingPair(t)
-	p.level = feature.Level7
-	p.post("bob", p.message("alice", "bob", "key"))
-	p.expectWaiting("bob", 1)
 }
 
 // A blocked user gets sent for everything, but cannot fill the mailbox.

@@ -74,7 +74,7 @@ func TestSummaryChangesNothing(t *testing.T) {
 		var twins [2]*twin
 		for i := range twins {
 			h := &home{world: newWorld(t.Fatalf), t: t}
-			h.level, h.unchecked, h.kind.settings.MailboxBytes = feature.Newest, true, 8000<<(seed%4)
+			h.unchecked, h.kind.settings.MailboxBytes = true, 8000<<(seed%4)
 			h.run("register bob", "link bob phone")
 			h.step("bob", relayed(&storepb.Step{Body: &storepb.Step_MembershipChange{MembershipChange: &storepb.MembershipChange{Group: "g_1", Account: h.now}}}))
 			h.done()

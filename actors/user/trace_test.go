@@ -3,6 +3,7 @@ package user
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -115,11 +116,14 @@ func traceProgress(p *storepb.Progress) string {
 	for _, c := range p.GetCursors() {
 		s += fmt.Sprintf(" cursor %d=%d", c.GetDevice(), c.GetSeq())
 	}
+	for c := range slices.Chunk(p.GetMailbox().GetCursors(), 2) {
+		s += fmt.Sprintf(" cursor %d=%d", c[0], p.GetMailbox().GetLastSeq()-c[1])
+	}
 	if len(p.GetDeleted()) > 0 {
 		s += fmt.Sprintf(" delete %v", p.GetDeleted())
 	}
-	if p.GetHead() != 0 {
-		s += fmt.Sprintf(" head %d", p.GetHead())
+	if head := max(p.GetHead(), p.GetMailbox().GetHead()); head != 0 {
+		s += fmt.Sprintf(" head %d", head)
 	}
 	for _, m := range p.GetWatermarks() {
 		s += " " + traceWatermark(m)
@@ -147,6 +151,7 @@ func traceRow(r *storepb.Row) string {
 	name := map[mailbox.Kind]string{
 		mailbox.Account: "account", table.Blocks: "block", mailbox.Cursor: "cursor",
 		mailbox.Device: "device", mailbox.Seen: "seen", mailbox.Sender: "sender", mailbox.Watermark: "watermark",
+		mailbox.Mailbox: "header", mailbox.Senders: "senders", mailbox.Sent: "sent", table.Skipped: "skipped",
 	}[kind]
 	switch kind {
 	case mailbox.Cursor, mailbox.Device, mailbox.Seen:
@@ -171,6 +176,9 @@ func traceRow(r *storepb.Row) string {
 func traceStep(m *storepb.Step) string {
 	if c := m.GetCopy(); c != nil {
 		return "copy of " + idName(c.GetId())
+	}
+	if n := m.GetSentNotice(); n != nil {
+		return "sent at " + clockOf(n.GetTime())
 	}
 	return traceWatermark(m.GetWatermark())
 }

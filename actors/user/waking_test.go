@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -24,17 +23,16 @@ func restSend(from string, device uint32, id uint64) *nodepb.Ask {
 }
 
 // A message wakes a user with a few point reads, however many conversations, earlier messages and
-// waiting entries there are. Rows from before the feature level get there with their first message.
+// waiting entries there are. Rows of release 0.2 get there with their first message.
 func TestWakingCostsTheSame(t *testing.T) {
-	for _, earlier := range []uint64{20, 2000} {
-		h := &home{world: newWorld(t.Fatalf), t: t}
-		h.level, h.unchecked = feature.Level8-1, true
-		h.run("register bob", "link bob phone")
-		for id := range earlier {
+	const inFixture = 100
+	for _, earlier := range []uint64{inFixture, 2000} {
+		h := homeFrom(t, "twenty-peers")
+		h.unchecked = true
+		for id := uint64(inFixture); id < earlier; id++ {
 			h.ask(restSend(fmt.Sprint("peer", id%20), 1, 1+id))
 		}
 		h.done()
-		h.level = feature.Level8
 		for i := range uint64(30) {
 			rows := &countingRows{Rows: h.rowsOf("bob")}
 			send := restSend("peer0", 1, 1+earlier+i)
@@ -53,17 +51,20 @@ func TestWakingCostsTheSame(t *testing.T) {
 }
 
 // Earlier results are read only for an id that may be among them. Every resend within the window is
-// still found, with ids in any order, a store that lags, and a level that rises.
+// still found, with ids in any order, a store that lags, and a first hundred that release 0.2 has stored.
 func TestResendIsFoundAfterWaking(t *testing.T) {
-	h, random := &home{world: newWorld(t.Fatalf), t: t}, rand.New(rand.NewPCG(1, 2))
-	h.level, h.unchecked = feature.Level8-1, true
-	h.run("register bob", "link bob phone")
+	h, random := homeFrom(t, "one-peer"), rand.New(rand.NewPCG(1, 2))
+	h.unchecked = true
 	var ids []uint64
 	for n := range uint64(900) {
-		if n == 100 {
-			h.level = feature.Level8
-		}
 		id := 1000*(1000+n) + n
+		if n < 100 {
+			if n%25 == 20 {
+				id += 30_000
+			}
+			ids = append(ids, id)
+			continue
+		}
 		if random.IntN(25) == 0 {
 			id = 1000*(980+n+random.Uint64N(60)) + n // a clock that is wrong
 		}
@@ -91,7 +92,6 @@ func TestResendIsFoundAfterWaking(t *testing.T) {
 // recipient. A recipient that does not ack sends a notice instead.
 func TestReceiptReplacesTheNotice(t *testing.T) {
 	h := &home{world: newWorld(t.Fatalf), t: t}
-	h.level = feature.Level8
 	h.run("register bob", "link bob phone", "register ann", "link ann phone", "attach bob/1")
 	notices := 0
 	h.onMutation = func(m *storepb.Mutation) {

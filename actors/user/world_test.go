@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/internal/oldrows"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -75,11 +76,18 @@ const epoch = 1_000_000 // where the clock starts, milliseconds
 
 func newWorld(fail func(format string, args ...any)) *world {
 	return &world{
-		fail: fail, trace: func(string, ...any) {}, now: epoch, kind: newKind(DefaultSettings(), features()),
+		fail: fail, trace: func(string, ...any) {}, now: epoch, level: feature.Newest, kind: newKind(DefaultSettings(), features()),
 		rows: map[string][]byte{}, ever: map[string]bool{}, users: map[string]*State{},
 		touched: map[string]bool{}, conns: map[uint64]*conn{}, current: map[string]*conn{}, watchers: map[string]map[uint64]watching{},
 		answers: map[uint64]*nodepb.Answer{},
 	}
+}
+
+// homeFrom returns a world with the rows of an earlier release.
+func homeFrom(t *testing.T, fixture string) *home {
+	f, w := oldrows.Read(t, fixture), newWorld(t.Fatalf)
+	w.rows, w.now, w.counter = f.Rows, f.Numbers["now"], f.Numbers["steps"]
+	return &home{world: w, t: t, ids: int(f.Numbers["ids"])}
 }
 
 // userRows are the rows of one user at one moment, ascending.

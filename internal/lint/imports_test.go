@@ -116,7 +116,7 @@ var confined = []struct {
 }
 
 // testHelpers are our packages that any test may import, and nothing else.
-var testHelpers = []string{"internal/nettest", "internal/seedtest", "internal/waittest"}
+var testHelpers = []string{"actors/internal/oldrows", "internal/nettest", "internal/seedtest", "internal/waittest"}
 
 // onlyTests are third parties that may not reach the binary.
 var onlyTests = []string{"golang.org/x/mod", "github.com/getkin/kin-openapi", "go.uber.org/goleak", "pgregory.net/rapid", "github.com/prometheus/client_model", "github.com/prometheus/client_golang/prometheus/testutil"}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -20,7 +19,7 @@ func TestStoredPurgeFollowsAnAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	client := Client{Actors: &cluster{state: account.GetPurge()}, Level: func() feature.Level { return feature.Newest }}
+	client := Client{Actors: &cluster{state: account.GetPurge()}}
 	status, refusal := client.Status(t.Context(), "alice")
 	if refusal != nil || !strings.Contains(status.Warning, "an earlier account") {
 		t.Errorf("got %+v, %v", status, refusal)

@@ -13,7 +13,7 @@ import (
 // It is a mention, because older clients ignore those, and no user can send this one.
 const keyMark = "*key"
 
-// MarkAsKey adds the mark. It needs feature level 8.
+// MarkAsKey adds the mark.
 func MarkAsKey(m *nodepb.Send) { m.Mentions = []string{keyMark} }
 
 func isMarked(m *nodepb.Send) bool { return slices.Contains(m.GetMentions(), keyMark) }

@@ -3,7 +3,6 @@ package review
 import (
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -16,7 +15,7 @@ func TestOnlyTheOriginalOpensARewrite(t *testing.T) {
 		},
 	} {
 		first := send("original")
-		(&Verdict{Payload: []byte("new")}).Apply(feature.HookRecords, Secret{1}, first)
+		(&Verdict{Payload: []byte("new")}).Apply(Secret{1}, first)
 		for guess, want := range map[string]string{"original": "new", "": "", "other": ""} {
 			if got := (*Verdict)(nil).Rewritten(Secret{1}, send(guess), &nodepb.Sent{Duplicate: true, Rewrite: first.GetRewrite()}); string(got) != want {
 				t.Errorf("%s: %q opens %q", name, guess, got)
@@ -29,7 +28,7 @@ func TestOnlyTheOriginalOpensARewrite(t *testing.T) {
 func TestSomeRewritesAreNotKept(t *testing.T) {
 	for name, m := range map[string]*nodepb.Send{"disappearing": {Payload: []byte("1234"), Ttl: 60_000}, "empty": {}} {
 		v := &Verdict{Payload: []byte("new")}
-		if v.Apply(feature.HookRecords, Secret{1}, m); m.GetRewrite() != nil {
+		if v.Apply(Secret{1}, m); m.GetRewrite() != nil {
 			t.Errorf("%s: the rewrite is kept", name)
 		}
 		another := Secret{1}.seal(nil, []byte("an earlier send in the same row"), []byte("old"))
@@ -43,7 +42,7 @@ func TestSomeRewritesAreNotKept(t *testing.T) {
 func TestARewriteNeedsItsDevicesSecret(t *testing.T) {
 	for _, secret := range []Secret{{1}, {}} {
 		m := &nodepb.Send{Payload: []byte("1234")}
-		(&Verdict{Payload: []byte("****")}).Apply(feature.HookRecords, secret, m)
+		(&Verdict{Payload: []byte("****")}).Apply(secret, m)
 		if got := (Secret{}).open(nil, []byte("1234"), m.GetRewrite()); got != nil {
 			t.Errorf("sealed with %v, a guess opens %q", secret, got)
 		}

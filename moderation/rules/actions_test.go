@@ -7,7 +7,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/moderation/review"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -15,7 +14,7 @@ import (
 
 // The hook does not see what looks like a key, so the rule Encrypt must refuse all of that.
 func TestEncryptRefusesWhatTheHookSkips(t *testing.T) {
-	k := New(nil, neverMisled{}, func() Config { return Config{Cannot: []string{string(Encrypt)}} }, nil, prometheus.NewRegistry())
+	k := New(nil, neverMisled{}, func() Config { return Config{Cannot: []string{string(Encrypt)}} }, prometheus.NewRegistry())
 	for _, to := range []string{"ann", "bob", "g_team"} {
 		for _, payload := range []string{"", "text", "\xE2\xEE\x04", "\xE2\xEE\x05", "\xE2\xEE\x06", "\xE2\xEE\x83text", "\xE2\xEE\x85"} {
 			for _, each := range [][]*nodepb.TargetPayload{nil, {{Payload: []byte("\xE2\xEEtext")}}} {
@@ -60,7 +59,7 @@ func TestKeysBetweenStrangersAreMarked(t *testing.T) {
 		{closed, team, "\ufeff" + `{"timer":{}}`, "start_chats"},
 		{closed, team, "\ufeff" + `{"\u0074imer":{}}`, "start_chats"},
 	} {
-		k := New(strangers{c.groups}, neverMisled{}, func() Config { return c.config }, func() feature.Level { return feature.Level8 }, prometheus.NewRegistry())
+		k := New(strangers{c.groups}, neverMisled{}, func() Config { return c.config }, prometheus.NewRegistry())
 		m := &nodepb.Send{To: "bob", Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}
 		m.Payload, m.Payloads = []byte(c.payload), []*nodepb.TargetPayload{{Payload: []byte("\xE2\xEE\x02")}}
 		refusal := k.Check(t.Context(), k.OfSend(m), Pair{User: "ann", Peer: "bob"}).ForSend(1, m)

@@ -23,7 +23,7 @@ func (a Accounts) purgeCall(call func(purge.Client, context.Context, string) (Pu
 		if err := ident.CheckUser(id); err != nil {
 			return nil, badRequest("id: %w", err)
 		}
-		status, f := call(purge.Client{Actors: a.Actors, Level: a.Level}, r.Context(), id)
+		status, f := call(purge.Client{Actors: a.Actors}, r.Context(), id)
 		if f != nil {
 			return nil, faultError(f)
 		}

@@ -20,7 +20,7 @@
 //
 // A branch repeats a GroupProgress until the group has stored it and sent it back, and stays
 // active for that long (report.go). The watermarks in it are durable, so receipts need not wait for
-// the group to store them. Below feature level 8 it goes through the outbox instead.
+// the group to store them.
 //
 // A branch deletes an entry once every member has acked it: from the head of the log, and between the
 // entries that former members still need (holes.go). It deletes a message that has disappeared once no

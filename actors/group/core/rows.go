@@ -14,12 +14,12 @@ const (
 	InviteRow   mailbox.Kind = 'I' // group only; hash of the code: GroupInviteRow
 	FanoutRow   mailbox.Kind = 'F' // group only; no suffix: FanoutRow
 	ChannelRow  mailbox.Kind = 'N' // channel only; no suffix: ChannelRow
-	ProgressRow mailbox.Kind = 'R' // group only; no suffix: GroupProgress; from feature level 8 on
-	ExpiryRow   mailbox.Kind = 'X' // no suffix: LogExpiryRow; from feature level 8 on
-	BanRow      mailbox.Kind = '9' // group only; user: empty; from feature level 8 on
-	GapRow      mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped; from feature level 7 on
+	ProgressRow mailbox.Kind = 'R' // group only; no suffix: GroupProgress
+	ExpiryRow   mailbox.Kind = 'X' // no suffix: LogExpiryRow
+	BanRow      mailbox.Kind = '9' // group only; user: empty
+	GapRow      mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped
 
-	// Only in a channel, from feature level 8 on; see channel/former.go.
+	// Only in a channel; see channel/former.go.
 	FormerRow mailbox.Kind = 'L' // last and first readable order 8+8, user: the GroupEvent of its leaving
 	NoticeRow mailbox.Kind = 'T' // order 8: the Entry of a post's removal
 	OwedRow   mailbox.Kind = 'W' // order 8: BytesValue, the key of the next FormerRow to tell of it

@@ -65,7 +65,7 @@ func Disappears(timers []*storepb.GroupTimer, m *storepb.Message) uint64 {
 }
 
 // ShownUntil returns when pages stop showing an entry of the log, which may be nil. The timers
-// cover entries from before feature level 8.
+// cover the entries of releases before 0.3.
 func ShownUntil(timers []*storepb.GroupTimer, e *storepb.Entry) uint64 {
 	if e.GetEmptied() {
 		return 0

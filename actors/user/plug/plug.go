@@ -38,7 +38,7 @@ type Handler[F any] struct {
 	Body any
 	// From is OwnDevice by default.
 	From Caller
-	// Level is the cluster feature level below which the request is refused.
+	// Level is the cluster feature level below which the request is refused. Only a new feature needs one.
 	Level feature.Level
 	Run   func(f F, ask *nodepb.Ask)
 }
