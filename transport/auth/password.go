@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golang.org/x/crypto/argon2"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/rookery-im/rookery/transport/auth/hasher"
 )
@@ -67,9 +68,6 @@ type PasswordsConfig struct {
 	QueuePerClient int
 	// Hasher, if set, is tried first. The caller's goroutine is the fallback.
 	Hasher Hasher
-	// Normalize reports whether new passwords are hashed in NFKC. It must be false while any node
-	// verifies only the bytes as typed. Never, if nil.
-	Normalize func() bool
 	// Clock measures how long a hash takes; time.Now if nil.
 	Clock   func() time.Time
 	Metrics *Metrics
@@ -151,8 +149,6 @@ type Passwords struct {
 	workers int
 	hasher  Hasher
 
-	normalize func() bool
-
 	slots    *hashSlots
 	operator chan struct{} // admits the admin API's hashes to slots
 
@@ -175,8 +171,7 @@ func NewPasswords(cfg PasswordsConfig) (*Passwords, error) {
 		hasher:  cfg.Hasher,
 		slots:   newHashSlots(cfg.Workers, cfg.Queue, cfg.QueuePerClient, cfg.Metrics, cfg.Clock),
 
-		normalize: cfg.Normalize,
-		operator:  make(chan struct{}, max(1, min(cfg.Workers, cfg.QueuePerClient))),
+		operator: make(chan struct{}, max(1, min(cfg.Workers, cfg.QueuePerClient))),
 	}
 	p.dummy = phc(cfg.Params, random(cfg.Params.Salt), random(cfg.Params.Hash))
 	return p, nil
@@ -214,7 +209,7 @@ func (p *Passwords) hash(ctx context.Context, from netip.Addr, password string) 
 		return "", 0, err
 	}
 	salt := random(p.params.Salt)
-	hash, took := p.derive(p.stored(password), salt, p.params)
+	hash, took := p.derive(norm.NFKC.String(password), salt, p.params)
 	return phc(p.params, salt, hash), took, nil
 }
 

@@ -2,10 +2,20 @@ package auth
 
 import "testing"
 
-// A password works from any keyboard. Until every node can verify a normalized hash, new hashes
-// are of the bytes as typed.
+const nfc, nfd, wide, ascii, noBreak = "caf\u00e9 noir", "cafe\u0301 noir", "ｃａｆｅ\u3000ｎｏｉｒ", "cafe noir", "cafe\u00a0noir"
+
+// hashedAsTyped has hashes of the bytes as typed, which is how release 0.1 stored passwords.
+var hashedAsTyped = map[string]string{
+	nfc:     "$argon2id$v=19$m=8,t=1,p=1$H5Skzw0QZSEDsFYR8Vp8vA$koLsPMD6LNt6pnfDr0BZmsYUc5wT31Sc1I6hAXPx/+k",
+	nfd:     "$argon2id$v=19$m=8,t=1,p=1$frhtLt3g8+PKBhOJsJ4L/A$UlZZuv5rytNicZwJMm1ZeS2+6KL1/46gLKA4qv21T5s",
+	wide:    "$argon2id$v=19$m=8,t=1,p=1$TYi5++ldyjHpMP3Kkbmv4A$r3+zWKFVKwxmqXXdYZgLN3ScXv/6gUaBNYg8qBepVRY",
+	ascii:   "$argon2id$v=19$m=8,t=1,p=1$WZ7l8+Fu+2h9eOxPYA4PjQ$tvNrwLiTgamcpne3ehWamfrmCCzr4OqeYijevgZKatk",
+	noBreak: "$argon2id$v=19$m=8,t=1,p=1$qJ48f66dj5B5UCqpwN7cAg$1l/dpoXptlQZGEQ594gFD77YMxAI5SDcFjCC/w6AOAI",
+}
+
+// A password works from any keyboard, also if its hash is from before normalization.
 func TestUnicodePasswords(t *testing.T) {
-	const nfc, nfd, wide, ascii, noBreak = "caf\u00e9 noir", "cafe\u0301 noir", "ｃａｆｅ\u3000ｎｏｉｒ", "cafe noir", "cafe\u00a0noir"
+	p := passwords(t, PasswordsConfig{Params: cheap})
 	for _, c := range []struct {
 		set, typed            string
 		asTyped, ifNormalized bool
@@ -21,16 +31,13 @@ func TestUnicodePasswords(t *testing.T) {
 		{ascii, nfd, false, false},
 		{ascii, ascii + " ", false, false},
 	} {
-		for normalize, want := range map[bool]bool{false: c.asTyped, true: c.ifNormalized} {
-			now := normalize
-			p := passwords(t, PasswordsConfig{Params: cheap, Normalize: func() bool { return now }})
-			hash, err := p.Hash(t.Context(), home, c.set)
-			if err != nil {
-				t.Fatal(err)
-			}
-			now = true
+		fresh, err := p.Hash(t.Context(), home, c.set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for hash, want := range map[string]bool{hashedAsTyped[c.set]: c.asTyped, fresh: c.ifNormalized} {
 			if got, err := p.Verify(t.Context(), home, hash, c.typed); got != want || err != nil {
-				t.Errorf("set as %+q (normalized: %v), typed as %+q: %v, %v", c.set, normalize, c.typed, got, err)
+				t.Errorf("set as %+q (normalized: %v), typed as %+q: %v, %v", c.set, hash == fresh, c.typed, got, err)
 			}
 		}
 	}
