@@ -198,7 +198,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
-        "409": { $ref: "#/components/responses/Conflict" }
+        "409": { description: "`picture` is already the picture of 256 users and groups.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -297,7 +297,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`failed_precondition`: the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -373,7 +372,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { description: "User or password, or the issuer token, is wrong.", $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`. Without a reason: an option needs the cluster's upgrade to be finished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -400,12 +399,12 @@ paths:
                         device: { $ref: "#/components/schemas/DeviceId" }
                         name: { type: string }
                         linkedAt: { type: string, format: date-time }
-                        lastSeen: { type: string, format: date-time, description: "When it was last used, from feature level 9 on." }
+                        lastSeen: { type: string, format: date-time, description: "When it was last used." }
                         current: { type: boolean, description: True for the calling device. }
                   firstDevice:
                     type: integer
                     minimum: 1
-                    description: The lowest device id that this account can have had. A lower id belonged to a deleted account of the same name. Absent before release 0.6.
+                    description: The lowest device id that this account can have had. A lower id belonged to a deleted account of the same name.
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -437,7 +436,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such device.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "`failed_precondition`: the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -639,8 +637,6 @@ paths:
                   skipped: { $ref: "#/components/schemas/Number64", description: "Entries that were dropped for this device at the mailbox's quota; absent if none. It repeats until an ack or `after` reaches `next`." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "A group is named, and the cluster's upgrade is unfinished.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`ephemeral` is set, and the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -747,7 +743,6 @@ paths:
         "400": { description: "Also if `order` is beyond the conversation's last.", $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -778,7 +773,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -808,7 +802,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "`to` is a group; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -836,7 +829,6 @@ paths:
           $ref: "#/components/responses/Conversations"
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -955,7 +947,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -988,7 +979,6 @@ paths:
         "204": { description: The messages do not count. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1022,7 +1012,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1055,7 +1044,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member of the group.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The limit of 4096 mutes is reached, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The limit of 4096 mutes is reached.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1068,7 +1057,6 @@ paths:
         "204": { description: "The conversation is not muted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1089,7 +1077,6 @@ paths:
                 properties:
                   publicKey: { type: string, pattern: "^[A-Za-z0-9_-]{87}$", description: The `applicationServerKey`. }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1150,7 +1137,7 @@ paths:
         "204": { description: The target is set. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The operator has not set up that service, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The operator has not set up that service.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1163,7 +1150,6 @@ paths:
         "204": { description: The device has no target. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1197,7 +1183,6 @@ paths:
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1214,7 +1199,7 @@ paths:
         "204": { description: "The user is a contact." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The limit of 4096 contacts is reached, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The limit of 4096 contacts is reached.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1226,7 +1211,6 @@ paths:
         "204": { description: "The user is not a contact." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1262,7 +1246,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1303,7 +1286,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The limit of 32 posts is reached, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The limit of 32 posts is reached.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1338,7 +1321,6 @@ paths:
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1356,7 +1338,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The post is another user's.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1373,7 +1354,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1407,7 +1387,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The post is another user's.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1440,7 +1419,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "Reason `identity_changed` or `too_many_prekeys`; without a reason, the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `identity_changed` or `too_many_prekeys`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1454,7 +1433,6 @@ paths:
           description: The counts.
           content: { application/json: { schema: { $ref: "#/components/schemas/PrekeyCounts" } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1492,7 +1470,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1521,7 +1498,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1542,7 +1518,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1573,7 +1548,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The setting `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1627,7 +1601,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The key names a group that you have left; or `users-cannot` forbids it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "The key names a group that was deleted.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself. Without a reason: a channel, while the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1661,7 +1635,6 @@ paths:
                   end: { type: boolean, description: This is the last page. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1681,7 +1654,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1715,7 +1687,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`; `encrypted` cannot take that value; or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`, or `encrypted` cannot take that value.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1731,7 +1703,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not the owner.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1769,7 +1740,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1802,7 +1772,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member, or only admins may add members.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1857,7 +1826,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member, or your role does not allow it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "You own a channel that has subscribers and no admin, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "You own a channel that has subscribers and no admin, or the group has 4,096 bans.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1877,7 +1846,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1943,7 +1911,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are neither its author nor an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1963,7 +1930,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1982,7 +1948,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2013,7 +1978,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "Reason `invite_required` or `banned`, as for `joinGroup`.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2084,7 +2048,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2116,7 +2079,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group, it is a channel, or the order is not a stored message of yours.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2170,7 +2132,6 @@ paths:
         "200": { $ref: "#/components/responses/Export" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2182,6 +2143,7 @@ paths:
       summary: Upload a file
       description: |
         The body is the file, with its own content type, or a form. It must not be empty or compressed.
+        The same bytes can have 65,536 ids at a time; one more upload gets 409.
         By default a document may have 100 MiB, and any other type 16 MiB.
         Without `name`, a form's `filename` is used, in which `%22` is read as a quote if there is no other escape.
       parameters:
@@ -2208,7 +2170,6 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/Media" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
         "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
@@ -2236,7 +2197,6 @@ paths:
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2284,7 +2244,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The link is wrong or has expired.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { description: "`If-Match` does not have the ETag.", $ref: "#/components/responses/Problem" }
         "416": { $ref: "#/components/responses/RangeNotSatisfiable" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -2300,7 +2259,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You did not upload it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2325,7 +2283,6 @@ paths:
                   expiresAt: { type: string, format: date-time }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2346,7 +2303,6 @@ paths:
               schema: { type: object, required: [expiresAt], properties: { expiresAt: { type: string, format: date-time } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2367,7 +2323,6 @@ paths:
               schema: { type: object, required: [expiresAt], properties: { expiresAt: { type: string, format: date-time } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2414,7 +2369,7 @@ paths:
                     items: { $ref: "#/components/schemas/MediaId" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "Reason `vault_changed`: `version` is not the current one. Without a reason, the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `vault_changed`: `version` is not the current one.", $ref: "#/components/responses/Conflict" }
         "413": { description: "Reason `vault_full`: the files exceed `vault-size` together. Without a reason, the header or the body is too large.", $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2437,7 +2392,6 @@ paths:
                   version: { $ref: "#/components/schemas/VaultVersion" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "You have no vault.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2450,7 +2404,6 @@ paths:
         "204": { description: You have no vault now. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2496,7 +2449,6 @@ paths:
             Rookery-Media-Id: { $ref: "#/components/headers/RookeryMediaId" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
@@ -2525,7 +2477,6 @@ paths:
             Upload-Metadata: { description: As it was sent., schema: { type: string } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "You have no such upload; start again.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
@@ -2567,7 +2518,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "You have no such upload; start again.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -2597,7 +2547,6 @@ paths:
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2654,7 +2603,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2670,7 +2618,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2700,7 +2647,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2714,7 +2660,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2735,7 +2680,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2751,7 +2695,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user, or it has not been purged.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2770,7 +2713,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
+        "409": { description: "The limit of 4096 contacts is reached.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2784,7 +2727,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2813,7 +2755,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2935,7 +2876,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user or device.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2957,7 +2897,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "Reason `banned`.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user or device.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -2975,7 +2914,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3016,7 +2954,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
         "503": { description: "Retry later. With reason `disk_full`, the disk is down to its reserve.", $ref: "#/components/responses/Unavailable" }
@@ -3048,7 +2985,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3095,7 +3031,6 @@ paths:
             Content-Security-Policy: { $ref: "#/components/headers/ContentSecurityPolicy" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { description: "`If-Match` does not have the ETag.", $ref: "#/components/responses/Problem" }
         "416": { $ref: "#/components/responses/RangeNotSatisfiable" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -3113,7 +3048,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3139,7 +3073,6 @@ paths:
                   expiresAt: { type: string, format: date-time }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3161,7 +3094,6 @@ paths:
               schema: { type: object, required: [expiresAt], properties: { expiresAt: { type: string, format: date-time } } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such media.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3211,7 +3143,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "415": { $ref: "#/components/responses/UnsupportedMediaType" }
@@ -3245,7 +3176,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { description: "Too many requests or uploads, or the daily quota is used up (`media_quota`).", $ref: "#/components/responses/RateLimited" }
@@ -3294,7 +3224,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The user is banned.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "The user has no such upload; start again.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "412": { $ref: "#/components/responses/WrongTusVersion" }
         "423": { $ref: "#/components/responses/Locked" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -3395,7 +3324,6 @@ paths:
               schema: { type: object, required: [id], properties: { id: { type: string } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3425,7 +3353,6 @@ paths:
                   end: { type: boolean }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3442,7 +3369,6 @@ paths:
         "204": { description: "Resolved, now or earlier." }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3475,7 +3401,6 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The sender is banned.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such sender.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3539,7 +3464,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "No group has this key.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3613,7 +3537,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3633,7 +3556,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3681,7 +3603,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3712,7 +3633,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3745,7 +3665,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3813,7 +3732,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3852,7 +3770,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3872,7 +3789,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3892,7 +3808,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3911,7 +3826,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3966,7 +3880,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group, or no message with the id in `around`.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -3997,7 +3910,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -4026,7 +3938,6 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group, it is a channel, or the order is not a stored message.", $ref: "#/components/responses/NotFound" }
-        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -4213,7 +4124,7 @@ components:
                     conversation: { $ref: "#/components/schemas/Conversation" }
                     time: { type: string, format: uint64, description: The time of the last message. }
                     order: { type: string, format: uint64, description: "Reading up to it makes `unread` 0." }
-                    readUpTo: { type: string, format: uint64, description: "How far the user has read. Absent if that is 0, and below feature level 9." }
+                    readUpTo: { type: string, format: uint64, description: "How far the user has read. Absent if that is 0." }
                     unread: { type: integer, minimum: 0 }
                     muted: { type: boolean }
                     mutedUntil: { type: string, format: date-time, description: Absent if the mute has no end. }
@@ -4568,7 +4479,7 @@ components:
         readReceipts:
           type: string
           enum: [EVERYONE, NOBODY]
-          description: Who learns that you have read their direct messages or viewed their status posts. Groups are not affected. Until the operator has finalized the upgrade to 0.7, it is absent, and setting it gets 409.
+          description: Who learns that you have read their direct messages or viewed their status posts. Groups are not affected.
     Profile:
       type: object
       required: [user]
@@ -4719,7 +4630,7 @@ components:
     ListedReceipt:
       type: object
       required: [deliveredUpTo, readUpTo]
-      description: With `details`, the last receipt for the user's own messages. Absent if there was none, and below feature level 10.
+      description: With `details`, the last receipt for the user's own messages. Absent if there was none.
       properties:
         deliveredUpTo: { type: string, format: uint64 }
         readUpTo: { type: string, format: uint64 }

@@ -70,15 +70,15 @@ func (w *walk) keys(t *testing.T) {
 	// An unlinked device's token is still well signed, but must not take keys.
 	w.ask(t, 204, "DELETE /v1/devices/2", kim, "")
 	expect(200, "POST /v1/identities", w.bob, `{"users":["kim"]}`, "devices", "["+listed+"]")
-	w.askKeyCalls(t, 401, second)
+	w.askKeyCalls(t, second)
 }
 
-// askKeyCalls makes every call of the key directory, without a body.
-func (w *walk) askKeyCalls(t *testing.T, want int, token string) {
+// askKeyCalls makes every call of the key directory, without a body, with the token of an unlinked device.
+func (w *walk) askKeyCalls(t *testing.T, token string) {
 	t.Helper()
 	for _, c := range w.witness.Spec.Calls {
 		if slices.Contains(c.Op.Tags, "keys") {
-			w.ask(t, want, w.line(c), token, "")
+			w.ask(t, 401, w.line(c), token, "")
 		}
 	}
 }

@@ -3,8 +3,6 @@
 package e2e
 
 import (
-	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -121,15 +119,6 @@ func serverMedia(t *testing.T, backend, alice mediaClient) {
 	for _, call := range [][2]string{{"POST", files}, {"GET", files}, {"POST", uploads}, {"HEAD", path}, {"PATCH", path}, {"DELETE", path}} {
 		for query, status := range map[string]int{"": 400, "?user=a&user=b": 400, bot: 403, "?user=nobody": 404} {
 			backend.exchange(status, call[0], call[1]+query, "")
-		}
-	}
-}
-
-// beforeMedia makes each call for media at a cluster that is below its feature level.
-func (w *walk) beforeMedia(t *testing.T, token string) {
-	for _, c := range w.witness.Spec.Calls {
-		if (slices.Contains(c.Op.Tags, "media") || slices.Contains(c.Op.Tags, "uploads")) && c.Method != http.MethodOptions {
-			w.ask(t, 409, w.line(c), token, "")
 		}
 	}
 }

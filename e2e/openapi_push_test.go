@@ -55,13 +55,6 @@ func (w *walk) push(t *testing.T) {
 	}
 }
 
-// beforePush runs in a cluster below the feature level of push.
-func (w *walk) beforePush(t *testing.T, token string) {
-	for _, call := range []string{"GET /v1/push/vapid", "PUT /v1/push", "DELETE /v1/push"} {
-		w.ask(t, 409, call, token, "")
-	}
-}
-
 // addPushPools draws only an endpoint that the node refuses, so that it never has one to call.
 func (f *fuzz) addPushPools() {
 	f.pools["!endpoint"] = []string{"http://" + f.server.address + "/push"}

@@ -129,16 +129,6 @@ func (w *walk) serverOften(t *testing.T, key string) {
 	running.Wait()
 }
 
-// beforeServerAPI runs below the feature level of the server API.
-func (w *walk) beforeServerAPI(t *testing.T) {
-	w.server.ctlFails("upgrade finalize", "api-key", "create")
-	for _, c := range w.witness.Spec.Calls {
-		if isServerCall(c) && c.Method != "OPTIONS" {
-			w.ask(t, 409, w.line(c), "x", "")
-		}
-	}
-}
-
 // addServerPools gives the backend users of its own, so that it cannot lock alice or bob out.
 func (f *fuzz) addServerPools() {
 	f.apiKey = f.server.apiKey()

@@ -57,11 +57,11 @@ func (w *walk) vault(t *testing.T) {
 	expect(413, put, compact(map[string]any{"header": make([]byte, 64<<10+1)}), "detail", "header: has 65537 bytes")
 
 	w.ask(t, 204, "DELETE /v1/devices/2", val, "")
-	w.askVaultCalls(t, 401, second)
+	w.askVaultCalls(t, second)
 }
 
-// askVaultCalls makes every call of the vault.
-func (w *walk) askVaultCalls(t *testing.T, want int, token string) {
+// askVaultCalls makes every call of the vault with the token of an unlinked device.
+func (w *walk) askVaultCalls(t *testing.T, token string) {
 	t.Helper()
 	for _, c := range w.witness.Spec.Calls {
 		if slices.Contains(c.Op.Tags, "vault") {
@@ -69,7 +69,7 @@ func (w *walk) askVaultCalls(t *testing.T, want int, token string) {
 			if c.Op.RequestBody != nil {
 				body = `{"header":"aGk=","version":"4"}`
 			}
-			w.ask(t, want, w.line(c), token, body)
+			w.ask(t, 401, w.line(c), token, body)
 		}
 	}
 }

@@ -46,6 +46,7 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("ice", w.ice)
 	t.Run("serverAPI", w.serverAPI)
 	t.Run("full", w.full)
+	t.Run("conflicts", w.conflicts)
 	t.Run("elsewhere", w.elsewhere)
 	t.Run("strangers", w.strangers)
 	t.Run("often", w.often)
@@ -55,7 +56,6 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("issued", w.issued)
 	t.Run("codes", w.codes)
 	t.Run("directory", w.directory)
-	t.Run("beforeGroups", w.beforeGroups)
 	for _, answer := range w.witness.Missing() {
 		t.Errorf("docs/openapi.yaml lists an answer that was never seen: %s", answer)
 	}
@@ -280,19 +280,7 @@ func (w *walk) full(t *testing.T) {
 	w.ask(t, 409, "POST /v1/devices", "", fmt.Sprintf(`{"user":"dave","password":%q}`, password))
 
 	const blocks = 4096
-	var hands sync.WaitGroup
-	for i, token := range tokens[:8] {
-		hands.Go(func() {
-			client := w.client()
-			for n := i; n < blocks; n += 8 {
-				if status, out := w.try(t, client, fmt.Sprintf("PUT /v1/users/dave/blocks/u%d", n), token, ""); status != 204 {
-					t.Errorf("block %d: %d %v", n, status, out)
-					return
-				}
-			}
-		})
-	}
-	hands.Wait()
+	w.fill(t, blocks, "PUT /v1/users/dave/blocks/u%d", tokens[0], "")
 	w.ask(t, 409, "PUT /v1/users/dave/blocks/one-more", tokens[8], "")
 
 	payload := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{1}, 64<<10))

@@ -25,7 +25,6 @@ func (n *node) openSessions() error {
 		if err != nil {
 			return err
 		}
-		g.UseLevel(newestLevel)
 		g.UseShards(w.shardOf)
 		n.sessions = append(n.sessions, g)
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/moderation/review"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -131,7 +130,7 @@ func TestUncheckedKeysAreMarked(t *testing.T) {
 		done := make(chan review.Verdict, 1)
 		newHook(t, "refuse", 200, c.answer).Ask("ann", 1, m, nil, func(v review.Verdict) { done <- v })
 		v := <-done
-		v.Apply(feature.Level8, review.Secret{}, m)
+		v.Apply(review.Secret{}, m)
 		if got := v.Refusal.GetReason() + strings.Join(m.GetMentions(), " "); got != c.want {
 			t.Errorf("%q: got %q", c, got)
 		}

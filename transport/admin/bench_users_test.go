@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -45,7 +44,7 @@ func TestDropDeletesOnlyBenchUsers(t *testing.T) {
 	} {
 		media := &refusingMedia{}
 		a := New(Config{Metrics: prometheus.NewRegistry()})
-		a.HandleUsers(Accounts{Tokens: readyTokens{}, Media: media, Level: func() feature.Level { return feature.Takedowns }})
+		a.HandleUsers(Accounts{Tokens: readyTokens{}, Media: media})
 		w := httptest.NewRecorder()
 		Guard(a, nil, nil).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "POST", "http://127.0.0.1/v1/bench-users:drop", strings.NewReader(c.body)))
 		if tried := int(media.calls.Load()); w.Code != c.status || tried != c.tried {

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 type readyTokens struct{}
@@ -21,7 +19,7 @@ func (readyTokens) Issue(string, uint32) (string, time.Time, error) {
 // A malformed call names its fault. It reaches no actor, and is never redirected to another route.
 func TestMalformedUserCalls(t *testing.T) {
 	a := New(Config{Metrics: prometheus.NewRegistry()})
-	a.HandleUsers(Accounts{Tokens: readyTokens{}, Level: func() feature.Level { return feature.UserAdministration }})
+	a.HandleUsers(Accounts{Tokens: readyTokens{}})
 	for _, c := range []struct {
 		call, body string
 		status     int
@@ -36,7 +34,6 @@ func TestMalformedUserCalls(t *testing.T) {
 		{"GET /v1/users?page=2", "", 400, "unknown parameter"},
 		{"PUT /v1/users/bob/ban", `{"until":"2999-01-01T00:00:00"}`, 400, "until: must be a time with a zone"},
 		{"PUT /v1/users/bob/ban", `{"until":"2001-01-01T00:00:00Z"}`, 400, "until: must be in the future"},
-		{"PUT /v1/users/bob/ban", `{"until":"2999-01-01T00:00:00Z"}`, 409, "until needs cluster feature level 9"},
 		{"PUT /v1/users/bob/ban", `{"for":"1d"}`, 400, "for: unknown field"},
 		{"PUT /v1/users/bob/password", `{"new":"short"}`, 400, "new:"},
 		{"PUT /v1/users/bob/password", `{"password":"long enough"}`, 400, "unknown field"},

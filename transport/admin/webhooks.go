@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/job"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -56,9 +55,7 @@ func (a *API) HandleWebhooks(shards *directory.Directory) {
 				return nil, err
 			}
 			found := FailedEvents{Events: []FailedEvent{}}
-			if f := shards.FailedJobs(r.Context(), action, ids, found.add); f.GetCode() == string(fault.FailedPrecondition) {
-				return nil, WithStatus(http.StatusConflict, errors.New(f.GetMessage()))
-			} else if f != nil {
+			if f := shards.FailedJobs(r.Context(), action, ids, found.add); f != nil {
 				return nil, errors.New(f.GetMessage())
 			}
 			slices.SortStableFunc(found.Events, func(a, b FailedEvent) int { return a.Timestamp.Compare(b.Timestamp) })

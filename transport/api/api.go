@@ -64,7 +64,7 @@ func New(cfg Config) (*API, error) {
 	live := a.live.Load
 	a.server = rest.NewServer(rest.Config{
 		Env: rest.Env{
-			Backend: cfg.Backend, Directory: cfg.Directory, Level: cfg.Level, History: cfg.History, Serving: serving, Now: cfg.Now, Log: cfg.Log,
+			Backend: cfg.Backend, Directory: cfg.Directory, History: cfg.History, Serving: serving, Now: cfg.Now, Log: cfg.Log,
 			DeviceRate: func() Rate { return live().deviceRate() }, ExactIDs: cfg.Tokens.External(), Hook: cfg.Hook, Rules: cfg.Rules,
 			Tracer: cfg.Tracer,
 		},

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/internal/overload"
@@ -136,9 +135,6 @@ type Config struct {
 	// Waiting configures long polls and event streams.
 	Waiting Waiting
 
-	// Level returns the cluster's active feature level. Any goroutine may call it.
-	// Default: feature.Base.
-	Level func() feature.Level
 	// Rules are the operator's rules for users. Default: none.
 	Rules *rules.Checker
 	// History reports whether the cluster keeps history. Any goroutine may call it. Default: it does not.
@@ -178,9 +174,6 @@ func (c *Config) fill() {
 	}
 	if c.History == nil {
 		c.History = func() bool { return false }
-	}
-	if c.Level == nil {
-		c.Level = func() feature.Level { return feature.Base }
 	}
 	if c.GroupMembers == 0 {
 		c.GroupMembers = limits.GroupMembers

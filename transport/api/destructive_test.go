@@ -11,7 +11,6 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/rookery-im/rookery/internal/destructive"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/media"
 	"github.com/rookery-im/rookery/transport/api/rest"
@@ -26,7 +25,7 @@ func (anyKey) Check(context.Context, string) (bool, error) { return true, nil }
 // newestWorld has every route, and accepts withAPIKey. A call that reaches its media service panics.
 func newestWorld(t *testing.T) *world {
 	return newWorld(t, func(c *Config) {
-		c.Level, c.History = func() feature.Level { return feature.Newest }, func() bool { return true }
+		c.History = func() bool { return true }
 		c.Media.Service, c.APIKeys = struct{ media.Service }{}, anyKey{}
 	})
 }

@@ -5,16 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // The calls have the rules and the rates of their frames, and a refused one reaches no actor.
 func TestFrameCalls(t *testing.T) {
-	level, told := feature.Level3, 0
+	told := 0
 	w := newWorld(t, func(c *Config) {
-		c.Level = func() feature.Level { return level }
 		c.Typing, c.Signals = Rate{PerSecond: 0.001, Burst: 2}, Rate{PerSecond: 0.001, Burst: 1}
 		c.Tell = func(string, *nodepb.Origin, nodepb.Input) bool { told++; return true }
 	})
@@ -43,10 +41,6 @@ func TestFrameCalls(t *testing.T) {
 	}
 	if out := w.do("POST", "/v1/typing", bob+"}", "Authorization:", "Authorization: Bearer "+w.token(9)); out.Code != 401 {
 		t.Errorf("from an unlinked device: %d", out.Code)
-	}
-	level = feature.Groups
-	if out := w.do("POST", "/v1/typing", bob+"}"); out.Code != 409 || w.do("GET", "/v1/messages?ephemeral=true", "").Code != 409 {
-		t.Errorf("below the feature level: %d", out.Code)
 	}
 	if told != 3 {
 		t.Errorf("%d inputs were sent", told)

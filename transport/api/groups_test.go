@@ -12,19 +12,18 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
-// newGroupWorld is a world at feature.Groups. Alice's account is 7, and everyone else's is 8.
+// newGroupWorld is a world with groups. Alice's account is 7, and everyone else's is 8.
 // She owns g_1 and has left g_left. Any other group does not exist. Users are named after
 // what their actors answer.
 func newGroupWorld(t testing.TB, change func(*Config)) *world {
 	w := newWorld(t, func(c *Config) {
-		c.Level, c.RequestsBurst = func() feature.Level { return feature.Groups }, 1<<30
+		c.RequestsBurst = 1 << 30
 		if change != nil {
 			change(c)
 		}
@@ -141,17 +140,14 @@ func TestGroupCalls(t *testing.T) {
 	}
 }
 
-// A group's actor trusts the API to have checked the level and the device.
-func TestGroupCallsCheckLevelAndDevice(t *testing.T) {
-	old, w := newWorld(t, nil), newGroupWorld(t, func(c *Config) { c.Level = func() feature.Level { return feature.Level8 } })
+// A group's actor trusts the API to have checked the device.
+func TestGroupCallsCheckTheDevice(t *testing.T) {
+	w := newGroupWorld(t, nil)
 	for route := range w.api.groups.Routes() {
 		method, path, _ := strings.Cut(strings.NewReplacer("{group}", "g_1", "{user}", "bob", "{code}", "c", "receipts", "receipts?order=1").Replace(route), " ")
 		body := ""
 		if strings.HasSuffix(path, "join") || strings.HasSuffix(path, "preview") {
 			body = `{"code":"c"}`
-		}
-		if out := old.do(method, path, body); out.Code != 409 || !strings.Contains(out.Body.String(), "upgrade finalize") || len(old.asked) > 0 {
-			t.Errorf("%s below the level: %s, after %s", route, out.Body, old.asked)
 		}
 		if out := w.do(method, path, body, "Authorization:", "Authorization: Bearer "+w.token(9)); out.Code != 401 || len(w.asked) != 1 {
 			t.Errorf("%s from an unlinked device: %s, after %s", route, out.Body, w.asked)

@@ -141,6 +141,8 @@ func (w *world) Ask(_ context.Context, q *nodepb.Ask) (*nodepb.Answer, error) {
 		}}}, nil
 	case q.GetPatchProfile() != nil:
 		return profileOf(&storepb.Profile{Name: "Alice"}, 1500), nil
+	case q.GetListBlocks() != nil:
+		return &nodepb.Answer{Body: &nodepb.Answer_BlockList{BlockList: &nodepb.BlockList{}}}, nil
 	case q.GetList() != nil:
 		return &nodepb.Answer{Body: &nodepb.Answer_Page{Page: &nodepb.Page{End: true}}}, nil
 	default:

@@ -4,22 +4,19 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// A receipt costs a row for each conversation, and a node of 0.4 does not know the question.
-func TestListAsksForReceiptsOnlyWithDetailsAndLevel(t *testing.T) {
+// A receipt costs a row for each conversation.
+func TestListAsksForReceiptsOnlyWithDetails(t *testing.T) {
 	for _, tc := range []struct {
-		level feature.Level
 		query string
 		want  bool
 	}{
-		{feature.ListedReceipts, "?details=true", true},
-		{feature.ListedReceipts, "", false},
-		{feature.ListedReceipts - 1, "?details=true", false},
+		{"?details=true", true},
+		{"", false},
 	} {
-		w := newWorld(t, func(c *Config) { c.Level = func() feature.Level { return tc.level } })
+		w := newWorld(t, nil)
 		asked := false
 		w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {
 			if q.GetListConversations() == nil {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -19,7 +18,7 @@ func TestReadWaitsForTheGroupsEntry(t *testing.T) {
 		{&nodepb.GroupView{Order: 4}, http.StatusBadRequest, 1},
 		{&nodepb.GroupView{Order: 5, Channel: true}, http.StatusBadRequest, 1},
 	} {
-		w := newWorld(t, func(c *Config) { c.Level = func() feature.Level { return feature.Level8 } })
+		w := newWorld(t, nil)
 		reads := 0
 		w.script = func(q *nodepb.Ask) (a *nodepb.Answer, _ error) {
 			if q.GetGroup() != nil {

@@ -9,42 +9,16 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 const aliceLogin = `{"user":"alice","password":"` + password + `"`
 
-func atLevel(level feature.Level) func(*Config) {
-	return func(cfg *Config) { cfg.Level = func() feature.Level { return level } }
-}
-
-// An actor on an older node would ignore these fields, so they must not reach one.
-func TestDeviceOptionsNeedFinalize(t *testing.T) {
-	w := newWorld(t, atLevel(feature.Groups))
-	for _, c := range [][3]string{
-		{"POST", "/v1/devices", aliceLogin + `,"backlog":true}`},
-		{"POST", "/v1/devices", aliceLogin + `,"replaceOldest":true}`},
-		{"POST", "/v1/tokens", `{"refreshToken":"x"}`},
-		{"PUT", "/v1/users/alice/password", `{"old":"` + password + `","new":"battery staple","logoutOthers":true}`},
-	} {
-		if out := w.do(c[0], c[1], c[2]); out.Code != http.StatusConflict || !strings.Contains(out.Body.String(), "finalize") || len(w.asked) > 0 {
-			t.Errorf("%s: %d %s after %v", c[2], out.Code, out.Body, w.asked)
-		}
-	}
-	for path, more := range map[string]string{"/v1/devices": `,"backlog":false}`, "/v1/tokens": `,"device":1}`} {
-		out := w.do("POST", path, aliceLogin+more)
-		if all := strings.ToLower(fmt.Sprint(out.Body, w.asked)); out.Code != http.StatusCreated || strings.Contains(all, "refresh") {
-			t.Errorf("%s: %d %s", path, out.Code, all)
-		}
-	}
-}
-
 // The actor gets only a hash. Valid tokens do not use up the address's rate of logins, and
 // get in after wrong ones have.
 func TestRefreshToken(t *testing.T) {
-	w := newWorld(t, atLevel(feature.Level3))
+	w := newWorld(t, nil)
 	w.api.Drain() // so that refusals are not delayed
 	var stored []byte
 	w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {

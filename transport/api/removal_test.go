@@ -7,13 +7,12 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // A search of a long log runs to its end, and the device then waits until it has paid for all of it.
 func TestRemovalPaysForItsSearch(t *testing.T) {
-	w := newWorld(t, func(c *Config) { c.Level = func() feature.Level { return feature.Level8 } })
+	w := newWorld(t, nil)
 	parts := uint64(100)
 	w.script = func(q *nodepb.Ask) (a *nodepb.Answer, _ error) {
 		if q.GetGroup() != nil {
@@ -34,7 +33,7 @@ func TestRemovalPaysForItsSearch(t *testing.T) {
 func TestRemovalFindsAnOldReaction(t *testing.T) {
 	for _, conversation := range []string{"g_1", "bob"} {
 		w := newWorld(t, func(c *Config) {
-			c.Level, c.History = func() feature.Level { return feature.ReactionRemovals }, func() bool { return true }
+			c.History = func() bool { return true }
 		})
 		w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {
 			find, removal := cmp.Or(q.GetFindMessage(), q.GetGroup().GetFindMessage()), cmp.Or(q.GetRemoveMessage(), q.GetGroup().GetRemoveMessage())

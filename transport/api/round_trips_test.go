@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -52,7 +51,6 @@ func TestRoundTripsDoNotGrowWithThePage(t *testing.T) {
 		for _, chats := range []int{10, 100, limits.PageEntries} {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, func(c *Config) {
-					c.Level = func() feature.Level { return feature.History }
 					c.History = func() bool { return true }
 				})
 				w.script = farActors(chats)

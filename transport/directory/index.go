@@ -18,12 +18,9 @@ const (
 	indexRetry = 250 * time.Millisecond
 )
 
-// Index starts the pass that reserves the names of older accounts, unless it is complete or
-// the feature level is too low. It does not wait.
+// Index starts the pass that reserves the names of older accounts, unless it is complete.
+// It does not wait.
 func (d *Directory) Index() {
-	if d.exact() {
-		return
-	}
 	select {
 	case d.wanted <- struct{}{}:
 	default:

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -70,24 +69,6 @@ func TestUnknownChangeAndUnresolvedReferenceAreErrors(t *testing.T) {
 	} {
 		if f, err := EntryFrame(e, 1); f != nil || !errors.Is(err, ErrUnknownEntry) {
 			t.Errorf("%v: %v, %v", e, f, err)
-		}
-	}
-}
-
-// Below the level of groups, the first fault of a send is the one that db1db47 reports.
-func TestNewDirectSend(t *testing.T) {
-	for _, c := range []struct {
-		in   *clientpb.Send
-		want string
-	}{
-		{&clientpb.Send{Id: idText, To: With("bob")}, ""},
-		{&clientpb.Send{Id: idText, To: With("g_1")}, "permission_denied"},
-		{&clientpb.Send{Id: idText, To: With("g_1"), Kind: 99}, "permission_denied"},
-		{&clientpb.Send{Id: idText, To: With("g_ 1")}, "invalid_argument"},
-		{&clientpb.Send{To: With("g_1")}, "invalid_argument"},
-	} {
-		if n, f := NewDirectSend(c.in, ""); f.GetCode() != c.want || (n == nil) == (f == nil) {
-			t.Errorf("%v: %v, %v; want %q", c.in, n, f, c.want)
 		}
 	}
 }

@@ -33,13 +33,13 @@
 //
 // # Groups
 //
-// From feature.Groups on, sends and typing may name a group. They go to the group's
+// Sends and typing may name a group. They go to the group's
 // actor with the user's account, and a group has a send sequence as a user does.
 // Reads go to the user's own actor, and group entries arrive in its mailbox.
 //
 // # Channels
 //
-// From feature.Channels on, a session may subscribe to channels. Their posts bypass the
+// A session may subscribe to channels. Their posts bypass the
 // mailbox: see subscriptions, and feeds.
 //
 // # Delivery

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -14,11 +13,8 @@ func epochSendLine(id byte, epoch string) string {
 	return strings.Replace(groupSendLine(id), `"to":`, `"epoch":"`+epoch+`","to":`, 1)
 }
 
-func TestEpochNeedsTheLevelAndAGroup(t *testing.T) {
+func TestEpochNeedsAGroup(t *testing.T) {
 	s := newGroupScene(t, nil)
-	s.write(epochSendLine(1, "7"))
-	s.expect(errorLine(1, "failed_precondition"))
-	s.g.UseLevel(func() feature.Level { return feature.Level8 })
 	s.write(strings.Replace(epochSendLine(1, "7"), `"group":"g_1"`, `"user":"bob"`, 1), epochSendLine(2, "7"))
 	s.expect("g_1: send 1 after 0 id 2 others []", errorLine(1, "invalid_argument"))
 	if m := s.told[len(s.told)-1].(*nodepb.Send); m.GetEpoch() != 7 {
@@ -30,7 +26,6 @@ func TestEpochNeedsTheLevelAndAGroup(t *testing.T) {
 // of leader. The client can send all of them again.
 func TestStaleEpochHoldsUpLaterSends(t *testing.T) {
 	s := newGroupScene(t, nil)
-	s.g.UseLevel(func() feature.Level { return feature.Level8 })
 	s.write(epochSendLine(1, "7"))
 	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.LeaderChanged()})
 	s.write(epochSendLine(2, "8"))

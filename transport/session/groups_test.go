@@ -8,7 +8,6 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -22,11 +21,10 @@ func groupSendLine(id byte) string {
 	return strings.Replace(sendLine(id), `"user":"bob"`, `"group":"g_1"`, 1)
 }
 
-// newGroupScene returns a live session of account 77 in a cluster that has groups.
+// newGroupScene returns a live session of account 77.
 func newGroupScene(t *testing.T, change func(*Config)) *scene {
 	t.Helper()
 	s := newScene(t, change)
-	s.g.UseLevel(func() feature.Level { return feature.Groups })
 	s.open()
 	s.write(`{"hello":{"token":"good"}}`)
 	s.reply(&nodepb.Attached{Session: 5, Account: 77})
@@ -44,18 +42,9 @@ func (s *scene) expectAccount(want uint64) {
 	}
 }
 
-// No actor may receive a group id before every node supports groups. A session that is open during
-// finalize can use groups at once.
-func TestGroupsNeedTheLevel(t *testing.T) {
-	s, level := newScene(t, nil), feature.Level1
-	s.g.UseLevel(func() feature.Level { return level })
-	s.attach()
-	s.write(groupSendLine(1), groupTyping, groupRead)
-	s.expect(
-		`< {"ref":1,"error":{"id":"`+uuidOf(1)+`","code":"permission_denied","message":"send.to.group: you are not a member"…`,
-		`< {"ref":50,"error":{"code":"permission_denied","message":"typing.conversation.group: you are not a member"…`,
-		`< {"ref":51,"error":{"code":"permission_denied","message":"read.conversation.group: you are not a member"…`)
-	level = feature.Groups
+// Sends and typing go to the group's actor, and reads to the user's own.
+func TestFramesForAGroup(t *testing.T) {
+	s := newGroupScene(t, nil)
 	s.write(groupSendLine(1), groupTyping, groupRead)
 	s.expect("g_1: send 1 after 0 id 1 others []", "g_1: typing", "alice: read 2 of g_1")
 }
@@ -67,7 +56,7 @@ func TestSignalsAndWatchesTakeNoGroup(t *testing.T) {
 		`< {"error":{"code":"invalid_argument","message":"watch.users[0]: must not begin with g_…`)
 }
 
-// A group knows members by account. Users get none, because their node may be a released one.
+// A group knows members by account. A user needs none.
 func TestOnlyGroupsGetTheAccount(t *testing.T) {
 	s := newGroupScene(t, nil)
 	if !s.hibernate() {
@@ -79,10 +68,9 @@ func TestOnlyGroupsGetTheAccount(t *testing.T) {
 	}
 }
 
-// A session that attached to a released leader learns its account from the next leader.
+// A session takes its account from each attachment.
 func TestReattachingBringsTheAccount(t *testing.T) {
 	s := newScene(t, nil)
-	s.g.UseLevel(func() feature.Level { return feature.Groups })
 	s.attach()
 	s.g.LeaderChanged(is("alice"))
 	s.g.Flush()

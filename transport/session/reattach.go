@@ -257,7 +257,7 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 	}
 	s.attachState, s.cursor = registered, max(s.cursor, m.GetCursor())
 	s.written = max(s.written, s.cursor)
-	s.account, s.secret = m.GetAccount(), review.SecretOf(m.GetSecret()) // the previous leader may have been too old to report them
+	s.account, s.secret = m.GetAccount(), review.SecretOf(m.GetSecret())
 	if !s.drained {
 		s.backlog = m.GetLastSeq()
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/moderation/review"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -20,7 +19,6 @@ type hookScene struct {
 
 func newHookScene(t *testing.T) hookScene {
 	s := hookScene{newScene(t, nil), map[byte]func(review.Verdict){}}
-	s.g.UseLevel(func() feature.Level { return feature.Level8 })
 	s.g.UseHook(s, func(func()) bool { return false }) // the loop's queue is always full
 	s.attach()
 	t.Cleanup(func() {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -23,7 +22,6 @@ const (
 
 func newChannelScene(t *testing.T) *scene {
 	s := newGroupScene(t, nil)
-	s.g.UseLevel(func() feature.Level { return feature.Channels })
 	s.g.UseID(func() uint64 { return gatewayID })
 	return s
 }
@@ -196,9 +194,8 @@ func TestRecheckEndsASubscription(t *testing.T) {
 
 func TestSubscribeIsRefused(t *testing.T) {
 	s := newGroupScene(t, nil)
-	s.write(subscribeLine, `{"subscribe":{"group":"bob"}}`)
-	s.expect(`< {"ref":3,"error":{"code":"failed_precondition","message":"subscribe needs cluster feature level 3…`,
-		`< {"error":{"code":"invalid_argument","message":"subscribe.group: …`)
+	s.write(`{"subscribe":{"group":"bob"}}`)
+	s.expect(`< {"error":{"code":"invalid_argument","message":"subscribe.group: …`)
 
 	s = newChannelScene(t)
 	for i := range limits.Subscriptions + 1 {

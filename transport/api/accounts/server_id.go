@@ -9,7 +9,7 @@ import (
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
-// serverID names this installation to clients, or is empty below feature.ServerID. It comes from the
+// serverID names this installation to clients, or is empty until the cluster has its keys. It comes from the
 // VAPID key, because a restore changes the cluster's id, and signing keys are retired.
 func (a *API) serverID() string {
 	key := a.VAPIDPublicKey()

@@ -76,7 +76,7 @@ func joinGroup(g *groupCall) (rest.Reply, *nodepb.Fault) {
 
 // listInvites: GET /v1/groups/{group}/invites. An id is the hash of the code, so nobody can join with it.
 func listInvites(g *groupCall) (rest.Reply, *nodepb.Fault) {
-	answer, f := askUpgraded(g, rest.Reads, "listing invitations", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ListInvites{ListInvites: &nodepb.ListInvites{}}})
+	answer, f := askGroup(g, rest.Reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ListInvites{ListInvites: &nodepb.ListInvites{}}})
 	if f != nil {
 		return rest.Reply{}, f
 	}
@@ -96,7 +96,7 @@ func previewInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	if code == "" {
 		return rest.Reply{}, rest.Invalid("code", "must be given")
 	}
-	answer, f := askUpgraded(g, rest.Reads, "a preview", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Preview{Preview: &nodepb.PreviewInvite{Hash: hashCode(code)}}})
+	answer, f := askGroup(g, rest.Reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Preview{Preview: &nodepb.PreviewInvite{Hash: hashCode(code)}}})
 	if f != nil {
 		return rest.Reply{}, f
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
@@ -30,14 +29,6 @@ func AuthenticatedChange(h Handler) Handler { return AuthenticatedAt(ChangeWeigh
 // AuthenticatedAt is Authenticated with any weight.
 func AuthenticatedAt(weight int, h Handler) Handler {
 	return checked(func(c *Call) *nodepb.Fault { return c.Authenticate(weight) }, checked((*Call).refuseIgnored, h))
-}
-
-// FromLevel returns a wrapper that refuses calls below a feature level, while some node may not
-// know their requests. The error names what needs the level.
-func FromLevel(level feature.Level, what string) func(Handler) Handler {
-	return func(h Handler) Handler {
-		return checked(func(c *Call) *nodepb.Fault { return c.Level().Require(level, what) }, h)
-	}
 }
 
 // checked runs h for the calls that pass the check.

@@ -15,7 +15,6 @@ import (
 
 	"github.com/rookery-im/rookery/internal/destructive"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/moderation/review"
@@ -32,11 +31,10 @@ type Env struct {
 	Rules      *rules.Checker
 	Tracer     *observe.Tracer
 	Directory  *directory.Directory
-	ExactIDs   bool                 // ids come from an identity provider, so another case is another person
-	Level      func() feature.Level // the cluster's active feature level
-	History    func() bool          // whether the cluster keeps history
-	DeviceRate func() Rate          // the current rate of each device's requests
-	Serving    context.Context      // ends when the node drains
+	ExactIDs   bool            // ids come from an identity provider, so another case is another person
+	History    func() bool     // whether the cluster keeps history
+	DeviceRate func() Rate     // the current rate of each device's requests
+	Serving    context.Context // ends when the node drains
 	Now        func() time.Time
 	Log        *slog.Logger
 }

@@ -16,7 +16,7 @@ interface ChartProps {
 
 export function Charts({ members }: { members: Member[] }) {
   const reporting = members.filter((m) => m.traffic).length;
-  if (reporting === 0) return <Card title="Traffic"><p>The charts need feature level 7. Upgrade every node, then run <code>rookery ctl upgrade finalize</code>.</p></Card>;
+  if (reporting === 0) return <Card title="Traffic"><p>No node has reported its traffic.</p></Card>;
   const scope = reporting === members.length ? "whole cluster" : `${reporting} of ${members.length} nodes`;
   return (
     <div class="charts">

@@ -178,7 +178,7 @@ export interface OrderRange {
   last: bigint;
 }
 
-/** With `details`, the last receipt for the user's own messages. Absent if there was none, and below feature level 10. */
+/** With `details`, the last receipt for the user's own messages. Absent if there was none. */
 export interface ListedReceipt {
   deliveredUpTo: bigint;
   readUpTo: bigint;
@@ -191,7 +191,7 @@ export interface ConversationSummary {
   time: bigint;
   /** Reading up to it makes `unread` 0. */
   order: bigint;
-  /** How far the user has read. Absent if that is 0, and below feature level 9. */
+  /** How far the user has read. Absent if that is 0. */
   readUpTo?: bigint;
   unread: number;
   muted: boolean;

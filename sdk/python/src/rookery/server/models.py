@@ -212,7 +212,7 @@ class OrderRange(Model):
 
 @dataclass(frozen=True, kw_only=True)
 class ListedReceipt(Model):
-    """With `details`, the last receipt for the user's own messages. Absent if there was none, and below feature level 10."""
+    """With `details`, the last receipt for the user's own messages. Absent if there was none."""
     delivered_up_to: int
     read_up_to: int
     undelivered: list[OrderRange] = field(default_factory=list)
@@ -226,7 +226,7 @@ class ConversationSummary(Model):
     order: int
     """Reading up to it makes `unread` 0."""
     read_up_to: int | None = None
-    """How far the user has read. Absent if that is 0, and below feature level 9."""
+    """How far the user has read. Absent if that is 0."""
     unread: int
     muted: bool
     muted_until: datetime | None = None
