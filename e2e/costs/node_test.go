@@ -81,6 +81,7 @@ func newNode(t *testing.T, hibernateAfter time.Duration, devices *town) *node {
 	clock := func() time.Time { return n.now }
 	n.sessions, err = session.New(session.DefaultConfig(), devices, n, devices, clock, log, session.NewMetrics(nil))
 	n.check(err)
+	n.sessions.UseLevel(level)
 
 	groups := group.Settings{TimeToLive: limits.TimeToLive, Members: 100, DeliveriesPerSecond: 1000, ShardOf: shardOf}
 	kinds := actor.Kinds(append(group.Kinds(groups), user.Kind(user.DefaultSettings())))

@@ -25,6 +25,7 @@ func (n *node) openSessions() error {
 		if err != nil {
 			return err
 		}
+		g.UseLevel(newestLevel)
 		g.UseShards(w.shardOf)
 		n.sessions = append(n.sessions, g)
 	}
