@@ -17,7 +17,7 @@ import (
 const Suite = "rookery.olm.v1"
 
 const (
-	// A device publishes its version of the protocol as its registrationId. Released clients publish none.
+	// A device publishes its version of the protocol as its registrationId. A device that has last run release 0.2 has none.
 	reportingVersion = 2
 
 	prekeyKind = "curve25519"
@@ -228,7 +228,7 @@ func (ac *ownAccount) setUp() bool {
 	return !ac.isFirstDevice() || ac.setup.vault == vaultPresent // so it will not make a key
 }
 
-// hasDirectory is false if the server has never taken this device's keys. No one has keys there.
+// hasDirectory is false if the server has never taken this device's keys, as where encryption is forbidden.
 func (ac *ownAccount) hasDirectory() bool { return ac.Seed != nil || ac.setup.problem == "" }
 
 func newSeed() []byte {
@@ -325,7 +325,7 @@ func (ac *ownAccount) announceIfDue() {
 }
 
 // announce tells the user's other devices and encrypted groups to look the user up again. The
-// server tells the devices only of links, and released clients do not know a group's epoch.
+// server tells the devices only of links, and a group's members learn of a new epoch only when they send.
 func (ac *ownAccount) announce() {
 	if len(ac.directory.peer(ac.env.self.User).Devices) > 0 || ac.Seed == nil && ac.env.self.Device > 1 {
 		ac.sent.sendInternal(sentRecord{To: Conversation{User: ac.env.self.User}, Hint: true})

@@ -231,7 +231,6 @@ func (dr *directory) lookUp(users []string) {
 	var answer struct {
 		Devices             []listedDevice
 		OnceHadKeys, Hidden []string
-		HadKeys             []string // all that an older server says: only those who are logged out
 	}
 	dr.env.try("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
 		blamesOne := f != nil && (f.Code == "invalid_argument" || f.Code == "rate_limited" || f.quarantined())
@@ -258,8 +257,7 @@ func (dr *directory) lookUp(users []string) {
 				l.failure = &failure{Code: "permission_denied", Reason: reasonHidden, Detail: "users of this server cannot look people up"}
 			}
 			if l.failure == nil { // a failure leaves what is pinned as it is
-				hadKeys := slices.Contains(answer.OnceHadKeys, user) || slices.Contains(answer.HadKeys, user)
-				dr.updatePeer(user, byUser[user], hadKeys)
+				dr.updatePeer(user, byUser[user], slices.Contains(answer.OnceHadKeys, user))
 			}
 		}
 		dr.fresh(dr.env.self.User, forever) // in case it was invalidated meanwhile

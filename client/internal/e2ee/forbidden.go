@@ -20,7 +20,7 @@ func (m *Machine) SetForbidden(forbidden bool) {
 // refusalsKept is how many messages are remembered for lacksAgreement. A forgotten one is refused once more.
 const refusalsKept = 4096
 
-// agreement is the user's agreement to plaintext in one conversation. Released versions stored only true.
+// agreement is the user's agreement to plaintext in one conversation. Earlier releases stored only true.
 type agreement struct {
 	At     int64    // Unix milliseconds
 	Unsent []string `json:",omitempty"` // the outbox at that time, whose ids need not have a time

@@ -75,7 +75,7 @@ func (gs *groups) state(id string) *groupState {
 	return gs.states[id]
 }
 
-// load also deletes the sender keys that released versions stored.
+// load also deletes the sender keys that earlier releases stored.
 func (gs *groups) load() {
 	for _, key := range gs.env.store.keys(oldPrefixShares) {
 		gs.env.store.delete(key)
@@ -155,8 +155,8 @@ func (gs *groups) markFlagged(id string) {
 	gs.env.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
 }
 
-// flagNext tells the server of the next encrypted group, so that it can tell newcomers. Released
-// clients do not, so a member that only reads does it too.
+// flagNext tells the server of the next encrypted group, so that it can tell newcomers. A member
+// that only reads does so too, because the groups of release 0.2 were encrypted without the flag.
 func (gs *groups) flagNext() {
 	for len(gs.unflagged) > 0 && !gs.flagging && gs.account.hasDirectory() {
 		id := gs.unflagged[0]

@@ -417,17 +417,21 @@ func TestAReportReachesASendersNextDevice(t *testing.T) {
 	anna.expect("approved anna/2", "cannotRead [ben]")
 }
 
-// A released client sends requests and no reports. Its second one shows that the first answer did not help.
-func TestARepeatedRequestOfAReleasedClientCountsAsAReport(t *testing.T) {
+// A request without a report, as release 0.2 sent it, may still wait in a mailbox.
+func TestARequestWithoutAReportIsAnswered(t *testing.T) {
 	w := newWorld(t)
 	anna, ben := w.link("anna"), w.link("ben")
 	id := canonicalID(anna.sendWithID("ben", "hello"))
-	for _, want := range [][]string{nil, {"cannotRead [ben]"}} {
-		ben.repairer.request(anna.env.self, control{Request: &[]string{id}})
-		w.run()
-		anna.expect(want...)
-		w.pass(requestInterval)
+	anna.offline = true
+	ben.repairer.request(anna.env.self, control{Request: &[]string{id}})
+	w.run()
+
+	anna.offline, ben.offline = false, true
+	w.run()
+	if len(ben.mailbox) != 1 {
+		t.Errorf("ben gets %d messages, want the repair", len(ben.mailbox))
 	}
+	anna.expect()
 }
 
 func TestAReadMarkDoesNotEndOnAnUnreadableMessage(t *testing.T) {

@@ -144,7 +144,7 @@ func (ro *rosters) announced(group, by string, users []string) {
 	ro.env.store.put(prefixRoster+group, r)
 }
 
-// audience returns the contacts that status posts are encrypted for. The store of a released version
+// audience returns the contacts that status posts are encrypted for. The store of an earlier release
 // has no such record.
 func (ro *rosters) audience() (r readers, complete bool) {
 	r = readers{}

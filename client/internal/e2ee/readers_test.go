@@ -43,7 +43,7 @@ func TestAMemberThatOnlyReadsTellsTheServerOfAnEncryptedGroup(t *testing.T) {
 	anna.mailbox = append(anna.mailbox, Incoming{From: Address{"ben", 1}, Conversation: Conversation{Group: "g_1"}, Kind: KindControl, Payload: envelope(typeHint)})
 	w.run()
 	if !w.flagged["g_1"] {
-		t.Error("a newcomer would take the group of a released client for a plain one")
+		t.Error("a newcomer would take an encrypted group for a plain one")
 	}
 }
 
@@ -172,7 +172,7 @@ func TestAProgramWithShortRunsIsToldOfItsUsersDeviceWithoutKeys(t *testing.T) {
 	ben.expect("unapprovedDevice ben/2")
 }
 
-// A released sender knows no epoch, and replaces its key only when a member announces a change.
+// A member that sends nothing learns of a reset only when it is announced.
 func TestAResetIsAnnouncedInGroupsThatTheNewDeviceHasNotSeen(t *testing.T) {
 	w := newWorld(t)
 	anna, lost := w.link("anna"), w.link("ben")

@@ -1,7 +1,6 @@
 package e2ee
 
 import (
-	"bytes"
 	"cmp"
 	"net/url"
 	"time"
@@ -48,13 +47,8 @@ func (m *Machine) deletionSent(id string, r sentRecord, target string) {
 		m.env.store.put(prefixFormer+id, formerRecord{groupMessage{r.To.Group, target}, r.SealedAt})
 		m.groups.tellFormer(prefixFormer + id)
 	}
-	for _, ref := range m.sent.refs { // this device may have sent edits before it was upgraded
-		var old sentRecord
-		if key := prefixSent + ref.id; bytes.Contains(m.env.store.records[key], []byte(target)) && m.env.store.get(key, &old) && !old.Named {
-			m.env.noteUnnamedEdit(old.To, m.env.self.User, ref.id, old.targetOf("edit"))
-		}
-	}
-	for _, key := range m.env.store.keys(prefixEdits + editsKey(r.To, target)) {
+	// Releases up to 0.8 stored these records, for edits whose target the server does not know.
+	for _, key := range m.env.store.keys(prefixEdits + r.To.String() + "/" + target + "/") {
 		var edit noteRecord
 		m.env.store.get(key, &edit)
 		m.env.store.delete(key)
@@ -68,36 +62,20 @@ func (d decrypted) edited() string {
 	return sentRecord{Kind: d.header.Kind, ReplyTo: d.header.ReplyTo, Payload: d.payload}.targetOf("edit")
 }
 
-func editsKey(c Conversation, target string) string { return c.String() + "/" + target + "/" }
-
-// noteUnnamedEdit remembers how to remove an edit of a released client, whose target the server does not
-// know.
-func (en *env) noteUnnamedEdit(c Conversation, author, id, target string) {
-	parsed, err := uuid.Parse(id)
-	if err != nil || target == "" || !en.mayRemoveEdit(c, author) {
-		return
-	}
-	path := messagePath(c, parsed.String())
-	if c.Group != "" {
-		path += "?editBy=" + url.QueryEscape(author)
-	}
-	en.note(prefixEdits, editsKey(c, target)+id+"/"+author, path)
-}
-
-// The records with each of prefixEdits and prefixDeleted are kept within these limits.
+// The records with prefixDeleted are kept within these limits.
 const (
 	notesKept     = 2048
 	noteRetention = 90 * 24 * time.Hour
 )
 
 type noteRecord struct {
-	Path    string `json:",omitempty"`
+	Path    string `json:",omitempty"` // only with prefixEdits
 	Expires time.Time
 }
 
-func (en *env) note(prefix, key, path string) {
-	en.store.put(prefix+key, noteRecord{path, en.now().Add(noteRetention)})
-	if keys := en.store.keys(prefix); len(keys) > notesKept {
+func (en *env) noteDeleted(key string) {
+	en.store.put(prefixDeleted+key, noteRecord{Expires: en.now().Add(noteRetention)})
+	if keys := en.store.keys(prefixDeleted); len(keys) > notesKept {
 		en.store.trim(keys, notesKept*3/4)
 	}
 }

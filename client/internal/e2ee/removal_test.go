@@ -1,7 +1,6 @@
 package e2ee
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 
@@ -74,38 +73,6 @@ func TestMembersGetNoDirectDeletion(t *testing.T) {
 	w.former = []string{"bob"} // it has returned
 	alice.postInGroup(KindControl, deletion, uuid.NewString())
 	bob.expect("encrypted " + deletion)
-}
-
-// The world passes on no target, so every received edit is like a released client's.
-func TestADeletionRemovesUnnamedEdits(t *testing.T) {
-	w := newWorld(t)
-	alice, bob := w.link("alice"), w.link("bob")
-	w.setMembers("g_1", "alice", "bob")
-	const edit = `{"edit":{"text":"secret"}}`
-	id := bob.postInGroup(1, "text", "")
-	want := "/v1/conversations/g_1/messages/" + bob.postInGroup(KindControl, edit, id) + "?editBy=bob"
-	bob.postInGroup(KindControl, edit, uuid.NewString())
-	bob.postInGroup(KindControl, `{"reaction":{}}`, id)
-	expectCalls := func(d *device, want ...string) {
-		t.Helper()
-		var got []string
-		w.refuse = func(c Call) bool {
-			if c.Method == "DELETE" {
-				got = append(got, c.Path)
-			}
-			return c.Method == "DELETE"
-		}
-		d.restart()
-		if d.postInGroup(KindControl, deletion, id); !slices.Equal(got, want) {
-			t.Errorf("%s removes %q, want %q", d.env.self, got, want)
-		}
-	}
-	expectCalls(alice, want)
-	expectCalls(bob)
-	for key, value := range bob.records { // as before an upgrade
-		bob.records[key] = bytes.Replace(value, []byte(`"Named":true`), []byte(`"Named":false`), 1)
-	}
-	expectCalls(bob, want)
 }
 
 // Leaving ends the list of readers, which was all that kept an unannounced admin from deleting.

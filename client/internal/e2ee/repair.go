@@ -12,7 +12,7 @@ import (
 // This file has the recipient's side of a repair, and resend.go the sender's.
 
 const (
-	// A released client's sender key may follow the message that uses it.
+	// A sender key may arrive after the message that uses it.
 	senderKeyGrace = time.Second
 	// The entries of a backlog that fail within this time share a request.
 	requestDelay = 50 * time.Millisecond
@@ -38,7 +38,7 @@ type report struct {
 	Group      string   `json:"group,omitempty"`
 	Unreadable []string `json:"unreadable,omitempty"`
 	Readable   []string `json:"readable,omitempty"`
-	// Changes are unreadable too, and are CONTROL messages. A released client could not tell its keys among them.
+	// Changes are unreadable too, and are CONTROL messages.
 	Changes []string `json:"changes,omitempty"`
 	// Confirmed are readable too, and correct no report. See sentRecord.Doubts.
 	Confirmed []string `json:"confirmed,omitempty"`

@@ -190,7 +190,7 @@ func (rs *resender) trimReports() {
 }
 
 // requested answers the request of an approved device.
-func (rs *resender) requested(from Address, ids []string, released, blocked bool) {
+func (rs *resender) requested(from Address, ids []string, blocked bool) {
 	if len(ids) == 0 {
 		rs.sessions.retireSignalSessions(from)
 		rs.inbox.requestAgain(askedOf(from.User), rs.env.now())
@@ -200,11 +200,7 @@ func (rs *resender) requested(from Address, ids []string, released, blocked bool
 		if !rs.env.store.get(prefixSent+id, &r) || !r.takesRequest(from, blocked) {
 			continue
 		}
-		entitled := rs.entitled(from, r)
-		if rs.requestIsReport(from, r, released, entitled) {
-			rs.noteUnreadable(id, r.To, from)
-		}
-		if entitled {
+		if rs.entitled(from, r) {
 			rs.resend(id, r, from)
 		}
 	}
@@ -234,7 +230,6 @@ func (rs *resender) resend(id string, r sentRecord, to Address) {
 		r.Requests = map[string]int{}
 	}
 	r.Requests[to.String()]++
-	r.ResentAt = rs.env.now()
 	rs.sent.save(id, r)
 	if r.To.Group != "" {
 		rs.groups.shareAgain(r.To.Group, to)

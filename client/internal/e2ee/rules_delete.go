@@ -180,9 +180,3 @@ func (e *entry) isBackdatedTimer(d decrypted) bool {
 func mayHaveBody(payload []byte, name string) bool {
 	return hasBody(payload, name) || !json.Valid(payload)
 }
-
-// mayRemoveEdit reports whether this device may have the server remove an author's edit. The author chose the
-// edit's id, and only in a group can the request name the author, so that it reaches nobody else's message.
-func (en *env) mayRemoveEdit(c Conversation, author string) bool {
-	return c.Group != "" || author == en.self.User
-}

@@ -179,12 +179,3 @@ func TestRuleIsBackdatedTimer(t *testing.T) {
 		{"a deletion", saying(deletion), false},
 	}, saying(`{"timer":{}}`), func(s *scene) { s.entry.Backdated = true })
 }
-
-func TestRuleMayRemoveEdit(t *testing.T) {
-	en := env{self: bob2}
-	results[bool]{
-		{"another's edit in a group", en.mayRemoveEdit(inGroup, "alice"), true},
-		{"another's direct edit", en.mayRemoveEdit(withAlice, "alice"), false},
-		{"this user's direct edit", en.mayRemoveEdit(withAlice, "bob"), true},
-	}.check(t)
-}

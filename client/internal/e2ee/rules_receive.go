@@ -29,7 +29,7 @@ func (ib *inbox) isSealed(in Incoming) bool {
 }
 
 // forOtherDevices reports whether a message had only payloads for the devices before this one.
-// Released clients send nothing else.
+// The waiting messages of release 0.2 have nothing else.
 func (ib *inbox) forOtherDevices(in Incoming) bool {
 	switch {
 	case len(in.Payload) > 0:

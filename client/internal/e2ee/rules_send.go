@@ -189,33 +189,15 @@ func (rs *resender) entitled(a Address, r sentRecord) bool {
 	return slices.Contains(r.To.parties(rs.env.self), a.User) && r.target().addresses(a.User, a.Device)
 }
 
-// requestIsReport reports whether a request also tells the application that its sender cannot read the
-// message. A released client sends no report with a request, and no confirmation afterwards.
-func (rs *resender) requestIsReport(from Address, r sentRecord, released, entitled bool) bool {
-	switch {
-	case r.Internal || from.User == rs.env.self.User:
-		return false // the application shows no tick for these
-	case r.To.Group == "" && r.To.User != from.User:
-		return false // it was for someone else
-	case !released:
-		// The reports of release 0.3 name no CONTROL message, because it cannot tell an edit from a key.
-		return r.Kind == KindControl && !entitled
-	}
-	resentInVain := r.Requests[from.String()] > 0 && !rs.env.within(r.ResentAt, claimInterval)
-	return !entitled || resentInVain
-}
-
 // mayBeRead reports whether one of a user's devices may still read a message that was encrypted for holders.
 // overdue means that no confirmation has come in time.
 func mayBeRead(devices []deviceRecord, holders []uint32, overdue bool) bool {
 	// A device that cannot report, such as one without keys, may have sent the ack.
 	silent := slices.ContainsFunc(devices, func(d deviceRecord) bool { return !d.Confirms })
-	needsConfirmation := overdue && silent
-
-	return slices.ContainsFunc(devices, func(d deviceRecord) bool {
-		missed := needsConfirmation && d.Confirms // a released client never confirms
-		return slices.Contains(holders, d.ID) && !missed
-	})
+	if overdue && silent {
+		return false
+	}
+	return slices.ContainsFunc(devices, func(d deviceRecord) bool { return slices.Contains(holders, d.ID) })
 }
 
 // goesWith reports whether SendAgain sends r along with the message id in a conversation. That message goes

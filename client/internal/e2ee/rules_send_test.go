@@ -23,7 +23,7 @@ func TestRuleMemberEncrypts(t *testing.T) {
 		{"a member with keys", unchanged, true},
 		{"one without", aliceIsStranger, false},
 		{"this user", fromSibling, true},
-		{"this user, on a server without a directory", all(fromSibling, noDirectory), false},
+		{"this user, on a server that refuses keys", all(fromSibling, noDirectory), false},
 	}, func(s *scene) { s.own.Key = nil })
 }
 
@@ -75,7 +75,7 @@ func TestRuleUnlisted(t *testing.T) {
 	check(t, after("not_found"), rows[string]{
 		{"an encrypted group", noDirectory, "refused "},
 		{"a group that may be encrypted", plainGroup, "refused permission_denied"},
-		{"a server without a directory", all(plainGroup, noDirectory), "plain"},
+		{"a server that refuses keys", all(plainGroup, noDirectory), "plain"},
 	})
 	check(t, after("invalid_argument"), rows[string]{{"a bad id", plainGroup, "refused invalid_argument"}})
 }
@@ -214,37 +214,14 @@ func TestRuleEntitled(t *testing.T) {
 	}
 }
 
-func TestRuleRequestIsReport(t *testing.T) {
-	const released, current, entitled, refused = true, false, true, false
-	isReport := newScene().resender.requestIsReport
-	text, edit := sentRecord{To: withAlice}, sentRecord{To: inGroup, Kind: KindControl}
-	resent := func(ago time.Duration) sentRecord {
-		at := time.UnixMilli(sceneMs).Add(-ago)
-		return sentRecord{To: withAlice, Requests: map[string]int{"alice/1": 1}, ResentAt: at}
-	}
-	results[bool]{
-		{"a refused text, which has its own report", isReport(alice1, text, current, refused), false},
-		{"a refused edit", isReport(alice1, edit, current, refused), true},
-		{"a repaired edit", isReport(alice1, edit, current, entitled), false},
-		{"a released client's refused text", isReport(alice1, text, released, refused), true},
-		{"its first request", isReport(alice1, text, released, entitled), false},
-		{"its request that crossed the repair", isReport(alice1, resent(0), released, entitled), false},
-		{"its request after the repair", isReport(alice1, resent(claimInterval), released, entitled), true},
-		{"a key", isReport(alice1, sentRecord{To: withAlice, Internal: true}, released, refused), false},
-		{"a sibling's request", isReport(Address{"bob", 1}, edit, released, refused), false},
-		{"a third user's request", isReport(Address{"carol", 1}, text, released, refused), false},
-	}.check(t)
-}
-
 func TestRuleMayBeRead(t *testing.T) {
-	current, released := deviceRecord{ID: 1, Confirms: true}, deviceRecord{ID: 1}
+	current := deviceRecord{ID: 1, Confirms: true}
 	keyless, reporting := deviceRecord{ID: 2}, deviceRecord{ID: 2, Confirms: true}
 	mayRead := func(overdue bool, devices ...deviceRecord) bool { return mayBeRead(devices, []uint32{1}, overdue) }
 	results[bool]{
 		{"no holder is left", mayRead(false, keyless), false},
 		{"a holder may yet confirm", mayRead(false, current, keyless), true},
 		{"it has not", mayRead(true, current, keyless), false},
-		{"it is a released client", mayRead(true, released, keyless), true},
 		{"the other device would have reported", mayRead(true, current, reporting), true},
 	}.check(t)
 }

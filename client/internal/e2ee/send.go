@@ -67,7 +67,6 @@ func (sn *sender) encrypt(o Outgoing) Sealed {
 	}
 	if sealed.Encrypted {
 		sealed.ReplyTo = r.targetOf("edit")
-		r.Named = sealed.ReplyTo != ""
 		sn.sent.save(id, r)
 	}
 	return sealed

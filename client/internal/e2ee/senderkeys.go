@@ -56,7 +56,7 @@ type senderKeys struct {
 	inbox     *inbox
 }
 
-// convert splits the records in which released versions kept all keys of a device.
+// convert splits the records in which earlier releases kept all keys of a device.
 func (sk *senderKeys) convert() {
 	for _, key := range sk.env.store.keys(oldPrefixSenderKeys) {
 		var old struct {

@@ -27,10 +27,8 @@ type sentRecord struct {
 	SealedAt uint64 // the tick of its last encryption, or at which it was queued
 	Expires  time.Time
 	Requests map[string]int `json:",omitempty"` // how often each device has asked for it
-	ResentAt time.Time      `json:",omitzero"`
 	Accepted bool           `json:",omitempty"` // set only if it has Doubts
 	Awaits   bool           `json:",omitempty"` // its confirmations are not overdue yet
-	Named    bool           `json:",omitempty"` // it is an edit, and the server knows its target
 	// Granted has the tick at which SendAgain allowed a user to have it.
 	Granted map[string]uint64 `json:",omitempty"`
 	// Doubts has the users whose ack may come from a device that cannot read it, each with the
@@ -127,7 +125,7 @@ func (sl *sentLog) sendRepair(user string, c control) {
 	sl.sendInternal(sentRecord{To: Conversation{User: user}, Theirs: true, Repair: true, Payload: toJSON(c)})
 }
 
-// sendToGroup sends a control to a group. Released clients cannot read it, and must not ask for it.
+// sendToGroup sends a control to a group. A device that cannot read the control must not ask for it.
 func (sl *sentLog) sendToGroup(group string, c control) {
 	sl.sendInternal(sentRecord{To: Conversation{Group: group}, Repair: true, Payload: toJSON(c)})
 }

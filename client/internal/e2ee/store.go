@@ -41,7 +41,7 @@ const (
 	prefixReady      = "ready/"   // + tick: Item
 	prefixStatus     = "status/"  // + user/hash: statusRecord
 
-	// Open converts these records of released versions.
+	// Open converts these records of earlier releases.
 	oldPrefixShares     = "shares/"
 	oldPrefixSenderKeys = "megolm/" // + group/address
 )

@@ -10,7 +10,7 @@ import (
 // A group's deletion names its target in the clear, so that a device that cannot decrypt it knows what its
 // repair may delete. The server learns that id anyway, in tellFormer.
 //
-// The id is an extra field of the Megolm message, which goolm skips; vodozemac rejects such a message. Released clients
+// The id is an extra field of the Megolm message, which goolm skips; vodozemac rejects such a message. Clients of release 0.8
 // would refuse the id anywhere else in the envelope, and the server would take a message with send.replyTo for an edit.
 
 const (

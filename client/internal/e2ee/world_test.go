@@ -358,7 +358,7 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 		return 503, failure{"unavailable", ReasonQuarantined, "quarantined"}
 	}
 	var devices []listedDevice
-	var hadKeys, onceHadKeys, hidden []string
+	var onceHadKeys, hidden []string
 	own := &caller.listed
 	path, _, _ := strings.Cut(c.Path, "?")
 	switch parts := strings.Split(path, "/"); {
@@ -388,9 +388,6 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 		hidden = slices.DeleteFunc(slices.Clone(request.Users), func(user string) bool { return !slices.Contains(w.hidden, user) })
 		request.Users = slices.DeleteFunc(request.Users, func(user string) bool { return slices.Contains(hidden, user) })
 		onceHadKeys = slices.DeleteFunc(slices.Clone(request.Users), func(user string) bool { return !w.hadKeys[user] })
-		hadKeys = slices.DeleteFunc(slices.Clone(onceHadKeys), func(user string) bool {
-			return slices.ContainsFunc(w.devices, func(d *device) bool { return d.listed.User == user })
-		})
 		for _, d := range w.devices {
 			if slices.Contains(request.Users, d.listed.User) {
 				devices = append(devices, d.listed)
@@ -427,7 +424,7 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 	if w.list != nil {
 		devices = w.list(devices)
 	}
-	return 200, map[string]any{"devices": devices, "hadKeys": append(hadKeys, hidden...), "onceHadKeys": append(onceHadKeys, hidden...), "hidden": hidden}
+	return 200, map[string]any{"devices": devices, "onceHadKeys": append(onceHadKeys, hidden...), "hidden": hidden}
 }
 
 func (d *device) claim() listedDevice {
