@@ -207,8 +207,7 @@ func CustomDraft(to Conversation, customType string, data any, text string) (Dra
 	return readable(ContentDraft(to, KindCustom, &contentpb.Content{Body: &contentpb.Content_Custom{Custom: custom}}))
 }
 
-// EditCustomDraft is a draft that replaces the type, data and text of one of the user's custom
-// messages. Clients of release 0.3 and earlier apply at most the text.
+// EditCustomDraft is a draft that replaces the type, data and text of one of the user's custom messages.
 func EditCustomDraft(to Conversation, target, customType string, data any, text string) (Draft, error) {
 	custom, err := newCustom(customType, data, text)
 	if err != nil {

@@ -36,7 +36,7 @@ type InboxItem struct {
 	// Picture is a user's picture or a group's icon.
 	Picture string
 	Data    Data
-	// Receipt is nil if the user has had none, and from an older server.
+	// Receipt is nil if the user has had none.
 	Receipt *ListedReceipt
 }
 

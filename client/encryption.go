@@ -89,8 +89,7 @@ type EncryptionStatus struct {
 	Code string
 	// Waiting lists the user's devices that this one can approve.
 	Waiting []WaitingDevice
-	// Problem says why the device has no keys on the server, which may be too old, or why
-	// contacts may not trust them.
+	// Problem says why the device has no keys on the server, or why contacts may not trust them.
 	Problem string
 }
 

@@ -21,8 +21,6 @@ const (
 	ReasonVaultDamaged = vault.ReasonDamaged
 	// ReasonVaultLocked: the account has a vault that this device cannot open. Call Recover first.
 	ReasonVaultLocked = vault.ReasonLocked
-	// ReasonVaultUnsupported: the server is too old.
-	ReasonVaultUnsupported = vault.ReasonUnsupported
 	// ReasonVaultUnavailable: the server did not answer, or refused a request. Try again later.
 	ReasonVaultUnavailable = vault.ReasonUnavailable
 	// ReasonBadHistory: RecoveryOptions.History is not a history file.
@@ -87,8 +85,6 @@ type VaultStatus struct {
 
 	// Offline means that the server has not answered, so the rest is as last known.
 	Offline bool
-	// Unsupported means that the server is too old for vaults.
-	Unsupported bool
 	// Problem is for people, and empty if all is well.
 	Problem string
 }
@@ -102,7 +98,7 @@ func (c *Client) VaultStatus(ctx context.Context) (VaultStatus, error) {
 	s := r.Status
 	status := VaultStatus{
 		Exists: s.Exists, Active: s.Active, Pending: s.Pending, Messages: s.Messages, Size: s.Size, Limit: s.Limit,
-		Dropped: s.Dropped, Offline: s.Offline, Unsupported: s.Unsupported, Problem: s.Problem,
+		Dropped: s.Dropped, Offline: s.Offline, Problem: s.Problem,
 	}
 	if s.SavedAt != 0 {
 		status.SavedAt = time.UnixMilli(s.SavedAt)

@@ -36,7 +36,6 @@ func TestUploadAfterFailures(t *testing.T) {
 		{"a node stalls", 1, "a POST stall, b POST 201", nil},
 		{"the token expires", 1, "a POST 401, b POST 201", nil},
 		{"the quota is used up", 1, "a POST 429", ErrRateLimited},
-		{"the server has no media", large, "a POST 404", ErrFailedPrecondition},
 		{"no node answers", 1, strings.Repeat("a POST lost, b POST lost, ", transferRounds), io.ErrUnexpectedEOF},
 		{"the last answer is lost", large, "a POST 201, a PATCH lost, b HEAD 200, b HEAD 200", nil},
 		{"the upload has expired", large, "a POST 201, a PATCH lost, b HEAD 404, a POST 201, a PATCH 204, a HEAD 200", nil},

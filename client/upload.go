@@ -103,7 +103,7 @@ func (u *upload) post(ctx context.Context, a *attempt) error {
 	}
 	resp, err := a.do(ctx, http.MethodPost, pathMedia+"?"+query.Encode(), http.Header{"Content-Type": {u.contentType}}, &uploadBody{upload: u, attempt: a})
 	if err != nil {
-		return noMedia(a, err)
+		return err
 	}
 	defer resp.Body.Close()
 	var out struct {
@@ -115,14 +115,6 @@ func (u *upload) post(ctx context.Context, a *attempt) error {
 	}
 	u.id = out.ID
 	return u.verify(out.SHA256)
-}
-
-// noMedia explains the answer of a server that has no route for uploads.
-func noMedia(a *attempt, err error) error {
-	if a.status == http.StatusNotFound {
-		return fmt.Errorf("%w: the server does not store media; it may need an upgrade", ErrFailedPrecondition)
-	}
-	return err
 }
 
 func (u *upload) verify(sum string) error {
@@ -182,7 +174,7 @@ func (u *upload) create(ctx context.Context, a *attempt) error {
 		"Tus-Resumable": {tusVersion}, "Upload-Length": {strconv.FormatInt(u.layout.StoredSize(), 10)}, "Upload-Metadata": {metadata},
 	}, nil)
 	if err != nil {
-		return noMedia(a, err)
+		return err
 	}
 	resp.Body.Close()
 	location, err := resp.Location()

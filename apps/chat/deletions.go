@@ -35,7 +35,7 @@ func (d *controller) finishDeletion(ctx context.Context, e *client.Settled) {
 	defer cancel()
 	for {
 		err := d.sdk.RemoveMessage(calls, e.To, target)
-		// The server may no longer have the message, or be too old to remove one.
+		// The server may no longer have the message.
 		if refusal := (*client.Error)(nil); err == nil || errors.As(err, &refusal) && !refusal.Retryable {
 			return
 		}

@@ -35,8 +35,6 @@ func (r recoveryCall) manage(ctx context.Context, action string) groupResult {
 	switch {
 	case err != nil:
 		return groupResult{err: err}
-	case s.Unsupported:
-		return groupResult{err: errors.New("this server keeps no vaults; ask its operator to upgrade it")}
 	case action == "":
 		return groupResult{rows: describeVault(s, time.Now())}
 	case s.Offline:

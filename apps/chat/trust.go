@@ -88,7 +88,7 @@ func (d *controller) checkApproval(ctx context.Context) (s client.EncryptionStat
 		case d.sdk.Status().Cannot.Encrypt:
 			d.deliver(ctx, update{notice: "this server does not allow encryption"})
 		case lacksKeys(s):
-			d.deliver(ctx, update{notice: "nothing is encrypted, and the server may need an upgrade: " + string(list(s.Problem))})
+			d.deliver(ctx, update{notice: "nothing is encrypted: " + string(list(s.Problem))})
 		case d.noEncryption:
 			d.deliver(ctx, update{notice: "this device has keys already, so --no-encryption has no effect"})
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// An edit may replace a custom message whole. Released clients find its text where it always was.
+// An edit may replace a custom message whole. Its text is where a text edit has it.
 func TestEditsKeepTheirFields(t *testing.T) {
 	for want, edit := range map[string]editContent{
 		`{"edit":{"text":"sold"}}`: {Text: "sold"},

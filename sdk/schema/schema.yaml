@@ -206,7 +206,7 @@ types:
   Recovered: {doc: What a recovery key has brought back., fields: {history: bytes, messages: int, lost: int, approved: bool}}
   VaultStatus:
     doc: The state of the account's vault.
-    fields: {exists: bool, active: bool, pending: int, messages: int, size: int, limit: int, savedAt: "time?", dropped: int, offline: bool, unsupported: bool, problem: "string?"}
+    fields: {exists: bool, active: bool, pending: int, messages: int, size: int, limit: int, savedAt: "time?", dropped: int, offline: bool, problem: "string?"}
 
 unions:
   Content:

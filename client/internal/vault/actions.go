@@ -124,7 +124,7 @@ func (j *job) delete() {
 	j.call(Call{Method: "DELETE", Path: path}, func(a Answer) {
 		if a.Code != "" {
 			m.stale = true
-			j.fail(refusalOf(a))
+			j.fail(unavailable(a.Message))
 			return
 		}
 		if v := m.state.Manifest; v != nil {
@@ -142,7 +142,7 @@ func (j *job) delete() {
 func (m *Machine) status(problem *e2ee.Refusal) *Status {
 	s := &Status{
 		Exists: m.state.Exists, Active: m.active(), Limit: int64(m.limit), Dropped: m.state.Dropped,
-		Offline: problem != nil && problem != errOldServer, Unsupported: problem == errOldServer,
+		Offline: problem != nil,
 	}
 	if s.Exists {
 		s.Pending = len(m.pending.known)

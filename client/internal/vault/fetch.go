@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/rookery-im/rookery/client/internal/e2ee"
 )
@@ -18,32 +17,20 @@ type remote struct {
 	Version number   `json:"version"`
 }
 
-// refusalOf explains a failed call of the vault's routes.
-func refusalOf(a Answer) *e2ee.Refusal {
-	if a.Code == "failed_precondition" && a.Reason == "" || a.Code == "not_found" && strings.HasPrefix(a.Message, "no such path") {
-		return errOldServer
-	}
-	return unavailable(a.Message)
-}
-
 // fetch gets the vault into j.remote, or fails the job.
 func (j *job) fetch(then func()) {
 	m := j.m
 	m.stale = false
 	j.call(Call{Method: "GET", Path: path}, func(a Answer) {
 		j.remote = remote{}
-		switch problem := refusalOf(a); {
+		switch {
 		case a.Code == "" && json.Unmarshal(a.Body, &j.remote) == nil && len(j.remote.Header) > 0:
-		case a.Code == "not_found" && problem != errOldServer:
+		case a.Code == "not_found":
 			m.absent(true)
-		case problem == errOldServer && !m.state.Exists:
-			m.absent(false)
-			j.fail(problem)
-			return
 		default:
 			m.stale = true
 			clear(m.files.failed) // they may have failed for the same reason
-			j.fail(problem)
+			j.fail(unavailable(a.Message))
 			return
 		}
 		m.fetchedAt = m.now()

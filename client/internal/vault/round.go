@@ -284,11 +284,11 @@ func (r *round) put(key *dataKey, most int) {
 			r.commit()
 		case a.Reason == "vault_full" && len(media) > 0:
 			r.put(key, len(own)+len(media)*7/8)
-		case slices.Contains([]string{"rate_limited", "payload_too_large", "invalid_argument", "permission_denied"}, a.Code) || refusalOf(a) == errOldServer:
-			j.fail(refusalOf(a))
+		case slices.Contains([]string{"rate_limited", "payload_too_large", "invalid_argument", "permission_denied"}, a.Code):
+			j.fail(unavailable(a.Message))
 		default: // even a conflict can be the answer to a repetition of this write
 			j.wrote = true
-			j.retry(refusalOf(a))
+			j.retry(unavailable(a.Message))
 		}
 	})
 }

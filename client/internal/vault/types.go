@@ -38,7 +38,6 @@ const (
 	ReasonNoVault     = "no_vault"
 	ReasonDamaged     = "vault_damaged"
 	ReasonLocked      = "vault_locked"
-	ReasonUnsupported = "vault_unsupported"
 	ReasonUnavailable = "vault_unavailable"
 	ReasonBadHistory  = "bad_history"
 )
@@ -49,7 +48,6 @@ var (
 	errNoVault     = refusal(ReasonNoVault, "this account has no vault: no recovery key was made, or it was deleted")
 	errDamaged     = refusal(ReasonDamaged, "the vault on the server is damaged: make a new recovery key on a device that has your chats")
 	errLocked      = refusal(ReasonLocked, "this device cannot open the account's vault: enter the recovery key")
-	errOldServer   = refusal(ReasonUnsupported, "the server does not support recovery keys: its operator must upgrade it")
 	errNewerFormat = refusal(ReasonLocked, "a newer program has written the vault: update this one")
 	errBadHistory  = refusal(ReasonBadHistory, "the history is not a history file of version 1")
 	errNotApproved = refusal(e2ee.ReasonNotApproved, "this device is not approved: approve it from another of your devices, or enter your recovery key")
@@ -103,17 +101,16 @@ type Recovered struct {
 
 // Status is the result of Inspect. The SDKs document its fields.
 type Status struct {
-	Exists      bool   `json:"exists"`
-	Active      bool   `json:"active"`
-	Pending     int    `json:"pending"`
-	Messages    int    `json:"messages"`
-	Size        int64  `json:"size"`
-	Limit       int64  `json:"limit"`
-	Dropped     int    `json:"dropped"`
-	SavedAt     int64  `json:"savedAt,omitempty"` // Unix milliseconds
-	Offline     bool   `json:"offline"`
-	Unsupported bool   `json:"unsupported"`
-	Problem     string `json:"problem,omitempty"`
+	Exists   bool   `json:"exists"`
+	Active   bool   `json:"active"`
+	Pending  int    `json:"pending"`
+	Messages int    `json:"messages"`
+	Size     int64  `json:"size"`
+	Limit    int64  `json:"limit"`
+	Dropped  int    `json:"dropped"`
+	SavedAt  int64  `json:"savedAt,omitempty"` // Unix milliseconds
+	Offline  bool   `json:"offline"`
+	Problem  string `json:"problem,omitempty"`
 }
 
 // Call is an upload if Upload is set, a download if Download is, and otherwise a REST request.

@@ -108,19 +108,6 @@ func TestRefusals(t *testing.T) {
 	w.expect(phone.must(Request{Action: Create, Overwrite: true}).Key, "kept")
 }
 
-func TestOldServer(t *testing.T) {
-	for _, answer := range []Answer{{Code: "not_found", Message: "no such path"}, {Code: "failed_precondition"}} {
-		w := newWorld(t)
-		w.intercept = func(*device, Call) *Answer { return &answer }
-		phone := w.link()
-		phone.refused(Request{Action: Create}, ReasonUnsupported)
-		phone.record(w.message(bob, "hello"))
-		if s := phone.inspect(); !s.Unsupported || phone.pending.size > 0 || phone.wake != 0 {
-			t.Errorf("%+v, with %d bytes pending", s, phone.pending.size)
-		}
-	}
-}
-
 // A server that never answers does not hold up Inspect, and callers that vanish leave room for others.
 func TestAbandonedRequests(t *testing.T) {
 	w := newWorld(t)

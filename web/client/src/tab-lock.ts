@@ -33,13 +33,13 @@ export function tabLock(name: string, lost?: () => void, signal?: AbortSignal): 
       if (signal?.aborted) return end(signal.reason as Error);
       if (typeof document !== "undefined" && document.hidden) return;
       channel.postMessage("who");
-      if (++unanswered <= mostUnanswered || !(await holderYields(name))) return;
-      if (unanswered <= mostUnanswered || waiting.signal.aborted) return;
+      if (++unanswered <= mostUnanswered || waiting.signal.aborted) return;
       waiting.abort();
       await navigator.locks.request(name, { steal: true }, hold);
     };
 
     const asking = setInterval(() => void ask().catch(end), askEveryMs);
+    // A tab of release 0.8 takes the lock only from a holder that has this one too.
     navigator.locks.request(`${name}.yields`, { mode: "shared" }, () => released).catch(end);
     navigator.locks.request(name, { signal: waiting.signal }, hold).catch((e: Error) => waiting.signal.aborted || end(e));
     void released.then(() => {
@@ -48,13 +48,6 @@ export function tabLock(name: string, lost?: () => void, signal?: AbortSignal): 
       channel.close();
     });
   });
-}
-
-/** A tab of release 0.4 or earlier never answers, and would go on without its lock. Later tabs hold a second lock as a sign. */
-async function holderYields(name: string): Promise<boolean> {
-  const { held = [] } = await navigator.locks.query();
-  const holder = held.find((lock) => lock.name === name)?.clientId;
-  return held.some((lock) => lock.name === `${name}.yields` && lock.clientId === holder);
 }
 
 /** Keeps tabs from doing the same work at once. Overlap must be harmless: a suspended tab goes on, and there are no locks without https. */

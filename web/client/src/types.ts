@@ -215,7 +215,7 @@ export interface LinkedDevice {
   device: number;
   name: string;
   linkedAt: number;
-  /** When it was last used. Only `client.account.devices()` has it, and not from an older server. */
+  /** When it was last used. Only `client.account.devices()` has it. */
   lastSeen?: number;
   /** Set for this device in `client.account.devices()`. */
   current?: boolean;
@@ -272,7 +272,7 @@ export interface EncryptionStatus {
   code?: string;
   /** The user's devices that this one can approve, with the code that each should be showing. */
   waiting: { device: number; code: string }[];
-  /** Why the device has no keys on the server, which may be too old, or why contacts may not trust them. */
+  /** Why the device has no keys on the server, or why contacts may not trust them. */
   problem?: string;
 }
 
@@ -399,7 +399,7 @@ export interface ConversationSummary {
   time: number;
   /** `Client.read` up to this order makes `unread` 0. */
   order: number;
-  /** How far the user has read, on any device. Absent if that is 0, and from an older server. */
+  /** How far the user has read, on any device. Absent if that is 0. */
   readUpTo?: number;
   unread: number;
   muted: boolean;
@@ -418,7 +418,7 @@ export interface InboxItem extends ConversationSummary {
   picture?: string;
   data?: Data;
   /**
-   * What the last receipt said of the user's own messages. Absent if there was none, and from an older server.
+   * What the last receipt said of the user's own messages. Absent if there was none.
    * Ignore the part of `undelivered` that the device already knows as delivered.
    */
   receipt?: Pick<ReceiptEvent, "deliveredUpTo" | "readUpTo" | "undelivered">;
@@ -492,8 +492,6 @@ export interface VaultStatus {
   dropped: number;
   /** The server has not answered, so the rest is as last known. */
   offline: boolean;
-  /** The server is too old for vaults. */
-  unsupported: boolean;
   /** For people. It is absent if all is well. */
   problem?: string;
 }

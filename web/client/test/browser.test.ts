@@ -224,14 +224,12 @@ for (const encrypt of [false, true]) {
   });
 }
 
-test("a lease is not taken from a tab that answers or from an older one, and a lost lease writes nothing", async (t) => {
+test("a lease is not taken from a tab that answers, and a lost lease writes nothing", async (t) => {
   const page = await browser.newPage();
   t.after(() => page.close());
   await page.clock.install();
   await page.goto(`http://127.0.0.1:${port}/`);
   await page.clock.pauseAt(Date.now() + 60_000);
-  const older = await page.evaluateHandle(() => document.body.appendChild(document.createElement("iframe")));
-  await older.evaluate((frame) => new Promise((held) => void frame.contentWindow?.navigator.locks.request("test.connection", () => new Promise(held))));
   await page.evaluate(`{
     window.store = sdk.indexedDBStore("test");
     window.leases = [];
@@ -246,9 +244,6 @@ test("a lease is not taken from a tab that answers or from an older one, and a l
     }
     return page.evaluate("leases.length");
   };
-  assert.equal(await leasesAfterWaiting(), 0);
-
-  await older.evaluate((frame) => frame.remove());
   await until("the first lease", () => page.evaluate("leases.length"));
   await page.evaluate("ask()");
   assert.equal(await leasesAfterWaiting(), 1);
@@ -259,7 +254,7 @@ test("a lease is not taken from a tab that answers or from an older one, and a l
   await assert.rejects(page.evaluate("leases[0].write({ key: 'old' }, true)"));
   assert.deepEqual(await page.evaluate("Promise.all([store.list('key'), losses])"), [[["key", "new"]], 1]);
 
-  // Tabs of two releases share this record. A tab of release 0.5 takes over by writing its id there.
+  // Tabs of two releases share this record. A tab takes over by writing its id there.
   await page.evaluate("store.write({ lease: '01a2d18c-5e40-7b3f-9a61-4c0de27f8b15' }, false)");
   await assert.rejects(page.evaluate("leases[1].write({ key: 'late' }, true)"));
   assert.equal(await page.evaluate("leases[1].isLost()"), true);

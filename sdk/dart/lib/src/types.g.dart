@@ -1528,7 +1528,7 @@ final class Recovered extends Value {
 
 /// The state of the account's vault.
 final class VaultStatus extends Value {
-  const VaultStatus({required this.exists, required this.active, required this.pending, required this.messages, required this.size, required this.limit, this.savedAt, required this.dropped, required this.offline, required this.unsupported, this.problem});
+  const VaultStatus({required this.exists, required this.active, required this.pending, required this.messages, required this.size, required this.limit, this.savedAt, required this.dropped, required this.offline, this.problem});
 
   factory VaultStatus.fromJson(Object? json) => VaultStatus(
     exists: asBool(asObject(json)['exists']),
@@ -1540,7 +1540,6 @@ final class VaultStatus extends Value {
     savedAt: optional(asObject(json)['savedAt'], asTime),
     dropped: asInt(asObject(json)['dropped']),
     offline: asBool(asObject(json)['offline']),
-    unsupported: asBool(asObject(json)['unsupported']),
     problem: optional(asObject(json)['problem'], asString),
   );
 
@@ -1553,7 +1552,6 @@ final class VaultStatus extends Value {
   final DateTime? savedAt;
   final int dropped;
   final bool offline;
-  final bool unsupported;
   final String? problem;
 
   @override
@@ -1567,7 +1565,6 @@ final class VaultStatus extends Value {
     if (savedAt case final savedAt?) 'savedAt': savedAt.millisecondsSinceEpoch,
     'dropped': dropped,
     'offline': offline,
-    'unsupported': unsupported,
     if (problem case final problem?) 'problem': problem,
   };
 

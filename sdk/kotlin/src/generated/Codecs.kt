@@ -469,7 +469,6 @@ internal fun asVaultStatus(v: Any?): VaultStatus {
         asInt(o["limit"]),
         asInt(o["dropped"]),
         asBool(o["offline"]),
-        asBool(o["unsupported"]),
         o["savedAt"]?.let { asTime(it) },
         o["problem"]?.let { asString(it) },
     )
@@ -834,7 +833,7 @@ internal fun encode(v: Any): Any = when (v) {
     is WaitingDevice -> Fields().with("device", v.device).with("code", v.code)
     is Safety -> Fields().with("number", v.number).with("verified", v.verified).with("changed", v.changed).with("excluded", v.excluded)
     is Recovered -> Fields().with("history", v.history).with("messages", v.messages).with("lost", v.lost).with("approved", v.approved)
-    is VaultStatus -> Fields().with("exists", v.exists).with("active", v.active).with("pending", v.pending).with("messages", v.messages).with("size", v.size).with("limit", v.limit).with("dropped", v.dropped).with("offline", v.offline).with("unsupported", v.unsupported).with("savedAt", v.savedAt).with("problem", v.problem)
+    is VaultStatus -> Fields().with("exists", v.exists).with("active", v.active).with("pending", v.pending).with("messages", v.messages).with("size", v.size).with("limit", v.limit).with("dropped", v.dropped).with("offline", v.offline).with("savedAt", v.savedAt).with("problem", v.problem)
     is TextContent -> Fields().with("text", v.text).with("type", "text")
     is MediaContent -> Fields().with("kind", v.kind).with("media", v.media).unlessEmpty("forwarded", v.forwarded).with("type", "media")
     is LocationContent -> Fields().with("latitude", v.latitude).with("longitude", v.longitude).unlessEmpty("accuracyMeters", v.accuracyMeters).unlessEmpty("name", v.name).unlessEmpty("address", v.address).unlessEmpty("forwarded", v.forwarded).with("type", "location")

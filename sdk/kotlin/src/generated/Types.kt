@@ -550,7 +550,6 @@ public data class VaultStatus(
     val limit: Long,
     val dropped: Long,
     val offline: Boolean,
-    val unsupported: Boolean,
     val savedAt: Instant? = null,
     val problem: String? = null,
 )

@@ -386,7 +386,6 @@ def decode_vault_status(j: Any) -> m.VaultStatus:
         saved_at=None if j.get("savedAt") is None else v.decode_time(j["savedAt"]),
         dropped=j["dropped"],
         offline=j["offline"],
-        unsupported=j["unsupported"],
         problem=j.get("problem"),
     )
 

@@ -561,7 +561,6 @@ class VaultStatus:
     limit: int
     dropped: int
     offline: bool
-    unsupported: bool
     _: KW_ONLY
     saved_at: datetime | None = None
     problem: str | None = None

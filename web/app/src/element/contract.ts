@@ -28,7 +28,7 @@ export interface Embedded {
   /** Applies the element's conversation, renderers and style sheet. */
   update(): void;
   send(content: string | Custom, conversation: string): Promise<string>;
-  edit?(id: string, content: Custom, conversation: string): Promise<void>;
+  edit(id: string, content: Custom, conversation: string): Promise<void>;
   /** Unlinks the device, and removes its login from the store. The loader erases what is left. */
   logout(): Promise<void>;
   logoutNotice: Notice;

@@ -199,7 +199,7 @@ class RookeryChat extends HTMLElement implements ChatElement {
 
   async edit(id: string, content: Custom, conversation = this.conversation): Promise<void> {
     checkId("conversation", conversation);
-    return this.#call((app) => app.edit?.(id, content, conversation) ?? Promise.reject(failure("failed_precondition", "the server is too old to edit a custom message")));
+    return this.#call((app) => app.edit(id, content, conversation));
   }
 
   async logout(options?: { force?: boolean }): Promise<LoggedOut> {

@@ -135,13 +135,13 @@ function describeLoss({ losses, onlyCopy: why }: Findings): string {
 
 /** Offers the one step that saves the most. A transfer needs the other device open, and a recovery key does not. */
 function Remedy({ findings: { losses, onlyCopy, holders: [holder] } }: { findings: Findings }) {
-  const { exists = false, active, unsupported } = vault.value ?? {};
+  const { exists = false, active } = vault.value ?? {};
   const canBeCopied = losses ? losses.messages + losses.files > 0 : holder !== undefined;
   if (!deviceStatus.value?.approved || onlyCopy === "unknown" || !(canBeCopied || onlyCopy)) return null;
   if (sendings.all().some(({ closed }) => !closed)) return <SendingBanners />;
 
   // A new key destroys a backup that this device cannot open, so that is the last resort.
-  const keyHelps = !unsupported && (active ? keyUnsaved.value : !exists || !holder);
+  const keyHelps = active ? keyUnsaved.value : !exists || !holder;
   if (keyHelps && !holder?.online) return <MakeKey exists={exists} />;
   if (!holder) return null;
   return (

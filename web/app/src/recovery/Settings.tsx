@@ -23,7 +23,7 @@ export function RecoverySettings() {
   return (
     <Dialog title={t("Recovery key")}>
       <Pending of={loaded} />
-      {status && (status.unsupported ? <p>{describeError({ reason: "vault_unsupported" })}</p> : <Vault status={status} />)}
+      {status && <Vault status={status} />}
     </Dialog>
   );
 }

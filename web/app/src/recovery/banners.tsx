@@ -52,7 +52,7 @@ export function RecoveryBanner() {
 /** The vault's status, if the user can act on it here. */
 function statusForPrompts(): VaultStatus | undefined {
   const status = vault.value;
-  const isKnown = status && !status.unsupported && !status.offline;
+  const isKnown = status && !status.offline;
   return isKnown && !restoreUnfinished.value && deviceStatus.value?.approved ? status : undefined;
 }
 

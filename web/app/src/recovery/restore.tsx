@@ -17,7 +17,7 @@ import { RestoreProgress } from "./RestoreProgress";
 import { recoveredBesideOthers, refreshVault, restored, restoreUnfinished, restoring, typedKey } from "./state";
 
 /** After these, the same key would fail again. */
-const finalReasons = ["mistyped_recovery_key", "wrong_recovery_key", "no_vault", "vault_damaged", "vault_unsupported"];
+const finalReasons = ["mistyped_recovery_key", "wrong_recovery_key", "no_vault", "vault_damaged"];
 /** A vault that is this full may have been made from only the newest part of a history. */
 const nearlyFull = 0.98;
 

@@ -26,7 +26,6 @@ const explanations = new Map([
   ["no_vault", t("Your account has no backup. Its recovery key may have been deleted.")],
   ["vault_damaged", t("Your backup on the server is damaged, so no key can open it. Nothing was changed. Use another of your devices, or ask the server's operator for an earlier copy.")],
   ["vault_locked", t("You have a backup that this device cannot open. Enter its recovery key first.")],
-  ["vault_unsupported", t("This server is too old for recovery keys. Ask its operator to upgrade it.")],
   ["wrong_password", t("The password is wrong.")],
   ["banned", t("This account is suspended. Ask the server's operator.")],
   ["other_server", t("The server does not recognize this device. Your chats are kept. Try again later, or ask the server's operator.")],

@@ -1,5 +1,5 @@
 // A history of any length moves as numbered parts: first all messages, then the files. Each part is a history file of
-// its own, which older apps can import. docs/internals/encryption.md has the format.
+// its own, which `rookery chat` can import. docs/internals/encryption.md has the format.
 import type { Media } from "@rookery/client";
 import type { Message } from "../../../client/src/internal";
 import type { Leftover, Stage } from "./leftovers";

@@ -33,8 +33,7 @@ export function startDismissing(model: Model): void {
 
 async function dismiss(model: Model, id: string, orders: number[]): Promise<void> {
   await model.client.conversations.dismiss(id, orders).catch((error: unknown) => {
-    // A cluster that is not fully upgraded keeps counting them.
-    if (!hasCode(error, "not_found", "failed_precondition")) throw error;
+    if (!hasCode(error, "not_found")) throw error;
   });
   await model.update(id, (chat) => (chat.gone = chat.gone?.filter((order) => !orders.includes(order))));
   await model.refresh();

@@ -94,7 +94,7 @@ export function JoinDialog({ link }: { link?: string }) {
     return { ...(await client().groups.preview(group, code).catch(explainRefusal)), code };
   }, [invitation?.group, invitation?.code]);
   const preview = loaded.value?.group === invitation?.group && loaded.value?.code === invitation?.code ? loaded.value : undefined;
-  // Joining stays possible without a preview, which an older node does not give.
+  // Joining does not wait for the preview, which may be slow or fail.
   const submit = async () => {
     setTried(text);
     const { group, code } = invitationIn(text);

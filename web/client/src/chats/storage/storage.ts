@@ -33,7 +33,7 @@ export interface Tables {
 }
 
 /**
- * The ids of the chats that a transaction has changed. A tab of an older release posts and reads only that array.
+ * The ids of the chats that a transaction has changed. Tabs of two releases post this to each other.
  * `messages` has the ids of the messages that were stored or deleted. If it lacks a chat, any may have changed there.
  */
 export type Written = string[] & { messages?: Map<string, string[]> };
