@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -71,6 +73,32 @@ func TestClusterReplaces(t *testing.T) {
 	stop()
 	d.judgeAtRest()
 	t.Logf("%d sent, %d delivered, %d connections", d.count.sents.Load(), d.count.delivers.Load(), d.count.welcomes.Load())
+}
+
+// One node of three is dead. The operator joins a new node and removes the dead one, and the newcomer
+// dies while it is filled. The other two nodes have all data, so every shard goes on.
+func TestClusterSurvivesItsNewcomer(t *testing.T) {
+	secretFile := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secretFile, []byte(newID()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	secret := "--cluster-secret-file=" + secretFile
+	c := startCluster(t, 3, secret, unlimitedSends)
+	d := &director{t: t}
+	every := castEverywhere(c)
+	witness, dead := c.nodes[0], c.nodes[2]
+	deadID := dead.nodeID()
+
+	dead.kill()
+	d.acceptedEverywhere(every, witness)
+	newcomer := c.add(secret, unlimitedSends)
+	witness.ctl("node", "remove", "--force", deadID)
+	d.awaitStatus(witness, "a quarter of the groups have moved", func(st clusterStatus) bool { return st.groupsInPlace() >= len(st.Groups)/4 })
+	newcomer.kill()
+
+	d.acceptedEverywhere(every, witness)
+	newcomer.restart()
+	c.awaitReplicated()
 }
 
 // awaitAlerts waits until the node's cluster metrics have these values.

@@ -48,7 +48,7 @@ func NextWithHandicaps(g RaftGroup, wanted []string, alive func(node string) boo
 			better.wanted = append(better.wanted, node)
 		}
 	}
-	if c, ok := better.transfer(better.voters()); ok && !g.Changing {
+	if c, ok := better.transfer(); ok && !g.Changing {
 		return c
 	}
 	return Next(g, wanted, alive)

@@ -24,7 +24,9 @@ func TestChangesAreRefused(t *testing.T) {
 	_, err = one.g.AddLearner("node-2")
 	n.refused(err, ErrInvalidChange)
 	n.refused(one.g.Promote(2), ErrInvalidChange)
-	n.refused(one.g.Remove(1), ErrInvalidChange)
+	n.refused(one.g.Promote(9), ErrInvalidChange)
+	n.refused(one.g.demote(1), ErrInvalidChange)
+	n.refused(one.g.Remove(2), ErrInvalidChange)
 	n.refused(one.g.Remove(9), ErrInvalidChange)
 	n.refused(one.g.Transfer(1), ErrInvalidChange)
 	n.refused(one.g.Transfer(9), ErrInvalidChange)
@@ -48,12 +50,14 @@ func TestChangesAreRefused(t *testing.T) {
 		}
 	}
 
-	// Node 3 is unreachable, so removing node 2 would leave no quorum.
+	// Node 3 is unreachable, so demoting node 2 would leave no quorum.
 	n.cut[3] = true
 	for range 2 * DefaultElectionTicks {
 		n.tick(1)
 	}
-	n.refused(one.g.Remove(2), ErrUnsafe)
+	n.refused(one.g.demote(2), ErrUnsafe)
+	must(one.g.demote(3))
+	n.settle()
 	must(one.g.Remove(3))
 	n.settle()
 	if len(one.g.Replicas()) != 3 {
@@ -75,6 +79,8 @@ func TestTransfer(t *testing.T) {
 	if !two.g.Leading() || one.g.LeaderNode() != "node-2" {
 		t.Fatalf("node 2 is %v, and node 1 takes %q for the leader", two.g.Role(), one.g.LeaderNode())
 	}
+	must(two.g.demote(1))
+	n.settle()
 	must(two.g.Remove(1))
 	n.settle()
 	n.tick(3)

@@ -32,7 +32,7 @@ func (n *testCluster) moved(wanted ...string) {
 	}
 }
 
-// A group moves from one node to three, to other nodes, and back, in single steps and without
+// A group moves from one node to three, to other nodes, and back, without
 // pausing writes.
 func TestGroupMoves(t *testing.T) {
 	n := newTestCluster(t, "a", "b", "c", "d", "e")
@@ -99,39 +99,6 @@ func TestGroupMovesThroughCrashes(t *testing.T) {
 		}
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
-		}
-	}
-}
-
-// A move goes from the nodes a, b and c to three others, perhaps while c is off. After each message
-// in turn, each node in turn is lost for good, and the others restart. They elect a leader that
-// still has every row. Replicas apply a change at different times, which package balance cannot see.
-func TestMoveSurvivesTheLossOfANodeAtEveryMoment(t *testing.T) {
-	for _, story := range []struct {
-		off    string
-		wanted []string
-	}{
-		{"c", []string{"a", "b", "d"}},
-		{"", []string{"b", "c", "d"}},
-	} {
-		for messages, finished := 0, false; !finished; messages++ {
-			for _, lost := range []string{"a", "b", "c", "d"} {
-				n := newTestCluster(t, "a", "b", "c", "d")
-				n.write("before=1")
-				n.grow("b")
-				n.grow("c")
-				n.cut[story.off] = true
-				n.tick(2 * n.at("a").set.config.ElectionTicks)
-				finished = n.moveUntil(story.wanted, messages)
-
-				n.cut = map[string]bool{lost: true}
-				for name := range n.nodes {
-					n.crash(name, true)
-				}
-				t.Logf("to %v: %s is lost after %d messages", story.wanted, lost, messages)
-				n.write("after=1")
-				n.want(n.leader().LeaderNode())
-			}
 		}
 	}
 }

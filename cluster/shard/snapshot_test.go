@@ -216,7 +216,7 @@ func TestRemovedReplicaIsRetired(t *testing.T) {
 			}
 			n.tick(3 * DefaultElectionTicks)
 		}
-		must(n.at("a").Remove(id))
+		n.remove(id)
 		n.tick(3)
 		n.write(fmt.Sprint("life=", life))
 		n.cut["b"] = false
@@ -316,7 +316,7 @@ func TestWipedDisk(t *testing.T) {
 	n.write("b=1")
 	n.join("c2")
 	n.grow("c2")
-	must(n.leader().Remove(id))
+	n.remove(id)
 	n.write("c=1")
 	n.tick(3)
 	n.want("a", "b", "c2")

@@ -27,6 +27,8 @@ type Peer struct {
 	Replica uint64
 	Node    string
 	Learner bool
+	// In a joint configuration, Incoming is only among the new voters, and Outgoing only among the old.
+	Incoming, Outgoing bool
 	// Match and Next are Raft's progress indexes. Active is true if the replica responded
 	// recently. Leader only.
 	Match, Next uint64
@@ -41,9 +43,11 @@ func (g *RaftGroup) Status() Status {
 		Group: g.id, Replica: g.Replica(), Role: g.role, Term: g.term, Leader: g.leader, LeaderNode: g.LeaderNode(),
 		Applied: g.applied, Changing: g.Changing(),
 	}
-	learners := g.conf.GetLearners()
 	for _, id := range slices.Sorted(maps.Keys(g.replicas)) {
-		st.Replicas = append(st.Replicas, Peer{Replica: id, Node: g.replicas[id], Learner: slices.Contains(learners, id)})
+		st.Replicas = append(st.Replicas, Peer{
+			Replica: id, Node: g.replicas[id], Learner: slices.Contains(g.conf.GetLearners(), id),
+			Incoming: g.incoming(id), Outgoing: slices.Contains(g.conf.GetLearnersNext(), id),
+		})
 	}
 	if g.role != Leading {
 		return st

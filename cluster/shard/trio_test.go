@@ -504,5 +504,5 @@ func TestActive(t *testing.T) {
 	if got := active(); !slices.Equal(got, []uint64{1, 2}) {
 		t.Errorf("active are %v without 3", got)
 	}
-	n.refused(one.g.Remove(2), ErrUnsafe)
+	n.refused(one.g.demote(2), ErrUnsafe)
 }

@@ -20,6 +20,7 @@ const (
 	brokenLink              // two nodes lose each other, and nothing else fails
 	leadersChange           // and no link fails, so every leader can know who is connected
 	lossDuringMove          // a node is lost while another is being replaced
+	newcomerStops           // while it replaces a dead node
 	drains                  // nodes drain, while others crash, join and go
 	repairDuringDrain       // a node dies during a long drain
 )
@@ -42,6 +43,9 @@ func (w *world) plan() {
 		return
 	case lossDuringMove:
 		w.planLossDuringMove()
+		return
+	case newcomerStops:
+		w.planNewcomerStops()
 		return
 	case repairDuringDrain:
 		w.planRepairDuringDrain()
