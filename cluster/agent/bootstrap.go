@@ -130,8 +130,6 @@ func (a *Agent) checkFormed() {
 		return
 	}
 	a.collector.gatherReports(func(reports status.Reports) {
-		a.forming = a.forming && slices.ContainsFunc(status.Of(a.View(), reports).Groups, func(g status.RaftGroup) bool {
-			return len(slices.DeleteFunc(g.Replicas, func(r status.Replica) bool { return r.Learner })) < control.Replicas
-		})
+		a.forming = a.forming && slices.ContainsFunc(status.Of(a.View(), reports).Groups, func(g status.RaftGroup) bool { return !g.Redundant() })
 	})
 }

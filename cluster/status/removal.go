@@ -39,7 +39,7 @@ func (rs Reports) CheckRemoval(v *control.View, m control.Member, force bool) er
 		for g := range v.Shards + 1 {
 			affected := slices.Contains(rs[m.Node].GetHolds(), g) || !slices.Equal(after[g], v.Of(g))
 			cannotMove := force && !rs.mostAnswer(voters[g], "")
-			if affected && (cannotMove || !rs.mostAnswer(nodesOf(v, after[g]), "")) {
+			if affected && (cannotMove || !rs.mostAnswer(placedOn(v, after[g]), "")) {
 				endangered = append(endangered, g)
 			}
 		}

@@ -15,18 +15,24 @@ func Report(self string, replicas *shard.Set) *controlpb.Report {
 	for _, g := range replicas.RaftGroups() {
 		st := g.Status()
 		r.Holds = append(r.Holds, st.Group)
-		if st.Role != shard.Leading {
+		if st.Role == shard.Leading {
+			r.Leads = append(r.Leads, groupLedBy(self, st))
+		} else {
 			r.Follows = append(r.Follows, configurationOf(st))
-			continue
 		}
-		led := &controlpb.RaftGroup{Group: st.Group, Term: st.Term, Leader: self}
-		for _, p := range st.Replicas {
-			led.Last = max(led.Last, p.Match)
-			led.Replicas = append(led.Replicas, &controlpb.Replica{Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Snapshotting, Match: p.Match})
-		}
-		r.Leads = append(r.Leads, led)
 	}
 	return r
+}
+
+func groupLedBy(leader string, st shard.Status) *controlpb.RaftGroup {
+	led := &controlpb.RaftGroup{Group: st.Group, Term: st.Term, Leader: leader}
+	for _, p := range st.Replicas {
+		led.Last = max(led.Last, p.Match)
+		led.Replicas = append(led.Replicas, &controlpb.Replica{
+			Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Snapshotting, Match: p.Match, Incoming: p.Incoming, Outgoing: p.Outgoing,
+		})
+	}
+	return led
 }
 
 func configurationOf(st shard.Status) *controlpb.Configuration {
@@ -34,6 +40,12 @@ func configurationOf(st shard.Status) *controlpb.Configuration {
 	for _, p := range st.Replicas {
 		if !p.Learner {
 			c.Voters = append(c.Voters, p.Node)
+		}
+		if p.Incoming {
+			c.Incoming = append(c.Incoming, p.Node)
+		}
+		if p.Outgoing {
+			c.Outgoing = append(c.Outgoing, p.Node)
 		}
 	}
 	return c
@@ -76,13 +88,7 @@ func (rs Reports) HoldsNothing(v *control.View, node string) bool {
 func UnderReplicated(v *control.View, report *controlpb.Report) (n int) {
 	for _, led := range report.GetLeads() {
 		g := groupOf(v, led.GetGroup(), led)
-		healthy := 0
-		for _, r := range g.Replicas {
-			if r.healthy() {
-				healthy++
-			}
-		}
-		if healthy < len(g.Wanted) {
+		if countFunc(g.Replicas, Replica.healthy) < len(g.Wanted) {
 			n++
 		}
 	}

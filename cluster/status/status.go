@@ -97,6 +97,10 @@ type Replica struct {
 	Active  bool   `json:"active"`
 	// Lag is how many log entries it is behind the leader.
 	Lag uint64 `json:"lag"`
+	// While a group swaps voters, it needs a majority of the old voters and of the new. An Incoming
+	// replica is only among the new, and an Outgoing replica only among the old.
+	Incoming bool `json:"incoming,omitempty"`
+	Outgoing bool `json:"outgoing,omitempty"`
 }
 
 // maxLag is how many entries a healthy replica may be behind under load.
@@ -145,7 +149,9 @@ func groupOf(v *control.View, id uint32, g *controlpb.RaftGroup) RaftGroup {
 		if g.GetLast() > r.GetMatch() {
 			lag = g.GetLast() - r.GetMatch()
 		}
-		st.Replicas = append(st.Replicas, Replica{Number: m.Number, Learner: r.GetLearner(), Active: r.GetActive(), Lag: lag})
+		st.Replicas = append(st.Replicas, Replica{
+			Number: m.Number, Learner: r.GetLearner(), Active: r.GetActive(), Lag: lag, Incoming: r.GetIncoming(), Outgoing: r.GetOutgoing(),
+		})
 	}
 	return st
 }
@@ -155,7 +161,7 @@ func (g RaftGroup) fullyReplicated() bool {
 		return false
 	}
 	for _, r := range g.Replicas {
-		if !r.healthy() || !slices.Contains(g.Wanted, r.Number) {
+		if !r.healthy() || r.Incoming || !slices.Contains(g.Wanted, r.Number) {
 			return false
 		}
 	}
@@ -176,7 +182,6 @@ func (s *Cluster) memberOf(m control.Member, report *controlpb.Report) Member {
 	}
 	lost, stopped, unknown := 0, 0, 0
 	for _, g := range s.Groups {
-		at := slices.IndexFunc(g.Replicas, func(r Replica) bool { return r.Number == m.Number })
 		switch {
 		case g.Leader == 0:
 			unknown++
@@ -184,26 +189,18 @@ func (s *Cluster) memberOf(m control.Member, report *controlpb.Report) Member {
 				st.Groups++
 			}
 			continue
-		case at < 0:
+		case !slices.ContainsFunc(g.Replicas, func(r Replica) bool { return r.Number == m.Number }):
 			continue
 		}
 		st.Groups++
 		if g.Leader == m.Number {
 			st.Leads++
 		}
-		voters, healthy := 0, 0
-		for i, r := range g.Replicas {
-			if !r.Learner {
-				voters++
-				if i != at && r.healthy() {
-					healthy++
-				}
-			}
-		}
+		healthyOther := func(r Replica) bool { return r.Number != m.Number && r.healthy() }
 		switch {
-		case healthy == 0:
+		case !slices.ContainsFunc(g.Replicas, healthyOther):
 			lost++
-		case healthy <= voters/2:
+		case !votersAmong(g.Replicas).hasMajority(healthyOther):
 			stopped++
 		}
 	}

@@ -139,15 +139,8 @@ func (s Cluster) replaced() (lost, successor uint16) {
 // hasLeader reports whether a group has a leader that can commit. A leader that has
 // lost its majority steps down only after some seconds.
 func hasLeader(s Cluster, g RaftGroup) bool {
-	voters, dead := 0, 0
-	for _, r := range g.Replicas {
-		if r.Learner {
-			continue
-		}
-		voters++
-		if slices.ContainsFunc(s.Members, func(m Member) bool { return m.Number == r.Number && !m.Answers }) {
-			dead++
-		}
+	mayAnswer := func(r Replica) bool {
+		return !slices.ContainsFunc(s.Members, func(m Member) bool { return m.Number == r.Number && !m.Answers })
 	}
-	return g.Leader != 0 && voters-dead > voters/2
+	return g.Leader != 0 && votersAmong(g.Replicas).hasMajority(mayAnswer)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // Majority says why a Raft group cannot elect a leader.
@@ -19,57 +20,63 @@ const (
 
 // voters returns the nodes that vote in each group, according to the replica that has come furthest.
 // During a move they differ from the nodes that hold the group, and from those that should. The view
-// stands in where no replica says, as a follower before release 0.8 does not.
-func (rs Reports) voters(v *control.View) map[uint32][]string {
-	voters, index := map[uint32][]string{}, map[uint32]uint64{}
+// stands in where no replica answers.
+func (rs Reports) voters(v *control.View) map[uint32]*electorate[string] {
+	voters, index := map[uint32]*electorate[string]{}, map[uint32]uint64{}
+	for id := range v.Shards + 1 {
+		voters[id] = placedOn(v, v.Of(id))
+	}
 	for id, led := range rs.latest() {
-		index[id] = led.GetLast()
-		for _, r := range led.GetReplicas() {
-			if !r.GetLearner() {
-				voters[id] = append(voters[id], r.GetNode())
-			}
-		}
+		voters[id], index[id] = votersOfLeader(led), led.GetLast()
 	}
 	for _, r := range rs {
 		for _, c := range r.GetFollows() {
 			if c.GetApplied() > index[c.GetGroup()] {
-				voters[c.GetGroup()], index[c.GetGroup()] = c.GetVoters(), c.GetApplied()
+				voters[c.GetGroup()], index[c.GetGroup()] = votersOfFollower(c), c.GetApplied()
 			}
-		}
-	}
-
-	for id := range v.Shards + 1 {
-		if len(voters[id]) == 0 {
-			voters[id] = nodesOf(v, v.Of(id))
 		}
 	}
 	return voters
 }
 
-func nodesOf(v *control.View, numbers []uint16) (nodes []string) {
+func votersOfLeader(led *controlpb.RaftGroup) *electorate[string] {
+	voters := &electorate[string]{}
+	for _, r := range led.GetReplicas() {
+		if !r.GetLearner() {
+			voters.add(r.GetNode(), r.GetIncoming(), r.GetOutgoing())
+		}
+	}
+	return voters
+}
+
+func votersOfFollower(c *controlpb.Configuration) *electorate[string] {
+	voters := &electorate[string]{}
+	for _, node := range c.GetVoters() {
+		voters.add(node, slices.Contains(c.GetIncoming(), node), slices.Contains(c.GetOutgoing(), node))
+	}
+	return voters
+}
+
+// placedOn returns the voters that a group has once it is on these members.
+func placedOn(v *control.View, numbers []uint16) *electorate[string] {
+	var nodes []string
 	for _, number := range numbers {
 		m, _ := v.Member(number)
 		nodes = append(nodes, m.Node)
 	}
-	return nodes
+	return &electorate[string]{nodes, nodes}
 }
 
-// mostAnswer reports whether most of the nodes sent a report. The one named except does not count.
-func (rs Reports) mostAnswer(nodes []string, except string) bool {
-	answering := 0
-	for _, node := range nodes {
-		if node != except && rs[node] != nil {
-			answering++
-		}
-	}
-	return answering > len(nodes)/2
+// mostAnswer reports whether a majority of the voters sent a report. The node named except does not count.
+func (rs Reports) mostAnswer(voters *electorate[string], except string) bool {
+	return voters.hasMajority(func(node string) bool { return node != except && rs[node] != nil })
 }
 
 // missingMajority returns why the voters cannot elect a leader, or "". Any data node that does not
 // answer may know newer voters, so a majority counts as removed only if all of them answer.
-func (rs Reports) missingMajority(v *control.View, voters []string) Majority {
+func (rs Reports) missingMajority(v *control.View, voters *electorate[string]) Majority {
 	silentDataNode := func(m control.Member) bool {
-		return rs[m.Node] == nil && (m.Has(control.RoleData) || slices.Contains(voters, m.Node))
+		return rs[m.Node] == nil && (m.Has(control.RoleData) || slices.Contains(voters.before, m.Node) || slices.Contains(voters.after, m.Node))
 	}
 	switch {
 	case rs.mostAnswer(voters, ""):

@@ -58,7 +58,7 @@ export interface RaftGroup {
   group: number;
   leader: number;
   wanted: number[] | null;
-  replicas: { number: number; learner: boolean; active: boolean; lag: number }[];
+  replicas: { number: number; learner: boolean; active: boolean; lag: number; incoming?: boolean; outgoing?: boolean }[];
 }
 
 export interface User {

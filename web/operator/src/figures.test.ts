@@ -32,11 +32,14 @@ test("a node that restarted or returned adds no rate", () => {
 
 test("a shard's state follows from its replicas and its placement", () => {
   const replicas = [1, 2, 3].map((number) => ({ number, learner: false, active: true, lag: 0 }));
+  const swapping = [replicas[0], replicas[1], { ...replicas[2], outgoing: true }, { ...replicas[2], number: 4, incoming: true }];
   for (const [change, reachable, want] of [
     [{}, [1, 2, 3], "healthy: leader,follower,follower"],
     [{ wanted: [1, 2, 4] }, [1, 2, 3, 4], "moving: leader,follower,arriving,leaving"],
     [{}, [1, 2], "degraded: leader,follower,unreachable"],
     [{}, [1], "unavailable: leader,unreachable,unreachable"],
+    [{ wanted: [1, 2, 4], replicas: swapping }, [1, 2], "degraded: leader,follower,unreachable,unreachable"],
+    [{ wanted: [1, 2, 4], replicas: swapping }, [1, 4], "unavailable: leader,unreachable,follower,unreachable"],
     [{ leader: 0, replicas: [] }, [1, 2], "unavailable: unknown,unknown,unreachable"],
   ] as const) {
     const shard = classify(Object.assign({ group: 1, leader: 1, wanted: [1, 2, 3], replicas }, change), new Set(reachable));

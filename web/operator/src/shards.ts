@@ -33,9 +33,12 @@ export function classify(group: RaftGroup, reachable: Set<number>): Shard {
 
   const has = (...states: ReplicaState[]): boolean => [...replicas.values()].some((state) => states.includes(state));
   const voters = group.replicas.filter((r) => !r.learner);
+  // While a group swaps voters, it needs a majority of the old voters and of the new.
+  const lists = [voters.filter((r) => !r.incoming), voters.filter((r) => !r.outgoing)];
+  const hasMajority = lists.every((list) => list.filter((r) => reachable.has(r.number)).length * 2 > list.length);
   let state: ShardState = "healthy";
   // A leader that has lost its majority steps down only after some seconds.
-  if (!group.leader || voters.filter((r) => reachable.has(r.number)).length * 2 <= voters.length) state = "unavailable";
+  if (!group.leader || !hasMajority) state = "unavailable";
   else if (has("behind", "unreachable")) state = "degraded";
   else if (has("arriving", "leaving")) state = "moving";
   return { number: group.group, state, replicas };

@@ -3255,10 +3255,13 @@ func (x *RaftGroup) GetReplicas() []*Replica {
 
 // Configuration is what a follower knows of its Raft group's voters.
 type Configuration struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
-	Applied       uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"` // index of the last log entry that it has applied
-	Voters        []string               `protobuf:"bytes,3,rep,name=voters,proto3" json:"voters,omitempty"`    // the UUIDs of their nodes
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Group   uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
+	Applied uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"` // index of the last log entry that it has applied
+	Voters  []string               `protobuf:"bytes,3,rep,name=voters,proto3" json:"voters,omitempty"`    // the UUIDs of their nodes
+	// During a swap, those of the voters that are only among the new ones, and only among the old ones.
+	Incoming      []string `protobuf:"bytes,4,rep,name=incoming,proto3" json:"incoming,omitempty"`
+	Outgoing      []string `protobuf:"bytes,5,rep,name=outgoing,proto3" json:"outgoing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3314,12 +3317,29 @@ func (x *Configuration) GetVoters() []string {
 	return nil
 }
 
+func (x *Configuration) GetIncoming() []string {
+	if x != nil {
+		return x.Incoming
+	}
+	return nil
+}
+
+func (x *Configuration) GetOutgoing() []string {
+	if x != nil {
+		return x.Outgoing
+	}
+	return nil
+}
+
 type Replica struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // UUID
-	Learner       bool                   `protobuf:"varint,2,opt,name=learner,proto3" json:"learner,omitempty"`
-	Active        bool                   `protobuf:"varint,3,opt,name=active,proto3" json:"active,omitempty"`
-	Match         uint64                 `protobuf:"varint,4,opt,name=match,proto3" json:"match,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Node    string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // UUID
+	Learner bool                   `protobuf:"varint,2,opt,name=learner,proto3" json:"learner,omitempty"`
+	Active  bool                   `protobuf:"varint,3,opt,name=active,proto3" json:"active,omitempty"`
+	Match   uint64                 `protobuf:"varint,4,opt,name=match,proto3" json:"match,omitempty"`
+	// During a swap, it is only among the new voters, or only among the old ones.
+	Incoming      bool `protobuf:"varint,5,opt,name=incoming,proto3" json:"incoming,omitempty"`
+	Outgoing      bool `protobuf:"varint,6,opt,name=outgoing,proto3" json:"outgoing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3380,6 +3400,20 @@ func (x *Replica) GetMatch() uint64 {
 		return x.Match
 	}
 	return 0
+}
+
+func (x *Replica) GetIncoming() bool {
+	if x != nil {
+		return x.Incoming
+	}
+	return false
+}
+
+func (x *Replica) GetOutgoing() bool {
+	if x != nil {
+		return x.Outgoing
+	}
+	return false
 }
 
 var File_rookery_control_v1_control_proto protoreflect.FileDescriptor
@@ -3650,16 +3684,20 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\tR\x06leader\x12\x12\n" +
 	"\x04last\x18\x04 \x01(\x04R\x04last\x127\n" +
-	"\breplicas\x18\x05 \x03(\v2\x1b.rookery.control.v1.ReplicaR\breplicas\"W\n" +
+	"\breplicas\x18\x05 \x03(\v2\x1b.rookery.control.v1.ReplicaR\breplicas\"\x8f\x01\n" +
 	"\rConfiguration\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
-	"\x06voters\x18\x03 \x03(\tR\x06voters\"e\n" +
+	"\x06voters\x18\x03 \x03(\tR\x06voters\x12\x1a\n" +
+	"\bincoming\x18\x04 \x03(\tR\bincoming\x12\x1a\n" +
+	"\boutgoing\x18\x05 \x03(\tR\boutgoing\"\x9d\x01\n" +
 	"\aReplica\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\alearner\x18\x02 \x01(\bR\alearner\x12\x16\n" +
 	"\x06active\x18\x03 \x01(\bR\x06active\x12\x14\n" +
-	"\x05match\x18\x04 \x01(\x04R\x05match*`\n" +
+	"\x05match\x18\x04 \x01(\x04R\x05match\x12\x1a\n" +
+	"\bincoming\x18\x05 \x01(\bR\bincoming\x12\x1a\n" +
+	"\boutgoing\x18\x06 \x01(\bR\boutgoing*`\n" +
 	"\vMemberState\x12\x15\n" +
 	"\x11MEMBER_STATE_NONE\x10\x00\x12\v\n" +
 	"\aJOINING\x10\x01\x12\t\n" +
