@@ -36,9 +36,6 @@ func (c *liveConfig) statesAcceptRate() bool {
 	if c.applied[name] != "" || c.Conns.AcceptRate != 0 && c.Conns.AcceptRate != limits.AcceptRate {
 		return true
 	}
-	if old := c.Conns.Newcomers; old != 0 && old != limits.AcceptRate { //nolint:staticcheck // programs still set it
-		return true
-	}
 	return c.Settings != nil && slices.ContainsFunc(c.Settings.List(nil), func(s admin.Setting) bool {
 		return s.Name == name && s.Source != "default"
 	})

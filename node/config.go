@@ -50,8 +50,6 @@ type Config struct {
 	PublicURL string
 	// Origins may call the REST API from a browser; "*" allows all.
 	Origins []string
-	// Deprecated: OnLoop is ignored.
-	OnLoop func()
 	// Connections is the maximum number of connections; 0 means no limit.
 	Connections int
 	// Conns holds the limits per connection and address, and the trusted proxies.
@@ -139,10 +137,8 @@ type Config struct {
 	// Login limits registrations and logins, per address and per user.
 	Login   Rate
 	Session SessionConfig
-	// Deprecated: StandIns is ignored. `rookery bench` starts its own node for simulated sockets.
-	StandIns bool
-	Version  string
-	Log      *slog.Logger
+	Version string
+	Log     *slog.Logger
 	// Settings lets the admin API list and change the cluster's settings; see settings.Of. The
 	// node obeys them without it too.
 	Settings SettingTable

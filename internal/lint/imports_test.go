@@ -37,7 +37,6 @@ var directions = []direction{
 	{"e2e/costs", []string{"..."}, "these tests count the work of a node's parts in their own process"},
 	{"e2e/formats", []string{"..."}, "these tests open released data in their own process"},
 	{"e2e/library", []string{"..."}, "these tests run the C library's Go side and a node in their own process"},
-	{"e2e/compat", []string{"..."}, "these tests compile against the released Go API"},
 	{"e2e", nil, "end-to-end tests see only what a third-party client sees"},
 	{"examples", nil, "examples are clients without any code of ours"},
 }

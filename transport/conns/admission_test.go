@@ -148,14 +148,3 @@ func TestIsHandshake(t *testing.T) {
 		}
 	}
 }
-
-func TestDeprecatedFieldsStillApply(t *testing.T) {
-	old, current := DefaultConfig(), DefaultConfig()
-	old.Fruitless, old.Newcomers = 3, 4
-	current.FailedAttempts, current.AcceptRate = 3, 4
-	for _, c := range []Config{old, current, {Fruitless: 3, Newcomers: 4}} {
-		if c = c.withDefaults(); c.FailedAttempts != 3 || c.AcceptRate != 4 {
-			t.Errorf("FailedAttempts %d, AcceptRate %d", c.FailedAttempts, c.AcceptRate)
-		}
-	}
-}

@@ -59,11 +59,6 @@ type Config struct {
 	Clock   func() time.Time
 	Log     *slog.Logger
 	Metrics *Metrics
-
-	// Deprecated: use FailedAttempts.
-	Fruitless int
-	// Deprecated: use AcceptRate.
-	Newcomers int
 }
 
 // DefaultConfig returns the numeric defaults.
@@ -96,7 +91,6 @@ func (c Config) withDefaults() Config {
 			*d.field = d.value
 		}
 	}
-	c.applyDeprecated()
 	if c.Greeting == 0 {
 		c.Greeting = min(limits.Greeting, c.Message)
 	}

@@ -26,9 +26,6 @@ type Config struct {
 	RoundBytes int
 	Round      time.Duration
 	Clock      func() time.Time // time.Now
-
-	// Deprecated: OnHelper is ignored.
-	OnHelper func()
 }
 
 func (c Config) withDefaults() Config {
