@@ -39,12 +39,12 @@ func TestClusterReplaces(t *testing.T) {
 	d.talkOn()
 	dead.kill()
 	began := time.Now()
-	witness.awaitAlerts(map[string]float64{"members_silent": 1})
+	witness.awaitAlerts(map[string]float64{"members_unreachable": 1})
 	d.awaitStatus(witness, "the dead node is replaced", func(st clusterStatus) bool {
 		return st.FullyReplicated && st.state(id) == "lost" && !st.holds(id)
 	})
 	t.Logf("replaced %v after the kill", time.Since(began).Round(time.Millisecond))
-	witness.awaitAlerts(map[string]float64{"members_silent": 1, `members{state="lost"}`: 1, "groups_short": 0, "shards_unled": 0})
+	witness.awaitAlerts(map[string]float64{"members_unreachable": 1, `members{state="lost"}`: 1, "groups_under_replicated": 0, "shards_leaderless": 0})
 	d.judge("replaced")
 
 	// Two of four nodes are down now, so a shard that was not really re-replicated would stall.
@@ -52,9 +52,9 @@ func TestClusterReplaces(t *testing.T) {
 	d.talkOn()
 	d.acceptedEverywhere(every, witness)
 	d.awaitStatus(witness, "the paused node is marked lost", func(st clusterStatus) bool { return st.state(other) == "lost" })
-	witness.awaitAlerts(map[string]float64{"members_silent": 2, `members{state="lost"}`: 2, "shards_unled": 0})
+	witness.awaitAlerts(map[string]float64{"members_unreachable": 2, `members{state="lost"}`: 2, "shards_leaderless": 0})
 	eventually(t, "groups are short of replicas", func() error {
-		if n, err := witness.measure("rookery_cluster_groups_short"); err != nil || n == 0 {
+		if n, err := witness.measure("rookery_cluster_groups_under_replicated"); err != nil || n == 0 {
 			return fmt.Errorf("%v are under-replicated, %w", n, err)
 		}
 		return nil
@@ -68,7 +68,7 @@ func TestClusterReplaces(t *testing.T) {
 		return st.FullyReplicated && st.state(id) == "ready" && st.holds(id) && st.state(other) == "ready" && st.holds(other)
 	})
 	d.acceptedEverywhere(every, dead)
-	witness.awaitAlerts(map[string]float64{"members_silent": 0, `members{state="lost"}`: 0, "groups_short": 0, "shards_unled": 0})
+	witness.awaitAlerts(map[string]float64{"members_unreachable": 0, `members{state="lost"}`: 0, "groups_under_replicated": 0, "shards_leaderless": 0})
 	d.settle()
 	stop()
 	d.judgeAtRest()

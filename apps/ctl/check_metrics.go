@@ -19,7 +19,7 @@ const steadyLooks = 10
 var errNoAnswer = errors.New("no node answers")
 
 // checkMetrics is `status --check --metrics`, for a caller that cannot reach an admin address,
-// such as the Helm chart's hook. It reads only what older versions serve too.
+// such as the Helm chart's hook.
 func (c *call) checkMetrics(ctx context.Context) error {
 	if _, _, err := net.SplitHostPort(c.metrics); err != nil || strings.Contains(c.metrics, "/") {
 		return fmt.Errorf("%w: --metrics takes host:port", ErrUsage)
@@ -103,9 +103,9 @@ func lookAtNode(ctx context.Context, address string) error {
 	}
 	has := func(line string) bool { return strings.Contains("\n"+string(text), "\n"+line) }
 	switch {
-	case !has("rookery_cluster_groups_short 0\n"): // also absent while the node's loop is stalled
+	case !has("rookery_cluster_groups_under_replicated 0\n"): // also absent while the node's loop is stalled
 		return fmt.Errorf("the node at %s leads Raft groups that lack a replica; start the node that is down", address)
-	case has("rookery_cluster_node_problems ") && !has("rookery_cluster_node_problems 0\n"):
+	case !has("rookery_cluster_node_problems 0\n"):
 		return fmt.Errorf("the node at %s has a problem, which `rookery ctl status` names", address)
 	}
 	return nil

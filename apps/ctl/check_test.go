@@ -61,12 +61,12 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// The chart's hook must judge older nodes too, which do not count their problems.
+// The chart's hook passes only a node that reports no missing replica and no problem.
 func TestCheckMetrics(t *testing.T) {
-	const short = "rookery_cluster_groups_short "
+	const short = "rookery_cluster_groups_under_replicated "
 	for metrics, ok := range map[string]bool{
-		short + "0\n": true, short + "0\nrookery_cluster_node_problems 0\n": true,
-		short + "3\n": false, short + "0\nrookery_cluster_node_problems 1\n": false, "": false,
+		short + "0\n": false, short + "0\nrookery_cluster_node_problems 0\n": true,
+		short + "3\nrookery_cluster_node_problems 0\n": false, short + "0\nrookery_cluster_node_problems 1\n": false, "": false,
 	} {
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, metrics) }))
 		check := func() error {

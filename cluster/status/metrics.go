@@ -27,10 +27,12 @@ type Source struct {
 
 // Collector exports the rookery_cluster_* gauges.
 type Collector struct {
-	source                        Source
-	members, certExpiry, problems *prometheus.Desc
-	// Each alert gauge has its current name and its older one.
-	unreachable, leaderless, underReplicated [2]*prometheus.Desc
+	source                                   Source
+	members, certExpiry, problems            *prometheus.Desc
+	unreachable, leaderless, underReplicated *prometheus.Desc
+	// short repeats underReplicated for the Helm hook of release 0.8, which must pass before
+	// `helm upgrade` takes a cluster back to that release.
+	short *prometheus.Desc
 }
 
 // NewCollector returns a Collector for the caller to register.
@@ -38,17 +40,15 @@ func NewCollector(s Source) *Collector {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(prometheus.BuildFQName("rookery", "cluster", name), help, labels, nil)
 	}
-	alert := func(name, oldName, help string) [2]*prometheus.Desc {
-		return [2]*prometheus.Desc{desc(name, help), desc(oldName, "Deprecated name of rookery_cluster_"+name+".")}
-	}
 	return &Collector{
 		source:          s,
 		members:         desc("members", "Members of the cluster known to this node, by state: joining, ready, leaving or lost.", "state"),
 		certExpiry:      desc("certificate_expires_timestamp_seconds", "When this node's certificate (node-cert) expires. Absent without a certificate."),
 		problems:        desc("node_problems", "Problems of this node that need the operator; `rookery ctl status` names them."),
-		unreachable:     alert("members_unreachable", "members_silent", "Other members from which this node receives no heartbeats."),
-		leaderless:      alert("shards_leaderless", "shards_unled", "Shards with no leader known to this node. It refuses requests for their users."),
-		underReplicated: alert("groups_under_replicated", "groups_short", "Raft groups led by this node that have too few healthy replicas."),
+		unreachable:     desc("members_unreachable", "Other members from which this node receives no heartbeats."),
+		leaderless:      desc("shards_leaderless", "Shards with no leader known to this node. It refuses requests for their users."),
+		underReplicated: desc("groups_under_replicated", "Raft groups led by this node that have too few healthy replicas."),
+		short:           desc("groups_short", "Only for the Helm chart's check, when you go back to release 0.8. Use rookery_cluster_groups_under_replicated."),
 	}
 }
 
@@ -57,11 +57,10 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.members
 	ch <- c.certExpiry
 	ch <- c.problems
-	for i := range c.unreachable {
-		ch <- c.unreachable[i]
-		ch <- c.leaderless[i]
-		ch <- c.underReplicated[i]
-	}
+	ch <- c.unreachable
+	ch <- c.leaderless
+	ch <- c.underReplicated
+	ch <- c.short
 }
 
 // Collect implements prometheus.Collector. It omits the alert gauges if the loop
@@ -91,11 +90,10 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	select {
 	case n := <-counted:
 		emit(c.problems, n.Problems)
-		for i := range c.unreachable {
-			emit(c.unreachable[i], n.Unreachable)
-			emit(c.leaderless[i], n.Leaderless)
-			emit(c.underReplicated[i], n.UnderReplicated)
-		}
+		emit(c.unreachable, n.Unreachable)
+		emit(c.leaderless, n.Leaderless)
+		emit(c.underReplicated, n.UnderReplicated)
+		emit(c.short, n.UnderReplicated)
 	case <-time.After(countTimeout):
 	}
 }

@@ -25,8 +25,8 @@ import (
 	"github.com/rookery-im/rookery/node/settings"
 )
 
-// Dashboards and alerts select by metric name and label value, so everything
-// that db1db47 exported must stay.
+// Dashboards and alerts select by metric name and label value, so no type or label
+// may change by accident. make api-check compares only the names.
 func TestReleasedMetricsAreExported(t *testing.T) {
 	released := linesOf(t, "testdata/released-metrics.txt")
 	exported, _ := exportedMetrics(t)
@@ -124,7 +124,7 @@ func scrape(t *testing.T, socket string) string {
 		if text, err = io.ReadAll(answer.Body); err != nil {
 			t.Fatal(err)
 		}
-		return strings.Contains(string(text), "\nrookery_cluster_shards_unled 0\n")
+		return strings.Contains(string(text), "\nrookery_cluster_shards_leaderless 0\n")
 	})
 	return string(text)
 }

@@ -97,7 +97,6 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		Faults: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Name: "faults_total", Help: "Errors sent to clients, by code."}, []string{"code"}),
 	}
-	counter("redelivery_waits_total", "Deprecated, and always 0.")
 	register(m.Subscriptions, m.Feeds, m.Sessions, m.Hibernated, m.Faults, m.AbandonedAcks, m.MailboxDepth)
 	return m
 }
