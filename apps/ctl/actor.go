@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,19 +20,11 @@ import (
 func (c *call) actor(ctx context.Context, words []string) error {
 	switch {
 	case len(words) == 1 && words[0] == "top":
-		return explainOldNode(c.actorTop(ctx))
+		return c.actorTop(ctx)
 	case len(words) == 2 && words[0] == "show":
-		return explainOldNode(c.actorShow(ctx, words[1]))
+		return c.actorShow(ctx, words[1])
 	}
 	return fmt.Errorf("%w: use actor top or actor show ID", ErrUsage)
-}
-
-// explainOldNode replaces the error of a node that lacks a route.
-func explainOldNode(err error) error {
-	if r, ok := errors.AsType[*responseError](err); ok && r.message == "404 page not found" {
-		return fmt.Errorf("the node at %s is too old for this command; upgrade it, or ask another node", r.admin)
-	}
-	return err
 }
 
 // idSegment writes an id for a path. The prefix keeps "." and ".." from being resolved.

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,23 +18,18 @@ const apiKeysPath = "/v1/api-keys"
 
 // apiKey runs `api-key` with the words that follow it.
 func (c *call) apiKey(ctx context.Context, words []string) error {
-	var err error
 	switch {
 	case len(words) == 1 && words[0] == "create":
-		err = c.createAPIKey(ctx, "")
+		return c.createAPIKey(ctx, "")
 	case len(words) == 2 && words[0] == "create":
-		err = c.createAPIKey(ctx, words[1])
+		return c.createAPIKey(ctx, words[1])
 	case len(words) == 1 && words[0] == "list":
-		err = c.listAPIKeys(ctx)
+		return c.listAPIKeys(ctx)
 	case len(words) == 2 && words[0] == "revoke":
-		err = c.revokeAPIKey(ctx, plaintext.Trim(words[1]))
+		return c.revokeAPIKey(ctx, plaintext.Trim(words[1]))
 	default:
 		return fmt.Errorf("%w: use api-key create [NAME], api-key list or api-key revoke ID", ErrUsage)
 	}
-	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
-		return fmt.Errorf("the node at %s runs a version without API keys: upgrade every node, then run `rookery ctl upgrade finalize`", c.admin)
-	}
-	return err
 }
 
 // createAPIKey prints only the key, so that a script can capture it.

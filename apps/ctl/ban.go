@@ -16,17 +16,13 @@ func (c *call) banUntil(ctx context.Context, id, path string) error {
 	if d, err := settings.Duration(until); err == nil {
 		until = time.Now().Add(d).UTC().Format(time.RFC3339Nano)
 	}
-	if err := c.askUsers(ctx, http.MethodPut, path+"/ban", map[string]string{"until": until}, nil); err != nil {
+	if err := c.send(ctx, http.MethodPut, path+"/ban", map[string]string{"until": until}, nil); err != nil {
 		return err
 	}
 
-	// An older node ignores the body.
 	var u admin.UserDetails
-	if err := c.askUsers(ctx, http.MethodGet, path, nil, &u); err != nil {
+	if err := c.send(ctx, http.MethodGet, path, nil, &u); err != nil {
 		return fmt.Errorf("user %s is banned, but the end of the ban could not be read: %w", id, err)
-	}
-	if u.Banned && u.BannedUntil.IsZero() {
-		return fmt.Errorf("user %s is banned without an end, because the node at %s runs an older version: upgrade it, or use `user unban`", id, c.admin)
 	}
 
 	if c.json {

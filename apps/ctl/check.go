@@ -110,8 +110,7 @@ func (p *catchUp) look(s status.Cluster) error {
 			if first {
 				goal, waiting = g.Last, true
 			}
-			// An older node does not give Last, so there a replica must be seen without lag.
-			if waiting && r.Lag > 0 && (g.Last == 0 || g.Last < goal+r.Lag) {
+			if waiting && r.Lag > 0 && g.Last < goal+r.Lag {
 				missing[replica{g.Group, r.Number}] = goal
 				err = undecided{fmt.Errorf("node %d is still catching up", r.Number)}
 			}

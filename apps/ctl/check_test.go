@@ -41,7 +41,6 @@ func TestCheck(t *testing.T) {
 		{"busy", "0s", []status.Cluster{threeNodes(100, 5), threeNodes(200, 5)}, ""},
 		{"a leader hands over", "0s", []status.Cluster{handover, threeNodes(100, 0)}, ""},
 		{"behind", "0s", []status.Cluster{threeNodes(900, 800), threeNodes(950, 700)}, "node 3 is still catching up"},
-		{"behind, by an older node", "0s", []status.Cluster{threeNodes(0, 800)}, "node 3 is still catching up"},
 		{"just stopped", "0s", []status.Cluster{threeNodes(100, 0), stopped}, "unreachable"},
 		{"returns", "1m", []status.Cluster{stopped, stopped, threeNodes(100, 50), threeNodes(100, 0)}, ""},
 		{"never answers", "20ms", nil, "HTTP 503"},

@@ -34,7 +34,9 @@ func newFake(t *testing.T, statuses ...status.Cluster) *fake {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		if err := json.NewEncoder(w).Encode(f.statuses[0]); err != nil {
+		s := f.statuses[0]
+		s.OK = s.Healthy()
+		if err := json.NewEncoder(w).Encode(s); err != nil {
 			t.Error(err)
 		}
 		f.statuses = f.statuses[min(1, len(f.statuses)-1):]

@@ -24,7 +24,7 @@ func (c *call) awaitSafeStop(ctx context.Context) error {
 		case err != nil:
 			failures++
 		case s.Self == 0:
-			return errors.New("the node is not drained: it has not joined, or is too old for --when-safe. Use `rookery ctl status --check`")
+			return errors.New("the node is not drained: it has not joined a cluster. Use `rookery ctl status --check`")
 		case groups == 0:
 			return nil
 		default:
@@ -69,7 +69,7 @@ func (c *call) reportDrain(ctx context.Context) (stop func()) {
 			}
 			var left drainLeft
 			if err := c.ask(ctx, http.MethodGet, "/v1/drain", &left); err != nil || left.Sessions == 0 {
-				continue // an older node lacks this call, and the drain reports its own failure
+				continue // the drain reports its own failure
 			}
 			line := drainProgress(left.Sessions, last.Sessions-left.Sessions, time.Since(lastAt))
 			if left.Waiting != "" {

@@ -21,11 +21,7 @@ func (c *call) deleteGroup(ctx context.Context, id string) error {
 		}
 	}
 
-	err := c.send(ctx, http.MethodDelete, "/v1/groups/"+id, nil, nil)
-	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
-		return fmt.Errorf("the node at %s runs a version that cannot delete groups: upgrade it, or name an upgraded node with --admin", c.admin)
-	}
-	if err != nil {
+	if err := c.send(ctx, http.MethodDelete, "/v1/groups/"+id, nil, nil); err != nil {
 		return err
 	}
 

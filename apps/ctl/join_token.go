@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -34,9 +33,6 @@ func (c *call) joinToken(ctx context.Context, words []string) error {
 	var created enroll.CreatedToken
 	if err := c.ask(ctx, http.MethodPost, "/v1/join-tokens?"+query.Encode(), &created); err != nil {
 		return err
-	}
-	if created.Role != query.Get("role") { // nobody has seen the token, so it can stay valid
-		return errors.New("this node runs a version that has no tokens for one role; upgrade the cluster first")
 	}
 	if c.json {
 		return c.print(created)

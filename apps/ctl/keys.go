@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,23 +13,18 @@ import (
 
 // key runs `key` with the words that follow it.
 func (c *call) key(ctx context.Context, words []string) error {
-	var err error
 	switch {
 	case len(words) == 0:
 		return c.ask(ctx, http.MethodPost, "/v1/keys", nil)
 	case len(words) == 1 && words[0] == "list":
-		err = c.listKeys(ctx)
+		return c.listKeys(ctx)
 	case len(words) == 1 && words[0] == "rotate":
-		err = c.rotateKey(ctx)
+		return c.rotateKey(ctx)
 	case len(words) == 2 && words[0] == "retire" && words[1] != "":
-		err = c.retireKey(ctx, words[1])
+		return c.retireKey(ctx, words[1])
 	default:
 		return fmt.Errorf("%w: use key list, key rotate or key retire ID", ErrUsage)
 	}
-	if r := (*responseError)(nil); errors.As(err, &r) && r.status == http.StatusMethodNotAllowed {
-		return fmt.Errorf("the node at %s runs a version that cannot list or retire keys: upgrade it, or rotate with `rookery ctl key`", c.admin)
-	}
-	return err
 }
 
 func (c *call) listKeys(ctx context.Context) error {
@@ -51,9 +45,6 @@ func (c *call) listKeys(ctx context.Context) error {
 }
 
 func (c *call) rotateKey(ctx context.Context) error {
-	if err := c.canListKeys(ctx); err != nil {
-		return err
-	}
 	if err := c.ask(ctx, http.MethodPost, "/v1/keys", nil); err != nil {
 		return err
 	}
@@ -61,9 +52,6 @@ func (c *call) rotateKey(ctx context.Context) error {
 }
 
 func (c *call) retireKey(ctx context.Context, id string) error {
-	if err := c.canListKeys(ctx); err != nil {
-		return err
-	}
 	if err := c.ask(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(id), nil); err != nil {
 		return err
 	}
@@ -72,9 +60,4 @@ func (c *call) retireKey(ctx context.Context, id string) error {
 	}
 	fmt.Fprintf(c.out, "Key %s is retired: its tokens are refused, and all clients reconnect.\n", id)
 	return nil
-}
-
-// canListKeys fails on a node that is too old, before a command changes anything there.
-func (c *call) canListKeys(ctx context.Context) error {
-	return c.ask(ctx, http.MethodGet, "/v1/keys", nil)
 }

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -57,9 +56,6 @@ func (c *call) showWhatStays(ctx context.Context) {
 
 // printTakedowns runs `rookery ctl media taken-down`.
 func (c *call) printTakedowns(ctx context.Context) error {
-	if err := c.checkTakedowns(ctx); err != nil {
-		return err
-	}
 	var list takedown.List
 	if err := c.ask(ctx, http.MethodGet, "/v1/takedowns", &list); err != nil {
 		return err
@@ -72,9 +68,6 @@ func (c *call) deleteMedia(ctx context.Context, id string) error {
 	if err := ident.CheckMediaID(id); err != nil {
 		return fmt.Errorf("%w: the id %w", ErrUsage, err)
 	}
-	if err := c.checkTakedowns(ctx); err != nil {
-		return err
-	}
 	if err := c.send(ctx, http.MethodDelete, "/v1/media/"+id, nil, nil); err != nil {
 		return err
 	}
@@ -84,14 +77,4 @@ func (c *call) deleteMedia(ctx context.Context, id string) error {
 	}
 	fmt.Fprintf(c.out, "file %s was taken down; a cache may serve its signed links for up to two hours\n", id)
 	return nil
-}
-
-// checkTakedowns refuses a node without the route, which would delete an account and keep its
-// uploads. A node with the route responds to a GET with 405.
-func (c *call) checkTakedowns(ctx context.Context) error {
-	err := c.send(ctx, http.MethodGet, "/v1/media/any", nil, nil)
-	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
-		return fmt.Errorf("the node at %s runs a version that cannot delete files: upgrade the cluster", c.admin)
-	}
-	return nil // the call that follows reports any other error
 }

@@ -19,7 +19,7 @@ func (c *call) purgeUser(ctx context.Context, id, path string) error {
 		}
 	}
 	var p admin.Purge
-	if err := c.askUsers(ctx, http.MethodPost, path, nil, &p); err != nil {
+	if err := c.send(ctx, http.MethodPost, path, nil, &p); err != nil {
 		return err
 	}
 	if !c.json {
@@ -34,7 +34,7 @@ func (c *call) purgeUser(ctx context.Context, id, path string) error {
 			return ctx.Err()
 		}
 		was := p.Removed
-		lastErr = c.askUsers(ctx, http.MethodGet, path, nil, &p) // the purge outlasts a restart of the node
+		lastErr = c.send(ctx, http.MethodGet, path, nil, &p) // the purge outlasts a restart of the node
 		if !c.json && p.Removed != was && p.State != admin.PurgeDone {
 			fmt.Fprintf(c.out, "%d removed so far\n", p.Removed)
 		}

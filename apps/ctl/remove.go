@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
@@ -108,11 +107,7 @@ func (c *call) followRemoval(ctx context.Context, out agent.Removal) error {
 // cancelRemoval makes a leaving node a member like any other again.
 func (c *call) cancelRemoval(ctx context.Context, name string) error {
 	var out agent.Removal
-	err := c.ask(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/cancel-removal", &out)
-	if r, ok := errors.AsType[*responseError](err); ok && strings.HasPrefix(r.message, "404 page") {
-		return fmt.Errorf("the node at %s runs a version that cannot cancel a removal", c.admin)
-	}
-	if err != nil {
+	if err := c.ask(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/cancel-removal", &out); err != nil {
 		return err
 	}
 	if c.json {

@@ -19,21 +19,16 @@ const settingsPath = "/v1/settings"
 
 // setting runs `setting` with the words that follow it.
 func (c *call) setting(ctx context.Context, words []string) error {
-	var err error
 	switch named := len(words) > 1 && strings.Trim(plaintext.Trim(words[1]), "./") != ""; {
 	case len(words) == 1 && words[0] == "list":
-		err = c.listSettings(ctx)
+		return c.listSettings(ctx)
 	case named && len(words) > 2 && words[0] == "set": // a list or "30 days" may come in several words
-		err = c.changeSetting(ctx, http.MethodPut, words[1], map[string]string{"value": strings.Join(words[2:], " ")})
+		return c.changeSetting(ctx, http.MethodPut, words[1], map[string]string{"value": strings.Join(words[2:], " ")})
 	case named && len(words) == 2 && words[0] == "unset":
-		err = c.changeSetting(ctx, http.MethodDelete, words[1], nil)
+		return c.changeSetting(ctx, http.MethodDelete, words[1], nil)
 	default:
 		return fmt.Errorf("%w: use setting list, setting set NAME VALUE or setting unset NAME", ErrUsage)
 	}
-	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
-		return fmt.Errorf("the node at %s runs a version without settings for the whole cluster: upgrade every node, then run `rookery ctl upgrade finalize`", c.admin)
-	}
-	return err
 }
 
 func (c *call) listSettings(ctx context.Context) error {

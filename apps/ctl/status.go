@@ -9,19 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/status"
 )
 
 // fetchStatus asks the node for the cluster's status.
 func (c *call) fetchStatus(ctx context.Context) (s status.Cluster, err error) {
 	err = c.ask(ctx, http.MethodGet, "/v1/status", &s)
-	for i, m := range s.Members {
-		if !m.Answers && m.State == control.Ready.String() { // as an older node reports it
-			s.Members[i].State = status.Unreachable
-		}
-	}
-	s.OK = err == nil && s.Healthy() // an older node does not say
 	return s, err
 }
 

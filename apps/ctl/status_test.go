@@ -39,13 +39,13 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-// The verdict comes first, and a dead node is not shown as ready even if an older node says so.
+// The verdict comes first, and a dead node is shown with its addresses.
 func TestStatusOfAnOutage(t *testing.T) {
 	s := status.Cluster{Shards: 1, Groups: []status.RaftGroup{{Group: 0}, {Group: 1}}, Members: []status.Member{
-		{Number: 2, State: "ready", Gossip: "10.0.0.2:7946", Peer: "10.0.0.2:7947", Clients: "ws://10.0.0.2:8080/v1/ws"},
+		{Number: 2, State: status.Unreachable, Gossip: "10.0.0.2:7946", Peer: "10.0.0.2:7947", Clients: "ws://10.0.0.2:8080/v1/ws"},
 	}}
 	text, err := newFake(t, s).call(t, "status")
-	if err != nil || !strings.HasPrefix(text, "UNAVAILABLE") || strings.Contains(text, "ready") || !strings.Contains(text, "10.0.0.2:7946  10.0.0.2:7947  ws://") {
+	if err != nil || !strings.HasPrefix(text, "UNAVAILABLE") || !strings.Contains(text, status.Unreachable) || !strings.Contains(text, "10.0.0.2:7946  10.0.0.2:7947  ws://") {
 		t.Errorf("got %v:\n%s", err, text)
 	}
 }

@@ -33,7 +33,7 @@ func (c *call) trace(ctx context.Context, words []string) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return explainOldNode(c.refusal(response))
+		return c.refusal(response)
 	}
 	return c.followTrace(ctx, response.Body)
 }

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,11 +12,7 @@ import (
 // upgrade runs `upgrade status` or `upgrade finalize`. Both routes respond with a status.
 func (c *call) upgrade(ctx context.Context, method, path string) error {
 	var s upgrade.Status
-	err := c.ask(ctx, method, path, &s)
-	if r := (*responseError)(nil); errors.As(err, &r) && r.status == http.StatusNotFound {
-		return fmt.Errorf("the node at %s runs a version without feature levels: upgrade it, or name an upgraded node with --admin", c.admin)
-	}
-	switch {
+	switch err := c.ask(ctx, method, path, &s); {
 	case err != nil:
 		return err
 	case c.json:

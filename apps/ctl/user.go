@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -81,12 +80,9 @@ func (c *call) user(ctx context.Context, words []string) error {
 		body = map[string]string{"new": password}
 	}
 	if c.media {
-		if err := c.checkTakedowns(ctx); err != nil {
-			return err
-		}
 		change.path, change.result, c.http.Timeout = "?media=true", "was deleted, with its uploads", c.wait
 	}
-	if err := c.askUsers(ctx, change.method, path+change.path, body, nil); err != nil {
+	if err := c.send(ctx, change.method, path+change.path, body, nil); err != nil {
 		return err
 	}
 	if c.media {
@@ -99,20 +95,11 @@ func (c *call) user(ctx context.Context, words []string) error {
 	return nil
 }
 
-// askUsers tells an unknown user from a node that lacks the route.
-func (c *call) askUsers(ctx context.Context, method, path string, body, answer any) error {
-	err := c.send(ctx, method, path, body, answer)
-	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
-		return fmt.Errorf("the node at %s runs a version that cannot manage users: upgrade it, or name an upgraded node with --admin", c.admin)
-	}
-	return err
-}
-
 func (c *call) listUsers(ctx context.Context) error {
 	users := []admin.User{}
 	for page := (admin.UserPage{}); !page.End; {
 		path := fmt.Sprintf("/v1/users?limit=%d&after=%s", admin.UserPageMax, url.QueryEscape(page.Next))
-		if err := c.askUsers(ctx, http.MethodGet, path, nil, &page); err != nil {
+		if err := c.send(ctx, http.MethodGet, path, nil, &page); err != nil {
 			return err
 		}
 		users = append(users, page.Users...)
@@ -134,7 +121,7 @@ func (c *call) listUsers(ctx context.Context) error {
 
 func (c *call) showUser(ctx context.Context, path string) error {
 	var u admin.UserDetails
-	if err := c.askUsers(ctx, http.MethodGet, path, nil, &u); err != nil {
+	if err := c.send(ctx, http.MethodGet, path, nil, &u); err != nil {
 		return err
 	}
 	if c.json {

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,21 +17,16 @@ const failedEventsPath = "/v1/webhooks/failed"
 
 // webhooks runs `webhooks` with the words that follow it.
 func (c *call) webhooks(ctx context.Context, words []string) error {
-	var err error
 	switch {
 	case len(words) == 1 && words[0] == "failed":
-		err = c.listFailedEvents(ctx)
+		return c.listFailedEvents(ctx)
 	case len(words) > 0 && words[0] == "retry":
-		err = c.changeFailedEvents(ctx, "retry", "Events queued again", words[1:])
+		return c.changeFailedEvents(ctx, "retry", "Events queued again", words[1:])
 	case len(words) > 0 && words[0] == "drop" && (c.all || len(words) > 1):
-		err = c.changeFailedEvents(ctx, "drop", "Events dropped", words[1:])
+		return c.changeFailedEvents(ctx, "drop", "Events dropped", words[1:])
 	default:
 		return fmt.Errorf("%w: use webhooks failed, webhooks retry [ID...] or webhooks drop ID...|--all", ErrUsage)
 	}
-	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
-		return fmt.Errorf("the node at %s runs a version that sets no events aside: upgrade every node, then run `rookery ctl upgrade finalize`", c.admin)
-	}
-	return err
 }
 
 func (c *call) listFailedEvents(ctx context.Context) error {

@@ -2,7 +2,7 @@ package report
 
 import "testing"
 
-// One slow phase must not decide a ratio, and a figure that an older node lacks must not become NaN.
+// One slow phase must not decide a ratio, and a missing figure must not become NaN.
 func TestStoreRatiosAreOfMedians(t *testing.T) {
 	var small, large Store
 	small.Summarize([]Phase{{ServerCPUPerMillion: 10}, {ServerCPUPerMillion: 90}, {ServerCPUPerMillion: 20}}, Phase{}, []float64{1, 9, 2})

@@ -17,12 +17,11 @@ import (
 const (
 	noErasure      = 24 * time.Hour
 	hurriedErasure = 24 * time.Second
-	// A node's first pass begins, and reaches the tables, after these parts of erase-within.
-	passBeginsDivisor, passRewritesDivisor = 12, 6
+	// A node's first pass begins after this part of erase-within.
+	passBeginsDivisor = 12
 
 	metricPasses       = `rookery_store_erasures_total{result="done"}`
 	metricFailedPasses = `rookery_store_erasures_total{result="failed"}`
-	// An older node lacks these.
 	metricErasing      = "rookery_store_erasure_running"
 	metricErasureBytes = "rookery_store_erasure_written_bytes_total"
 	metricDeletedAge   = "rookery_store_deleted_data_age_seconds"
@@ -146,8 +145,7 @@ func (l *largeRun) eraseUnderLoad(ctx context.Context, w *phoneWorld) (report.Ph
 			l.result.Invalidate("%s: the pass ended before it could be measured: raise --erase-within or --sizes", l.store.Size)
 			return true
 		}
-		running, known := m[metricErasing]
-		return running > 0 || !known && time.Since(l.ready) > l.EraseWithin/passRewritesDivisor
+		return m[metricErasing] > 0
 	}
 	phones := l.phones
 	phones.During = time.Second

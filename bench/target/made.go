@@ -38,8 +38,8 @@ func (m *Made) addGroup(id, ownerToken string) {
 func (n *Node) Remember(m *Made) { n.made = m }
 
 const (
-	// dropUsersMax fit into 1 MiB, which is all that a server of release 0.7 takes. Each call is one entry of the audit log.
-	dropUsersMax = 30_000
+	// dropUsersMax fit into the 8 MiB that a server takes. Each call is one entry of the audit log.
+	dropUsersMax = 200_000
 	dropTimeout  = time.Hour
 )
 
@@ -56,18 +56,15 @@ func (n *Node) DeleteGroups(ctx context.Context, m *Made) error {
 // DeleteUsers deletes the users of m, with their uploads. It uses any node that answers.
 func (n *Node) DeleteUsers(ctx context.Context, m *Made) error {
 	for users := range slices.Chunk(m.Users, dropUsersMax) {
-		var admin *Admin
-		err := retry(ctx, func() (err error) {
-			if admin, err = n.bestAdmin(ctx); err != nil {
+		err := retry(ctx, func() error {
+			admin, err := n.bestAdmin(ctx)
+			if err != nil {
 				return err
 			}
 			patient := *admin
 			patient.http = &http.Client{Transport: patient.http.Transport, Timeout: dropTimeout}
 			return patient.do(ctx, http.MethodPost, "/v1/bench-users:drop", map[string]any{"users": users}, nil)
 		})
-		if status := statusOf(err); status == http.StatusNotFound || status == http.StatusMethodNotAllowed { // release 0.6 or earlier
-			err = Concurrently(ctx, len(users), func(i int) error { return admin.remove(ctx, "/v1/users/"+url.PathEscape(users[i])+"?media=true") })
-		}
 		if err != nil {
 			return err
 		}

@@ -8,9 +8,6 @@ import (
 	"time"
 )
 
-// HeartbeatHeader is set on a stream that is never silent for longer than the header's value.
-const HeartbeatHeader = "Rookery-Heartbeat"
-
 const (
 	heartbeatEvery = 5 * time.Second
 	// progressTimeout is longer than any wait with a limit of its own. A read from a disk has none.

@@ -16,7 +16,7 @@ import (
 // Cluster is the response of GET /v1/status.
 type Cluster struct {
 	Cluster string `json:"cluster"`
-	// Self is the number of the node that answers. Older versions leave it out.
+	// Self is the number of the node that answers.
 	Self uint16 `json:"self,omitempty"`
 	// Version is that of this node's view.
 	Version uint64 `json:"version"`
@@ -69,7 +69,7 @@ type Member struct {
 	Standby bool `json:"standby,omitempty"`
 	// Links are absent below feature level 10.
 	Links []Link `json:"links,omitempty"`
-	// Problems are those that the node reports. Older versions report none.
+	// Problems are those that the node reports.
 	Problems []Problem `json:"problems,omitempty"`
 	// Warnings are hazards that the operator may have chosen. They leave the cluster OK.
 	Warnings []Problem `json:"warnings,omitempty"`
