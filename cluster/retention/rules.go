@@ -54,7 +54,7 @@ func putHistory(s *controlpb.Settings, keep time.Duration, now uint64) {
 	if keep == 0 {
 		s.HistoryStarting = 0
 	} else if s.GetHistory() == 0 {
-		s.HistoryStarting, s.HistoryTime = s.GetVersion(), now
+		s.HistoryStarting = s.GetVersion()
 	}
 	if s.History = int64(keep); keep > 0 {
 		s.HistoryFloor = min(s.GetHistoryFloor(), now) // a floor from a clock that was ahead would delete new messages

@@ -46,8 +46,6 @@ type MemberStatus struct {
 	Recorded  feature.Level `json:"recorded"`
 	// Blocks says why the member keeps the level below Target; empty if it does not.
 	Blocks string `json:"blocks,omitempty"`
-	// Changes lists the settings that raising the level changes. Only a node of release 0.5 reports any.
-	Changes []string `json:"changes,omitempty"`
 }
 
 // Blockers returns one sentence for each member that keeps the level below Target.

@@ -77,7 +77,7 @@ func Simulated(read func() (wall time.Time, monotonic time.Duration), saved time
 }
 
 func newClock(read func() reading, saved time.Time, log *slog.Logger) *Clock {
-	c := &Clock{read: read, log: log, ballot: ballot{votes: map[uint16]time.Time{}, abstains: map[uint16]bool{}}}
+	c := &Clock{read: read, log: log, ballot: ballot{votes: map[uint16]time.Time{}}}
 	r := read()
 	b := &baseline{from: r}
 	if !saved.IsZero() {

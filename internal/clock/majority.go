@@ -40,11 +40,10 @@ type Comparison struct {
 // ballot collects the clocks of the other data nodes. A vote is a node's wall clock at the origin
 // of this node's monotonic clock, so it stays valid while that node is down.
 type ballot struct {
-	mu       sync.Mutex
-	others   []uint16 // the other data nodes
-	ownVote  bool     // this node is a data node
-	votes    map[uint16]time.Time
-	abstains map[uint16]bool // older versions tell no time
+	mu      sync.Mutex
+	others  []uint16 // the other data nodes
+	ownVote bool     // this node is a data node
+	votes   map[uint16]time.Time
 }
 
 // tally is the immutable result of a ballot.
@@ -63,7 +62,6 @@ func (c *Clock) SetVoters(others []uint16, self bool) {
 
 	b.others, b.ownVote = others, self
 	maps.DeleteFunc(b.votes, func(node uint16, _ time.Time) bool { return !slices.Contains(others, node) })
-	maps.DeleteFunc(b.abstains, func(node uint16, _ bool) bool { return !slices.Contains(others, node) })
 	c.count()
 }
 
@@ -74,7 +72,7 @@ func (c *Clock) Vote() uint64 {
 	return millis(r.wall.Add(-jump))
 }
 
-// Heard takes another node's Vote, which is 0 from an older version.
+// Heard takes another node's Vote.
 func (c *Clock) Heard(node uint16, vote uint64) {
 	b := &c.ballot
 	b.mu.Lock()
@@ -83,13 +81,7 @@ func (c *Clock) Heard(node uint16, vote uint64) {
 		return
 	}
 
-	if vote == 0 {
-		b.abstains[node] = true
-		delete(b.votes, node)
-	} else {
-		b.votes[node] = time.UnixMilli(int64(vote)).Add(-c.read().monotonic)
-		delete(b.abstains, node)
-	}
+	b.votes[node] = time.UnixMilli(int64(vote)).Add(-c.read().monotonic)
 	c.count()
 }
 
@@ -108,7 +100,7 @@ func (c *Clock) count() {
 
 // tally returns nil if there is nobody to compare with.
 func (b *ballot) tally(own time.Time) *tally {
-	voters := len(b.others) - len(b.abstains)
+	voters := len(b.others)
 	if voters == 0 {
 		return nil
 	}

@@ -188,9 +188,6 @@ func TestAllClocksJump(t *testing.T) {
 func TestWhoVotes(t *testing.T) {
 	c := newNodes(t, fortyDays, 0)
 	odd := c.clocks[0]
-	odd.Heard(2, 0)
-	c.expect("the other node runs an older version", 0, Agreed, fortyDays, false)
-
 	odd.SetVoters([]uint16{2}, false)
 	c.beat()
 	c.expect("a gateway of one data node", 0, Outvoted, 0, true)

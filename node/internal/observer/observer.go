@@ -34,7 +34,7 @@ type Config struct {
 	View   func() *control.View
 	// Stuck returns an error that names the actor, while a step on this node does not end.
 	Stuck func() error
-	// Call gets a path from another node's Handler. It fails with fs.ErrNotExist if that node has none.
+	// Call gets a path from another node's Handler.
 	Call func(ctx context.Context, node, path string) (io.ReadCloser, error)
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -35,15 +34,15 @@ func (tunnel) WriteHeader(int)                  {}
 func (tunnel) Flush()                           {}
 func (tunnel) SetWriteDeadline(time.Time) error { return nil }
 
-// newCluster returns nodes 1 and 2. Node 3 runs an older release, and node 4 hangs.
+// newCluster returns nodes 1 and 2. Node 3 is down, and node 4 hangs.
 func newCluster(first, second leads) (one, two *Observer) {
 	view := &control.View{Shards: 1}
-	for i, node := range []string{"one", "two", "old", "hung"} {
+	for i, node := range []string{"one", "two", "down", "hung"} {
 		view.Members = append(view.Members, control.Member{Node: node, Number: uint16(i + 1)})
 	}
 	call := func(ctx context.Context, node, path string) (io.ReadCloser, error) {
-		if node == "old" {
-			return nil, fs.ErrNotExist
+		if node == "down" {
+			return nil, errors.New("connection refused")
 		}
 		r, w := io.Pipe()
 		context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
@@ -84,7 +83,7 @@ func TestTraceMergesTheNodesThatAnswer(t *testing.T) {
 			return nil
 		})
 		want := []string{
-			"started 0", "unanswered 3 its release does not support feature level 10; upgrade it", "unanswered 4 no answer in time",
+			"started 0", "unanswered 3 connection refused", "unanswered 4 no answer in time",
 			"written 2", "written 1", "written 2", "ended 0",
 		}
 		if err != nil || !slices.Equal(got, want) {

@@ -4,14 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"net/url"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/observe"
 )
@@ -121,8 +118,6 @@ func (r remote) Trace(ctx context.Context, user string, period time.Duration, em
 // explain tells an operator why a node has not answered.
 func explain(err error) string {
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Sprintf("its release does not support feature level %d; upgrade it", feature.ActorInspection)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return "no answer in time"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
