@@ -176,7 +176,7 @@ func TestOutsideIssuer(t *testing.T) {
 	one, two, three := newKey(t, "one"), newKey(t, "two"), newKey(t, "three")
 	i := newIssuer(t, one)
 	// The test retries hello until a key is known, which exceeds the default failure limit.
-	s := startServer(t, append(i.flags(), "--fruitless-per-address", "100000")...)
+	s := startServer(t, append(i.flags(), "--failures-per-address", "100000")...)
 
 	for _, call := range []string{"POST /v1/users", "POST /v1/devices"} {
 		if status, out := s.rest(call, "", `{"user":"alice","password":"correct horse"}`); status != 403 || out["reason"] != "outside_issuer" {

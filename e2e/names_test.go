@@ -17,7 +17,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-var manyLogins = []string{"--rate-login", "100000/100000", "--fruitless-per-address", "1000000", "--shards", "8"}
+var manyLogins = []string{"--rate-login", "100000/100000", "--failures-per-address", "1000000", "--shards", "8"}
 
 // expectStatus makes a REST call that must have the status, and returns its body.
 func (s *server) expectStatus(want int, call, token, body string) map[string]any {

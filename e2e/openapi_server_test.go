@@ -104,7 +104,7 @@ func (w *walk) serverAPI(t *testing.T) {
 	ask(204, "DELETE /users/alice", "")
 
 	w.server.stop()
-	w.server.extra = []string{"--rate-server", "1/1", "--fruitless-per-address", "1000000"}
+	w.server.extra = []string{"--rate-server", "1/1", "--failures-per-address", "1000000"}
 	w.server.restart()
 	w.serverOften(t, key)
 }

@@ -73,7 +73,7 @@ type walk struct {
 // than a default burst allows, so a fast machine would get 429 in place of the answer that it wants.
 func startWalkServer(t *testing.T, more ...string) *server {
 	t.Helper()
-	unlimited := []string{"--rate-login=1000000/1000000", "--rate-requests=1000000/1000000", "--fruitless-per-address=1000000"}
+	unlimited := []string{"--rate-login=1000000/1000000", "--rate-requests=1000000/1000000", "--failures-per-address=1000000"}
 	return startServer(t, append(unlimited, more...)...)
 }
 
@@ -333,7 +333,7 @@ func (w *walk) strangers(t *testing.T) {
 // connects and says nothing.
 func (w *walk) often(t *testing.T) {
 	// On a busy machine, this client cannot exceed the default rate.
-	w.server = startServer(t, "--rate-requests", "0.001/1", "--fruitless-per-address", "1000000")
+	w.server = startServer(t, "--rate-requests", "0.001/1", "--failures-per-address", "1000000")
 	token := w.server.people(1, "alice")["alice/1"]
 	client := w.client()
 	for _, c := range w.witness.Spec.Calls {

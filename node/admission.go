@@ -32,7 +32,7 @@ func (l *loop) paceAccepts(signal overload.Signal) {
 
 // statesAcceptRate reports whether the node or its cluster was given accept-rate, even with its default value.
 func (c *liveConfig) statesAcceptRate() bool {
-	const name = "newcomers"
+	const name = "accept-rate"
 	if c.applied[name] != "" || c.Conns.AcceptRate != 0 && c.Conns.AcceptRate != limits.AcceptRate {
 		return true
 	}

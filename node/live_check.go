@@ -89,7 +89,7 @@ func (v *live) Check(values map[string]string) string {
 	c := overlay(*v.own, from)
 
 	for _, name := range slices.Sorted(maps.Keys(c.problems)) {
-		if was.problems[name] == "" || was.stored.GetValues()[name] != values[name] {
+		if key := keyOfSetting(name); was.problems[name] == "" || was.stored.GetValues()[key] != values[key] {
 			return c.problems[name]
 		}
 	}

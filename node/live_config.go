@@ -37,7 +37,7 @@ func (c *Config) LiveField(name string) any {
 		"users-cannot": &c.Rules.Cannot, "strangers-per-day": &c.Rules.Strangers, "strangers-per-day-new": &c.Rules.NewStrangers,
 		"rate-sends": &rates.Sends, "rate-frames": &rates.Frames, "rate-hello": &rates.Hellos,
 		"rate-typing": &rates.Typing, "rate-watch": &rates.Watch, "rate-signals": &rates.Signals,
-		"rate-login": &c.Login, "rate-requests": &c.Requests, "rate-server": &c.ServerRequests, "newcomers": &c.Conns.AcceptRate,
+		"rate-login": &c.Login, "rate-requests": &c.Requests, "rate-server": &c.ServerRequests, "accept-rate": &c.Conns.AcceptRate,
 		"mailbox-entries": &c.MailboxEntries, "mailbox-size": &c.MailboxBytes, "push-delay": &c.PushDelay,
 		retention.QuotaSetting: &c.HistoryQuota,
 		"group-members":        &c.GroupMembers, "group-deliveries": &c.GroupDeliveries,
@@ -59,6 +59,23 @@ func SetLiveField(field any, value string) error {
 	}
 	to.Set(decoded.Elem())
 	return nil
+}
+
+// acceptRateKey is the key under which the cluster stores accept-rate. Every other key is its setting's name.
+const acceptRateKey = "newcomers"
+
+func keyOfSetting(name string) string {
+	if name == "accept-rate" {
+		return acceptRateKey
+	}
+	return name
+}
+
+func settingOfKey(key string) string {
+	if key == acceptRateKey {
+		return "accept-rate"
+	}
+	return key
 }
 
 // sources are what decides the configuration in force, besides the node's own.
@@ -102,7 +119,9 @@ func overlay(own Config, from sources) *liveConfig {
 		Config: own, sources: from, inForce: control.InForce(from.stated, from.inherited, stored),
 		taken: map[string]string{}, origins: map[string]string{}, applied: map[string]string{}, problems: map[string]string{},
 	}
-	maps.Copy(c.applied, stored.GetValues())
+	for key, value := range stored.GetValues() {
+		c.applied[settingOfKey(key)] = value
+	}
 	usable := maps.Clone(c.stated)
 	maps.DeleteFunc(usable, func(name, _ string) bool { return own.unusable[name] != nil })
 	c.lacks = service.Lacks(own.Place.serviceRoles(), usable, c.inForce)

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -82,7 +81,7 @@ func (c *liveConfig) hiddenSettings(own *Config) (found []settingWarning) {
 	}
 	inForce := c.Settings.List(c.applied)
 	for i, given := range c.Settings.List(nil) {
-		name, value := cmp.Or(given.Alias, given.Name), inForce[i].Value
+		name, value := given.Name, inForce[i].Value
 		// The values as shown leave out the secrets of a URL.
 		differs := value != given.Value || given.Name == "webhook-url" && c.Events.URL != own.Events.URL
 		if !differs || given.Source == "default" || c.problems[given.Name] != "" || c.origin(given.Name) != "" {

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +45,7 @@ func (c *call) listSettings(ctx context.Context) error {
 			if s.Live {
 				changes = "live"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", cmp.Or(s.Alias, s.Name), source(s), changes, shown(s.Value))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, source(s), changes, shown(s.Value))
 		}
 	})
 	for _, s := range list.Settings {
@@ -90,7 +89,7 @@ func (c *call) changeSetting(ctx context.Context, method, name string, body any)
 	if c.json {
 		return c.printEscaped(s)
 	}
-	switch name = cmp.Or(s.Alias, s.Name); {
+	switch name = s.Name; {
 	case method == http.MethodPut:
 		fmt.Fprintf(c.out, "%s is %q for the whole cluster.\n", name, s.Value)
 	case s.Source == "cluster" && s.Origin == "":

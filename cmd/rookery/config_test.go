@@ -168,7 +168,7 @@ func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	if code != 0 {
 		t.Errorf("exit code %d: %s", code, logs)
 	}
-	if !strings.Contains(logs, `"deprecated setting has no effect","setting":"heap-floor"`) {
+	if !strings.Contains(logs, "heap-floor has no effect") {
 		t.Errorf("no warning about heap-floor: %s", logs)
 	}
 	if !strings.Contains(logs, "did you mean ROOKERY_LISTEN") {

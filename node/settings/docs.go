@@ -41,9 +41,6 @@ Read that output before you share it.
 **Scope.** A **machine** setting concerns one node. A node that joins without a **service** setting
 [inherits it from its cluster](../operators/settings.md#what-a-node-inherits). A **service file** stays on each machine, and the cluster knows only that it is needed.
 
-**Two names.** Where a row has two names, both work, and 'rookery config' prints the second. Giving them different values in
-one source is an error.
-
 ## Values
 
 | type | syntax |
@@ -80,7 +77,7 @@ func Markdown() string {
 			if s.Live() {
 				meaning = "**Live.** " + meaning
 			}
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", strings.Join(s.names(), "`, `"), s.Scope, value, cell(strings.TrimPrefix(strings.TrimPrefix(s.kind.values, "a "), "an ")), meaning)
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", s.Name, s.Scope, value, cell(strings.TrimPrefix(strings.TrimPrefix(s.kind.values, "a "), "an ")), meaning)
 		}
 	}
 	return b.String()

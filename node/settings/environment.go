@@ -42,12 +42,12 @@ type environment struct {
 // readEnvironment reads variables in the form of os.Environ.
 func readEnvironment(environ []string, settings []Setting) (env environment) {
 	table := map[string]Setting{}
+	for name, s := range byName(settings) {
+		table[variable(name)] = s
+	}
 	var names []string
 	for _, s := range settings {
-		for _, name := range s.names() {
-			table[variable(name)] = s
-			names = append(names, variable(name))
-		}
+		names = append(names, s.Variable())
 	}
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")

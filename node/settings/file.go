@@ -57,13 +57,10 @@ func parseFile(path string, data []byte, settings []Setting) ([]given, Faults) {
 	if strings.ContainsFunc(path, unicode.IsControl) || !utf8.ValidString(path) {
 		path = strconv.Quote(path) // the path appears in comments of the printed YAML
 	}
-	r := fileReader{path: path, table: map[string]Setting{}, seen: map[string]int{}}
+	r := fileReader{path: path, table: byName(settings), seen: map[string]int{}}
 	for _, s := range settings {
-		for _, name := range s.names() {
-			r.table[name] = s
-		}
 		if !s.notInFile {
-			r.names = append(r.names, s.names()...)
+			r.names = append(r.names, s.Name)
 		}
 	}
 	if root := r.document(data); root != nil {

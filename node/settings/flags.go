@@ -50,14 +50,11 @@ type flagReader struct {
 
 func readFlags(args []string, settings []Setting, switches []Switch) arguments {
 	r := flagReader{
-		table: map[string]Setting{}, switches: switches, lists: map[string]int{},
+		table: byName(settings), switches: switches, lists: map[string]int{},
 		names: []string{"--help"}, out: arguments{switches: map[string]bool{}},
 	}
 	for _, s := range settings {
-		for _, name := range s.names() {
-			r.table[name] = s
-			r.names = append(r.names, "--"+name)
-		}
+		r.names = append(r.names, "--"+s.Name)
 	}
 	for _, s := range switches {
 		r.names = append(r.names, "--"+s.Name)

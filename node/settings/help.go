@@ -42,7 +42,7 @@ func WriteHelp(w io.Writer, intro string, switches ...Switch) {
 	for _, t := range Topics() {
 		fmt.Fprintf(w, "\n%s\n", t.Title)
 		for _, s := range t.Settings {
-			fmt.Fprintf(w, "  --%s\n%s", strings.Join(s.names(), ", --"), comment(sentence(s), indent))
+			fmt.Fprintf(w, "  --%s\n%s", s.Name, comment(sentence(s), indent))
 		}
 	}
 }

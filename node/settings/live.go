@@ -31,12 +31,13 @@ func (c *Config) liveField(name string) any {
 func (s Setting) Live() bool { return new(Config).liveField(s.Name) != nil }
 
 func find(typed string) (Setting, error) {
+	settings := Settings()
+	if s, known := byName(settings)[typed]; known {
+		return s, nil
+	}
 	var names []string
-	for _, s := range Settings() {
-		if slices.Contains(s.names(), typed) {
-			return s, nil
-		}
-		names = append(names, s.names()...)
+	for _, s := range settings {
+		names = append(names, s.Name)
 	}
 	return Setting{}, errors.New(unknown("unknown setting", redact.URL(typed), names))
 }
@@ -118,7 +119,7 @@ func (e *Effective) List(cluster map[string]string) (all []admin.Setting) {
 		case lines(s, c) != s.Default() && !e.fitted[s.Name]:
 			source = "program"
 		}
-		all = append(all, admin.Setting{Name: s.Name, Alias: s.Alias, Value: forDisplay(s, c), Source: source, Scope: string(s.Scope), Live: s.Live()})
+		all = append(all, admin.Setting{Name: s.Name, Value: forDisplay(s, c), Source: source, Scope: string(s.Scope), Live: s.Live()})
 	}
 	return all
 }

@@ -85,12 +85,15 @@ type loader struct {
 	bad map[string]bool // settings that already have an error
 }
 
-// take applies the values of one source. A setting's two names must agree within a source; between
+// take applies the values of one source. A setting's name and its former one must agree within a source; between
 // sources the usual precedence applies.
 func (l *loader) take(values []given) Faults {
 	var faults Faults
 	seen := map[string]bool{}
 	for _, g := range values {
+		if g.setting.Name == heapFloor && !g.where.printedDefault {
+			l.Warnings = append(l.Warnings, g.where.String()+" has no effect; remove it. To trade memory for CPU, use Go's GOGC and GOMEMLIMIT")
+		}
 		name, before := g.setting.Name, lines(g.setting, &l.Config)
 		texts, warning, err := g.tidy()
 		if warning != "" {
@@ -175,7 +178,7 @@ func (e *Effective) Switch(name string) bool { return e.switches[name] }
 // repeatsDefault reports whether the file has a setting only because `rookery config` prints them all. That matters
 // for the service's settings, which nodes inherit, and for accept-rate, which follows the load unless it is stated.
 func (e *Effective) repeatsDefault(s Setting) bool {
-	matters := s.Scope != Machine || s.Name == "newcomers"
+	matters := s.Scope != Machine || s.Name == "accept-rate"
 	return e.from[s.Name].printedDefault && matters && lines(s, &e.Config) == s.Default()
 }
 

@@ -46,11 +46,10 @@ func TestSourcesAndPrecedence(t *testing.T) {
 		{"flag, one hyphen", "drain-timeout", "", nil, []string{"-drain-timeout=40s"}, "40s", "--drain-timeout"},
 		{"flag, one hyphen, parted", "drain-timeout", "", nil, []string{"-drain-timeout", "40s"}, "40s", "--drain-timeout"},
 		{"the last of two flags", "drain-timeout", "", nil, []string{"--drain-timeout=40s", "--drain-timeout=50s"}, "50s", "--drain-timeout"},
-		{"alias as a flag", "newcomers", "newcomers: 5", nil, []string{"--accept-rate=7"}, "7", "--accept-rate"},
-		{"alias as a variable", "fruitless-per-address", "", []string{"ROOKERY_FAILURES_PER_ADDRESS=7"}, nil, "7", "ROOKERY_FAILURES_PER_ADDRESS"},
-		{"alias in the file", "newcomers", "accept-rate: 7", nil, nil, "7", "FILE:1"},
-		{"name over alias of a lower source", "newcomers", "accept-rate: 5", []string{"ROOKERY_NEWCOMERS=7"}, nil, "7", "ROOKERY_NEWCOMERS"},
-		{"name and alias that agree", "newcomers", "newcomers: 16\naccept-rate: 0x10", nil, nil, "16", "FILE:2"},
+		{"a former name as a flag", "accept-rate", "accept-rate: 5", nil, []string{"--newcomers=7"}, "7", "--newcomers"},
+		{"a former name as a variable", "failures-per-address", "", []string{"ROOKERY_FRUITLESS_PER_ADDRESS=7"}, nil, "7", "ROOKERY_FRUITLESS_PER_ADDRESS"},
+		{"a former name in the file", "accept-rate", "newcomers: 7", nil, nil, "7", "FILE:1"},
+		{"two names that agree", "accept-rate", "newcomers: 16\naccept-rate: 0x10", nil, nil, "16", "FILE:2"},
 		{"bare boolean", "ws-echo", "", nil, []string{"--ws-echo"}, "true", "--ws-echo"},
 		{"bare boolean takes no value after it", "ws-echo", "", nil, []string{"--ws-echo", "--data", "d"}, "true", "--ws-echo"},
 		{"boolean", "ws-echo", "ws-echo: true", nil, []string{"--ws-echo=false"}, "false", "--ws-echo"},
@@ -146,12 +145,12 @@ func TestFaults(t *testing.T) {
 		{"what has a fault is not judged again", []string{"--heartbeat=x", "--heartbeat-min=40s"}, nil, "", []string{
 			`--heartbeat: "x" is not a duration such as 90s, 15m or 30d`,
 		}},
-		{"name and alias that conflict", []string{"--newcomers=1", "--accept-rate=2"}, []string{"ROOKERY_NEWCOMERS=3", "ROOKERY_ACCEPT_RATE=4"}, "accept-rate: 5\nnewcomers: 6", []string{
+		{"two names that conflict", []string{"--newcomers=1", "--accept-rate=2"}, []string{"ROOKERY_NEWCOMERS=3", "ROOKERY_ACCEPT_RATE=4"}, "accept-rate: 5\nnewcomers: 6", []string{
 			"--accept-rate: 2 conflicts with 1 for --newcomers, another name of the same setting; remove one of them",
 			"ROOKERY_NEWCOMERS: 3 conflicts with 4 for ROOKERY_ACCEPT_RATE, another name of the same setting; remove one of them",
 			"FILE:2: newcomers: 6 conflicts with 5 for accept-rate, another name of the same setting; remove one of them",
 		}},
-		{"errors name the alias", []string{"--accept-rate=0", "--acept-rate=1"}, nil, "accept-rate: [1]", []string{
+		{"errors in accept-rate", []string{"--accept-rate=0", "--acept-rate=1"}, nil, "accept-rate: [1]", []string{
 			"unknown flag --acept-rate; did you mean --accept-rate?", "--accept-rate: 0 must be at least 1", "FILE:1: accept-rate: expected one value, found a list",
 		}},
 		{"arguments", []string{"extra", "--shards=1", "--", "--listen"}, nil, "", []string{`unexpected argument "extra"`, `unexpected argument "--listen"`}},

@@ -89,9 +89,6 @@ func sentence(s Setting) string {
 	if s.Scope == Service {
 		text += ". A node without it uses its cluster's"
 	}
-	if s.Alias != "" {
-		text += ". " + s.Alias + " and " + s.Name + " are the same setting"
-	}
 	return text + "."
 }
 

@@ -51,7 +51,7 @@ func TestPrintedDefaultsAreNoStatements(t *testing.T) {
 
 		var stated []string
 		for _, s := range e.List(nil) {
-			if (s.Scope != string(Machine) || s.Name == "newcomers") && s.Source != "default" {
+			if (s.Scope != string(Machine) || s.Name == "accept-rate") && s.Source != "default" {
 				stated = append(stated, s.Name)
 			}
 		}

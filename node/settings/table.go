@@ -20,13 +20,11 @@ type Config struct {
 	LogFormat string
 	// File is the configuration file that was read, or empty.
 	File string
-
-	ignored ignored
 }
 
 // Default returns the configuration with no setting given.
 func Default() Config {
-	c := Config{Node: node.DefaultConfig(), LogFormat: "text", ignored: ignored{heapFloor: 256 << 20}}
+	c := Config{Node: node.DefaultConfig(), LogFormat: "text"}
 	c.Node.Data, c.Node.Listen, c.Node.Admin = "./data", "127.0.0.1:8080", "127.0.0.1:9090"
 	return c
 }
@@ -45,11 +43,8 @@ const (
 
 // Setting is one row of the table.
 type Setting struct {
-	// Name is the flag and the YAML key, in lower case with hyphens. A released
-	// Name never changes, because programs read it in the output of `rookery config`.
+	// Name is the flag and the YAML key, in lower case with hyphens.
 	Name string
-	// Alias is a clearer name for the same setting, or empty. Help and docs prefer it.
-	Alias string
 	// Scope says whose the setting is.
 	Scope Scope
 	// Doc describes the setting for an operator, without the final period. Its
@@ -58,14 +53,6 @@ type Setting struct {
 
 	kind      kind
 	notInFile bool // only a flag or a variable can set it
-}
-
-// names returns the accepted names, the preferred one first.
-func (s Setting) names() []string {
-	if s.Alias != "" {
-		return []string{s.Alias, s.Name}
-	}
-	return []string{s.Name}
 }
 
 // Topic is a titled section of the table.
@@ -93,7 +80,6 @@ func Topics() []Topic {
 		{"Web app and calls", web()},
 		{"Webhooks", webhooks()},
 		{"Logging", logging()},
-		{"Deprecated", deprecated()},
 	}
 }
 
@@ -280,10 +266,10 @@ func connections() []Setting {
 		Name: "handshakes-per-address", Scope: Machine, Doc: "Concurrent WebSocket handshakes per IP address",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Handshakes }, least(number[int](), 1)),
 	}, {
-		Name: "fruitless-per-address", Alias: "failures-per-address", Scope: Machine, Doc: "Failed connections per IP address before each new one without a valid token in its header is delayed by 1s. A protocol violation counts as 4, a rejected request as 1/16. The count drains in 30s",
+		Name: "failures-per-address", Scope: Machine, Doc: "Failed connections per IP address before each new one without a valid token in its header is delayed by 1s. A protocol violation counts as 4, a rejected request as 1/16. The count drains in 30s",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.FailedAttempts }, least(number[int](), 1)),
 	}, {
-		Name: "newcomers", Alias: "accept-rate", Scope: Machine, Doc: "New connections accepted per second while established clients are sending. The rest queue by subnet; subnets without a queue share an extra 25%. Unless you set it, the rate rises for clients with a valid token while the node has spare capacity",
+		Name: "accept-rate", Scope: Machine, Doc: "New connections accepted per second while established clients are sending. The rest queue by subnet; subnets without a queue share an extra 25%. Unless you set it, the rate rises for clients with a valid token while the node has spare capacity",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.AcceptRate }, least(number[int](), 1)),
 	}, {
 		Name: "handshake-timeout", Scope: Machine, Doc: "Time for a client to receive the handshake response",

@@ -4,8 +4,7 @@ import "net/http"
 
 // Setting is the value in force on one node.
 type Setting struct {
-	Name  string `json:"name"`
-	Alias string `json:"alias,omitempty"`
+	Name string `json:"name"`
 	// Value shows no secret.
 	Value string `json:"value"`
 	// Source is cluster, flag, variable, file or default; or program, for a node inside one.
