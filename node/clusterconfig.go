@@ -38,7 +38,7 @@ type ClusterConfig struct {
 	// SecretFile holds a secret from which every node derives those four.
 	SecretFile string
 	// Init is the gossip address of the first node of a cluster that runs its own CA, and
-	// JoinToken admits another. Such nodes remember their addresses.
+	// JoinToken admits another. Such nodes remember Gossip and Join.
 	Init, JoinToken string
 	// SharedSettings are the values that `rookery ctl status` compares between nodes.
 	SharedSettings map[string]string
@@ -47,6 +47,8 @@ type ClusterConfig struct {
 	ReplaceAfter time.Duration
 
 	ownCA bool // set by resolved: the cluster runs its own CA
+	// Set by resolved: the addresses that release 0.8 would have reused, and that this start lacks.
+	omittedPeer, omittedAdvertise string
 }
 
 func defaultClusterConfig() ClusterConfig {

@@ -36,42 +36,41 @@ func (p ClusterConfig) resolved(data string) ClusterConfig {
 	return p
 }
 
-// withAddresses fills in the remembered addresses. With a new gossip address they no longer apply.
-// A peer address that is neither given nor remembered is the next port.
+// withAddresses fills in the gossip and join addresses of the last start. A missing peer address is the port after gossip's.
 func (p ClusterConfig) withAddresses(last enroll.Addresses) ClusterConfig {
 	if at, err := initAddress(p.Init); err == nil {
 		p.Gossip = cmp.Or(p.Gossip, at.String())
 	}
-	if p.Gossip == "" || p.Gossip == last.Gossip {
-		p.Gossip, p.Peer, p.Advertise = last.Gossip, cmp.Or(p.Peer, last.Peer), cmp.Or(p.Advertise, last.Advertise)
-	}
-	if at, err := netip.ParseAddrPort(p.Gossip); err == nil && p.Peer == "" {
-		if at.Port() != 0 {
-			at = netip.AddrPortFrom(at.Addr(), at.Port()+1)
-		}
-		p.Peer = at.String()
-	}
+	p.Gossip = cmp.Or(p.Gossip, last.Gossip)
 	if len(p.Join) == 0 && p.Init == "" {
 		p.Join = last.Join
 	}
+
+	if p.Gossip == last.Gossip && p.Peer == "" && last.Peer != nextPort(p.Gossip) {
+		p.omittedPeer = last.Peer
+	}
+	if p.Gossip == last.Gossip && p.Advertise == "" {
+		p.omittedAdvertise = last.Advertise
+	}
+	p.Peer = cmp.Or(p.Peer, nextPort(p.Gossip))
 	return p
 }
 
-// addressesToRemember returns the addresses for later starts. A flag may be given only once. A peer or
-// advertise from a file or a variable is given at each start, so it must end when it is taken out.
-func (c *Config) addressesToRemember() enroll.Addresses {
-	at := enroll.Addresses(c.Place.addresses())
-	if c.Settings == nil {
-		return at
+// nextPort returns the address with the following port. A free port stays one, and an invalid address gives "".
+func nextPort(address string) string {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return ""
 	}
-	fields := map[string]*string{"peer": &at.Peer, "advertise": &at.Advertise}
-	for _, s := range c.Settings.List(nil) {
-		isGivenEachTime := s.Value != "" && (s.Source == "file" || s.Source == "variable")
-		if field := fields[s.Name]; field != nil && isGivenEachTime {
-			*field = ""
-		}
+	if at.Port() != 0 {
+		at = netip.AddrPortFrom(at.Addr(), at.Port()+1)
 	}
-	return at
+	return at.String()
+}
+
+// addressesToRemember returns the addresses that a token gives, because later starts have no token.
+func (p ClusterConfig) addressesToRemember() enroll.Addresses {
+	return enroll.Addresses{Gossip: p.Gossip, Join: p.Join}
 }
 
 func initAddress(text string) (netip.AddrPort, error) {
@@ -95,6 +94,12 @@ func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem str
 		check(p.ownCA, "join-token", otherwise)
 	}
 	check(!p.ownCA || p.Key == "", "cluster-key", "a cluster that was started with init-cluster distributes its own key")
+
+	// With other addresses, a member could be cut off by a firewall or NAT, or listen on another network.
+	const omitted = "this node last ran with --%[1]s %[2]s, and no longer remembers that. Give --%[1]s %[2]s at every start, " +
+		"or put it into the configuration file. If the address has changed, give the new one"
+	check(p.omittedPeer == "", "peer", omitted, "peer", p.omittedPeer)
+	check(p.omittedAdvertise == "", "advertise", omitted, "advertise", p.omittedAdvertise)
 }
 
 // useJoinToken gets a new node's credentials and addresses, or checks that it may do without. It
@@ -114,7 +119,7 @@ func (c *Config) useJoinToken(data *datadir.Dir) error {
 	if !data.New() || data.Number() != 0 { // a gateway has no store, and stays New
 		return &Fault{[]string{"join-token"}, c.Data + " has been used without this token's cluster. To join it, start with an empty data directory; to run as before, leave the token out"}
 	}
-	if err := dir.Join(context.Background(), token, data.Node(), p.isDataNode(), c.addressesToRemember()); err != nil {
+	if err := dir.Join(context.Background(), token, data.Node(), p.isDataNode(), p.addressesToRemember()); err != nil {
 		return fmt.Errorf("join-token: %w\nCheck that these addresses can be reached, or get a new token with `rookery ctl join-token`. "+
 			"If this node has lost its data directory, also `rookery ctl node remove` the old member", err)
 	}
@@ -133,7 +138,7 @@ func (c *Config) checkAllowedRoles() error {
 // connectWithOwnCA is connect for a cluster that runs its own CA.
 func (c *credentials) connectWithOwnCA(cfg *Config, data *datadir.Dir, a *agent.Agent) error {
 	p, dir, log := cfg.Place, enroll.In(cfg.Data), cfg.Log.With("part", "enroll")
-	at := cfg.addressesToRemember()
+	at := p.addressesToRemember()
 	switch v := a.View(); {
 	case p.Init != "" && (v == nil || len(v.Members) == 1):
 		created, err := dir.Init(data.Cluster(), data.Node(), at)

@@ -48,7 +48,7 @@ type response struct {
 	Join      []string `json:"join,omitempty"` // gossip addresses, the server's first
 	Roster    *roster  `json:"roster,omitempty"`
 
-	local, remote string // the ends of the connection
+	local string // this node's end of the connection
 }
 
 var errAuthority = errors.New("the node there belongs to another cluster, or does not have the CA's key")
@@ -56,7 +56,7 @@ var errAuthority = errors.New("the node there belongs to another cluster, or doe
 var errOtherNode = errors.New("the node there belongs to another cluster, or has replaced the data node that was expected")
 
 // Join gets a new node's credentials from the token's cluster, and stores them with its addresses.
-// Those that are empty get the IP address from which the node reached the cluster, and the ports of
+// An empty gossip address gets the IP address from which the node reached the cluster, and the port of
 // the node that answered.
 func (d Dir) Join(ctx context.Context, t Token, node string, data bool, at Addresses) error {
 	key, public, err := certs.NewKey()
@@ -71,7 +71,7 @@ func (d Dir) Join(ctx context.Context, t Token, node string, data bool, at Addre
 	if err != nil {
 		return err
 	}
-	at.Gossip, at.Peer, at.Join = cmp.Or(at.Gossip, resp.localLike(resp.Join[0])), cmp.Or(at.Peer, resp.localLike(resp.remote)), resp.Join
+	at.Gossip, at.Join = cmp.Or(at.Gossip, resp.localGossip()), resp.Join
 	files := map[string][]byte{KeyFile: key, CAFile: resp.CA, GossipKeyFile: resp.GossipKey}
 	if data {
 		files[CAKeyFile] = resp.CAKey
@@ -84,12 +84,12 @@ func (d Dir) Join(ctx context.Context, t Token, node string, data bool, at Addre
 	return d.install(at, files, resp.Cert)
 }
 
-// localLike returns a local address with another's port, or with a free port if this machine
-// already has a member.
-func (r response) localLike(other string) string {
+// localGossip returns a local address with the gossip port of the node that answered, or with a free
+// port if this machine already has a member.
+func (r response) localGossip() string {
 	ip, _ := agent.SplitHost(r.local)
-	_, port := agent.SplitHost(other)
-	if slices.ContainsFunc(append([]string{other}, r.Join...), func(a string) bool { host, _ := agent.SplitHost(a); return host == ip }) {
+	_, port := agent.SplitHost(r.Join[0])
+	if slices.ContainsFunc(r.Join, func(a string) bool { host, _ := agent.SplitHost(a); return host == ip }) {
 		port = "0"
 	}
 	return net.JoinHostPort(ip, port)
@@ -146,7 +146,7 @@ func exchange(ctx context.Context, address string, config *tls.Config, req reque
 	if err := json.NewEncoder(conn).Encode(req); err != nil {
 		return response{}, err
 	}
-	resp := response{local: conn.LocalAddr().String(), remote: address}
+	resp := response{local: conn.LocalAddr().String()}
 	switch err := json.NewDecoder(io.LimitReader(conn, maxResponse)).Decode(&resp); {
 	case err != nil:
 		return response{}, fmt.Errorf("no response: %w", cmp.Or(ctx.Err(), err))

@@ -159,10 +159,11 @@ func (d Dir) install(at Addresses, files map[string][]byte, cert []byte) error {
 	return d.Write(map[string][]byte{CertFile: cert})
 }
 
-// Addresses are the settings that a node remembers, so that later starts need no flag.
+// Addresses are the settings that a node remembers, so that later starts need no token.
 type Addresses struct {
-	Gossip    string   `json:"gossip"`
-	Peer      string   `json:"peer"`
+	Gossip string `json:"gossip"`
+	// Peer and Advertise are only in a file of release 0.8 or earlier, which remembered them too.
+	Peer      string   `json:"peer,omitempty"`
 	Advertise string   `json:"advertise,omitempty"`
 	Join      []string `json:"join,omitempty"`
 }
