@@ -542,8 +542,6 @@ type Settings struct {
 	HistoryFloor uint64 `protobuf:"varint,161,opt,name=history_floor,json=historyFloor,proto3" json:"history_floor,omitempty"`
 	// history_quota is the setting history-quota, stored as history is.
 	HistoryQuota int64 `protobuf:"varint,162,opt,name=history_quota,json=historyQuota,proto3" json:"history_quota,omitempty"`
-	// history_time is the time in Unix milliseconds by which history ages on nodes before release 0.5.
-	HistoryTime uint64 `protobuf:"varint,163,opt,name=history_time,json=historyTime,proto3" json:"history_time,omitempty"`
 	// history_starting is the version that turned history on, until every data node has saved it.
 	HistoryStarting uint64 `protobuf:"varint,164,opt,name=history_starting,json=historyStarting,proto3" json:"history_starting,omitempty"`
 	// misled_until is the time in Unix milliseconds up to which an older SDK may take a user whom the
@@ -628,13 +626,6 @@ func (x *Settings) GetHistoryFloor() uint64 {
 func (x *Settings) GetHistoryQuota() int64 {
 	if x != nil {
 		return x.HistoryQuota
-	}
-	return 0
-}
-
-func (x *Settings) GetHistoryTime() uint64 {
-	if x != nil {
-		return x.HistoryTime
 	}
 	return 0
 }
@@ -3450,14 +3441,13 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xa8\x05\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\x8c\x05\n" +
 	"\bSettings\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12@\n" +
 	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x12\x19\n" +
 	"\ahistory\x18\xa0\x01 \x01(\x03R\ahistory\x12$\n" +
 	"\rhistory_floor\x18\xa1\x01 \x01(\x04R\fhistoryFloor\x12$\n" +
-	"\rhistory_quota\x18\xa2\x01 \x01(\x03R\fhistoryQuota\x12\"\n" +
-	"\fhistory_time\x18\xa3\x01 \x01(\x04R\vhistoryTime\x12*\n" +
+	"\rhistory_quota\x18\xa2\x01 \x01(\x03R\fhistoryQuota\x12*\n" +
 	"\x10history_starting\x18\xa4\x01 \x01(\x04R\x0fhistoryStarting\x12\"\n" +
 	"\fmisled_until\x18\xaa\x01 \x01(\x04R\vmisledUntil\x12 \n" +
 	"\vexpiry_time\x18\xb4\x01 \x01(\x04R\n" +
@@ -3473,7 +3463,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a]\n" +
 	"\x0fRememberedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
-	"\x05value\x18\x02 \x01(\v2\x1e.rookery.control.v1.RememberedR\x05value:\x028\x01\"<\n" +
+	"\x05value\x18\x02 \x01(\v2\x1e.rookery.control.v1.RememberedR\x05value:\x028\x01J\x06\b\xa3\x01\x10\xa4\x01\"<\n" +
 	"\n" +
 	"Remembered\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\tR\x05value\x12\x18\n" +
