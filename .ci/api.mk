@@ -11,7 +11,7 @@ API_CONDA := $(TOOLS)/api-$(PYTHON_VERSION)-$(GRIFFE_VERSION)-$(PYYAML_VERSION)-
 ##@ Static checks
 
 .PHONY: api-check
-api-check: build $(GENERATORS) $(OASDIFF) $(API_CONDA)/installed web/node_modules ## fail if the last release's API is broken (needs Node.js, micromamba and the git history)
+api-check: build $(GENERATORS) $(OASDIFF) $(API_CONDA)/installed web/node_modules ## fail on an unlisted break of the last release's API (needs Node.js, micromamba and the git history)
 	PATH="$(GENERATORS):$(OASDIFF):$(API_CONDA)/bin:$$PATH" .ci/api/check
 
 .PHONY: api-lint

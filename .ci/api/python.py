@@ -21,5 +21,7 @@ def is_private_parameter(value: object) -> bool:
 
 
 breaks = griffe.find_breaking_changes(load(sys.argv[1]), load(sys.argv[2]))
-coloured = "\n".join(each.explain() for each in breaks if not is_private_parameter(each.old_value))
-sys.exit(re.sub(r"\x1b\[\d+m", "", coloured).replace(f"{sys.argv[1]}/", "") or None)
+for each in breaks:
+    if not is_private_parameter(each.old_value):
+        line = re.sub(r"\x1b\[\d+m", "", each.explain())
+        print(line.replace(f"{sys.argv[1]}/", "").replace(f"{sys.argv[2]}/", ""))
