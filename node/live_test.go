@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"sync"
@@ -115,6 +116,35 @@ func TestEmbeddedNodesObeyTheCluster(t *testing.T) {
 	}
 	if status, text := w.admin(nodes[0], "GET", "/v1/settings"); status != http.StatusNotImplemented {
 		t.Errorf("a list without Config.Settings: %d %s", status, text)
+	}
+}
+
+// plainTable takes every name and value as it is typed.
+type plainTable struct{}
+
+func (plainTable) Name(typed string) (string, error)              { return typed, nil }
+func (plainTable) Encode(_, text string) (string, error)          { return text, nil }
+func (plainTable) List(map[string]string) []Setting               { return nil }
+func (plainTable) SharedWith(map[string]string) map[string]string { return nil }
+
+// Nodes of 0.8 know accept-rate only under its stored key, and existing clusters have that key.
+func TestAcceptRateKeepsItsStoredKey(t *testing.T) {
+	t.Parallel()
+	w := &testCluster{t: t}
+	n := w.start(t.TempDir(), func(c *Config) { c.Settings = plainTable{} })
+	defer w.end(n)
+	w.until(n, "it is not ready", ready(1))
+
+	h := settingsAdmin{live: &n.live, cluster: n.cluster, number: n.dir.Number}
+	for _, c := range []struct{ method, want string }{{http.MethodPut, "40"}, {http.MethodDelete, ""}} {
+		r := httptest.NewRequestWithContext(t.Context(), c.method, "/", strings.NewReader(`{"value":"40"}`))
+		r.SetPathValue("name", "accept-rate")
+		if _, err := h.change(r); err != nil {
+			t.Fatalf("%s: %v", c.method, err)
+		}
+		if stored := n.live.Load().stored.GetValues(); stored["newcomers"] != c.want || stored["accept-rate"] != "" {
+			t.Errorf("after %s the cluster stores %v", c.method, stored)
+		}
 	}
 }
 
