@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/transport/directory"
 )
 
 type readyTokens struct{}
@@ -45,5 +47,16 @@ func TestMalformedUserCalls(t *testing.T) {
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.cause) {
 			t.Errorf("%s: %d %s, want %d and %q", c.call, w.Code, w.Body, c.status, c.cause)
 		}
+	}
+}
+
+// A node without a cluster says so at once, instead of waiting for an actor that it cannot reach.
+func TestUserCallsBeforeJoining(t *testing.T) {
+	a := New(Config{Metrics: prometheus.NewRegistry()})
+	a.HandleUsers(Accounts{Directory: directory.New(directory.Config{Shards: func() uint32 { return 0 }})})
+	w := httptest.NewRecorder()
+	a.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/v1/users/bob", nil))
+	if w.Code != 503 || !strings.Contains(w.Body.String(), "waiting to join") {
+		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
