@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Errors about the whole input rather than one field.
@@ -42,155 +44,92 @@ type Member struct {
 	Value json.RawMessage
 }
 
+// lenient leaves duplicate names and invalid UTF-8 to Object. A strict decoder would also refuse
+// them deep inside a value that the caller ignores, such as an unknown claim of a token.
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
+
+// newDecoder returns a decoder that reads data in place.
+func newDecoder(data []byte) *jsontext.Decoder {
+	return jsontext.NewDecoder(bytes.NewBuffer(data), lenient...)
+}
+
 // Object splits an object into its members, in the order given. The error is
 // a *SyntaxError, ErrObject, ErrMembers or a *FieldError. The values alias data.
+// A fault inside a nested object or array is reported when that value is read.
 func Object(data []byte) ([]Member, error) {
-	if !json.Valid(data) {
+	if !jsontext.Value(data).IsValid(lenient...) {
 		return nil, Syntax(data)
 	}
-	if !IsObject(data) {
+	d := newDecoder(data)
+	if open, _ := d.ReadToken(); open.Kind() != '{' {
 		return nil, ErrObject
 	}
+	next := func() []byte {
+		value, _ := d.ReadValue() // data is valid
+		end := int(d.InputOffset())
+		return data[end-len(value) : end : end]
+	}
+
 	var members []Member
-	seen := make(map[string]struct{})
-	for rest := skip(data, '{'); rest[0] != '}'; rest = skip(rest, ',') {
-		end := valueEnd(rest)
-		var name string
-		if err := json.Unmarshal(rest[:end], &name); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
-		}
+	seen := make(map[string]bool)
+	for d.PeekKind() == '"' {
 		if len(members) == Members {
 			return members, ErrMembers
 		}
-		if _, again := seen[name]; again {
+		name, err := String(next())
+		value := next()
+		switch {
+		case err != nil:
+			return nil, &FieldError{Field: "a field's name", Problem: err.Error()}
+		case seen[name]:
 			return nil, &FieldError{Field: Shown(name), Problem: "is given twice"}
+		case isString(value) && !utf8.Valid(value):
+			return nil, &FieldError{Field: Shown(name), Problem: ErrUTF8.Error()}
 		}
-		seen[name] = struct{}{}
-		rest = skip(rest[end:], ':')
-		end = valueEnd(rest)
-		members = append(members, Member{Name: name, Value: rest[:end:end]})
-		rest = rest[end:]
-	}
-	if err := checkUTF8(data, members); err != nil {
-		return nil, err
+		seen[name] = true
+		members = append(members, Member{Name: name, Value: value})
 	}
 	return members, nil
 }
 
-// The helpers below assume input that json.Valid has accepted. That makes two passes over a
-// long body, where json.Decoder would make four.
+// Errors of String. They complete a sentence that begins with a field's name.
+var (
+	ErrString    = errors.New("must be a string")
+	ErrUTF8      = errors.New("is not valid UTF-8")
+	ErrSurrogate = errors.New("has half of a surrogate pair, as when a text is cut inside an emoji")
+)
 
-// skip skips white space, then c if it comes next, then white space again.
-func skip(data []byte, c byte) []byte {
-	data = bytes.TrimLeft(data, space)
-	if data[0] == c {
-		data = bytes.TrimLeft(data[1:], space)
+// String reads a string. Unlike encoding/json, it replaces no character.
+func String(value []byte) (string, error) {
+	text, err := jsontext.AppendUnquote(nil, value)
+	switch {
+	case err == nil:
+		return string(text), nil
+	case !utf8.Valid(value):
+		return "", ErrUTF8
+	case isString(value):
+		return "", ErrSurrogate
 	}
-	return data
-}
-
-const space = " \t\r\n"
-
-// valueEnd returns the length of the value at the start of data.
-func valueEnd(data []byte) int {
-	depth := 0
-	for i := 0; i < len(data); i++ {
-		switch data[i] {
-		case '"':
-			i = StringEnd(data, i)
-			if depth == 0 {
-				return i + 1
-			}
-		case '{', '[':
-			depth++
-		case '}', ']':
-			if depth == 0 { // a number or literal was the object's last value
-				return i
-			}
-			if depth--; depth == 0 {
-				return i + 1
-			}
-		case ',', ' ', '\t', '\r', '\n':
-			if depth == 0 {
-				return i
-			}
-		}
-	}
-	return len(data)
-}
-
-// StringEnd returns the index of the quote that closes the string starting at i, or len(data)
-// if there is none. data need not be valid JSON.
-func StringEnd(data []byte, i int) int {
-	for from := i + 1; ; {
-		next := bytes.IndexByte(data[i+1:], '"')
-		if next < 0 {
-			return len(data)
-		}
-		i += 1 + next
-		escapes := 0
-		for at := i - 1; at >= from && data[at] == '\\'; at-- {
-			escapes++
-		}
-		if escapes%2 == 0 {
-			return i
-		}
-	}
-}
-
-func checkUTF8(data []byte, members []Member) error {
-	if utf8.Valid(data) {
-		return nil
-	}
-	for _, m := range members {
-		// An error inside a nested object is reported when that object is split.
-		if !utf8.Valid(m.Value) && !IsObject(m.Value) && !isArray(m.Value) {
-			return &FieldError{Field: Shown(m.Name), Problem: "is not valid UTF-8"}
-		}
-	}
-	for _, m := range members {
-		if !utf8.Valid(m.Value) {
-			return nil
-		}
-	}
-	return &FieldError{Field: "a field's name", Problem: "is not valid UTF-8"}
+	return "", ErrString
 }
 
 // IsObject reports whether the value is an object, by its first byte.
-func IsObject(value []byte) bool { return first(value) == '{' }
+func IsObject(value []byte) bool { return jsontext.Value(value).Kind() == '{' }
 
-func isArray(value []byte) bool { return first(value) == '[' }
-
-func first(value []byte) byte {
-	if value = bytes.TrimLeft(value, " \t\r\n"); len(value) == 0 {
-		return 0
-	}
-	return value[0]
-}
+func isString(value []byte) bool { return jsontext.Value(value).Kind() == '"' }
 
 // IsNull reports whether the value is null, which protobuf's JSON mapping
 // reads as left out.
 func IsNull(value []byte) bool { return string(bytes.TrimSpace(value)) == "null" }
 
-// Depth returns how deeply arrays and objects nest. It accepts any input and does not recurse,
-// so it can protect parsers that do.
-func Depth(data []byte) int {
-	depth, deepest, inString := 0, 0, false
-	for i := 0; i < len(data); i++ {
-		switch c := data[i]; {
-		case inString && c == '\\':
-			i++
-		case c == '"':
-			inString = !inString
-		case inString:
-		case c == '{' || c == '[':
-			depth++
-			deepest = max(deepest, depth)
-		case c == '}' || c == ']':
-			depth--
+// Depth returns how deeply arrays and objects nest, up to the first syntax error and to at most
+// 10,000. It does not recurse, so it can protect parsers that do.
+func Depth(data []byte) (deepest int) {
+	for d := newDecoder(data); ; deepest = max(deepest, d.StackDepth()) {
+		if _, err := d.ReadToken(); err != nil {
+			return deepest
 		}
 	}
-	return deepest
 }
 
 // Shown formats a client's field name for an error. It truncates a long name, and quotes one

@@ -42,6 +42,8 @@ func TestObject(t *testing.T) {
 		{"{\"a\":\"\xff\"}", "a: is not valid UTF-8"},
 		{"{\"\xff\":1}", "a field's name: is not valid UTF-8"},
 		{"{\"a\":{\"b\":\"\xff\"}}", "a"},
+		{`{"a":"\ud800","b":{"c":1,"c":2}}`, "a b"},
+		{`{"\ud800":1}`, "a field's name: " + ErrSurrogate.Error()},
 		{`{"a b":1,"a b":1}`, `"a b": is given twice`},
 	} {
 		members, err := Object([]byte(c.in))
@@ -80,7 +82,7 @@ func TestDepth(t *testing.T) {
 		{`[[{}],[]]`, 3},
 		{`"[[[["`, 0},
 		{`["\"[[[", "\\"]`, 1},
-		{strings.Repeat("[", 1<<20), 1 << 20},
+		{strings.Repeat("[", 1<<20), 10_000},
 		{`"\`, 0},
 	} {
 		if got := Depth([]byte(c.in)); got != c.want {

@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"regexp"
 	"unicode/utf8"
-
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
 // SyntaxError says where a text stops being JSON, and why if the mistake is a common one. It
@@ -63,7 +60,7 @@ var formBody = regexp.MustCompile(`^(\w+=|%7B|--)`)
 
 func cause(before, rest []byte) string {
 	const near = 32 // bytes that are enough to recognise a mistake
-	last := bytes.TrimRight(before, space)
+	last := bytes.TrimRight(before, " \t\r\n")
 	switch {
 	case len(rest) == 0 && len(last) == 0:
 		return "it is empty"
@@ -85,25 +82,4 @@ func cause(before, rest []byte) string {
 		return "more text follows the value"
 	}
 	return "an unexpected character"
-}
-
-// Errors of String. They complete a sentence that begins with a field's name.
-var (
-	ErrString    = errors.New("must be a string")
-	ErrUTF8      = errors.New("is not valid UTF-8")
-	ErrSurrogate = errors.New("has half of a surrogate pair, as when a text is cut inside an emoji")
-)
-
-// String reads a string. Unlike encoding/json, it replaces no character.
-func String(value []byte) (string, error) {
-	var v wrapperspb.StringValue
-	switch {
-	case protojson.Unmarshal(value, &v) == nil:
-		return v.GetValue(), nil
-	case !utf8.Valid(value):
-		return "", ErrUTF8
-	case first(value) == '"':
-		return "", ErrSurrogate
-	}
-	return "", ErrString
 }

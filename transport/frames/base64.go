@@ -4,8 +4,6 @@ import (
 	"bytes"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"github.com/rookery-im/rookery/internal/strictjson"
 )
 
 // unwrapBase64 removes escaped line breaks from the values of bytes fields. Android's
@@ -22,7 +20,7 @@ func unwrapBase64(data []byte, md protoreflect.MessageDescriptor) []byte {
 		if start < 0 {
 			return append(out, data...)
 		}
-		end := strictjson.StringEnd(data, start)
+		end := stringEnd(data, start)
 		between, text := data[:start], data[start+1:end]
 		if bytes.Contains(text, []byte(`\n`)) && string(bytes.TrimSpace(between)) == ":" && hasBytesField(md, string(name)) {
 			out = append(appendUnwrapped(append(out, data[:start+1]...), text), '"')

@@ -39,7 +39,7 @@ func prescanOf(data []byte) (o prescan) {
 		case ' ', '\t', '\r', '\n':
 			continue
 		case '"':
-			end := strictjson.StringEnd(data, i)
+			end := stringEnd(data, i)
 			if texts++; end == len(data) || texts > o.tokens+1 { // valid JSON has a token between any two strings
 				return o
 			}
@@ -62,6 +62,25 @@ func prescanOf(data []byte) (o prescan) {
 	}
 	o.closed = depth == 0
 	return o
+}
+
+// stringEnd returns the index of the quote that closes the string starting at i, or len(data)
+// if there is none. data need not be valid JSON.
+func stringEnd(data []byte, i int) int {
+	for from := i + 1; ; {
+		next := bytes.IndexByte(data[i+1:], '"')
+		if next < 0 {
+			return len(data)
+		}
+		i += 1 + next
+		escapes := 0
+		for at := i - 1; at >= from && data[at] == '\\'; at-- {
+			escapes++
+		}
+		if escapes%2 == 0 {
+			return i
+		}
+	}
 }
 
 func (o *prescan) member(names [2][]byte, value []byte) {
@@ -93,7 +112,7 @@ func unknownName(text []byte, md protoreflect.MessageDescriptor) []byte {
 	var last []byte
 	for i := 0; i < len(text); i++ {
 		if text[i] == '"' {
-			end := strictjson.StringEnd(text, i)
+			end := stringEnd(text, i)
 			last, i = text[i+1:end], end
 		} else if text[i] == ':' && !hasField(md, string(last)) {
 			return last
@@ -133,7 +152,7 @@ func shorten(data []byte) (short []byte) {
 	for i := 0; i < len(data); i++ {
 		switch c := data[i]; c {
 		case '"':
-			end := strictjson.StringEnd(data, i)
+			end := stringEnd(data, i)
 			short, i = append(short, shortenString(data[i:end+1])...), end
 		case ' ', '\t', '\r', '\n':
 			if n := len(short); n == 0 || short[n-1] != ' ' {
