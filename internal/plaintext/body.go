@@ -9,34 +9,37 @@ import (
 	"strings"
 )
 
-// Errors of Body, besides those of Decode.
+// Errors of Body.
 var (
 	ErrLong       = errors.New("is too long once decompressed")
-	ErrCompressed = errors.New("is compressed, but damaged or cut short")
-	ErrUnlabelled = errors.New("is gzip, but the request has no Content-Encoding")
+	ErrCompressed = errors.New("is damaged, cut short, or not compressed as its Content-Encoding says")
+	ErrBinaryBody = errors.New("has zero bytes; send UTF-8, and name a compression in Content-Encoding")
 	ErrEncoding   = errors.New("has a Content-Encoding that is not supported; use gzip or none")
 )
 
-// Body decompresses the body of a JSON request to at most most bytes, and decodes it. A plain
-// body is read whatever its Content-Encoding, because clients mislabel those, as "UTF-8" for example.
+// Body decompresses the body of a request to at most most bytes, and decodes it. A Content-Encoding
+// that names no compression is ignored, because some clients put the charset there.
 func Body(data []byte, contentEncoding string, most int) ([]byte, error) {
-	var r io.Reader
 	var err error
-	switch encoding := strings.ToLower(contentEncoding); {
-	case bytes.HasPrefix(data, []byte("\x1f\x8b")):
-		if encoding == "" { // the caller has treated it as a short body
-			return nil, ErrUnlabelled
-		}
-		r, err = gzip.NewReader(bytes.NewReader(data))
-	case bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")):
-		return Decode(data)
-	case encoding == "deflate":
-		r, err = zlib.NewReader(bytes.NewReader(data))
-	case encoding == "br", encoding == "zstd", encoding == "compress":
-		return nil, ErrEncoding
-	default:
-		return Decode(data)
+	switch strings.ToLower(contentEncoding) {
+	case "gzip", "x-gzip":
+		data, err = decompress(gzip.NewReader, data, most)
+	case "deflate":
+		data, err = decompress(zlib.NewReader, data, most)
+	case "br", "zstd", "compress":
+		err = ErrEncoding
 	}
+	if err != nil {
+		return nil, err
+	}
+	if data, err = Decode(data); errors.Is(err, ErrBinary) {
+		return nil, ErrBinaryBody
+	}
+	return data, err
+}
+
+func decompress[R io.Reader](newReader func(io.Reader) (R, error), data []byte, most int) ([]byte, error) {
+	r, err := newReader(bytes.NewReader(data))
 	if err == nil {
 		data, err = io.ReadAll(io.LimitReader(r, int64(most)+1))
 	}
@@ -46,5 +49,5 @@ func Body(data []byte, contentEncoding string, most int) ([]byte, error) {
 	case len(data) > most:
 		return nil, ErrLong
 	}
-	return Decode(data)
+	return data, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -23,7 +24,9 @@ var (
 // and line breaks written as \n.
 func ReadPEM(path string) ([]byte, error) {
 	data, err := ReadFile(path, maxPEM)
-	if err != nil {
+	if errors.Is(err, ErrBinary) {
+		return nil, fmt.Errorf("%w, or convert DER or PKCS #12 to PEM with openssl", err)
+	} else if err != nil {
 		return nil, err
 	}
 	text := strings.NewReplacer(BOM, "", "\r\n", "\n", "\r", "\n", `\r`, "", `\n`, "\n", "\u00a0", " ").Replace(string(data))

@@ -6,59 +6,32 @@ package plaintext
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // BOM is the byte order mark in UTF-8.
 const BOM = "\ufeff"
 
-// Errors of Decode. They complete a sentence that begins with the text's name.
-var (
-	ErrUTF16 = errors.New("is damaged UTF-16; save it as UTF-8")
-	ErrUTF32 = errors.New("is UTF-32; save it as UTF-8")
-)
+// ErrBinary is the error of Decode. It completes a sentence that begins with the text's name.
+var ErrBinary = errors.New("has zero bytes, so it is binary, UTF-32, or UTF-16 without a byte order mark; save it as UTF-8")
 
-// Decode removes a byte order mark and converts UTF-16, which Windows PowerShell writes by
-// default, to UTF-8. It returns any other text as it is, valid or not.
+// Decode removes a byte order mark, and converts the text to UTF-8 if the mark is that of UTF-16,
+// which Windows PowerShell writes by default. The result need not be valid UTF-8. Decode refuses
+// zero bytes, because a secret in an unmarked encoding would silently become another secret.
 func Decode(data []byte) ([]byte, error) {
-	starts := func(mark string) bool { return bytes.HasPrefix(data, []byte(mark)) }
-	// Without a mark, UTF-16 shows in the zero bytes of two ASCII characters.
-	ascii := func(at int) bool {
-		return len(data) >= 4 && data[at] != 0 && data[at+2] != 0 && data[1-at] == 0 && data[3-at] == 0
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, ErrBinary
 	}
-	var err error
-	switch {
-	case starts("\xff\xfe\x00\x00"), starts("\x00\x00\xfe\xff"):
-		return nil, ErrUTF32
-	case starts("\xff\xfe"), ascii(0):
-		data, err = fromUTF16(data, binary.LittleEndian)
-	case starts("\xfe\xff"), ascii(1):
-		data, err = fromUTF16(data, binary.BigEndian)
-	}
-	for starts(BOM) { // some tools add a mark to a file that has one
-		data = data[len(BOM):]
-	}
-	return data, err
-}
-
-func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	runes := utf16.Decode(units)
-	if len(data)%2 != 0 || !slices.Equal(utf16.Encode(runes), units) { // Decode replaces half a pair
-		return nil, ErrUTF16
-	}
-	return []byte(string(runes)), nil
+	return text, err
 }
 
 // ReadFile reads and decodes a file of up to most bytes.

@@ -34,11 +34,12 @@ func TestBody(t *testing.T) {
 		{"a byte order mark", BOM + want, "", nil},
 		{"UTF-16LE", "\xff\xfe{\x00\"\x00\xe9\x00\x3d\xd8\x00\xde", "", nil},
 		{"UTF-16BE", "\xfe\xff\x00{\x00\"\x00\xe9\xd8\x3d\xde\x00", "", nil},
-		{"UTF-16 without a mark", "{\x00\"\x00\xe9\x00\x3d\xd8\x00\xde", "", nil},
-		{"half a pair", "\xff\xfe\x3d\xd8", "", ErrUTF16},
-		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "", ErrUTF32},
+		{"UTF-16 without a mark", "{\x00\"\x00\xe9\x00\x3d\xd8\x00\xde", "", ErrBinaryBody},
+		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "", ErrBinaryBody},
 		{"gzip", zipped, "gzip", nil},
-		{"unlabelled", zipped, "", ErrUnlabelled},
+		{"unlabelled", zipped, "", ErrBinaryBody},
+		{"labelled, but plain", want, "gzip", ErrCompressed},
+		{"labelled as another", zipped, "deflate", ErrCompressed},
 		{"deflate", compressed(t, zlib.NewWriter, want), "Deflate", nil},
 		{"mislabelled", want, "UTF-8", nil},
 		{"cut short", zipped[:len(zipped)-1], "gzip", ErrCompressed},
@@ -48,6 +49,17 @@ func TestBody(t *testing.T) {
 		if got, err := Body([]byte(c.data), c.encoding, 64); !errors.Is(err, c.err) || err == nil && string(got) != want {
 			t.Errorf("%s: %q, %v", c.name, got, err)
 		}
+	}
+}
+
+// A secret must not silently become another one because its encoding was not recognized.
+func TestFileWithZeroBytesIsRefused(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(path, []byte("k\x00e\x00y\x00"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := ReadFile(path, 64); !errors.Is(err, ErrBinary) || !strings.Contains(err.Error(), path) {
+		t.Errorf("%q, %v", got, err)
 	}
 }
 
@@ -77,7 +89,7 @@ func TestReadPEM(t *testing.T) {
 			}
 		}
 	}
-	for text, want := range map[string]string{"\x30\x82\x01": "is not PEM", one[:60]: "incomplete"} {
+	for text, want := range map[string]string{"\x30\x82\x01": "is not PEM", "\x30\x82\x01\x00": "convert DER", one[:60]: "incomplete"} {
 		if _, err := read(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
 		}

@@ -57,8 +57,8 @@ Read that output before you share it.
 White space and typographic quotes around a value are dropped, and so are plain quotes around a variable. A path that exists
 exactly as written is used as written.
 
-The configuration, and the certificates, keys and secrets that it names, may be in UTF-8 or UTF-16, with or without a byte
-order mark, and with any line ending. The file is one YAML mapping, up to 256 KiB, without anchors, aliases, tags, further documents or repeated keys.
+The configuration, and the certificates, keys and secrets that it names, may be in UTF-8, or in UTF-16 with a byte
+order mark, and may have any line ending. The file is one YAML mapping, up to 256 KiB, without anchors, aliases, tags, further documents or repeated keys.
 Limits per IP address treat an IPv6 /64 as one address.
 `
 

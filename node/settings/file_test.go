@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // refused lists invalid files and their error messages.
@@ -21,14 +23,14 @@ var refused = []struct{ name, file, want string }{
 	{"a tab", "shards: 1\ncors-origin:\n\t- https://a", "f:3: the line starts with a tab; indent YAML with spaces"},
 	{"not YAML", "shards: [1\nlisten: 2", "f:1: invalid YAML: did not find expected ',' or ']'"},
 	{"not UTF-8", "shards: 1\nlisten: \"\xff\"", "f:2: is not UTF-8"},
-	{"UTF-16 that is cut", "\xff\xfes\x00h", "f: is damaged UTF-16; save it as UTF-8"},
+	{"UTF-16 without a mark", "s\x00h\x00", "f: " + plaintext.ErrBinary.Error()},
 	{"a no-break space", "shards: 1\ndata:\u00a0d\nzone: a", "f:2: the line has a no-break or wide space; use a plain one"},
 	{"a code fence", "```yaml\nshards: 1\n```", "f:1: remove the Markdown code fence"},
 	{"an equals sign", "data=d\nzone=a", "f:1: write name: value, with a colon and a space"},
 	{"no space", "shards: 1\ndata:d\nzone: a", "f:2: write name: value, with a colon and a space"},
 	{"IPv6", "shards: 1\nlisten: [::1]:8080", "f:2: a value that starts with *, % or [ needs quotes"},
 	{"a Windows path", `data: "C:\Users\ann"`, "f:1: a backslash in double quotes is an escape; use single quotes"},
-	{"control characters", "listen: a\x00b\n", "f:1: contains a control character"},
+	{"control characters", "listen: a\x01b\n", "f:1: contains a control character"},
 	{"too large", "# " + strings.Repeat("x", maxFile), "f: is larger than 256KiB"},
 	{"set twice", "shards: 1\nlisten: :1\nshards: 2", "f:3: shards: already set on line 1"},
 	{"null", "listen:", `f:1: listen: has no value; remove the line to use the default, or write "" for an empty value`},

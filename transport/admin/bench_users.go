@@ -31,7 +31,7 @@ func (a Accounts) dropBenchUsers(r *http.Request) (any, error) {
 	var in struct {
 		Users []string `json:"users"`
 	}
-	if err := readJSON(r.Body, benchBodyMax, &in); err != nil {
+	if err := readJSON(r, benchBodyMax, &in); err != nil {
 		return nil, badRequest("%w", err)
 	}
 

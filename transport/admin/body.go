@@ -20,8 +20,8 @@ import (
 
 // readJSON reads a body of up to most bytes into a struct. If the body is longer, also once
 // it is decompressed, the error is an *http.MaxBytesError.
-func readJSON(body io.Reader, most int, into any) error {
-	data, err := readText(body, most)
+func readJSON(r *http.Request, most int, into any) error {
+	data, err := readText(r, most)
 	if err != nil {
 		return err
 	}
@@ -29,13 +29,13 @@ func readJSON(body io.Reader, most int, into any) error {
 }
 
 // readText returns a body, decompressed and in UTF-8.
-func readText(body io.Reader, most int) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(body, int64(most)+1))
+func readText(r *http.Request, most int) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r.Body, int64(most)+1))
 	if err == nil && len(data) > most {
 		err = plaintext.ErrLong
 	}
-	if err == nil {
-		data, err = plaintext.Body(data, "gzip", most) // which also reads a plain body
+	if err == nil && len(data) > 0 {
+		data, err = plaintext.Body(data, r.Header.Get("Content-Encoding"), most)
 	}
 	switch {
 	case errors.Is(err, plaintext.ErrLong):

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -32,7 +33,7 @@ func TestBulkFaults(t *testing.T) {
 		{"two faults", `{"users":[{"user":"g_x","devices":11}]}`, "users[0].devices"},
 		{"not JSON", `users`, "body"},
 	} {
-		if _, err := readBulk(strings.NewReader(c.body)); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := readBulk(httptest.NewRequestWithContext(t.Context(), "POST", "/", strings.NewReader(c.body))); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: want a fault with %q, got %v", c.name, c.want, err)
 		}
 	}

@@ -42,7 +42,7 @@ func checkInputs(r *http.Request, inputs destructive.Inputs) error {
 		return nil
 	}
 
-	body, err := readText(r.Body, smallBody)
+	body, err := readText(r, smallBody)
 	if err != nil {
 		return badRequest("body: this call takes none")
 	}
