@@ -7,15 +7,14 @@ import (
 	"net/http"
 	"sync"
 	"testing"
-
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // conflicts brings about the answers 409 that need a reached limit, or a server without history.
 func (w *walk) conflicts(t *testing.T) {
+	const devices, contacts, mutes, statuses = 10, 4096, 4096, 32
 	defer func(was *server) { w.server = was }(w.server)
 	w.server = startWalkServer(t, "--shards", "4", "--group-members", "2", "--rate-server", "1000000/1000000")
-	tokens, key := w.server.people(limits.Devices, "alice", "bob", "carol"), w.server.apiKey()
+	tokens, key := w.server.people(devices, "alice", "bob", "carol"), w.server.apiKey()
 	alice := tokens["alice/1"]
 
 	w.ask(t, 409, "PUT /v1/server/users/ALICE", key, "")
@@ -25,12 +24,12 @@ func (w *walk) conflicts(t *testing.T) {
 	w.ask(t, 409, "GET /v1/server/users/alice/conversations/bob/messages", key, "")
 	w.ask(t, 409, "DELETE /v1/conversations/bob/messages", alice, "")
 
-	w.fill(t, limits.Contacts, "PUT /v1/contacts/u%d", alice, "")
+	w.fill(t, contacts, "PUT /v1/contacts/u%d", alice, "")
 	w.ask(t, 409, "PUT /v1/contacts/bob", alice, "")
 	w.ask(t, 409, "PUT /v1/server/users/alice/contacts/bob", key, "")
-	w.fill(t, limits.Mutes, "PUT /v1/conversations/u%d/mute", alice, "")
+	w.fill(t, mutes, "PUT /v1/conversations/u%d/mute", alice, "")
 	w.ask(t, 409, "PUT /v1/conversations/bob/mute", alice, "")
-	for range limits.Statuses {
+	for range statuses {
 		w.postStatus(t, tokens["bob/1"], `{"payload":"aGk="}`)
 	}
 	w.ask(t, 409, "POST /v1/statuses", tokens["bob/1"], `{"payload":"aGk="}`)
@@ -47,8 +46,9 @@ func (w *walk) groupConflicts(t *testing.T, key, alice, bob, carol string) {
 	w.ask(t, 409, "PUT /v1/server/group-keys/three", key, `{"owner":"alice",`+three)
 
 	group := w.createGroup(t, alice, `{"members":["bob"]}`)
+	const invites = 64
 	var code string
-	for range limits.GroupInvites {
+	for range invites {
 		code = w.invite(t, alice, group)
 	}
 	w.ask(t, 409, "POST /v1/groups/"+group+"/invites", bob, "")
@@ -71,8 +71,9 @@ func (w *walk) mediaConflicts(t *testing.T, key, alice string) {
 		c.exchange(409, "PATCH", header.Get("Location"), "x", tusAt(1)...)
 	}
 
+	const holders = 256
 	picture := fmt.Sprintf(`{"picture":%q}`, w.server.mediaClient(alice).upload("type=image", "image/png", []byte("a cat")).ID)
-	w.fill(t, limits.MediaHolders, "PUT /v1/server/users/holder%d", key, picture)
+	w.fill(t, holders, "PUT /v1/server/users/holder%d", key, picture)
 	w.ask(t, 409, "PATCH /v1/users/alice", alice, picture)
 }
 
