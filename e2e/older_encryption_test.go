@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// firstEncrypting has an SDK that encrypts, and knows neither group epochs nor reports of unreadable messages.
-const firstEncrypting release = "0.2"
+// oldestEncrypting has the oldest SDK whose encrypted sends the server takes.
+const oldestEncrypting release = "0.3"
 
 // talker is one device that testdata/talker runs.
 type talker struct {
@@ -47,6 +47,13 @@ func (d *talker) check(err error) {
 
 func (d *talker) start() {
 	d.t.Helper()
+	d.launch()
+	d.do("publish")
+}
+
+// launch is start without waiting until the keys are published.
+func (d *talker) launch() {
+	d.t.Helper()
 	d.cmd = exec.CommandContext(d.t.Context(), d.program, d.s.url(""), d.user, "correct horse", d.store)
 	output, writer := io.Pipe()
 	input, err := d.cmd.StdinPipe()
@@ -64,7 +71,6 @@ func (d *talker) start() {
 		}
 	}()
 	d.t.Cleanup(func() { _ = cmd.Wait(); writer.Close(); <-read })
-	d.do("publish")
 }
 
 func (d *talker) stop() {
@@ -78,6 +84,13 @@ func (d *talker) restart() {
 	d.t.Helper()
 	d.stop()
 	d.start()
+}
+
+// update starts another program on the same store.
+func (d *talker) update(program string) {
+	d.t.Helper()
+	d.program = program
+	d.restart()
 }
 
 // backUp copies the store, and returns the function that puts the copy back.
@@ -137,7 +150,7 @@ func (d *talker) tells(to, text string, readers ...*talker) {
 // People upgrade at different times. Olga has the older SDK and Nina the current one, and whatever
 // one writes, the other must read. Then Olga upgrades, and keeps her sessions and sender keys.
 func TestOlderSDKEncrypts(t *testing.T) {
-	older, current := firstEncrypting.program(t, "talker"), currentProgram(t, "talker")
+	older, current := oldestEncrypting.program(t, "talker"), currentProgram(t, "talker")
 	s := startServer(t)
 	for _, user := range []string{"olga", "nina", "otto", "nick"} {
 		register(t, s, user, "correct horse")
@@ -169,7 +182,7 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	}
 	everywhere("first")
 
-	// A group's deletion has a field that the older SDK does not know. Its sender stops, so that no repair can help.
+	// A group's deletion has a field of its own. Its sender stops, so that no repair can help.
 	for _, pair := range [][2]*talker{{olga, nina}, {nina, olga}} {
 		d, reader := pair[0], pair[1]
 		reader.stop()
@@ -205,8 +218,8 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	members = []*talker{nina, olga, otto, nick}
 	inGroup("with-newcomers")
 
-	// A block hides direct messages, but not the group's. The older SDK takes no new sender key from a
-	// user whom it has blocked, so only Nina is given one: Olga makes it when a member leaves.
+	// A block hides direct messages, but not the group's. Nina must take a new sender key from a
+	// user whom she has blocked: Olga makes one when a member leaves.
 	for _, pair := range [][2]*talker{{olga, nina}, {nina, olga}} {
 		d, blocked := pair[0], pair[1]
 		d.do("block", blocked.user)
@@ -243,7 +256,6 @@ func TestOlderSDKEncrypts(t *testing.T) {
 	olga.tells("otto", "to-the-older", otto)
 	otto.tells("olga", "from-the-older", olga)
 	olderSDKUnderRules(t, s, older, current)
-	olderSDKAfterHiddenKeys(t, s, older, current)
 }
 
 // readsInAnyOrder is for messages of different conversations.
@@ -262,7 +274,7 @@ func (d *talker) readsInAnyOrder(texts ...string) {
 	}
 }
 
-// The older SDK does not mark its groups as encrypted, and their keys must pass the rules all the same.
+// The keys of a group must pass the rules, whichever SDK sends them.
 func olderSDKUnderRules(t *testing.T, s *server, older, current string) {
 	var members []*talker
 	for i, program := range []string{older, older, current} {

@@ -107,8 +107,6 @@ func (w *walk) removal(t *testing.T) {
 	w.ask(t, 409, "DELETE /v1"+path("bob")+"/"+id+"?editBy=bob", alice, "")
 	w.ask(t, 404, "DELETE /v1"+path(group)+"/"+id+"?editBy=alice", alice, "")
 	w.ask(t, 204, "DELETE /v1"+path(group)+"/"+id+"?editBy=bob", alice, "")
-	w.olderChanges(t, key, alice, tablet, bob, group)
-	w.olderChangesOfTwoOwners(t, key, alice, bob, group, link)
 	w.removalInDeletedGroup(t, key, alice, bob, link)
 
 	if found, _ := markersIn(w.server.dataDir()); len(found) == 0 {
@@ -118,53 +116,6 @@ func (w *walk) removal(t *testing.T) {
 	w.server.extra = []string{"--erase-within", "2s"}
 	w.server.restart()
 	(&planting{t: t}).awaitErased(w.server)
-}
-
-// olderChanges: the backend's option takes what may be a released client's encrypted edit, and nothing else.
-func (w *walk) olderChanges(t *testing.T, key, alice, tablet, bob, group string) {
-	for kind, to := range map[string]string{"user": "bob", "group": group} {
-		send := func(text, fields string) string {
-			id, payload := newID(), fmt.Sprintf(`"payload":%q`, base64.StdEncoding.EncodeToString([]byte("\xE2\xEE"+text)))
-			if kind == "user" {
-				payload = fmt.Sprintf(`"payloads":[{"user":"bob","device":1,%s},{"user":"alice","device":2,%[1]s}]`, payload)
-			}
-			w.ask(t, 200, "POST /v1/messages", alice, fmt.Sprintf(`{"id":%q,"to":{%q:%q},%s,%s}`, id, kind, to, payload, fields))
-			return id
-		}
-		const control, text = `"kind":"CONTROL"`, `"kind":"ENCRYPTED"`
-		earlier, target, edit := send("earlier", control), send("target", text), send(markerAcked+markerAcked, control)
-		wanted := map[string]bool{target: false, earlier: true, send("key", control+`,"push":"NONE"`): true, send("later", text): true}
-		call := "DELETE /v1/server/users/alice/conversations/" + to + "/messages/" + target + "?olderChanges="
-		w.ask(t, 400, call+"yes", key, "")
-		w.ask(t, 400, strings.Replace(call, "olderChanges", "olderchanges", 1)+"true", key, "")
-		for _, all := range []bool{false, true} {
-			w.ask(t, 204, fmt.Sprint(call, all), key, "")
-			wanted[edit] = !all
-			w.awaitMailbox(t, bob, wanted)
-			w.awaitMailbox(t, tablet, wanted)
-		}
-	}
-}
-
-// olderChangesOfTwoOwners: the option spares the next owner of the author's name.
-func (w *walk) olderChangesOfTwoOwners(t *testing.T, key, alice, bob, group string, link func(string) string) {
-	for conversation, fields := range map[string]string{
-		"olga": `"to":{"user":"bob"},"payloads":[{"user":"bob","device":1,"payload":"4u4B"}]`,
-		group:  `"to":{"group":"` + group + `"},"payload":"4u4B"`,
-	} {
-		var ids []string
-		for range 2 {
-			olga := link("olga")
-			w.ask(t, 204, "PUT /v1/groups/"+group+"/members/olga", alice, "{}")
-			for _, kind := range []string{"ENCRYPTED", "CONTROL"} {
-				ids = append(ids, newID())
-				w.ask(t, 200, "POST /v1/messages", olga, fmt.Sprintf(`{"id":%q,"kind":%q,%s}`, ids[len(ids)-1], kind, fields))
-			}
-			w.ask(t, 204, "DELETE /v1/server/users/olga", key, "")
-		}
-		w.ask(t, 204, "DELETE /v1/server/users/bob/conversations/"+conversation+"/messages/"+ids[0]+"?olderChanges=true", key, "")
-		w.awaitMailbox(t, bob, map[string]bool{ids[1]: false, ids[3]: true})
-	}
 }
 
 // awaitMailbox waits until a device's mailbox has or lacks each id.
@@ -197,7 +148,7 @@ func (w *walk) removalInDeletedGroup(t *testing.T, key, alice, bob string, link 
 	}
 	target := send(secret, "")
 	wanted[target], wanted[send("later", "")] = false, true
-	wanted[send(`{"edit":{"text":"`+secret+`"}}`, control+`,"replyTo":"`+target+`"`)], wanted[send("\xE2\xEE"+secret, control)] = false, false
+	wanted[send(`{"edit":{"text":"`+secret+`"}}`, control+`,"replyTo":"`+target+`"`)] = false
 	w.ask(t, 200, "GET /v1/messages", bob, "") // his mailbox now refers to the entries
 	late := link("gus")
 	w.ask(t, 204, "PUT /v1/groups/"+group+"/members/gus", alice, "{}")

@@ -114,6 +114,9 @@ func startUpgrade(t *testing.T, r release) *upgrade {
 	if u.level >= levelOfKeys {
 		u.castClaimers(c.people, c.nodes...)
 		u.encrypted = startEncryptedChat(c, r.program(t, "talker"))
+		if r == outdatedSDK { // what it has sent still waits for Otto
+			u.encrypted.olga.update(oldestEncrypting.program(t, "talker"))
+		}
 	}
 	return u
 }

@@ -12,8 +12,6 @@
 // a user. The features that work on the mailbox, the devices or the conversations are files
 // here, such as blocks.go. Packages directory and pushtoken are actor kinds of their own.
 //
-// The workarounds for older SDKs are in older_sdks.go and package oldersdks.
-//
 // # Reading rows
 //
 // A step reads a row when it needs it, and never twice; package table has the rule. It holds

@@ -9,7 +9,6 @@ import (
 	"github.com/rookery-im/rookery/actors/user/contacts"
 	"github.com/rookery-im/rookery/actors/user/export"
 	"github.com/rookery-im/rookery/actors/user/keys"
-	"github.com/rookery-im/rookery/actors/user/oldersdks"
 	"github.com/rookery-im/rookery/actors/user/plug"
 	"github.com/rookery-im/rookery/actors/user/profile"
 	"github.com/rookery-im/rookery/actors/user/statuses"
@@ -45,7 +44,6 @@ func features() []userFeature {
 		bind(lookupsOf, contacts.LookupSpec()),
 		bind(strangersOf, contacts.StrangerSpec()),
 		relationFeature(),
-		bind(hiddenKeysOf, oldersdks.HiddenKeysSpec()),
 		historyFeature(),
 		timerFeature(),
 		lateTimerFeature(),

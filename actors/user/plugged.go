@@ -69,8 +69,12 @@ func (p plugged) NoteKeys(device uint32) { p.u.devices.noteKeys(p.u.devices.get(
 func (p plugged) CannotTellGroups() bool { return p.u.answers.cannotTellGroups() }
 func (p plugged) TellGroups()            { p.u.answers.noteDevicesChanged() }
 
-func (p plugged) AnswerAfterGroups(ask *nodepb.Ask, answer *nodepb.Keys) {
-	p.u.answers.await(pendingAnswer{request: ask.GetRequest(), keys: answer})
+func (p plugged) AnswerAfterGroups(ask *nodepb.Ask, answer *nodepb.Keys, reconnect bool) {
+	l := pendingAnswer{request: ask.GetRequest(), keys: answer}
+	if reconnect {
+		l.waiting = p.u.sessions.askToReconnect(p.u.devices.get(ask.GetDevice()))
+	}
+	p.u.answers.await(l)
 }
 
 func (p plugged) TellCertificateReplaced(device uint32) {

@@ -49,6 +49,8 @@ func (u *State) readAhead(in actor.Input) {
 		if u.devices.absent(m.Expiry) != nil {
 			u.readForUnlink(false)
 		}
+	case *nodepb.Attach:
+		keysOf(u).Outdated(m.GetOrigin().GetDevice())
 	case *nodepb.Ask:
 		u.readForRequest(m)
 	}

@@ -66,7 +66,7 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 		Tag: m.GetTag(), Account: ss.u.account.GetCreated(), Session: a.Session, Cursor: d.acked(), LastSeq: ss.u.index.lastSeq,
 		Others: ss.u.devices.others(d.number()), Epoch: ss.u.index.lastSeq, Full: ss.u.quota.full,
 		Time:       max(actor.Plausible(ss.u.ctx.Now, ss.u.index.lastTime), ss.u.ctx.Now<<16),
-		Generation: ss.u.account.GetGeneration(), Secret: rewriteSecret(d),
+		Generation: ss.u.account.GetGeneration(), Secret: rewriteSecret(d), Outdated: keysOf(ss.u).Outdated(d.number()),
 	})
 	if !wasOnline {
 		rollCallOf(ss.u).noteOnline(a.Session, resumed != 0)
@@ -197,6 +197,18 @@ func (ss *sessions) anyUnreachable() bool {
 	return ss.u.ctx.Unreachable != nil && slices.ContainsFunc(ss.u.devices.list, func(d *device) bool {
 		return d.att.Conn != 0 && ss.u.ctx.Unreachable(d.att.Conn) || d.next.Conn != 0 && ss.u.ctx.Unreachable(d.next.Conn)
 	})
+}
+
+// askToReconnect has the gateways close a device's sessions, which stay attached until then. It returns those sessions.
+func (ss *sessions) askToReconnect(d *device) (asked map[uint64]struct{}) {
+	asked = map[uint64]struct{}{}
+	for _, a := range [...]actor.Attachment{d.att, d.next} {
+		if a.Conn != 0 {
+			ss.u.reply(a.Conn, &nodepb.Kick{Session: a.Session, Code: closeUnavailable, Reason: "this device's keys have changed; reconnect"})
+			asked[a.Session] = struct{}{}
+		}
+	}
+	return asked
 }
 
 // tellDevices sends each session the user's other devices, and whether the quota for

@@ -38,8 +38,8 @@ const (
 	ReasonOutOfOrder = "out_of_order"
 	// failed_precondition: The payloads do not match the devices. Correct `payloads`.
 	ReasonDevicesMismatch = "devices_mismatch"
-	// failed_precondition: Every recipient has keys, so an older SDK must encrypt (docs/upgrading.md#older-sdks-under-the-rules). Update the older SDK, or send the message again later.
-	ReasonMustEncrypt = "must_encrypt"
+	// failed_precondition: The device encrypts with the SDK of release 0.2, which could send plaintext by mistake. Update the app.
+	ReasonAppOutdated = "app_outdated"
 	// failed_precondition: The send names another epoch than the group's (retryable on a WebSocket). Get the epoch (docs/reference/groups.md), then resend the outbox with it.
 	ReasonMembersChanged = "members_changed"
 	// failed_precondition: The account has too many devices. Unlink a device, or log in with `replaceOldest`.
@@ -81,8 +81,6 @@ const (
 	ReasonLeaderChanged = "shard_moved"
 	// unavailable: The before-send hook gave no verdict. Resend the outbox with backoff.
 	ReasonUnchecked = "unchecked"
-	// unavailable: An older SDK must first look up keys that were hidden from it (docs/upgrading.md#older-sdks-under-the-rules). Resend the outbox after `retryAfterMs`.
-	ReasonKeysHidden = "keys_hidden"
 	// unavailable: The cluster has no capacity for this send now. Stay connected, and resend the outbox after `retryAfterMs`.
 	ReasonOverloaded = "overloaded"
 	// unavailable: One user or group is out of service after a fault of the server. Retry after `retryAfterMs`, and go on with other conversations meanwhile.

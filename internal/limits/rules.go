@@ -12,7 +12,6 @@ const (
 	FormerGroups   = 8192            // of one user, that are searched for one that it has shared with another
 	RuleTimeout    = 2 * time.Second // for one check
 
-	// An older SDK remembers for minutes that a user has no keys, but its clock may stop while the device sleeps.
-	MisledFor   = 72 * time.Hour
-	MisledAbout = 2 * Contacts // users, for one device; the oldest is forgotten first
+	// KeysUpdate is how long after its hello an updated SDK may take to replace the keys of release 0.2.
+	KeysUpdate = 5 * time.Second
 )

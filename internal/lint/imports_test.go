@@ -57,7 +57,7 @@ var bridges = []struct{ from, to, why string }{
 
 // cores are single-threaded and pure: Step(input) gives effects. They may
 // import proto, internal and each other.
-var cores = []string{"actors/actor", "actors/internal/small", "actors/internal/amend", "actors/dedup", "actors/history", "actors/ranges", "actors/user", "actors/user/plug", "actors/user/table", "actors/user/contacts", "actors/user/directory", "actors/user/export", "actors/user/keys", "actors/user/oldersdks", "actors/user/profile", "actors/user/pushtoken", "actors/user/statuses", "actors/user/vault", "actors/group", "actors/group/channel", "actors/group/branch", "actors/group/core", "actors/group/grouplog", "actors/media", "actors/journal", "client/internal/core", "cluster/placement", "persistence/mailbox", "apps/chat/plain", "apps/chat/talk", "apps/chat/screen"}
+var cores = []string{"actors/actor", "actors/internal/small", "actors/internal/amend", "actors/dedup", "actors/history", "actors/ranges", "actors/user", "actors/user/plug", "actors/user/table", "actors/user/contacts", "actors/user/directory", "actors/user/export", "actors/user/keys", "actors/user/profile", "actors/user/pushtoken", "actors/user/statuses", "actors/user/vault", "actors/group", "actors/group/channel", "actors/group/branch", "actors/group/core", "actors/group/grouplog", "actors/media", "actors/journal", "client/internal/core", "cluster/placement", "persistence/mailbox", "apps/chat/plain", "apps/chat/talk", "apps/chat/screen"}
 
 // confined lists third-party modules: an import path prefix, the folders that may import it, and
 // why. The longest prefix applies. An unlisted module may not be imported at all.

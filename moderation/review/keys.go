@@ -78,9 +78,9 @@ func Exempt(from string, m *nodepb.Send) bool {
 	return MayBeKey(from, m) && (len(m.GetPayload()) > 0 || m.GetTo() == from || isMarked(m))
 }
 
-// AsKey returns the verdict that lets a message pass only as a key, and not to the devices in except.
+// AsKey returns the verdict that lets a message pass only as a key.
 // A group's members need no mark, because they get the payload that MayBeKey saw. A user's own devices
 // may show anything.
-func AsKey(from string, m *nodepb.Send, except Older) Verdict {
-	return Verdict{mark: m.GetTo() != from && !frames.IsGroup(m.GetTo()), except: except}
+func AsKey(from string, m *nodepb.Send) Verdict {
+	return Verdict{mark: m.GetTo() != from && !frames.IsGroup(m.GetTo())}
 }

@@ -26,9 +26,6 @@ const (
 	encrypt // sends ciphertext although Encrypt is in force
 	control // sends a CONTROL message that may be a key of another protocol
 	sdkKey  // sends what has the form of an SDK's key or repair
-
-	plainInGroup     // sends plaintext to a group while older SDKs are guarded
-	encryptedInGroup // sends ciphertext to a group then
 )
 
 // OfTyping returns the action of typing or a draft.

@@ -14,7 +14,7 @@ import (
 
 // The hook does not see what looks like a key, so the rule Encrypt must refuse all of that.
 func TestEncryptRefusesWhatTheHookSkips(t *testing.T) {
-	k := New(nil, neverMisled{}, func() Config { return Config{Cannot: []string{string(Encrypt)}} }, prometheus.NewRegistry())
+	k := New(nil, func() Config { return Config{Cannot: []string{string(Encrypt)}} }, prometheus.NewRegistry())
 	for _, to := range []string{"ann", "bob", "g_team"} {
 		for _, payload := range []string{"", "text", "\xE2\xEE\x04", "\xE2\xEE\x05", "\xE2\xEE\x06", "\xE2\xEE\x83text", "\xE2\xEE\x85"} {
 			for _, each := range [][]*nodepb.TargetPayload{nil, {{Payload: []byte("\xE2\xEEtext")}}} {
@@ -39,10 +39,6 @@ func (s strangers) Ask(_ context.Context, ask *nodepb.Ask) (*nodepb.Answer, erro
 	return &nodepb.Answer{Body: &nodepb.Answer_Relation{Relation: &nodepb.Relation{Account: 1, Groups: s.groups}}}, nil
 }
 
-type neverMisled struct{ Cluster }
-
-func (neverMisled) Misled() bool { return false }
-
 // What passes only as a key is marked, and what is known to be a user's own does not pass as one.
 func TestKeysBetweenStrangersAreMarked(t *testing.T) {
 	closed, limited, team := Config{Cannot: []string{string(StartChats)}}, Config{Strangers: 1}, []string{"g_team"}
@@ -59,10 +55,10 @@ func TestKeysBetweenStrangersAreMarked(t *testing.T) {
 		{closed, team, "\ufeff" + `{"timer":{}}`, "start_chats"},
 		{closed, team, "\ufeff" + `{"\u0074imer":{}}`, "start_chats"},
 	} {
-		k := New(strangers{c.groups}, neverMisled{}, func() Config { return c.config }, prometheus.NewRegistry())
+		k := New(strangers{c.groups}, func() Config { return c.config }, prometheus.NewRegistry())
 		m := &nodepb.Send{To: "bob", Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}
 		m.Payload, m.Payloads = []byte(c.payload), []*nodepb.TargetPayload{{Payload: []byte("\xE2\xEE\x02")}}
-		refusal := k.Check(t.Context(), k.OfSend(m), Pair{User: "ann", Peer: "bob"}).ForSend(1, m)
+		refusal := k.Check(t.Context(), k.OfSend(m), Pair{User: "ann", Peer: "bob"}).ForSend(m)
 		if got := refusal.GetReason() + strings.Join(m.GetMentions(), " "); got != c.want || review.Exempt("ann", m) != (got == "*key") {
 			t.Errorf("%+v, %q: got %q, want %q", c.config, c.payload, got, c.want)
 		}

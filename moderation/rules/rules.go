@@ -3,9 +3,8 @@
 // It runs at the gateway and off the loop, because a decision can need the actors of both users
 // and of their groups. Without rules nothing is asked.
 //
-// [Checker.Check] takes three steps: policy.go says whether a rule can apply at all, relation.go
-// decides by what the two users' actors know of each other, and older_sdks.go adds the workarounds
-// for the SDKs of one release.
+// [Checker.Check] takes two steps: policy.go says whether a rule can apply at all, and relation.go
+// decides by what the two users' actors know of each other.
 package rules
 
 import (

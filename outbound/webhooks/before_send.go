@@ -71,9 +71,9 @@ func (h *BeforeSend) Timeout() time.Duration {
 }
 
 // Ask implements review.Hook.
-func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, older review.Older, done func(review.Verdict)) {
-	if len(older) == 0 && review.Exempt(user, m) {
-		done(review.AsKey(user, m, nil))
+func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, done func(review.Verdict)) {
+	if review.Exempt(user, m) {
+		done(review.AsKey(user, m))
 		return
 	}
 	size := limits.BeforeSendCall + m.SizeVT()
@@ -83,7 +83,7 @@ func (h *BeforeSend) Ask(user string, device uint32, m *nodepb.Send, older revie
 	if !refused && !full {
 		h.charge(user, size)
 		h.calls.Go(func() {
-			v := h.judge(user, device, m, older)
+			v := h.judge(user, device, m)
 			h.mu.Lock()
 			h.charge(user, -size)
 			h.mu.Unlock()
@@ -116,21 +116,19 @@ type answer struct {
 	Reason  string `json:"reason"`
 }
 
-func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send, older review.Older) (v review.Verdict) {
+func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send) (v review.Verdict) {
 	begin := time.Now()
 	a, err := h.call(sending(user, device, m, begin))
 	h.seconds.Observe(time.Since(begin).Seconds())
 	result := "allowed"
 	switch {
 	case a.Allow != nil && !*a.Allow && review.MayBeKey(user, m):
-		result, v = "refused", review.AsKey(user, m, older)
+		result, v = "refused", review.AsKey(user, m)
 	case a.Allow != nil && !*a.Allow: // a refusal counts even if another field is malformed
 		reason := strings.ToValidUTF8(a.Reason[:min(len(a.Reason), limits.BeforeSendReason)], "")
 		result, v.Refusal = "refused", fault.New(fault.PermissionDenied, fault.ReasonSendRefused, "%s", cmp.Or(reason, "this message is not allowed"))
 	case err != nil:
 		return h.failed("failed", err)
-	case review.Exempt(user, m): // it is the same key for the recipient's other devices
-		v = review.AsKey(user, m, nil)
 	case len(a.Payload) == 0 || review.Encrypted(m) || bytes.Equal(a.Payload, m.GetPayload()):
 	case len(a.Payload) > limits.Payload:
 		return h.failed("failed", fmt.Errorf("the answer has a payload of %d bytes", len(a.Payload)))

@@ -48,7 +48,7 @@ func newHook(t *testing.T, onFailure string, status int, body string) *BeforeSen
 // verdictOn returns the reason of a refusal, or the new payload.
 func verdictOn(h *BeforeSend, user string, m *nodepb.Send) string {
 	done := make(chan string, 1)
-	h.Ask(user, 1, m, nil, func(v review.Verdict) { done <- v.Refusal.GetReason() + string(v.Payload) })
+	h.Ask(user, 1, m, func(v review.Verdict) { done <- v.Refusal.GetReason() + string(v.Payload) })
 	return <-done
 }
 
@@ -57,7 +57,7 @@ func TestZeroValuesAreAbsent(t *testing.T) {
 	for _, body := range []string{`{"allow":true,"payload":"","reason":""}`, `{"allow":true,"payload":null,"payloads":[],"reason":null}`} {
 		for _, to := range []string{"bob", ""} {
 			done := make(chan review.Verdict, 1)
-			newHook(t, "refuse", 200, body).Ask("ann", 1, &nodepb.Send{To: to, Payload: []byte("hi")}, nil, func(v review.Verdict) { done <- v })
+			newHook(t, "refuse", 200, body).Ask("ann", 1, &nodepb.Send{To: to, Payload: []byte("hi")}, func(v review.Verdict) { done <- v })
 			if v := <-done; v.Refusal != nil || v.Payload != nil {
 				t.Errorf("%s, to %q: refusal %v, payload %q", body, to, v.Refusal, v.Payload)
 			}
@@ -128,7 +128,7 @@ func TestUncheckedKeysAreMarked(t *testing.T) {
 		m := &nodepb.Send{To: c.to, Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE)}
 		m.Payload, m.Payloads = []byte(c.payload), []*nodepb.TargetPayload{{Payload: []byte("\xE2\xEE\x02")}}
 		done := make(chan review.Verdict, 1)
-		newHook(t, "refuse", 200, c.answer).Ask("ann", 1, m, nil, func(v review.Verdict) { done <- v })
+		newHook(t, "refuse", 200, c.answer).Ask("ann", 1, m, func(v review.Verdict) { done <- v })
 		v := <-done
 		v.Apply(review.Secret{}, m)
 		if got := v.Refusal.GetReason() + strings.Join(m.GetMentions(), " "); got != c.want {
@@ -143,7 +143,7 @@ func TestOpenCallsAreBounded(t *testing.T) {
 	m := &nodepb.Send{To: "bob"}
 	h.charge("ann", limits.BeforeSendUserBytes-2*limits.BeforeSendCall)
 	var refused atomic.Bool
-	h.Ask("ann", 1, m, nil, func(v review.Verdict) { refused.Store(v.Refusal != nil) })
+	h.Ask("ann", 1, m, func(v review.Verdict) { refused.Store(v.Refusal != nil) })
 	h.mu.Lock()
 	h.charge("others", limits.BeforeSendBytes)
 	h.mu.Unlock()

@@ -140,6 +140,9 @@ func (g *Gateway) dispatch(s *session, f *clientpb.ClientFrame, broken *nodepb.F
 	if g.activity(s).frames.take(g.clock(), 1, g.cfg.Limits.Frames) > 0 {
 		broken = fault.New(fault.RateLimited, "", "frames: more than %g a second", g.cfg.Limits.Frames.PerSecond)
 	}
+	if broken == nil && (f.GetSend() != nil || f.GetSignalTo() != nil) {
+		broken = g.refuseOutdated(s)
+	}
 	if send := f.GetSend(); send != nil {
 		g.sender.send(s, f.GetRef(), send, broken)
 		return

@@ -209,7 +209,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 	// later still, even on shards whose clocks are behind.
 	s.after = max(s.after, m.GetTime())
 	s.written, s.cursor, s.backlog, s.others = max(s.written, m.GetCursor()), m.GetCursor(), m.GetLastSeq(), m.GetOthers()
-	s.copiesFull = m.GetFull()
+	s.copiesFull, s.outdated = m.GetFull(), m.GetOutdated()
 	h.traceConnected(s)
 	h.g.output.write(s, &clientpb.ServerFrame{Ref: s.ref, Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{
 		User: s.user, Device: s.device, Session: strconv.FormatUint(s.number, 10), Heartbeat: durationpb.New(s.heartbeat),

@@ -240,6 +240,9 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 		return
 	}
 	switch {
+	case f == nil && m.GetOutdated() != s.outdated:
+		r.g.close(s, CloseUnavailable, "this device's keys have changed; reconnect")
+		return
 	case f == nil:
 	case f.GetCode() == string(fault.Unauthenticated), fault.IsQuarantined(f):
 		r.g.close(s, closeOf(f), f.GetMessage())

@@ -31,7 +31,7 @@ func newHookScene(t *testing.T) hookScene {
 
 func (s hookScene) Timeout() time.Duration { return time.Second }
 
-func (s hookScene) Ask(_ string, _ uint32, m *nodepb.Send, _ review.Older, done func(review.Verdict)) {
+func (s hookScene) Ask(_ string, _ uint32, m *nodepb.Send, done func(review.Verdict)) {
 	s.asked[m.GetId()[15]] = done
 }
 

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -45,15 +46,30 @@ func (s *session) pair(peer string) rules.Pair {
 	return rules.Pair{User: s.user, Generation: s.generation, Peer: peer}
 }
 
+// refuseOutdated returns the refusal of a send or a signal, if the session's device is outdated. The refusal
+// is retryable at first: an app that has just been updated connects and sends while it replaces its
+// keys, and the user's actor then closes this session.
+func (g *Gateway) refuseOutdated(s *session) *nodepb.Fault {
+	if !s.outdated {
+		return nil
+	}
+	f := g.rules.checker.RefuseOutdated()
+	if left := limits.KeysUpdate - time.Duration(g.clock()-s.helloAt)*time.Microsecond; f != nil && left > 0 {
+		f = fault.New(fault.Unavailable, "", "this device's keys are outdated; try again")
+		f.RetryAfterMs = uint32(min(left, time.Second).Milliseconds()) + 1
+	}
+	return f
+}
+
 // forward passes typing or a signal to a peer if the rules allow it.
 func (q *ruleQueue) forward(s *session, ref uint32, a rules.Action, peer string, in nodepb.Input) {
 	if p := s.pair(peer); q.waiting[p] == nil && !q.checker.Applies(a, p) {
 		q.tell(peer, in)
 		return
 	}
-	conn, device := s.conn, s.device
+	conn := s.conn
 	q.check(s, a, peer, func(result rules.Result) {
-		if f := result.ForInput(device, in); f == nil {
+		if f := result.Refusal; f == nil {
 			q.tell(peer, in) // even if the session has ended, since it may be the end of a call
 		} else if s := q.g.table.find(conn); s != nil && s.state == attached {
 			q.g.fault(s, ref, "", f)

@@ -58,6 +58,8 @@ type session struct {
 	retryHello bool
 	// copiesFull: the user's actor accepts no more copies for the user's other devices.
 	copiesFull bool
+	// outdated: the device may not send, see refuseOutdated.
+	outdated bool
 	// throttled: reading is paused, see throttle.
 	throttled bool
 	// retrying: it is in retrier.conns.

@@ -161,7 +161,7 @@ func shrunk[T any](s []T) []T {
 // live, waits for nothing, watches few users and has no subscription.
 func (s *session) canHibernate() bool {
 	return s.state == attached && s.attachState == registered && s.stream == live && s.drained && !s.leaving && !s.throttled && !s.retrying && !s.copiesFull && s.out == nil &&
-		(s.skippedTotal == 0 || s.cursor == s.written) && (s.active == nil || s.active.fitsRecord())
+		!s.outdated && (s.skippedTotal == 0 || s.cursor == s.written) && (s.active == nil || s.active.fitsRecord())
 }
 
 // fitsRecord reports whether the activity has nothing to keep but a few watches.

@@ -52,7 +52,7 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 // record needs it.
 func TestHibernationCoversEveryField(t *testing.T) {
 	kept := []string{"conn", "enc", "user", "device", "generation", "number", "account", "sends", "written", "cursor", "after", "others", "secret"}
-	same := []string{"state", "attachState", "stream", "leaving", "redirected", "drained", "throttled", "copiesFull", "skipped", "out", "dirty", "retrying", "active", "reread"}                             // equal for all sessions that can hibernate
+	same := []string{"state", "attachState", "stream", "leaving", "redirected", "drained", "throttled", "copiesFull", "outdated", "skipped", "out", "dirty", "retrying", "active", "reread"}                 // equal for all sessions that can hibernate
 	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "changesSeen", "from", "reattaches", "retryHello", "helloAt", "hello", "check", "behind"} // unused after drained, or set on waking
 	lost := []string{"skippedTotal"}                                                                                                                                                                         // not needed once the device has acked everything
 	measuredAgain := []string{"pace", "ackedLately"}

@@ -58,7 +58,7 @@ func drops(m *nodepb.DropEvents, e *storepb.WebhookEvent) bool {
 	case m.GetAuthor() != "" && message.GetFrom() != m.GetAuthor():
 		return false
 	case message.GetOlderChange() && m.GetOlder().Contains(message.GetOrder()):
-		return true // see actors/dedup/older_sdks.go
+		return true // see actors/user/removal_older.go
 	case dedup.IsReaction(message):
 		return bytes.Equal(message.GetId(), m.GetId())
 	}

@@ -22,7 +22,7 @@ const (
 	Identities    mailbox.Kind = 'I' // device 4: IdentityRow
 	PrekeyIndexes mailbox.Kind = 'J' // device 4: PrekeyIndex
 	Prekeys       mailbox.Kind = 'K' // device 4, number 4: Prekey
-	HiddenKeys    mailbox.Kind = '6' // device 4: HiddenKeysRow
+	HiddenKeys    mailbox.Kind = '6' // device 4: HiddenKeysRow; only releases up to 0.8 write it
 	Vault         mailbox.Kind = 'V' // no key: VaultRow
 	VaultParts    mailbox.Kind = 'W' // number 1: VaultPart
 )

@@ -11,7 +11,7 @@ func (c *Call) Reviewed() bool { return c.Hook != nil && !c.ByBackend() }
 
 // Review waits for the hook's verdict. The caller may be banned or unlinked meanwhile, so it must
 // be checked again.
-func (c *Call) Review(m *nodepb.Send, older review.Older) (*review.Verdict, *nodepb.Fault) {
+func (c *Call) Review(m *nodepb.Send) (*review.Verdict, *nodepb.Fault) {
 	if _, f := c.Linked(); f != nil {
 		return nil, f
 	}
@@ -20,7 +20,7 @@ func (c *Call) Review(m *nodepb.Send, older review.Older) (*review.Verdict, *nod
 		defer c.ResetDeadline(limits.AnswerTimeout)
 	}
 	done := make(chan *review.Verdict, 1)
-	c.Hook.Ask(c.Caller.User, c.Caller.Device, m, older, func(v review.Verdict) { done <- &v })
+	c.Hook.Ask(c.Caller.User, c.Caller.Device, m, func(v review.Verdict) { done <- &v })
 	v := <-done
 	return v, c.takeSlot()
 }

@@ -51,34 +51,22 @@ func (c *Call) CheckProfile(user string) (nameOnly bool, f *nodepb.Fault) {
 	return result.NameOnly, result.Refusal
 }
 
-// CheckInput is Check for typing or a signal.
-func (c *Call) CheckInput(a rules.Action, peer string, in nodepb.Input) *nodepb.Fault {
-	if c.ByBackend() {
-		return nil
-	}
-	return c.Rules.Check(c.Context(), a, c.pair(peer)).ForInput(c.Caller.Device, in)
-}
-
-// CheckSend returns the verdict for a message that the rules refuse, or else what Review needs. It follows Linked.
-func (c *Call) CheckSend(m *nodepb.Send) (*review.Verdict, review.Older) {
+// CheckSend returns the verdict for a message that the rules refuse, or nil. It follows Linked.
+func (c *Call) CheckSend(m *nodepb.Send) *review.Verdict {
 	p := c.pair(m.GetTo())
 	if c.ByBackend() || !c.Rules.AppliesToSend(m, p) {
-		return nil, nil
+		return nil
 	}
-	result := c.Rules.Check(c.Context(), c.Rules.OfSend(m), p)
-	if f := result.ForSend(c.Caller.Device, m); f != nil {
-		return &review.Verdict{Refusal: f}, nil
+	if f := c.Rules.Check(c.Context(), c.Rules.OfSend(m), p).ForSend(m); f != nil {
+		return &review.Verdict{Refusal: f}
 	}
-	return nil, result.Older
+	return nil
 }
 
 // CheckPlainPost returns why the caller may not post a status in plaintext, or nil.
 func (c *Call) CheckPlainPost() *nodepb.Fault {
-	if c.ByBackend() || !c.Rules.GuardsOlderSDKs() {
+	if c.ByBackend() {
 		return nil
 	}
-	if _, f := c.Linked(); f != nil {
-		return f
-	}
-	return c.Rules.CheckPlainPost(c.Context(), c.Caller.User, c.Caller.Device, c.Generation)
+	return c.Rules.CheckPlainPost(c.Context(), c.Caller.User, c.Caller.Device)
 }

@@ -544,8 +544,7 @@ type Settings struct {
 	HistoryQuota int64 `protobuf:"varint,162,opt,name=history_quota,json=historyQuota,proto3" json:"history_quota,omitempty"`
 	// history_starting is the version that turned history on, until every data node has saved it.
 	HistoryStarting uint64 `protobuf:"varint,164,opt,name=history_starting,json=historyStarting,proto3" json:"history_starting,omitempty"`
-	// misled_until is the time in Unix milliseconds up to which an older SDK may take a user whom the
-	// rules hid for one without keys.
+	// Only releases up to 0.8 use misled_until.
 	MisledUntil uint64 `protobuf:"varint,170,opt,name=misled_until,json=misledUntil,proto3" json:"misled_until,omitempty"`
 	// expiry_time is the time in Unix milliseconds that the cluster has reached. Data ages by
 	// it. It is behind the clocks after a gap in time. Feature level 9.

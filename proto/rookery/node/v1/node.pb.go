@@ -3395,7 +3395,9 @@ type Attached struct {
 	// generation, see Origin.
 	Generation uint32 `protobuf:"varint,11,opt,name=generation,proto3" json:"generation,omitempty"`
 	// secret seals the device's rewritten payloads, and is erased with the device. It may be empty.
-	Secret        []byte `protobuf:"bytes,12,opt,name=secret,proto3" json:"secret,omitempty"`
+	Secret []byte `protobuf:"bytes,12,opt,name=secret,proto3" json:"secret,omitempty"`
+	// outdated: the SDK of release 0.2 has published the device's keys, so its sends are refused.
+	Outdated      bool `protobuf:"varint,40,opt,name=outdated,proto3" json:"outdated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3512,6 +3514,13 @@ func (x *Attached) GetSecret() []byte {
 		return x.Secret
 	}
 	return nil
+}
+
+func (x *Attached) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
 }
 
 // Page answers Pull: the entries after `after`, in order.
@@ -8696,7 +8705,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aAckUpTo\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\"9\n" +
 	"\x06Unpark\x12/\n" +
-	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\xbf\x02\n" +
+	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\xdb\x02\n" +
 	"\bAttached\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\rR\x03tag\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
@@ -8712,7 +8721,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\v \x01(\rR\n" +
 	"generation\x12\x16\n" +
-	"\x06secret\x18\f \x01(\fR\x06secret\"\x91\x02\n" +
+	"\x06secret\x18\f \x01(\fR\x06secret\x12\x1a\n" +
+	"\boutdated\x18( \x01(\bR\boutdated\"\x91\x02\n" +
 	"\x04Page\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x121\n" +

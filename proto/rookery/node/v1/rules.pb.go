@@ -28,7 +28,7 @@ type GetRelation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// groups asks for the ids of the user's groups.
 	Groups bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
-	// keys asks for older_devices, encrypts and misled.
+	// keys asks for older_devices and encrypts.
 	Keys bool `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	// former_groups adds to groups those that the user has left.
 	FormerGroups  bool `protobuf:"varint,3,opt,name=former_groups,json=formerGroups,proto3" json:"former_groups,omitempty"`
@@ -101,11 +101,11 @@ type Relation struct {
 	// counted: the asker is among the strangers that the user has approached lately.
 	Counted bool     `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`
 	Groups  []string `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`
-	// older_devices encrypt with a released SDK, which ignores the mark of a key.
+	// older_devices are outdated, see Attached.
 	OlderDevices []uint32 `protobuf:"varint,9,rep,packed,name=older_devices,json=olderDevices,proto3" json:"older_devices,omitempty"`
-	// encrypts: a device has the SDKs' keys, with a certificate.
+	// encrypts: a device has the SDKs' keys, with a certificate. Only a gateway of release 0.8 reads it.
 	Encrypts bool `protobuf:"varint,10,opt,name=encrypts,proto3" json:"encrypts,omitempty"`
-	// misled has the older devices that may take a user whom the rules hid for one without keys.
+	// Only a node of release 0.8 sets and reads misled.
 	Misled []*MisledDevice `protobuf:"bytes,11,rep,name=misled,proto3" json:"misled,omitempty"`
 	// last_order, from feature level 9 on, is set if the asker is a group: its last entry that has reached the user.
 	LastOrder uint64 `protobuf:"varint,12,opt,name=last_order,json=lastOrder,proto3" json:"last_order,omitempty"`
@@ -351,8 +351,7 @@ func (x *MisledDevice) GetAge() uint64 {
 	return 0
 }
 
-// NoteKeyLookup records whose keys the asker's device is about to be shown, and whose not.
-// Answered by Relation, whose misled has the device if it is an older one and hidden is not empty.
+// Only a gateway of release 0.8 sends NoteKeyLookup. Answered by an empty Relation.
 type NoteKeyLookup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shown         []string               `protobuf:"bytes,1,rep,name=shown,proto3" json:"shown,omitempty"`
@@ -405,8 +404,7 @@ func (x *NoteKeyLookup) GetHidden() []string {
 	return nil
 }
 
-// CorrectKeyLookups makes the user's older devices look up those members of a group again that
-// were hidden from them. Answered by Relation, whose misled has the devices that have yet to do so.
+// Only a gateway of release 0.8 sends CorrectKeyLookups. Answered by an empty Relation.
 type CorrectKeyLookups struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
