@@ -46,22 +46,15 @@ func sendToBob(s *server, tokens map[string]string) (token, id string) {
 // An operator takes a backup before finalize. It restores, and the nodes can still be rolled back.
 func TestBackupBeforeFinalize(t *testing.T) {
 	t.Parallel()
-	old := running(firstRelease.server(t))
-	c := &cluster{t: t, begin: old}
-	first := c.add("--shards", "4")
-	token, id := sendToBob(first, c.people(1, "alice", "bob"))
-	saved := t.TempDir()
-	first.ctlFails("older version", "backup", "--to", saved)
-
-	c.begin = running(binary(t))
-	gateway := c.add("--roles", "gateway")
-	gateway.ctlFails(fmt.Sprintf("node 1 (%s) runs an older version", first.flag("--peer")), "backup", "--to", saved)
+	old := running(lastRelease(t).server(t))
+	first := (&cluster{t: t, begin: old}).add("--shards", "4")
+	token, id := sendToBob(first, first.people(1, "alice", "bob"))
 	first.stop()
-	first.begin = c.begin
+	first.begin = running(binary(t))
 	first.restart()
-	gateway.ctl("backup", "--to", saved)
+	saved := t.TempDir()
+	first.ctl("backup", "--to", saved)
 	first.stop()
-	first.expectFormat(3)
 	first.begin = old
 	first.restart()
 	expectWaiting(t, token, id, saved)

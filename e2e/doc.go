@@ -22,7 +22,7 @@
 //   - TestCluster...: the same checks on several nodes that are killed, paused,
 //     partitioned, replaced and removed. TestClusterCampaign combines these faults.
 //   - TestUpgradeFrom...: the same checks while a cluster of each release in .ci/releases.txt
-//     is upgraded, rolled back and finalized. TestClusterUpgrade adds what finalize refuses.
+//     is upgraded, and one of the last release also rolled back. TestClusterUpgrade adds what finalize refuses.
 //   - TestPackage...: each SDK's package of `make release` is installed outside the checkout,
 //     and its README's bot answers. `make release-check` runs these.
 //

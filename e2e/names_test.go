@@ -73,7 +73,7 @@ func (s *server) bulkError(user string) string {
 	return out.Users[0].Error.Code
 }
 
-// Accounts of the released version keep working, twins included. After finalize they
+// Accounts of the first release keep working, twins included. After the upgrade they
 // reserve their names, and a login finds an account in any case.
 func TestCaseTwins(t *testing.T) {
 	t.Parallel()
@@ -87,10 +87,6 @@ func TestCaseTwins(t *testing.T) {
 	s.stop()
 	s.begin = running(binary(t))
 	s.restart()
-	s.ctlFails("rookery ctl upgrade finalize", "user", "list")
-	s.expectStatus(401, "POST /v1/devices", "", credentials("ines", "password of Ines"))
-	s.ctl("upgrade", "finalize")
-	s.awaitNewestLevel()
 
 	for _, twin := range []string{"olga", "OLGA", "MARTA", "G_OLD"} {
 		s.expectStatus(409, "POST /v1/users", "", credentials(twin, password))

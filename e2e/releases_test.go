@@ -33,6 +33,12 @@ func releases(t *testing.T) (all []release) {
 	return all
 }
 
+func lastRelease(t *testing.T) release {
+	t.Helper()
+	all := releases(t)
+	return all[len(all)-1]
+}
+
 // source returns the folder with the release's source and binary, which all test runs share.
 func (r release) source(t *testing.T) string {
 	t.Helper()

@@ -211,9 +211,6 @@ func TestAnUpgradeKeepsTheSettings(t *testing.T) {
 
 			expectKept()
 			first.awaitStatus("the upgrade is not finalized")
-			if name != "0.6" {
-				first.ctlFails("feature level 11", "setting", "set", "directory", "true")
-			}
 			first.expectUpgradeStatus("Every node supports")
 			second.ctl("upgrade", "finalize")
 			eventually(t, "the warning has ended", func() error {
@@ -222,7 +219,7 @@ func TestAnUpgradeKeepsTheSettings(t *testing.T) {
 				}
 				return nil
 			})
-			first.set("directory", "true") // both nodes have the view of the new level
+			first.set("directory", "true")
 			expectKept()
 		})
 	}

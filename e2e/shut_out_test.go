@@ -137,7 +137,7 @@ func TestClusterShutsOutARemovedDataNode(t *testing.T) {
 		"node.joined 5", "node.removed 5", "node.joined 5", "node.removed 5")
 }
 
-// A cluster of the last release is protected from finalize on, also against a node that it had removed before.
+// A cluster from before the keys of nodes is protected once it is upgraded, also against a node that it had removed before.
 func TestUpgradedClusterShutsOutARemovedDataNode(t *testing.T) {
 	t.Parallel()
 	old := running(release("0.3").server(t))
@@ -161,7 +161,6 @@ func TestUpgradedClusterShutsOutARemovedDataNode(t *testing.T) {
 	}
 	first.waitReady()
 	second.waitReady()
-	first.ctlOutput("upgrade", "finalize")
 	eventually(t, "every key is recorded", func() error {
 		if text := first.ctlOutput("status"); strings.Contains(text, "knows no key") {
 			return fmt.Errorf("%s", text)

@@ -3,9 +3,11 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/seedtest"
@@ -22,23 +24,68 @@ const (
 // An operator upgrades three nodes of the last release one by one, rolls all of them back, upgrades
 // them again and finalizes. Meanwhile clients use every feature that the release has, and lose nothing.
 func TestUpgradeFromLastRelease(t *testing.T) {
-	all := releases(t)
-	upgradeFrom(t, all[len(all)-1])
+	u := startUpgrade(t, lastRelease(t))
+	stop := u.action()
+	u.rollForthAndBack()
+	u.finalize(stop)
 }
 
-// An operator may skip releases.
+// The same holds for a cluster that runs the last release, and was never finalized after release 0.5.
+func TestUpgradeFromLastReleaseBelowItsLevel(t *testing.T) {
+	u := startUpgrade(t, "0.5")
+	stop := u.action()
+	u.cluster.restartAllAs(lastRelease(t).server(t))
+	u.talk("unfinalized")
+	u.rollForthAndBack()
+	u.finalize(stop)
+}
+
+// An operator may skip releases, and then stops the whole cluster. Here its nodes crash instead, so that the
+// current binary has to replay the release's log.
 func TestUpgradeFromEarlierReleases(t *testing.T) {
 	all := releases(t)
 	for _, r := range all[:len(all)-1] {
-		t.Run(string(r), func(t *testing.T) { upgradeFrom(t, r) })
+		t.Run(string(r), func(t *testing.T) {
+			u := startUpgrade(t, r)
+			stop := u.action()
+			u.talk("released")
+			u.cluster.restartAllAs(binary(t))
+			u.finalize(stop)
+		})
 	}
 }
 
-func upgradeFrom(t *testing.T, r release) {
-	old, current := running(r.server(t)), running(binary(t))
-	u := startUpgrade(t, r)
-	stop := u.action()
+// An operator upgrades one node of an older cluster, as `apt upgrade` does. That node says what it waits
+// for, the others go on, and the cluster rises once the operator has done as told.
+func TestUpgradedNodeWaitsForOlderOnes(t *testing.T) {
+	t.Parallel()
+	c := &cluster{t: t, begin: running(release("0.5").server(t))}
+	for range 3 {
+		c.add("--shards", "4")
+	}
+	c.awaitReplicated()
+	tokens := c.people(1, "founder", "member")
 
+	last := c.nodes[2]
+	last.stop()
+	last.begin = running(binary(t))
+	last.start()
+	last.awaitStatus("waits until its cluster has risen from feature level 10")
+	eventually(t, "the log names the old members", func() error {
+		if log := last.logTail(); !strings.Contains(log, "waits for members that run release 0.6 or older") {
+			return errors.New(log)
+		}
+		return nil
+	})
+	expectGroupChat(c.nodes[0], c.nodes[1], tokens["founder/1"], tokens["member/1"])
+
+	c.restartAllAs(binary(t))
+	expectGroupChat(last, c.nodes[0], tokens["founder/1"], tokens["member/1"])
+}
+
+// rollForthAndBack upgrades the nodes of the last release one by one, rolls them back, and upgrades them again.
+func (u *upgrade) rollForthAndBack() {
+	old, current := running(lastRelease(u.t).server(u.t)), running(binary(u.t))
 	for _, s := range u.nodes {
 		u.replace(s, s.stop, current, "upgrade")
 	}
@@ -49,7 +96,10 @@ func upgradeFrom(t *testing.T, r release) {
 	for _, s := range u.nodes {
 		u.replace(s, s.kill, current, "second-upgrade")
 	}
+}
 
+// finalize ends an upgrade, stops the clients, and checks all that they have seen.
+func (u *upgrade) finalize(stop func()) {
 	u.talk("before-finalize")
 	u.nodes[1].ctl("upgrade", "finalize")
 	for _, s := range u.nodes {
@@ -57,7 +107,7 @@ func upgradeFrom(t *testing.T, r release) {
 	}
 	u.nodes[0].awaitStatus("time-to-live is 720h0m0s, not its own 696h0m0s") // no node has restarted since
 	u.talk("after-finalize")
-	u.replace(u.nodes[0], u.nodes[0].kill, current, "crash")
+	u.replace(u.nodes[0], u.nodes[0].kill, running(binary(u.t)), "crash")
 
 	u.settle()
 	stop()

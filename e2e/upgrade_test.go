@@ -22,12 +22,15 @@ import (
 	"github.com/rookery-im/rookery/internal/seedtest"
 )
 
-// An operator upgrades three nodes of the first release one by one while devices talk, rolls one
-// back, upgrades it again and finalizes. No message may be lost, repeated or reordered,
-// groups must work only after finalize, and then the released binary must be kept out.
+const levelOfLastRelease = 12
+
+// An operator upgrades three nodes of the last release one by one while devices talk, rolls one
+// back, upgrades it again and finalizes. No message may be lost, repeated or reordered. Finalize must
+// wait for every node, and then the released binary must be kept out.
 func TestClusterUpgrade(t *testing.T) {
 	t.Parallel()
-	old, current := running(firstRelease.server(t)), running(binary(t))
+	old, current := running(lastRelease(t).server(t)), running(binary(t))
+	tooOld := fmt.Sprint("supports only level ", levelOfLastRelease)
 	c := &cluster{t: t, begin: old}
 	for range 3 {
 		// Frequent checkpoints make each binary read the other's Badger rows, not only its log.
@@ -54,7 +57,6 @@ func TestClusterUpgrade(t *testing.T) {
 		d.judge("a restart")
 	}
 	first, second, third := c.nodes[0], c.nodes[1], c.nodes[2]
-	first.ctlFails("version without feature levels", "upgrade", "status")
 	for _, s := range c.nodes {
 		restartAs(s, current, s.stop, func() {})
 		if !strings.Contains(s.logTail(), "rookery ctl upgrade finalize") {
@@ -68,16 +70,16 @@ func TestClusterUpgrade(t *testing.T) {
 	restartAs(second, old, second.kill, func() {
 		first.ctlFails(fmt.Sprintf("node 2 (%s) is unreachable", second.flag("--peer")), "upgrade", "finalize")
 	})
-	third.ctlFails(fmt.Sprintf("node 2 (%s) supports only level 0", second.flag("--peer")), "upgrade", "finalize")
-	third.expectUpgradeStatus("supports only level 0")
+	third.ctlFails(fmt.Sprintf("node 2 (%s) %s", second.flag("--peer"), tooOld), "upgrade", "finalize")
+	third.expectUpgradeStatus(tooOld)
 	for _, s := range c.nodes {
-		s.expectFormat(3)
+		s.expectRecorded(levelOfLastRelease)
 	}
 	restartAs(second, current, second.stop, func() {})
 
 	// A gateway holds no data, and blocks the level all the same.
 	gateway := c.add("--roles", "gateway")
-	first.ctlFails(fmt.Sprintf("node 4 (%s) supports only level 0", gateway.flag("--peer")), "upgrade", "finalize")
+	first.ctlFails(fmt.Sprintf("node 4 (%s) %s", gateway.flag("--peer"), tooOld), "upgrade", "finalize")
 	// A gateway of this version works beside it, and can be rolled back although it has no log.
 	c.begin = current
 	light := c.add("--roles", "gateway")
@@ -91,24 +93,10 @@ func TestClusterUpgrade(t *testing.T) {
 	}
 	restartAs(gateway, current, gateway.stop, func() {})
 
-	// Every node supports groups now, but any of them may still be rolled back.
-	eventually(t, "creating a group is refused", func() error {
-		status, body := gateway.rest("POST /v1/groups", tokens["founder/1"], newGroup)
-		if status == http.StatusCreated {
-			t.Fatal("a group was created before finalize")
-		}
-		if status != http.StatusConflict || !strings.Contains(fmt.Sprint(body["detail"]), "rookery ctl upgrade finalize") {
-			return fmt.Errorf("%d %v", status, body)
-		}
-		return nil
-	})
-
-	gateway.ctlFails("needs cluster feature level 8", "setting", "set", "registration", "closed")
-
 	d.talkOn()
 	gateway.ctl("upgrade", "finalize")
 	for _, s := range c.nodes {
-		s.expectFormat(4)
+		s.expectRecorded(levelOfLastRelease + 1)
 		s.awaitNewestLevel()
 	}
 	second.ctl("upgrade", "finalize")
@@ -119,7 +107,7 @@ func TestClusterUpgrade(t *testing.T) {
 		identity := second.identity()
 		second.begin = old
 		second.start()
-		d.awaitEnd(second, 1, "the format is newer than this version of Rookery")
+		d.awaitEnd(second, 1, fmt.Sprint("this version supports up to level ", levelOfLastRelease))
 		if !bytes.Equal(second.identity(), identity) {
 			t.Error("the released binary changed a directory that it refused")
 		}
@@ -134,7 +122,7 @@ func TestClusterUpgrade(t *testing.T) {
 	}
 	joiner.begin = current
 	joiner.restart()
-	joiner.expectFormat(4)
+	joiner.expectRecorded(levelOfLastRelease + 1)
 	joiner.awaitNewestLevel()
 
 	d.talkOn()
@@ -196,11 +184,11 @@ func (s *server) identity() []byte {
 	return data
 }
 
-func (s *server) expectFormat(want int) {
+func (s *server) expectRecorded(want int) {
 	s.t.Helper()
-	var id struct{ Format int }
-	if err := json.Unmarshal(s.identity(), &id); err != nil || id.Format != want {
-		s.t.Errorf("the data directory has format %d, want %d (%v)", id.Format, want, err)
+	var id struct{ Level int }
+	if err := json.Unmarshal(s.identity(), &id); err != nil || id.Level != want {
+		s.t.Errorf("the data directory has recorded level %d, want %d (%v)", id.Level, want, err)
 	}
 }
 

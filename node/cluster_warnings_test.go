@@ -8,13 +8,12 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/enroll"
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 func TestClusterWarnings(t *testing.T) {
 	data := control.Member{Number: 1, Roles: []string{control.RoleData}, PublicKey: []byte{1}}
 	dataNodes := func(n int, more ...control.Member) *control.View {
-		return &control.View{Level: feature.NodeKeys, Members: append(slices.Repeat([]control.Member{data}, n), more...)}
+		return &control.View{Members: append(slices.Repeat([]control.Member{data}, n), more...)}
 	}
 	leaving, keyless := control.Member{Roles: data.Roles, State: control.Leaving}, control.Member{Number: 7}
 	withKey, without := enroll.Dir(t.TempDir()), enroll.Dir(t.TempDir())

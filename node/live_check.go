@@ -42,13 +42,13 @@ func (c Config) inUse() Config {
 }
 
 // dropFaulty drops the cluster's values that the first fault names, and reports whether it has. Those of
-// level11Field stay in force, and only get their problems.
+// failSafeField stay in force, and only get their problems.
 func (c *liveConfig) dropFaulty() (dropped bool) {
 	c.faults = faultsOf(c.inUse().validate())
 
 	for _, f := range c.faults {
 		for _, name := range f.Settings {
-			if c.applied[name] != "" && c.level11Field(name) == nil {
+			if c.applied[name] != "" && c.failSafeField(name) == nil {
 				c.drop(name, f.Error())
 				dropped = true
 			}

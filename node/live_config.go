@@ -27,7 +27,7 @@ import (
 //
 // Read such a setting from n.live.Load() instead of n.cfg. Older nodes refuse a new one, so it needs a feature level.
 func (c *Config) LiveField(name string) any {
-	if field := c.level11Field(name); field != nil {
+	if field := c.failSafeField(name); field != nil {
 		return field
 	}
 

@@ -44,7 +44,7 @@ func (n *Node) openRouting() {
 		loops = append(loops, route.Loop{Local: l.shards, Follows: l.followedLeader, Wake: l.wake})
 	}
 	r.hub = route.NewHub(route.Config{
-		Incarnation: n.dir.Incarnation(), ShardOf: r.shardOf, Now: time.Now, Level: n.agent.Level,
+		Incarnation: n.dir.Incarnation(), ShardOf: r.shardOf, Now: time.Now,
 		Members: n.agent.Members(func() uint16 { return n.first.idPrefix().Node() }), Load: n.load, Clocks: n.clock,
 		Base:    func(number uint16) uint64 { m, _ := n.agent.View().Member(number); return m.Base },
 		Relayed: n.agent.Relayed, Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),

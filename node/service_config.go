@@ -28,9 +28,9 @@ func (c *Config) ServiceField(name string) any {
 	return c.LiveField(name)
 }
 
-// level11Field is LiveField for the settings that the cluster can set from feature.InheritedSettings on.
-// A node obeys them even if it lacks what they need, because their parts then fail safely.
-func (c *Config) level11Field(name string) any {
+// failSafeField is LiveField for the settings that a node obeys even if it lacks what they need, because
+// their parts then fail safely.
+func (c *Config) failSafeField(name string) any {
 	issuer, push, media, backups := &c.Issuer, &c.Push, &c.Media.S3, &c.Backup
 	return map[string]any{
 		"time-to-live": &c.TimeToLive, "erase-within": &c.EraseWithin,

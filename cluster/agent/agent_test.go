@@ -9,7 +9,6 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // viewOf returns a view with one member per letter and the given replicas per group.
@@ -52,7 +51,7 @@ func TestOverdue(t *testing.T) {
 // successor may have a lower number.
 func TestReplacedGatewayExpires(t *testing.T) {
 	v := viewOf("ab", nil)
-	v.Level, v.Members[0].Base = feature.Level8, 1<<32
+	v.Members[0].Base = 1 << 32
 	for i := range v.Members {
 		v.Members[i].Name, v.Members[i].Roles = "pod", []string{control.RoleGateway}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/cluster/upgrade"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -33,8 +34,12 @@ type Settings interface {
 // ChangeSettings stores settings for the whole cluster, unless a reachable member objects. It calls change
 // with a copy of the settings, and again if others have changed them meanwhile. An error stores nothing.
 // It returns the members that have not confirmed that they obey the change.
-// Any goroutine but the loop may call it, from level feature.ClusterSettings on.
+// Any goroutine but the loop may call it.
 func (c *Client) ChangeSettings(ctx context.Context, change func(next *controlpb.Settings) error) (pending []uint16, err error) {
+	if err := upgrade.Waiting(c.View()); err != nil {
+		return nil, err // an older leader would store what its members cannot obey
+	}
+
 	var next *controlpb.Settings
 	var waiting []control.Member
 	poll(ctx, func() bool {
@@ -71,8 +76,7 @@ func (c *Client) ChangeSettings(ctx context.Context, change func(next *controlpb
 // Witness is what a replica of the meta group has said of itself. It is zero if that did not answer.
 type Witness struct{ SettingsVersion, Clock uint64 }
 
-// Witnesses asks each replica of the meta group. Any goroutine but the loop may call it, from level
-// feature.ClusterSettings on.
+// Witnesses asks each replica of the meta group. Any goroutine but the loop may call it.
 func (c *Client) Witnesses(ctx context.Context) (all []Witness) {
 	v := c.View()
 	members := slices.DeleteFunc(slices.Clone(v.Members), func(m control.Member) bool { return !slices.Contains(v.Of(0), m.Number) })

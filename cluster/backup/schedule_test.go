@@ -124,8 +124,8 @@ type fakeCluster struct {
 	fault   error
 }
 
-func newFakeCluster(t *testing.T, level feature.Level) *fakeCluster {
-	c := &fakeCluster{t: t, view: control.View{Cluster: "cluster", Shards: 1, Level: level}, records: map[string]*controlpb.Record{}}
+func newFakeCluster(t *testing.T) *fakeCluster {
+	c := &fakeCluster{t: t, view: control.View{Cluster: "cluster", Shards: 1, Level: feature.Newest}, records: map[string]*controlpb.Record{}}
 	for i := range c.dirs {
 		c.dirs[i] = t.TempDir()
 		c.view.Members = append(c.view.Members, control.Member{Number: uint16(i + 1), Node: fmt.Sprint(i), Roles: []string{control.RoleData}})
@@ -152,13 +152,13 @@ func (c *fakeCluster) live(name string) []byte {
 }
 
 func (c *fakeCluster) Record(_ context.Context, name string) (value []byte, err error) {
-	c.set(func() { value, err = c.live(name), control.CheckRecord(c.view.Level, name, nil) })
+	c.set(func() { value, err = c.live(name), control.CheckRecord(name, nil) })
 	return value, err
 }
 
 func (c *fakeCluster) PutRecord(_ context.Context, name string, value []byte) (err error) {
 	c.set(func() {
-		if err = control.CheckRecord(c.view.Level, name, value); err == nil {
+		if err = control.CheckRecord(name, value); err == nil {
 			c.records[name] = &controlpb.Record{Value: value}
 		}
 	})
@@ -224,7 +224,7 @@ func (c *fakeCluster) expectAfter(wait time.Duration, want [3]int) {
 // takes over from one that is down, and a failure is reported until the next success.
 func TestNodesShareOneSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFakeCluster(t, feature.Newest)
+		c := newFakeCluster(t)
 		c.takes = time.Minute // longer than the lease
 		first := c.start(0)
 		time.Sleep(time.Second)
@@ -260,20 +260,6 @@ func TestNodesShareOneSchedule(t *testing.T) {
 		c.set(func() { c.view.Cluster = "restored" })
 		c.start(2)
 		c.expectAfter(time.Second, [3]int{3, 2, 1})
-	})
-}
-
-// Before finalize there are no records, so the first node goes by what its destination holds.
-func TestScheduleBeforeFinalize(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newFakeCluster(t, feature.Base)
-		first := c.start(0)
-		c.start(1)
-		c.expectAfter(time.Minute, [3]int{1, 0, 0})
-		first.Close()
-		c.start(0)
-		c.expectAfter(time.Minute, [3]int{1, 0, 0})
-		c.expectAfter(9*time.Minute, [3]int{2, 0, 0})
 	})
 }
 

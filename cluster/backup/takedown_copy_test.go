@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/takedown"
 )
@@ -41,7 +40,7 @@ func (l *listScene) Put(ctx context.Context, name string, data []byte) error {
 // startCopier runs only the part of a Service that stores the list.
 func startCopier(t *testing.T, journal *listScene, to Folder) *Service {
 	s := &Service{listWaiters: make(chan chan struct{}), cfg: Config{
-		Cluster: newFakeCluster(t, feature.Newest), Media: journal, Log: slog.New(slog.DiscardHandler), Schedule: &Schedule{Folder: to},
+		Cluster: newFakeCluster(t), Media: journal, Log: slog.New(slog.DiscardHandler), Schedule: &Schedule{Folder: to},
 	}}
 	s.ctx, s.stop = context.WithCancel(t.Context())
 	s.plan.Store(s.cfg.Schedule)

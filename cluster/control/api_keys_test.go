@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -25,12 +24,6 @@ func TestAPIKeys(t *testing.T) {
 		return n.result(func(done func(error)) { n.c.AddAPIKey(&controlpb.APIKey{Id: fmt.Sprint(id), Hash: []byte{1}}, done) })
 	}
 	revoke := func(id string) error { return n.result(func(done func(error)) { n.c.RevokeAPIKey(id, done) }) }
-	if err := add(0); !errors.Is(err, ErrAPIKeyLevel) {
-		t.Errorf("below the feature level: %v", err)
-	}
-	if err := n.raise(feature.ServerAPI, false, 1); err != nil {
-		t.Fatal(err)
-	}
 	for id := range limits.APIKeys {
 		if err := add(id); err != nil {
 			t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -22,9 +21,12 @@ func (n *node) announce(was *View) {
 		to, got := a.To[len(a.To)-1], a.Message.GetView()
 		if change := a.Message.GetChange(); change != nil {
 			known, _ := ViewOf(was.ProtoFor(to))
+			if known == nil {
+				continue // it had no data node, and no node adopts such a view
+			}
 			next, err := known.With(change)
-			if err != nil || v.Level < feature.ViewChanges {
-				n.t.Fatalf("a change at level %d: %v", v.Level, err)
+			if err != nil {
+				n.t.Fatal(err)
 			}
 			got = next.Proto()
 		}
@@ -36,7 +38,7 @@ func (n *node) announce(was *View) {
 
 // Keys follow a node's roles, and settings and revocations outlast later changes. See announce.
 func TestChangesOfEveryKind(t *testing.T) {
-	n := leaderAt(t, rows{}, feature.ViewChanges)
+	n := newLeader(t, rows{})
 	n.join(named(2, "", RoleGateway))
 	n.join(named(3, "", RoleData))
 	n.do(func(done func(error)) {

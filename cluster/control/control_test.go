@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/internal/feature"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -41,7 +42,7 @@ const clusterID = "0d3f2a52-64b9-4dfb-9f0f-3a5a2c1f7f10"
 // order.
 func member(i int) Member {
 	return Member{
-		Node: fmt.Sprintf("00000000-0000-4000-8000-%012d", i), Incarnation: 1, Roles: []string{RoleData, RoleGateway},
+		Node: fmt.Sprintf("00000000-0000-4000-8000-%012d", i), Incarnation: 1, Supports: feature.Newest, Roles: []string{RoleData, RoleGateway},
 		Peer: fmt.Sprintf("10.0.0.%d:7947", i), Gossip: fmt.Sprintf("10.0.0.%d:7946", i), Clients: fmt.Sprintf("ws://10.0.0.%d:8080/v1/ws", i),
 	}
 }

@@ -54,7 +54,7 @@ func (v *View) Copies(name string) (copies []Copy) {
 // AgreedHistory returns the part of a node's own history that may hold for the whole cluster: the shortest
 // that a data node states or has inherited. A gateway has no say. The view may be nil.
 func (v *View) AgreedHistory(self Member, own time.Duration) time.Duration {
-	if v == nil || v.Level < feature.InheritedSettings {
+	if v == nil {
 		return own
 	}
 	if !self.Has(RoleData) {
@@ -72,16 +72,6 @@ func (v *View) AgreedHistory(self Member, own time.Duration) time.Duration {
 
 func inheritance(members []Member, settings *controlpb.Settings, level feature.Level, self Member) service.Inheritance {
 	at := slices.IndexFunc(members, func(m Member) bool { return m.Node == self.Node })
-	if level < feature.InheritedSettings {
-		if level < feature.StatedSettings { // the others count its defaults too
-			self.Stated = nil
-		}
-		if members = slices.Clone(members); at < 0 {
-			at, members = len(members), append(members, self)
-		}
-		members[at].Roles, members[at].Stated, members[at].Limits = self.Roles, self.Stated, self.Limits
-	}
-
 	c := serviceCluster(members, settings, level)
 	if at < 0 {
 		c = c.Join(self.serviceNode())
@@ -101,7 +91,7 @@ func serviceCluster(members []Member, settings *controlpb.Settings, level featur
 		c.Remembered[name] = service.Source{Value: r.GetValue(), From: r.GetGateway()}
 	}
 
-	if level < feature.InheritedSettings {
+	if level < feature.Level11 { // rows from before the migration, or in a backup
 		return c.WithRecords()
 	}
 	return c

@@ -39,7 +39,7 @@ func nanos(d time.Duration) string { return strconv.FormatInt(int64(d), 10) }
 func TestOneNodesSettingsChangeOnlyThatNode(t *testing.T) {
 	for seed := range uint64(48) {
 		h := &history{t: t, random: rand.New(rand.NewPCG(seed, 0)), log: []string{fmt.Sprint("seed ", seed)}}
-		h.found(rows{}, []feature.Level{feature.Level9, feature.Level10, feature.Level11, feature.Newest}[seed%4], h.settings())
+		h.found(rows{}, []feature.Level{feature.Oldest, feature.Newest}[seed%2], h.settings())
 		for range 30 {
 			h.step()
 		}
@@ -88,7 +88,7 @@ func (h *history) step() {
 		h.do(func(done func(error)) { h.c.Remove(row.Number, done) })
 		delete(h.started, m.Node)
 		h.checkOthers(before, row, false)
-	case dice == 19 && v.Level >= feature.InheritedSettings:
+	case dice == 19:
 		h.unset(before)
 	default:
 		h.restart(m)
@@ -168,8 +168,12 @@ func (h *history) upgrade(before outcome) {
 	h.note("the upgrade is finalized")
 	members := slices.Sorted(maps.Keys(before))
 	h.do(func(done func(error)) { h.c.RaiseLevel(feature.Newest, members, false, done) })
+	h.checkUnchanged(before)
+}
 
-	for _, describes := range append([]string{""}, members...) {
+// checkUnchanged compares what the members obey, at once and after each has described itself again.
+func (h *history) checkUnchanged(before outcome) {
+	for _, describes := range append([]string{""}, slices.Sorted(maps.Keys(before))...) {
 		if describes != "" {
 			h.join(h.started[describes]) // as Admission.Complete does
 		}
@@ -216,10 +220,6 @@ func (h *history) outcome() outcome {
 
 // checkOthers checks the members that stay, after one node has started or left.
 func (h *history) checkOthers(before outcome, changed Member, restarted bool) {
-	if h.c.View().Level < feature.InheritedSettings {
-		return
-	}
-
 	after := h.outcome()
 	for id, now := range after {
 		was, stays := before[id]
@@ -251,17 +251,13 @@ func (h *history) checkLimit(after outcome, was, now string, restarted bool) {
 }
 
 func (h *history) checkNewcomer(was *View, before outcome, m Member) {
-	if h.c.View().Level < feature.InheritedSettings {
-		return
-	}
-
 	now := h.outcome()[m.Node]
 	for name := range choices {
 		values := map[string]bool{}
 		for _, o := range before {
 			values[o.values[name]] = true
 		}
-		ofLastGateway := was.Settings().GetRemembered()[name] != nil && was.Level >= feature.InheritedSettings
+		ofLastGateway := was.Settings().GetRemembered()[name] != nil
 		if len(values) == 1 && m.Stated[name] == "" && !ofLastGateway {
 			h.expect(values[now.values[name]], "the new node has %s=%q, and the members %v", name, now.values[name], values)
 		}

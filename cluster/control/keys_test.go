@@ -3,8 +3,6 @@ package control
 import (
 	"errors"
 	"testing"
-
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 func (n *node) retire(id string) error {
@@ -14,19 +12,13 @@ func (n *node) retire(id string) error {
 	return err
 }
 
-// Only an older key can be retired, and only once every member can read the result.
+// Only an older key can be retired.
 func TestRetireKey(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()
 	first, _ := n.c.View().Signing()
 	n.do(n.c.RotateKey)
 	second, _ := n.c.View().Signing()
-	if err := n.retire(first.ID); !errors.Is(err, ErrKeyLevel) {
-		t.Errorf("below the feature level: %v", err)
-	}
-	if err := n.raise(feature.RetiredKeys, false, 1); err != nil {
-		t.Fatal(err)
-	}
 	if err := n.retire(second.ID); !errors.Is(err, ErrKeyInUse) {
 		t.Errorf("the signing key: %v", err)
 	}

@@ -28,42 +28,43 @@ func TestLevelRisesOnlyWhenEveryMemberHasRecordedIt(t *testing.T) {
 	if _, err := n.admit(member(3)); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.raise(feature.Level1, false, 1); !errors.Is(err, ErrLevel) {
+	if err := n.raise(feature.Newest, false, 1); !errors.Is(err, ErrLevel) {
 		t.Errorf("without the joining node: %v", err)
 	}
 	if err := n.raise(feature.Newest+1, false, 1, 3); !errors.Is(err, ErrLevel) {
 		t.Errorf("above the leader's level: %v", err)
 	}
-	if err := n.raise(feature.Level1, true, 1, 3); err != nil || n.c.View().Level != feature.Base {
+	if err := n.raise(feature.Newest, true, 1, 3); err != nil || n.c.View().Level != feature.Oldest {
 		t.Errorf("dry run: level %d, %v", n.c.View().Level, err)
 	}
 	was := n.c.View()
-	if err := n.raise(feature.Level1, false, 1, 3); err != nil || !n.c.View().Newer(was) {
+	if err := n.raise(feature.Newest, false, 1, 3); err != nil || !n.c.View().Newer(was) {
 		t.Fatalf("no new view: %v", err)
 	}
-	if err := errors.Join(n.raise(feature.Level1, false), n.raise(feature.Base, false, 1, 3)); err != nil {
+	if err := errors.Join(n.raise(feature.Newest, false), n.raise(feature.Oldest, false, 1, 3)); err != nil {
 		t.Errorf("repeated: %v", err)
 	}
 	restarted, err := ViewOf(newNode(t, n.rows).c.View().Proto())
-	if err != nil || restarted.Level != feature.Level1 {
+	if err != nil || restarted.Level != feature.Newest {
 		t.Errorf("after a restart: %+v, %v", restarted, err)
 	}
 }
 
 func TestAdmissionChecksTheLevelAndDoesNotStoreIt(t *testing.T) {
 	n := newNode(t, rows{})
-	n.c.config.Level = feature.Level1
+	n.c.config.Level = feature.Newest
 	n.lead()
 	m := member(2)
+	m.Supports = feature.Oldest
 	if _, err := n.admit(m); !errors.Is(err, ErrOutdated) {
 		t.Errorf("an old joiner: %v", err)
 	}
-	m.Supports = feature.Level1
+	m.Supports = feature.Newest
 	n.join(Candidate(m.Proto()))
 	if stored, _ := n.c.View().Node(m.Node); stored.Proto().GetSupportedLevel() != 0 {
 		t.Errorf("stored %+v", stored)
 	}
-	m.Supports, m.Incarnation = feature.Base, 2
+	m.Supports, m.Incarnation = feature.Oldest, 2
 	if _, err := n.admit(m); !errors.Is(err, ErrOutdated) {
 		t.Errorf("a member that returns with an old binary: %v", err)
 	}

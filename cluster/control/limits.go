@@ -9,7 +9,7 @@ import (
 )
 
 // Limits are the settings by which a data node would delete on its own, defaults included. They are
-// part of its description from feature.MemberLimits on.
+// part of its description.
 type Limits struct {
 	TimeToLive time.Duration
 	// A mailbox or a queue of webhook events that is beyond these drops entries.

@@ -4,15 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // Each join and removal is reported once, whatever causes it, and nothing else is.
 func TestMemberChanges(t *testing.T) {
 	n := newNode(t, rows{})
 	var got []string
-	n.c.config.Level = feature.MemberAudit
 	n.c.config.MemberChanged = func(c MemberChange) {
 		got = append(got, fmt.Sprintf("%s joined=%t temporary=%t", c.Member.Node[35:], c.Joined, c.Temporary))
 	}

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"testing"
 	"time"
-
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 func gatewayNode(i int) Member { return named(i, "", RoleGateway) }
@@ -25,7 +23,7 @@ func (n *node) removeAbsent(name string) error {
 // Gateways that come and go share one number, and leave a bounded number of rows. Each of them can
 // return, remembered or not, unless the operator has removed it.
 func TestGatewaysComeAndGo(t *testing.T) {
-	n := leaderAt(t, rows{}, feature.ReusedNumbers)
+	n := newLeader(t, rows{})
 	if err := n.removeAbsent(gatewayNode(2).Node); !errors.Is(err, ErrNoMember) {
 		t.Errorf("an unknown id, before any was forgotten: %v", err)
 	}
@@ -62,18 +60,9 @@ func TestGatewaysComeAndGo(t *testing.T) {
 	}
 }
 
-// An older version could not tell the holders of a number apart.
-func TestNumbersAreNotReusedBeforeTheLevel(t *testing.T) {
-	n := leaderAt(t, rows{}, feature.Level7)
-	n.visit(2)
-	if m := n.visit(3); m.Number != 3 || m.Base != 0 {
-		t.Errorf("%+v", m)
-	}
-}
-
 // A removal hits the node that the operator meant, and lasts when its number is reused.
 func TestRemovalOutlastsTheNumber(t *testing.T) {
-	n := leaderAt(t, rows{}, feature.ReusedNumbers)
+	n := newLeader(t, rows{})
 	n.visit(2)
 	n.join(gatewayNode(3))
 	n.do(func(done func(error)) { n.c.RemoveByID(gatewayNode(2).Node, false, done) })

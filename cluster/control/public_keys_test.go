@@ -4,13 +4,12 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // The key that came with a token stays with its node, also while a gateway is away, until its removal.
 func TestPublicKeyFollowsItsNode(t *testing.T) {
-	n, gateway := leaderAt(t, rows{}, feature.NodeKeys), gatewayNode(2)
+	n, gateway := newLeader(t, rows{}), gatewayNode(2)
 	expect := func(when, key string, want error) {
 		t.Helper()
 		err := n.try(func(done func(error)) { n.c.CheckPublicKey(gateway.Node, []byte(key), done) })
@@ -41,17 +40,12 @@ func TestPublicKeyFollowsItsNode(t *testing.T) {
 	expect("after its removal", "own", ErrPublicKey)
 }
 
-// A member of an upgraded cluster names its key itself, and only from the level on.
+// A member of an upgraded cluster has no recorded key, and names its key itself.
 func TestPublicKeyAfterAnUpgrade(t *testing.T) {
-	n, m := leaderAt(t, rows{}, feature.Level8), member(2)
-	m.PublicKey, m.Supports = []byte("own"), feature.NodeKeys
-	if stored := n.join(m); stored.PublicKey != nil {
-		t.Error("stored below the level")
-	}
+	n, m := newLeader(t, rows{}), member(2)
+	n.join(m)
 
-	if err := n.raise(feature.NodeKeys, false, 1, 2); err != nil {
-		t.Fatal(err)
-	}
+	m.PublicKey = []byte("own")
 	n.join(m)
 	if stored, _ := n.c.View().Node(m.Node); string(stored.PublicKey) != "own" {
 		t.Errorf("the key is %q", stored.PublicKey)

@@ -7,13 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-func leaderAt(t *testing.T, r rows, level feature.Level) *node {
+func newLeader(t *testing.T, r rows) *node {
 	n := newNode(t, r)
-	n.c.config.Level = level
 	n.lead()
 	return n
 }
@@ -27,14 +25,14 @@ func (n *node) putRecord(put *controlpb.PutRecord) (value string, err error) {
 
 // Each write reaches the rows, from which the next leader reads it.
 func TestRecordsSurviveTheirLeader(t *testing.T) {
-	n := leaderAt(t, rows{}, feature.Records)
+	n := newLeader(t, rows{})
 	for _, step := range []struct {
 		value    string
 		ifAbsent bool
 		want     string
 	}{{"one", true, "one"}, {"two", true, "one"}, {"three", false, "three"}, {"", false, ""}} {
 		got, err := n.putRecord(&controlpb.PutRecord{Name: "a", Value: []byte(step.value), IfAbsent: step.ifAbsent})
-		n = leaderAt(t, n.rows, feature.Records)
+		n = newLeader(t, n.rows)
 		read := "no answer"
 		n.c.Record("a", func(v []byte, _ error) { read = string(v) })
 		n.commit()
@@ -44,13 +42,10 @@ func TestRecordsSurviveTheirLeader(t *testing.T) {
 	}
 }
 
-// An older member would stop on a record's row, and the leader keeps all records in memory.
+// The leader keeps all records in memory.
 func TestRecordLimits(t *testing.T) {
 	small := &controlpb.PutRecord{Name: "a", Value: []byte("x")}
-	if _, err := leaderAt(t, rows{}, feature.Records-1).putRecord(small); !errors.Is(err, ErrRecordLevel) {
-		t.Errorf("below the level: %v", err)
-	}
-	n := leaderAt(t, rows{}, feature.Records)
+	n := newLeader(t, rows{})
 	for i, put := range []*controlpb.PutRecord{{}, {Name: strings.Repeat("a", MaxRecordName+1)}, {Name: "a", Value: make([]byte, MaxRecordValue+1)}} {
 		if _, err := n.putRecord(put); !errors.Is(err, ErrRecord) {
 			t.Errorf("case %d: %v", i, err)

@@ -55,11 +55,26 @@ func (d *draft) checkFiles(m Member) error {
 // withdrawals returns the settings that a data node no longer states, and others still do.
 func (s *state) withdrawals(was, m Member) (names []string) {
 	for _, name := range slices.Concat(was.withdrawn, slices.Sorted(maps.Keys(was.Stated))) {
-		if m.Has(RoleData) && m.Stated[name] == "" && s.peersOn(name, m.Node).stated != "" {
+		if m.Has(RoleData) && m.Stated[name] == "" && s.statedByAnother(name, m.Node) {
 			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// statedByAnother reports whether a member other than node states a setting. One that has described no
+// settings yet states its limits.
+func (s *state) statedByAnother(name, node string) bool {
+	for _, m := range s.members {
+		values := m.Stated
+		if values == nil {
+			values = m.Limits.Values()
+		}
+		if m.Node != node && m.State != Removed && values[name] != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // remember stores the next version of the settings if edit adds, replaces or deletes a value.

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/service"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -15,32 +14,23 @@ import (
 // ("0!"). After the colon is the value on node 2, which never states one. Nodes from 7 on are gateways.
 // The default of mailbox-entries, a limit that deletes, is 30 here.
 func TestStatementsBeginAndEnd(t *testing.T) {
-	const ten, newest = feature.Level10, feature.Newest
 	for _, c := range []struct {
-		level                 feature.Level
 		story, setting, steps string
 	}{
-		{newest, "its source changes", "token-life", "1=7: 2=:7 3=5:7 1=9:7 3=:7 1=:7 1=7:7"},
-		{newest, "taken out of every file", "token-life", "1=7: 2=:7 3=7:7 1=:7 3=:7 0!:"},
-		{newest, "gateways pass on no ended value", "token-life", "1=7: 7=: 8=: 1=: 7-: 0!: 7=: 8-: 2=:"},
-		{newest, "its source is removed", "token-life", "1=7: 2=:7 1-:7 3=9:7 3=:7 0!:"},
-		{newest, "another member states it too", "token-life", "1=7: 2=:7 3=7:7 1-:7 0!: 3=:"},
-		{newest, "a gateway stops, and returns without it", "token-life", "7=7: 2=:7 7-:7 7=:7"},
-		{newest, "a gateway has left nothing", "directory", "7=true: 7-: 2=:"},
-		{newest, "the last gateway was closed", "registration", `7="closed": 7-: 2=:"closed"`},
-		{newest, "a rollout replaces the gateways last", "token-life", "1=7: 7=7: 1=: 2=:"},
-		{newest, "a member lowers a limit", "mailbox-entries", "2=: 1=7: 3=7:"},
-		{newest, "a source lowers a limit", "mailbox-entries", "1=99: 2=:99 1=50:99 0!:50"},
-		{newest, "a removal lowers no limit", "mailbox-entries", "2=: 3=99:99 3-:99 0!:"},
-		{newest, "a start without the settings lowers no limit", "mailbox-entries", "1=99: 1=: 2=:99 0!:"},
-		{newest, "a default raises a limit", "mailbox-entries", "1=7: 2=:7 1=:"},
-
-		{ten, "taken out of every file", "token-life", "2=: 4=7:7 3=7:7 4=:7 3=:"},
-		{ten, "its node is removed", "token-life", "2=: 4=7:7 4-:7 3=:7 3=9:9 3=:"},
-		{ten, "a gateway stops, and returns without it", "token-life", "2=: 7=7:7 7-:7 8=:7 7=:"},
-		{ten, "a rollout replaces the gateways last", "token-life", "2=: 4=7:7 7=7:7 4=:7 8=:7 7-:"},
-		{ten, "a newcomer lowers no default", "mailbox-entries", "2=: 4=7: 3=7: 4-: 3-:"},
-		{ten, "a removal lowers no limit", "mailbox-entries", "2=: 4=99:99 3=7:99 4-:99 3=100:100 3=:"},
+		{"its source changes", "token-life", "1=7: 2=:7 3=5:7 1=9:7 3=:7 1=:7 1=7:7"},
+		{"taken out of every file", "token-life", "1=7: 2=:7 3=7:7 1=:7 3=:7 0!:"},
+		{"gateways pass on no ended value", "token-life", "1=7: 7=: 8=: 1=: 7-: 0!: 7=: 8-: 2=:"},
+		{"its source is removed", "token-life", "1=7: 2=:7 1-:7 3=9:7 3=:7 0!:"},
+		{"another member states it too", "token-life", "1=7: 2=:7 3=7:7 1-:7 0!: 3=:"},
+		{"a gateway stops, and returns without it", "token-life", "7=7: 2=:7 7-:7 7=:7"},
+		{"a gateway has left nothing", "directory", "7=true: 7-: 2=:"},
+		{"the last gateway was closed", "registration", `7="closed": 7-: 2=:"closed"`},
+		{"a rollout replaces the gateways last", "token-life", "1=7: 7=7: 1=: 2=:"},
+		{"a member lowers a limit", "mailbox-entries", "2=: 1=7: 3=7:"},
+		{"a source lowers a limit", "mailbox-entries", "1=99: 2=:99 1=50:99 0!:50"},
+		{"a removal lowers no limit", "mailbox-entries", "2=: 3=99:99 3-:99 0!:"},
+		{"a start without the settings lowers no limit", "mailbox-entries", "1=99: 1=: 2=:99 0!:"},
+		{"a default raises a limit", "mailbox-entries", "1=7: 2=:7 1=:"},
 	} {
 		describe := func(id int, incarnation uint64, value string) Member {
 			m := gatewayNode(id)
@@ -52,7 +42,7 @@ func TestStatementsBeginAndEnd(t *testing.T) {
 			}
 			return m
 		}
-		n := leaderAt(t, rows{}, c.level)
+		n := newLeader(t, rows{})
 		nodes := map[int]Member{1: n.join(describe(1, 2, ""))}
 
 		for i, step := range strings.Fields(c.steps) {
@@ -73,7 +63,7 @@ func TestStatementsBeginAndEnd(t *testing.T) {
 
 			heir, joined := nodes[2]
 			if got := n.c.View().Inheritance(heir, n.c.View().Settings())[c.setting].Value; joined && got != want {
-				t.Errorf("level %d, %s: after step %d of %s, the value is %q", c.level, c.story, i+1, c.steps, got)
+				t.Errorf("%s: after step %d of %s, the value is %q", c.story, i+1, c.steps, got)
 			}
 		}
 	}
@@ -81,7 +71,7 @@ func TestStatementsBeginAndEnd(t *testing.T) {
 
 // A member's data must stay available, so only a new node is refused. No stranger learns a URL.
 func TestOnlyNewNodesNeedTheFiles(t *testing.T) {
-	n := leaderAt(t, rows{}, feature.Newest)
+	n := newLeader(t, rows{})
 	first, second := named(1, "", RoleData), named(2, "", RoleData)
 	first.Stated, second.Stated = service.Values{"webhook-url": `"https://a/hush"`}, service.Values{}
 	n.join(first)
@@ -91,14 +81,5 @@ func TestOnlyNewNodesNeedTheFiles(t *testing.T) {
 	}
 	if v := n.c.View(); len(v.Members) != 1 || strings.Contains(v.ProtoFor(second.Node).String(), "hush") {
 		t.Errorf("the refused node gets %v", v.ProtoFor(second.Node))
-	}
-}
-
-func TestNoStatementsBelowTheirLevel(t *testing.T) {
-	n, m := leaderAt(t, rows{}, feature.Level9), named(2, "", RoleData)
-	m.Stated, m.Limits = service.Values{"directory": "true"}, Limits{MailboxEntries: 30}
-	n.join(m)
-	if got := n.c.View().Inheritance(member(1), nil); len(got) != 1 || got["mailbox-entries"].Value != "30" {
-		t.Errorf("the others inherit %v", got)
 	}
 }

@@ -3,19 +3,17 @@ package control
 import (
 	"errors"
 	"testing"
-
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 func named(i int, name, role string) Member {
 	m := member(i)
-	m.Name, m.Roles, m.Supports = name, []string{role}, feature.Newest
+	m.Name, m.Roles = name, []string{role}
 	return m
 }
 
 // A name costs a member its place only if a new data node takes it and the member stays away.
 func TestReplacedByName(t *testing.T) {
-	n := leaderAt(t, rows{}, feature.Level7)
+	n := newLeader(t, rows{})
 	n.join(named(2, "pod", RoleData))
 	n.join(named(3, "other", RoleData))
 	for _, step := range []struct {
@@ -35,27 +33,25 @@ func TestReplacedByName(t *testing.T) {
 	}
 }
 
-// Only gateways expire, and only at a level whose binaries can return. The operator's removal stays final.
+// Only gateways expire. The operator's removal stays final.
 func TestExpire(t *testing.T) {
-	for _, level := range []feature.Level{feature.Base, feature.Level7} {
-		n := leaderAt(t, rows{}, level)
-		gateway := named(2, "", RoleGateway)
-		for _, m := range []Member{gateway, named(3, "", RoleData)} {
-			n.join(m)
-			n.do(func(done func(error)) { n.c.Expire(m, done) })
-		}
-		if stays := n.state(2) == Ready; stays != (level == feature.Base) || n.state(3) != Ready {
-			t.Fatalf("level %d: %+v", level, n.c.View().Members)
-		}
-		n = newNode(t, n.rows)
-		n.lead()
-		if n.join(gateway); n.state(2) != Ready {
-			t.Fatalf("level %d: the gateway returned as %v", level, n.state(2))
-		}
-		n.do(func(done func(error)) { n.c.Remove(2, done) })
-		n.do(func(done func(error)) { n.c.Expire(gateway, done) })
-		if _, err := n.admit(gateway); !errors.Is(err, ErrRemoved) {
-			t.Errorf("level %d: after the operator's removal: %v", level, err)
-		}
+	n := newLeader(t, rows{})
+	gateway := named(2, "", RoleGateway)
+	for _, m := range []Member{gateway, named(3, "", RoleData)} {
+		n.join(m)
+		n.do(func(done func(error)) { n.c.Expire(m, done) })
+	}
+	if n.state(2) == Ready || n.state(3) != Ready {
+		t.Fatalf("%+v", n.c.View().Members)
+	}
+	n = newNode(t, n.rows)
+	n.lead()
+	if n.join(gateway); n.state(2) != Ready {
+		t.Fatalf("the gateway returned as %v", n.state(2))
+	}
+	n.do(func(done func(error)) { n.c.Remove(2, done) })
+	n.do(func(done func(error)) { n.c.Expire(gateway, done) })
+	if _, err := n.admit(gateway); !errors.Is(err, ErrRemoved) {
+		t.Errorf("after the operator's removal: %v", err)
 	}
 }

@@ -65,7 +65,7 @@ type Member struct {
 	Number uint16
 	// Base is added to the node's incarnation in routing. Its upper half is the version of the view
 	// that gave the node its number, so a number's next holder looks like a restart of the last.
-	// It is 0 for the creator, and for a number from before feature.ReusedNumbers.
+	// It is 0 for the creator, and for a number that was given before feature level 8.
 	Base uint64
 	// Incarnation is higher after each start of the node.
 	Incarnation uint64
@@ -82,14 +82,15 @@ type Member struct {
 	Supports feature.Level
 	// Name is that of the machine or pod, or empty. See View.Replaced.
 	Name string
-	// Limits are zero on a node without the data role, and below feature.MemberLimits.
+	// Limits are zero on a node without the data role.
 	Limits Limits
-	// Stated has the service's settings that the node was started with. It is nil below feature.StatedSettings.
+	// Stated has the service's settings that the node was started with. It is nil in a row from
+	// before feature level 10, until the node describes itself again.
 	Stated    service.Values
 	withdrawn []string       // see withdrawals
-	inherited service.Record // nil below feature.InheritedSettings
+	inherited service.Record // see applyInheritance
 	// PublicKey is that of the node's certificate, in PKIX form. Only a cluster with join tokens
-	// records it, from feature.NodeKeys on.
+	// records it.
 	PublicKey []byte
 
 	expired bool // Removed by Expire, so it may return

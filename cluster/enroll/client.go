@@ -21,7 +21,7 @@ import (
 const (
 	// The protocols, for ALPN, differ only in the key that the server proves to have.
 	protocol       = "rookery-enroll/1" // the CA's
-	memberProtocol = "rookery-enroll/2" // its own, from feature.NodeKeys on
+	memberProtocol = "rookery-enroll/2" // its own
 
 	maxMessage      = 16 << 10
 	maxResponse     = 16 << 20 // a roster grows with the cluster

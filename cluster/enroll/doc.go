@@ -19,7 +19,7 @@
 //
 // # Removed nodes
 //
-// A removed data node keeps the CA's key, and can sign any certificate. So from feature.NodeKeys on a
+// A removed data node keeps the CA's key, and can sign any certificate. So a
 // node is known by its public key, which the meta group records: a new node's when it shows its
 // token, and that of an upgraded cluster's member when it asks over its link. [Service.Verify] checks
 // each peer against that key. A token and a renewal likewise trust only the keys of data nodes.

@@ -17,7 +17,6 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
-	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -36,8 +35,7 @@ type cluster struct {
 	records sync.Map
 	roles   sync.Map // of the members
 
-	revoked  sync.Map
-	upgraded atomic.Bool
+	revoked sync.Map
 
 	guarded atomic.Pointer[control.View] // replaces the view of the fields above
 	cutOff  atomic.Bool                  // from the meta group
@@ -48,9 +46,6 @@ func (c *cluster) View() *control.View {
 		return v
 	}
 	v := &control.View{}
-	if c.upgraded.Load() {
-		v.Level = feature.Level8
-	}
 	for node := range c.revoked.Range {
 		v.Revoked = append(v.Revoked, node.(string))
 	}
@@ -70,7 +65,7 @@ func (c *cluster) CheckReturning(_ context.Context, node string) error {
 	return nil
 }
 
-// Call serves what a Service asks of the meta group from feature.Level9 on.
+// Call serves what a Service asks of the meta group.
 func (c *cluster) Call(ctx context.Context, req *controlpb.Request) (*controlpb.Response, error) {
 	if put := req.GetPutRecord(); put != nil {
 		c.records.Store(put.GetName(), put.GetValue())
@@ -201,7 +196,6 @@ func TestRenewalFollowsMembership(t *testing.T) {
 // remove it. A forgotten gateway looks the same, and renews once it is a member again.
 func TestUnknownNodeCannotRenew(t *testing.T) {
 	c, token := newCluster(t)
-	c.upgraded.Store(true)
 	dir, node := In(t.TempDir()), uuid.NewString()
 	must(t, dir.Join(t.Context(), token, node, false, Addresses{}))
 	must(t, c.RevokeToken(t.Context(), token))
@@ -251,10 +245,6 @@ func TestAddressFormats(t *testing.T) {
 // A token for gateways gives no way to the CA's key, even if the cluster took its node for a data node.
 func TestGatewayTokenNeverGivesTheKey(t *testing.T) {
 	c, _ := newCluster(t)
-	if _, err := c.CreateToken(t.Context(), control.RoleGateway, DefaultTTL); !errors.Is(err, control.ErrRecordLevel) {
-		t.Fatalf("while older nodes may be members: %v", err)
-	}
-	c.upgraded.Store(true)
 	created, err := c.CreateToken(t.Context(), control.RoleGateway, DefaultTTL)
 	must(t, err)
 	token, err := ParseToken(created.Token)

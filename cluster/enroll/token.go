@@ -47,7 +47,7 @@ type Token struct {
 	authority Fingerprint
 	secret    [secretLen]byte
 	addresses []string // peer addresses of data nodes
-	pins      []pin    // of those nodes, from feature.NodeKeys on
+	pins      []pin    // of those nodes
 }
 
 func (t Token) encode() string {

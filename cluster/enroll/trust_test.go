@@ -14,7 +14,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/certs"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/peer"
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // holder is a node's certificate and key.
@@ -41,7 +40,7 @@ func (h holder) member() control.Member {
 // guardedView lists the first node with its key, and further members.
 func (c *cluster) guardedView(revoked []string, members ...control.Member) *control.View {
 	first := control.Member{Node: c.Cert.Node, PublicKey: c.Cert.PublicKey(), Peer: c.address, Roles: []string{control.RoleData}}
-	return &control.View{Level: feature.Level9, Revoked: revoked, Members: append(members, first)}
+	return &control.View{Revoked: revoked, Members: append(members, first)}
 }
 
 // join enrolls a new data node with a new token.
@@ -88,9 +87,6 @@ func expectTrust(t *testing.T, s *Service, who string, h holder, want error) {
 func TestOnlyRecordedKeysAreTrusted(t *testing.T) {
 	c, _ := newCluster(t)
 	member, upgrading, removed, stranger := c.mint(uuid.NewString()), c.mint(uuid.NewString()), c.mint(uuid.NewString()), c.mint(uuid.NewString())
-
-	c.guarded.Store(&control.View{Level: feature.Level8, Revoked: []string{removed.node}})
-	expectTrust(t, c.Service, "a stranger below the level", stranger, nil)
 
 	c.guarded.Store(c.guardedView(nil, member.member()))
 	expectTrust(t, c.Service, "a stranger before any removal", stranger, nil)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/peer"
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // The link to the far gateway. It has no loss and no slow start.
@@ -20,7 +19,7 @@ const (
 
 // BenchmarkFarDownload compares 16 MiB through a new tunnel with a new TCP connection on the same link.
 func BenchmarkFarDownload(b *testing.B) {
-	n, data := newNetwork(b, feature.Newest), randomBytes(16<<20)
+	n, data := newNetwork(b), randomBytes(16<<20)
 	gateway, gatewayAddress := n.startLinks("gateway")
 	source, sourceAddress := n.startLinks("c")
 	gateway.SetPeers(map[string]string{"c": sourceAddress}, "c")

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/files"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -35,8 +34,8 @@ type testNode struct {
 	full atomic.Bool // its disk
 }
 
-func newNetwork(t testing.TB, level feature.Level) *network {
-	view := &control.View{Level: level, Shards: 1, Replicas: [][]uint16{{1, 2, 3}, {1, 2, 3}}}
+func newNetwork(t testing.TB) *network {
+	view := &control.View{Shards: 1, Replicas: [][]uint16{{1, 2, 3}, {1, 2, 3}}}
 	for i, name := range []string{"a", "b", "c"} {
 		view.Members = append(view.Members, control.Member{Node: name, Number: uint16(i + 1), Zone: name, Roles: []string{control.RoleData}})
 	}

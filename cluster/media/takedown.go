@@ -19,8 +19,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// TakeDown removes a valid id, every other id of the same bytes, and the file. It needs feature
-// level 8, and returns the id's owner if it has found that out.
+// TakeDown removes a valid id, every other id of the same bytes, and the file. It returns
+// the id's owner if it has found that out.
 func (s *Service) TakeDown(ctx context.Context, id string) (owner string, _ *nodepb.Fault) {
 	view, f := s.records.anyID(ctx, id)
 	if f != nil {
@@ -88,7 +88,7 @@ func (r records) anyID(ctx context.Context, id string) (*nodepb.MediaView, *node
 }
 
 // BanAndDeleteUploads prepares the deletion of an account. The ban stops further uploads, and the
-// account stays, so that the call can be repeated after a fault. It needs feature level 8.
+// account stays, so that the call can be repeated after a fault.
 func (s *Service) BanAndDeleteUploads(ctx context.Context, user string) *nodepb.Fault {
 	var account uint64
 	for _, m := range []*nodepb.ManageUser{{Body: &nodepb.ManageUser_Banned{Banned: true}}, {Body: &nodepb.ManageUser_Inspect{Inspect: true}}} {
@@ -103,7 +103,7 @@ func (s *Service) BanAndDeleteUploads(ctx context.Context, user string) *nodepb.
 }
 
 // DeleteUploads deletes the ids that an account has made within a scope, and returns their number, also with a
-// fault. It needs feature level 8.
+// fault.
 func (s *Service) DeleteUploads(ctx context.Context, scope *storepb.PurgeScope) (int, *nodepb.Fault) {
 	user, account := scope.GetAuthor(), scope.GetAccount()
 	if account == 0 {

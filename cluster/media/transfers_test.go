@@ -11,29 +11,26 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/tus"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// A gateway's link may be slow or charged. Older nodes cannot relay.
+// A gateway's link may be slow or charged.
 func TestUploadLeavesAGatewayOnce(t *testing.T) {
-	for level, want := range map[feature.Level]int64{feature.MediaRelays: 1, feature.MediaRelays - 1: 3} {
-		synctest.Test(t, func(t *testing.T) {
-			n := newNetwork(t, level)
-			file := n.upload("gateway", randomBytes(fileBytes))
-			synctest.Wait()
-			if times := n.nodes["gateway"].sent.Load() / fileBytes; times != want || n.copies(file) != 3 {
-				t.Errorf("at level %d the gateway sent the file %d times, for %d copies", level, times, n.copies(file))
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		file := n.upload("gateway", randomBytes(fileBytes))
+		synctest.Wait()
+		if times := n.nodes["gateway"].sent.Load() / fileBytes; times != 1 || n.copies(file) != 3 {
+			t.Errorf("the gateway sent the file %d times, for %d copies", times, n.copies(file))
+		}
+	})
 }
 
 // The relay's own copy is neither needed nor enough.
 func TestRelayedUploadNeedsAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, feature.Newest)
+		n := newNetwork(t)
 		n.dial = func(_ context.Context, from, to string, _ int32) (net.Conn, error) {
 			if to != "a" {
 				time.Sleep(time.Millisecond) // a answers first
@@ -58,7 +55,7 @@ func TestRelayedUploadNeedsAMajority(t *testing.T) {
 // Traffic between zones is charged. A client that leaves is no reason to avoid a node.
 func TestDownloadStaysInItsZone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, feature.Newest)
+		n := newNetwork(t)
 		file := n.upload("c", randomBytes(fileBytes))
 		synctest.Wait()
 		crossed := func() int64 { return n.nodes["a"].sent.Load() + n.nodes["b"].sent.Load() }
@@ -79,7 +76,7 @@ func TestDownloadStaysInItsZone(t *testing.T) {
 // Each client that stops reading keeps a window in memory.
 func TestWindowsStayInTheirBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, feature.Newest)
+		n := newNetwork(t)
 		var windows atomic.Int32
 		n.dial = func(_ context.Context, from, to string, window int32) (net.Conn, error) {
 			windows.Add(window)
@@ -111,7 +108,7 @@ func TestWindowsStayInTheirBudget(t *testing.T) {
 func TestBrokenLinkStopsNoTransfer(t *testing.T) {
 	for _, link := range [][2]string{{"a", "b"}, {"gateway", "a"}, {"c", "gateway"}} {
 		synctest.Test(t, func(t *testing.T) {
-			n := newNetwork(t, feature.Newest)
+			n := newNetwork(t)
 			n.cut(link[0], link[1])
 			for uploader := range n.nodes {
 				began := time.Now()

@@ -55,7 +55,7 @@ type Config struct {
 	// Supports is the highest feature level of this binary, and Active returns the
 	// cluster's active level on any goroutine. A peer that supports less than the
 	// active level is outdated: only bodies for which Exempt is true pass to or from
-	// it. By default the active level is feature.Base and nothing is exempt.
+	// it. By default the active level is 0 and nothing is exempt.
 	Supports feature.Level
 	Active   func() feature.Level
 	Exempt   func(body []byte) bool
@@ -108,7 +108,7 @@ const (
 
 func (c Config) withDefaults() Config {
 	if c.Active == nil {
-		c.Active = func() feature.Level { return feature.Base }
+		c.Active = func() feature.Level { return 0 }
 	}
 	if c.Exempt == nil {
 		c.Exempt = func([]byte) bool { return false }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -24,7 +23,6 @@ const storeTimeout = 5 * time.Second
 // Cluster is what this package needs of the meta group. See agent.Client.
 type Cluster interface {
 	View() *control.View
-	Level() feature.Level
 	ChangeSettings(ctx context.Context, change func(next *controlpb.Settings) error) (pending []uint16, err error)
 	Witnesses(ctx context.Context) []agent.Witness
 	AllSaved(ctx context.Context, version uint64) bool

@@ -63,7 +63,7 @@ type node struct {
 	fenced           uint32 // epochs up to this one ended with such a gap
 	termsDigest      uint64 // of its last heartbeat
 	load             Load
-	links            *wirepb.Links // of its last heartbeat; nil below feature.Handicaps
+	links            *wirepb.Links // of its last heartbeat
 }
 
 // Load is how busy a node is.

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
@@ -65,12 +64,7 @@ func TestNewLeaderKnowsSessions(t *testing.T) {
 // A node vouches for its sessions only once they know of a leader change.
 func TestTermsAreAnnounced(t *testing.T) {
 	s, x := newFakeNode()
-	level := feature.KnownTerms - 1
-	x.cfg.Level = func() feature.Level { return level }
-	if x.Tick(); x.announcedTerms() != 0 {
-		t.Error("below their feature level")
-	}
-	level = feature.KnownTerms
+	x.Tick()
 	if x.directory.Confirm(1, 2, 6, s.now); x.announcedTerms() != 0 {
 		t.Error("before the sessions were told")
 	}

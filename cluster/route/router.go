@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
@@ -97,7 +96,7 @@ type Sessions interface {
 	Unreachable(affected func(user string) bool)
 }
 
-// Config configures a Router. Follows, Load, Level, Log and Metrics are optional. Open and
+// Config configures a Router. Follows, Load, Log and Metrics are optional. Open and
 // the Hub can supply the fields that are not known at first.
 type Config struct {
 	Prefix      IDPrefix
@@ -119,7 +118,6 @@ type Config struct {
 	Relayed func(number uint16) bool
 	Load    func() Load
 	Clocks  Clocks // optional
-	Level   func() feature.Level
 	Log     *slog.Logger
 	Metrics *Metrics
 }

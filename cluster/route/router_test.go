@@ -97,6 +97,7 @@ func TestDeposed(t *testing.T) {
 	for _, m := range s.delivered {
 		switch m := m.(type) {
 		case *nodepb.Sent, *nodepb.Refused, *nodepb.Answer:
+		case *nodepb.Hurry: // the session attaches to the new leader at once, in place of a dropped push
 		case *nodepb.Attached:
 			if m.GetError() == nil {
 				t.Errorf("given %v", m)

@@ -208,7 +208,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 		id: id, set: s, node: node, log: log, descriptor: desc, data: cp.Data,
 		term: hs.GetTerm(), applied: cp.Index, appliedTerm: cp.Term, checkpointed: cp.Index,
 		conf: cp.ConfState, reads: map[uint64][]uint64{},
-		peers: peers, heartbeats: heartbeats{peers: peers, level: c.Level}, clock: raftClock{node: node, config: c},
+		peers: peers, heartbeats: heartbeats{peers: peers}, clock: raftClock{node: node, config: c},
 		catchUps: catchUps{group: id, log: log, sender: &s.sender, config: c},
 	}, nil
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
-
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 func (n *trio) sendBrief(from uint64, node string, m *raftpb.Message) {
@@ -17,17 +15,12 @@ func (n *trio) sendBrief(from uint64, node string, m *raftpb.Message) {
 	}
 }
 
-// An older node would take a brief message for a malformed batch.
-func TestBriefHeartbeatsNeedTheirLevel(t *testing.T) {
+// An idle group's heartbeats and responses are all brief.
+func TestQuiescentHeartbeatsAreBrief(t *testing.T) {
 	n := newTrio(t)
-	n.level = feature.BriefHeartbeats - 1
 	n.elect(1)
 	n.quiet(3 * DefaultHeartbeatTicks)
-	if len(n.encoded) > 0 {
-		t.Fatalf("%d brief messages below their level", len(n.encoded))
-	}
 
-	n.level++
 	n.tick(DefaultHeartbeatTicks)
 	clear(n.encoded)
 	n.tick(DefaultHeartbeatTicks)
@@ -54,7 +47,7 @@ func TestRestartedFollowerGetsAFullHeartbeat(t *testing.T) {
 
 // A learner becomes quiescent too. It could never be promoted if its brief responses did not count.
 func TestQuiescentLearnerStaysActive(t *testing.T) {
-	n := newConfiguredCluster(t, func(_ *testNode, c *Config) { c.Level = func() feature.Level { return feature.Newest } }, "a")
+	n := newTestCluster(t, "a")
 	n.write("k=1")
 	n.join("b")
 	learner, err := n.leader().AddLearner("b")

@@ -13,7 +13,6 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
@@ -159,8 +158,6 @@ type Config struct {
 	// FollowersMayLag selects the groups whose rows are read only on their leader. Their followers may
 	// apply an entry up to a heartbeat interval late. The default is none.
 	FollowersMayLag func(group uint32) bool
-	// Level returns the cluster's feature level. The default is feature.Base.
-	Level func() feature.Level
 	// Post runs f on the loop soon, or returns false. A lost call only costs time: the next
 	// Round finds the same work.
 	Post func(f func()) bool
@@ -236,9 +233,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.FollowersMayLag == nil {
 		c.FollowersMayLag = func(uint32) bool { return false }
-	}
-	if c.Level == nil {
-		c.Level = func() feature.Level { return feature.Base }
 	}
 	if c.Now == nil {
 		c.Now = time.Now

@@ -11,8 +11,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-
-	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // trio is three nodes with one group, and a network that can be cut.
@@ -25,7 +23,6 @@ type trio struct {
 	cut   map[uint64]bool
 	// filter, if set, selects the messages that are delivered.
 	filter  func(*raftpb.Message) bool
-	level   feature.Level
 	mayLag  bool                       // see Config.FollowersMayLag
 	encoded map[*raftpb.Message][]byte // the brief messages, by what stands for them in the queue
 }
@@ -43,7 +40,7 @@ func nodeName(id uint64) string { return fmt.Sprint("node-", id) }
 
 func newTrio(t *testing.T) *trio {
 	cryptotest.SetGlobalRandom(t, 1) // election timeouts
-	n := &trio{t: t, trace: &trace{}, clock: newClock(), cut: map[uint64]bool{}, encoded: map[*raftpb.Message][]byte{}, level: feature.Newest}
+	n := &trio{t: t, trace: &trace{}, clock: newClock(), cut: map[uint64]bool{}, encoded: map[*raftpb.Message][]byte{}}
 	for id := uint64(1); id <= 3; id++ {
 		m := &member{id: id, log: newMemLog(&trace{}, n.clock), store: newMemStore(&trace{})}
 		m.m = &recorder{trace: n.trace, name: fmt.Sprintf("%d: ", id), store: m.store, seen: map[uint64]string{}, t: t}
@@ -59,9 +56,9 @@ func (n *trio) start(m *member) {
 	n.t.Helper()
 	set, err := New(Config{
 		Log: m.log, Store: m.store, InitialGroups: []uint32{1}, Machine: always(m.m), Node: nodeName(m.id), Now: n.clock.Now,
-		Post:     func(func()) bool { return false },
-		SyncWait: time.Hour,
-		Level:    func() feature.Level { return n.level }, FollowersMayLag: func(uint32) bool { return n.mayLag },
+		Post:            func(func()) bool { return false },
+		SyncWait:        time.Hour,
+		FollowersMayLag: func(uint32) bool { return n.mayLag },
 		Bootstrap: func(uint32) (InitialConfig, error) {
 			return InitialConfig{m.id, map[uint64]string{1: nodeName(1), 2: nodeName(2), 3: nodeName(3)}}, nil
 		},

@@ -63,12 +63,11 @@ type Member struct {
 	Loss string `json:"loss"`
 	// Media is absent if the node has no media files and lacks none.
 	Media *Media `json:"media,omitempty"`
-	// Traffic is absent if the node does not answer, and below feature level 7.
+	// Traffic is absent if the node does not answer.
 	Traffic *Traffic `json:"traffic,omitempty"`
 	// Standby is the node's setting. It is absent if the node does not answer.
-	Standby bool `json:"standby,omitempty"`
-	// Links are absent below feature level 10.
-	Links []Link `json:"links,omitempty"`
+	Standby bool   `json:"standby,omitempty"`
+	Links   []Link `json:"links,omitempty"`
 	// Problems are those that the node reports.
 	Problems []Problem `json:"problems,omitempty"`
 	// Warnings are hazards that the operator may have chosen. They leave the cluster OK.

@@ -24,6 +24,19 @@
 // reports ready and is given replicas. Package peer keeps data away from any other
 // node that is too old, such as one that was removed while it was down.
 //
-// A node's idea of the active level can lag, never lead. So the level gates writes
-// only: code must read everything up to feature.Newest at any level.
+// A node's idea of the active level can lag. So the level gates writes only: code must
+// read everything up to feature.Newest at any level.
+//
+// # Clusters below feature.Oldest
+//
+// This binary writes only the rows and messages of feature.Oldest and above, so a cluster
+// below that level rises to it without Finalize:
+//
+//  1. A node records feature.Oldest when it starts, and its links carry no data to or
+//     from a peer that supports less.
+//  2. If it is elected leader of the meta group, a majority supports the level, and its first
+//     batch raises it. Under an older leader it asks for that, with [Manager.RaiseToOldest].
+//  3. Until its view has the level, the node is not ready and leads no shard. See [Waiting].
+//
+// A member that was down meanwhile records the level when it returns, or is refused.
 package upgrade

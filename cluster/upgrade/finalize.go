@@ -74,7 +74,7 @@ func (m *Manager) Status(done func(Status, error)) {
 		s.Members = append(s.Members, MemberStatus{Number: member.Number, Node: member.Node, Peer: member.Peer, Version: member.Version})
 	}
 	m.askAll(s.Members, report, reportTimeout, func(*MemberStatus, error) {}, func() {
-		s.Active = m.Active()
+		s.Active = m.storedLevel()
 		s.findBlockers()
 		done(s, nil)
 	})

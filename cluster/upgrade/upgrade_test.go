@@ -32,7 +32,7 @@ func (n *fakeNode) RecordLevel(level feature.Level) error {
 	return n.diskError
 }
 
-// fakeCluster has the members a, b and c at level 0, and responds at once.
+// fakeCluster has the members a, b and c at feature.Oldest, and responds at once.
 type fakeCluster struct {
 	t     *testing.T
 	nodes map[string]*fakeNode
@@ -41,15 +41,17 @@ type fakeCluster struct {
 	meta func(dryRun bool) error
 }
 
-func newCluster(t *testing.T) *fakeCluster {
+func newCluster(t *testing.T) *fakeCluster { return newClusterAt(t, feature.Oldest) }
+
+func newClusterAt(t *testing.T, level feature.Level) *fakeCluster {
 	c := &fakeCluster{t: t, nodes: map[string]*fakeNode{}, meta: func(bool) error { return nil }}
 	for i, name := range []string{"a", "b", "c"} {
-		n := &fakeNode{}
+		n := &fakeNode{recorded: level}
 		n.Manager = New(Config{Dir: n, RPC: c, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
 		c.nodes[name] = n
 		c.view.Members = append(c.view.Members, control.Member{Node: name, Number: uint16(i + 1)})
 	}
-	c.publish(feature.Base)
+	c.publish(level)
 	return c
 }
 
@@ -123,7 +125,7 @@ func TestRefusedFinalizeRecordsNothing(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 		for name, n := range c.nodes {
-			if n.recorded != feature.Base || n.Active() != feature.Base {
+			if n.recorded != feature.Oldest || n.Active() != feature.Oldest {
 				t.Errorf("%s: node %s has recorded %d, active %d", want, name, n.recorded, n.Active())
 			}
 		}
@@ -147,7 +149,7 @@ func TestInterruptedFinalizeKeepsTheOldLevel(t *testing.T) {
 		c := newCluster(t)
 		b, healthy := c.nodes["b"], c.meta
 		c.meta = func(dryRun bool) error { return fault(b, dryRun) }
-		if _, err := c.finalize(); err == nil || !strings.Contains(err.Error(), "finalize` again") || c.nodes["a"].Active() != feature.Base {
+		if _, err := c.finalize(); err == nil || !strings.Contains(err.Error(), "finalize` again") || c.nodes["a"].Active() != feature.Oldest {
 			t.Errorf("%s: level %d, %v", name, c.nodes["a"].Active(), err)
 		}
 		b.old, b.down, b.diskError, c.meta = false, false, nil, healthy
@@ -162,17 +164,35 @@ func TestInterruptedFinalizeKeepsTheOldLevel(t *testing.T) {
 func TestObserveRecordsBeforeItActivates(t *testing.T) {
 	n := newCluster(t).nodes["a"]
 	if !strings.Contains(n.log.String(), "rookery ctl upgrade finalize") {
-		t.Errorf("the start at level 0 logged %q", n.log.String())
+		t.Errorf("the start before finalize logged %q", n.log.String())
 	}
-	if err := n.Observe(&control.View{Level: feature.Newest + 1}); err == nil || n.recorded != feature.Base {
+	if err := n.Observe(&control.View{Level: feature.Newest + 1}); err == nil || n.recorded != feature.Oldest {
 		t.Errorf("an unsupported level: recorded %d, %v", n.recorded, err)
 	}
 	n.diskError = errors.New("disk full")
-	if err := n.Observe(&control.View{Level: feature.Newest}); err == nil || n.Active() != feature.Base {
+	if err := n.Observe(&control.View{Level: feature.Newest}); err == nil || n.Active() != feature.Oldest {
 		t.Errorf("with a failing disk: active %d, %v", n.Active(), err)
 	}
 	n.diskError = nil
 	if err := n.Observe(&control.View{Level: feature.Newest}); err != nil || n.Active() != feature.Newest || n.recorded != feature.Newest {
 		t.Errorf("active %d, recorded %d, %v", n.Active(), n.recorded, err)
+	}
+}
+
+// Release 0.8 raises no level unasked, so a node that waits asks its leader. A member that is down cannot
+// hold that up, but a running one that the level would cut off does, and the log names it.
+func TestRaiseToOldest(t *testing.T) {
+	c := newClusterAt(t, feature.Level10)
+	a := c.nodes["a"]
+	c.nodes["b"].old, c.nodes["c"].down = true, true
+	a.RaiseToOldest()
+	if Waiting(&c.view) == nil || !strings.Contains(a.log.String(), `members="node 2`) {
+		t.Fatalf("beside an old member the level is %d, and the log says %q", c.view.Level, a.log.String())
+	}
+
+	c.nodes["b"].old = false
+	a.RaiseToOldest()
+	if c.view.Level != feature.Oldest || Waiting(&c.view) != nil {
+		t.Errorf("the level is %d", c.view.Level)
 	}
 }

@@ -15,10 +15,7 @@ import (
 // With history on, no fault loses, repeats or reorders a message there.
 func TestHistory(t *testing.T) {
 	counts, count := tally.Counts{}, max(1, seedCount(t)/5)
-	for seed := range seeds(t, 2*count) {
-		if seed%2 == 0 {
-			continue // in some even runs the feature level is too low at first
-		}
+	for seed := range seeds(t, count) {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
 		w.shape.history = true

@@ -147,7 +147,6 @@ func (n *node) open() (err error) {
 		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: func(id uint32) { n.routing.port(id).BecameLeader(id) }, Holders: func(id uint32) []string { return wanted(n.agent.view, id) }, Now: w.mono, Offload: n.offload,
 		CheckpointEvery: 1500 * time.Millisecond,
 		Metrics:         w.fence.metrics.shard,
-		Level:           n.level,
 		FollowersMayLag: func(group uint32) bool { return group != placement.Control },
 		Standby:         n.isStandby(),
 	}); err != nil {

@@ -31,7 +31,7 @@ func newRouting(n *node) *routing {
 	loop := route.Loop{Local: owners{o}, Follows: n.follows, Wake: func() { n.post(func() {}) }}
 	o.hub = route.NewHub(route.Config{
 		Incarnation: uint64(n.incarnation), ShardOf: n.world.shardOf,
-		Now: n.world.mono, Transport: peerTransport{n}, Members: memberList{n}, Clocks: n.clocks(), Level: n.level,
+		Now: n.world.mono, Transport: peerTransport{n}, Members: memberList{n}, Clocks: n.clocks(),
 		Load:    n.load,
 		Relayed: func(number uint16) bool { return number != 0 && int(number) == n.world.shape.gateway },
 	}, slices.Repeat([]route.Loop{loop}, n.loops()), n.loops())

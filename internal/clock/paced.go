@@ -89,8 +89,8 @@ func (c *Clock) SetStored(millis uint64) {
 // Stored returns the time that the cluster has stored.
 func (c *Clock) Stored() Paced { return c.stored.Load().at(c.read()) }
 
-// paced returns the time by which data ages. That is the cluster's, which exists from feature level 9
-// on. A node alone may have got further by itself, but among others its own time may be the wrong one.
+// paced returns the time by which data ages. That is the cluster's, once it has stored one.
+// A node alone may have got further by itself, but among others its own time may be the wrong one.
 func (c *Clock) paced(r reading) Paced {
 	stored, own := c.stored.Load().at(r), c.own.Load().at(r)
 	if alone := c.tally.Load() == nil; stored.Stored == 0 || alone && own.reached() > stored.reached() {

@@ -3,7 +3,7 @@ package limits
 // User names.
 const (
 	// Spellings is how many ids that differ only in case are recorded for one name. Several
-	// exist only with an external issuer, or from before feature level 3.
+	// exist only with an external issuer, or in data of release 0.1.
 	Spellings = 64
 	// DirectoryPage is how many actors one request for a list of users reads on the loop.
 	DirectoryPage = 128

@@ -29,6 +29,14 @@ func Config(t testing.TB) node.Config {
 // Start applies the changes to cfg, starts a node, and waits until it is ready.
 func Start(t testing.TB, cfg node.Config, changes ...func(*node.Config)) *Node {
 	t.Helper()
+	n := Launch(t, cfg, changes...)
+	waittest.For(t, "the node is ready", n.Ready)
+	return n
+}
+
+// Launch is Start without the wait, for a node that needs others to become ready.
+func Launch(t testing.TB, cfg node.Config, changes ...func(*node.Config)) *Node {
+	t.Helper()
 	cheaphash.Enable()
 	for _, change := range changes {
 		change(&cfg)
@@ -44,6 +52,5 @@ func Start(t testing.TB, cfg node.Config, changes ...func(*node.Config)) *Node {
 		}
 	})
 	t.Cleanup(stop)
-	waittest.For(t, "the node is ready", n.Ready)
 	return &Node{Node: n, URL: "http://" + n.Addr(), Stop: stop}
 }

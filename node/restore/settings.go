@@ -64,7 +64,7 @@ func (s *setup) report(out io.Writer, drill bool) {
 	if names := slices.DeleteFunc(slices.Sorted(maps.Keys(next.GetRemembered())), isDefault); len(names) > 0 {
 		fmt.Fprintf(out, "The data remembers these settings of the old nodes: %s.\n", strings.Join(names, ", "))
 	}
-	if s.level < feature.StatedSettings {
+	if s.level < feature.Level10 {
 		fmt.Fprintln(out, "WARNING: the data is from before feature level 10, so it lacks most settings of the old nodes, such as registration. "+
 			"Give them to the new node.")
 	}

@@ -42,17 +42,17 @@ const (
 	Inbox        Kind = 'x' // shard 4: InboxMark
 )
 
-// Kinds of a shard's own rows from feature level 5 on. They are not Reserved.
+// Kinds of a shard's own rows for its jobs. They are not Reserved.
 const (
 	Job      Kind = 'j' // queue 1, number 8: Job; no key is written twice
 	JobQueue Kind = 'q' // queue 1: JobQueueRow
 )
 
-// Era is a shard's own row after a restore, from feature level 7 on. It has no suffix,
+// Era is a shard's own row after a restore. It has no suffix,
 // and a number of 4 bytes as its value.
 const Era Kind = 'E'
 
-// Kinds of a shard's own rows from feature level 10 on. They are not Reserved.
+// Kinds of a shard's own rows for quarantined actors. They are not Reserved.
 const (
 	Quarantine Kind = 'Q' // actor id: QuarantineRow
 	Parked     Kind = 'p' // ParkedSuffix: Step

@@ -128,7 +128,6 @@ func TestBoundsOfTheRate(t *testing.T) {
 		"shared by four drains": {model{Cluster: Cluster{Nodes: two, Stated: true, Drains: 4}, clients: 10_000}, 100 * second, 0},
 		"all go to one node":    {model{Cluster: Cluster{Nodes: nodesWith(0, 30_000), Stated: true}, clients: 20_000}, 100 * second, 0},
 		"one data node":         {model{Cluster: Cluster{Nodes: two, Stated: true, DataNodes: 1}, clients: 20_000}, 100 * second, 0},
-		"older nodes":           {model{Cluster: Cluster{Nodes: two, Unmeasured: true}, clients: 40_000}, 107 * second, 0},
 		"always overloaded":     {model{Cluster: Cluster{Nodes: two, Overloaded: true}, clients: 1020}, 50 * second, 0},
 		"overloaded for long":   {model{Cluster: Cluster{Nodes: two, Overloaded: true}, clients: 100_000}, 30 * time.Minute, 0},
 		"little time":           {model{Cluster: stated, clients: 40_000, limit: 10 * second}, 10 * second, 15 * second},
