@@ -158,9 +158,9 @@ type Cluster struct {
 	// level is the active feature level. It never falls.
 	Level uint32 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`
 	// vapid_key signs Web Push requests: a private P-256 key of 32 bytes. It is set once,
-	// at feature level 5, because browsers bind their subscriptions to it.
+	// because browsers bind their subscriptions to it.
 	VapidKey []byte `protobuf:"bytes,5,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"`
-	// forgot_gateways is set once the row of an expired gateway has been deleted. Feature level 8.
+	// forgot_gateways is set once the row of an expired gateway has been deleted.
 	ForgotGateways bool `protobuf:"varint,6,opt,name=forgot_gateways,json=forgotGateways,proto3" json:"forgot_gateways,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -248,9 +248,9 @@ type SigningKey struct {
 	Number  uint64 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
 	Created uint64 `protobuf:"varint,4,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
 	// retired is when the operator retired the key, in Unix milliseconds. Such a key
-	// has no seed and is in no View. Feature level 3.
+	// has no seed and is in no View.
 	Retired uint64 `protobuf:"varint,5,opt,name=retired,proto3" json:"retired,omitempty"`
-	// public_key replaces the seed of an older key in a gateway's View. Feature level 7.
+	// public_key replaces the seed of an older key in a gateway's View.
 	PublicKey     []byte `protobuf:"bytes,20,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -399,7 +399,7 @@ func (x *Invite) GetRedeemed() uint64 {
 	return 0
 }
 
-// APIKey opens the server API. The key itself is not stored. Feature level 5.
+// APIKey opens the server API. The key itself is not stored.
 type APIKey struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -477,7 +477,7 @@ func (x *APIKey) GetRevoked() bool {
 	return false
 }
 
-// Record is a small value that its row's key names. Feature level 7.
+// Record is a small value that its row's key names.
 type Record struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Value         []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`      // never empty
@@ -530,7 +530,7 @@ func (x *Record) GetExpires() uint64 {
 	return 0
 }
 
-// Settings are those for the whole cluster, in one row. Feature level 8.
+// Settings are those for the whole cluster, in one row.
 type Settings struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Version uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`                                                                        // counts the changes
@@ -547,18 +547,18 @@ type Settings struct {
 	// Only releases up to 0.8 use misled_until.
 	MisledUntil uint64 `protobuf:"varint,170,opt,name=misled_until,json=misledUntil,proto3" json:"misled_until,omitempty"`
 	// expiry_time is the time in Unix milliseconds that the cluster has reached. Data ages by
-	// it. It is behind the clocks after a gap in time. Feature level 9.
+	// it. It is behind the clocks after a gap in time.
 	ExpiryTime uint64 `protobuf:"varint,180,opt,name=expiry_time,json=expiryTime,proto3" json:"expiry_time,omitempty"`
 	// history_offered_by is the number of the node whose own setting gave history its value, or 0
-	// if an operator did. Feature level 9.
+	// if an operator did.
 	HistoryOfferedBy uint32 `protobuf:"varint,181,opt,name=history_offered_by,json=historyOfferedBy,proto3" json:"history_offered_by,omitempty"`
-	// remembered are the statements that have outlived their nodes, by the setting's name. Feature level 10.
-	// From level 11 on, only a new node takes them: the first after a restore, or the next gateway when none is left.
+	// remembered are the statements that have outlived their nodes, by the setting's name.
+	// Only a new node takes them: the first after a restore, or the next gateway when none is left.
 	Remembered map[string]*Remembered `protobuf:"bytes,20,rep,name=remembered,proto3" json:"remembered,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// drill marks a test copy, which calls no other service. Feature level 10.
+	// drill marks a test copy, which calls no other service.
 	Drill bool `protobuf:"varint,21,opt,name=drill,proto3" json:"drill,omitempty"`
 	// forget, in put_settings, names a setting whose inherited values end on every node. It is
-	// never stored. Feature level 11.
+	// never stored.
 	Forget        string `protobuf:"bytes,22,opt,name=forget,proto3" json:"forget,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -732,7 +732,7 @@ func (x *Remembered) GetGateway() string {
 	return ""
 }
 
-// Inherited is a value that a member has taken from its cluster. Feature level 11.
+// Inherited is a value that a member has taken from its cluster.
 type Inherited struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Value string                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"` // as in Stated
@@ -833,12 +833,12 @@ func (x *Stated) GetValues() map[string]string {
 }
 
 // Member is a node of the cluster. Its row stays after removal, so that its id is not
-// admitted again. From feature level 8 on, the rows of expired gateways are deleted in time.
+// admitted again. The rows of expired gateways are deleted in time.
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // UUID
 	// number from 1; the creator of the cluster is 1. It is 0 for a removed gateway whose number
-	// another node has taken, from feature level 8 on.
+	// another node has taken.
 	Number uint32 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	// incarnation is higher after each start of the node.
 	Incarnation uint64      `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
@@ -853,22 +853,22 @@ type Member struct {
 	// supported_level is the highest feature level of the node's binary. It is set
 	// only in a request for admission: a stored value would outlive a rollback.
 	SupportedLevel uint32 `protobuf:"varint,12,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
-	// name outlives the node's data directory. Feature level 7.
+	// name outlives the node's data directory.
 	Name string `protobuf:"bytes,20,opt,name=name,proto3" json:"name,omitempty"`
-	// expired marks a gateway that was removed for being down, and may return. Feature level 7.
+	// expired marks a gateway that was removed for being down, and may return.
 	Expired bool `protobuf:"varint,21,opt,name=expired,proto3" json:"expired,omitempty"`
-	// base is added to incarnation in routing, to keep the holders of one number apart. Feature level 8.
+	// base is added to incarnation in routing, to keep the holders of one number apart.
 	Base uint64 `protobuf:"varint,22,opt,name=base,proto3" json:"base,omitempty"`
-	// limits is absent on a node without the data role. Feature level 9.
+	// limits is absent on a node without the data role.
 	Limits *Limits `protobuf:"bytes,23,opt,name=limits,proto3" json:"limits,omitempty"`
 	// public_key is that of the node's certificate, in PKIX form. Only a cluster with join tokens
-	// records it. Feature level 9.
+	// records it.
 	PublicKey []byte `protobuf:"bytes,200,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
-	// stated is absent until the node has described itself at feature level 10.
+	// stated is absent in a row from before feature level 10, until the node describes itself again.
 	Stated *Stated `protobuf:"bytes,40,opt,name=stated,proto3" json:"stated,omitempty"`
-	// withdrawn are the settings that a data node has stopped stating while others still stated them. Feature level 10.
+	// withdrawn are the settings that a data node has stopped stating while others still stated them.
 	Withdrawn []string `protobuf:"bytes,41,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
-	// inherited is by the setting's name. An expired gateway keeps it, and stated. Feature level 11.
+	// inherited is by the setting's name. An expired gateway keeps it, and stated.
 	Inherited     map[string]*Inherited `protobuf:"bytes,42,rep,name=inherited,proto3" json:"inherited,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1233,9 +1233,9 @@ type View struct {
 	Keys     []*SigningKey `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
 	Level    uint32        `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"`                       // the active feature level
 	VapidKey []byte        `protobuf:"bytes,20,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"` // as in Cluster
-	// vapid_public_key replaces vapid_key in a gateway's View. Feature level 7.
+	// vapid_public_key replaces vapid_key in a gateway's View.
 	VapidPublicKey []byte `protobuf:"bytes,40,opt,name=vapid_public_key,json=vapidPublicKey,proto3" json:"vapid_public_key,omitempty"`
-	// revoked are the ids of the nodes that were removed permanently. Feature level 8.
+	// revoked are the ids of the nodes that were removed permanently.
 	Revoked       []string  `protobuf:"bytes,70,rep,name=revoked,proto3" json:"revoked,omitempty"`
 	Settings      *Settings `protobuf:"bytes,60,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1349,7 +1349,7 @@ func (x *View) GetSettings() *Settings {
 	return nil
 }
 
-// ViewChange turns one View into a later one. Feature level 8.
+// ViewChange turns one View into a later one.
 type ViewChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	From  uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"` // the earlier view's version
@@ -1541,7 +1541,7 @@ type Message_Pulse struct {
 }
 
 type Message_Change struct {
-	// change replaces view for a node that should have the previous one. Feature level 8.
+	// change replaces view for a node that should have the previous one.
 	Change *ViewChange `protobuf:"bytes,5,opt,name=change,proto3,oneof"`
 }
 
@@ -1635,9 +1635,9 @@ type Request struct {
 	//	*Request_Stopping
 	//	*Request_CheckKey
 	Body isRequest_Body `protobuf_oneof:"body"`
-	// known_view, with view, is the version that the sender has. Feature level 8.
+	// known_view, with view, is the version that the sender has.
 	KnownView uint64 `protobuf:"varint,80,opt,name=known_view,json=knownView,proto3" json:"known_view,omitempty"`
-	// member, with leave or remove, is the id of the node, whose number may pass to another. Feature level 8.
+	// member, with leave or remove, is the id of the node, whose number may pass to another.
 	Member        string `protobuf:"bytes,81,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1984,12 +1984,11 @@ type Request_RaiseLevel struct {
 }
 
 type Request_RetireKey struct {
-	// retire_key is the id of a signing key. Feature level 3.
+	// retire_key is the id of a signing key.
 	RetireKey string `protobuf:"bytes,14,opt,name=retire_key,json=retireKey,proto3,oneof"`
 }
 
 type Request_AddApiKey struct {
-	// From feature level 5 on.
 	AddApiKey *APIKey `protobuf:"bytes,20,opt,name=add_api_key,json=addApiKey,proto3,oneof"`
 }
 
@@ -2002,7 +2001,6 @@ type Request_ListApiKeys struct {
 }
 
 type Request_GetRecord struct {
-	// From feature level 7 on.
 	GetRecord string `protobuf:"bytes,30,opt,name=get_record,json=getRecord,proto3,oneof"` // its name
 }
 
@@ -2016,33 +2014,33 @@ type Request_CheckReturning struct {
 }
 
 type Request_PutSettings struct {
-	// put_settings stores the next version of the settings. Feature level 8.
+	// put_settings stores the next version of the settings.
 	PutSettings *Settings `protobuf:"bytes,60,opt,name=put_settings,json=putSettings,proto3,oneof"`
 }
 
 type Request_CheckSettings struct {
 	// check_settings asks the node itself whether it could apply them. The response has a
-	// reason if not. Feature level 8.
+	// reason if not.
 	CheckSettings *Settings `protobuf:"bytes,61,opt,name=check_settings,json=checkSettings,proto3,oneof"`
 }
 
 type Request_CancelLeave struct {
-	// cancel_leave is the number of a leaving member. Feature level 8.
+	// cancel_leave is the number of a leaving member.
 	CancelLeave uint32 `protobuf:"varint,45,opt,name=cancel_leave,json=cancelLeave,proto3,oneof"`
 }
 
 type Request_RemoveAbsent struct {
-	// remove_absent is the id or number of an expired gateway, which may then not return. Feature level 8.
+	// remove_absent is the id or number of an expired gateway, which may then not return.
 	RemoveAbsent string `protobuf:"bytes,70,opt,name=remove_absent,json=removeAbsent,proto3,oneof"`
 }
 
 type Request_Stopping struct {
-	// stopping is the incarnation of the sender, a gateway that is removed until its next start. Feature level 9.
+	// stopping is the incarnation of the sender, a gateway that is removed until its next start.
 	Stopping uint64 `protobuf:"varint,95,opt,name=stopping,proto3,oneof"`
 }
 
 type Request_CheckKey struct {
-	// check_key is refused unless the key is that of the node. Feature level 9.
+	// check_key is refused unless the key is that of the node.
 	CheckKey *NodeKey `protobuf:"bytes,200,opt,name=check_key,json=checkKey,proto3,oneof"`
 }
 
@@ -2592,20 +2590,19 @@ type Report struct {
 	Holds []uint32               `protobuf:"varint,2,rep,packed,name=holds,proto3" json:"holds,omitempty"`
 	// levels is absent where the node's binary supports level 0 only.
 	Levels *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
-	// follows has the groups that it holds and does not lead. Like problems, it is sent at every feature level.
+	// follows has the groups that it holds and does not lead.
 	Follows []*Configuration `protobuf:"bytes,4,rep,name=follows,proto3" json:"follows,omitempty"`
 	// media is absent where the node has no media files and lacks none.
 	Media *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
-	// settings are those that should be the same on all nodes, by name. Feature level 7.
+	// settings are those that should be the same on all nodes, by name.
 	Settings map[string]string `protobuf:"bytes,30,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Traffic  *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"`  // from feature level 7
-	Links    []*Link           `protobuf:"bytes,35,rep,name=links,proto3" json:"links,omitempty"`      // from feature level 10
+	Traffic  *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"`
+	Links    []*Link           `protobuf:"bytes,35,rep,name=links,proto3" json:"links,omitempty"`
 	Standby  bool              `protobuf:"varint,36,opt,name=standby,proto3" json:"standby,omitempty"` // sent as problems are
-	// problems are sent at every feature level, because they matter during an upgrade. Older nodes ignore them.
-	Problems []*Problem `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
+	Problems []*Problem        `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
 	// warnings are hazards that the operator may have chosen. They are sent as problems are.
 	Warnings []*Problem `protobuf:"bytes,41,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// backup is absent where the node has no schedule. Like problems, it is sent at every feature level.
+	// backup is absent where the node has no schedule.
 	Backup        *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

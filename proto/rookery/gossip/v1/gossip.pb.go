@@ -48,7 +48,7 @@ type Meta struct {
 	// light means that this run of the node has no storage, and so no replicas.
 	Light bool `protobuf:"varint,13,opt,name=light,proto3" json:"light,omitempty"`
 	// signature covers node, incarnation and peer, with the key that the meta group records for the
-	// node. Feature level 9.
+	// node.
 	Signature     []byte `protobuf:"bytes,200,opt,name=signature,proto3" json:"signature,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -502,16 +502,16 @@ type Send struct {
 	Unhurried bool `protobuf:"varint,17,opt,name=unhurried,proto3" json:"unhurried,omitempty"`
 	// account of the sender, see Attached. Set for a group only.
 	Account uint64 `protobuf:"varint,18,opt,name=account,proto3" json:"account,omitempty"`
-	// From feature level 5 on: a rookery.client.v1.Send.Push.
+	// A rookery.client.v1.Send.Push.
 	Push uint32 `protobuf:"varint,25,opt,name=push,proto3" json:"push,omitempty"`
-	// From feature level 8 on: the epoch that the group must have, or 0 for any.
+	// The epoch that the group must have, or 0 for any.
 	Epoch uint64 `protobuf:"varint,26,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// From that level on too: the disappearing timer that an encrypted payload sets.
+	// The disappearing timer that an encrypted payload sets.
 	Timer *uint32 `protobuf:"varint,27,opt,name=timer,proto3,oneof" json:"timer,omitempty"`
-	// From that level on too; see rookery.client.v1.Send.
+	// See rookery.client.v1.Send.
 	Media    []string `protobuf:"bytes,28,rep,name=media,proto3" json:"media,omitempty"`
 	Mentions []string `protobuf:"bytes,29,rep,name=mentions,proto3" json:"mentions,omitempty"`
-	// From feature level 8 on: set if the before-send hook has rewritten or refused it.
+	// Set if the before-send hook has rewritten or refused it.
 	Rewrite       *v1.Rewrite `protobuf:"bytes,200,opt,name=rewrite,proto3" json:"rewrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -782,7 +782,7 @@ type Typing struct {
 	On     bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	// account of the sender, see Attached. Set for a group only.
 	Account uint64 `protobuf:"varint,3,opt,name=account,proto3" json:"account,omitempty"`
-	// From feature level 8 on; see rookery.client.v1.Typing.
+	// See rookery.client.v1.Typing.
 	Id            []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -859,7 +859,7 @@ type Signal struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Origin *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
 	Bytes  []byte                 `protobuf:"bytes,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	// From feature level 5 on: the signal is an incoming call.
+	// The signal is an incoming call.
 	Wake          bool `protobuf:"varint,3,opt,name=wake,proto3" json:"wake,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1089,7 +1089,7 @@ type Ask struct {
 	Device uint32 `protobuf:"varint,4,opt,name=device,proto3" json:"device,omitempty"`
 	// generation of the asker, see Origin.
 	Generation uint32 `protobuf:"varint,9,opt,name=generation,proto3" json:"generation,omitempty"`
-	// server, from feature level 5 on, marks a request of the server API. It needs no
+	// server marks a request of the server API. It needs no
 	// device. A group checks no role if asker is empty.
 	Server bool `protobuf:"varint,8,opt,name=server,proto3" json:"server,omitempty"`
 	// Types that are valid to be assigned to Body:
@@ -1995,7 +1995,6 @@ type Ask_AckUpTo struct {
 }
 
 type Ask_ReserveGroup struct {
-	// From feature level 2 on.
 	ReserveGroup *ReserveGroup `protobuf:"bytes,23,opt,name=reserve_group,json=reserveGroup,proto3,oneof"`
 }
 
@@ -2008,7 +2007,6 @@ type Ask_Group struct {
 }
 
 type Ask_CheckRefresh struct {
-	// From feature level 3 on.
 	CheckRefresh *CheckRefresh `protobuf:"bytes,50,opt,name=check_refresh,json=checkRefresh,proto3,oneof"`
 }
 
@@ -2017,11 +2015,10 @@ type Ask_AddRefresh struct {
 }
 
 type Ask_RenameDevice struct {
-	RenameDevice *RenameDevice `protobuf:"bytes,280,opt,name=rename_device,json=renameDevice,proto3,oneof"` // from feature level 9 on
+	RenameDevice *RenameDevice `protobuf:"bytes,280,opt,name=rename_device,json=renameDevice,proto3,oneof"`
 }
 
 type Ask_GetName struct {
-	// From feature level 3 on.
 	GetName *GetName `protobuf:"bytes,52,opt,name=get_name,json=getName,proto3,oneof"`
 }
 
@@ -2050,7 +2047,6 @@ type Ask_Read struct {
 }
 
 type Ask_File struct {
-	// From feature level 4 on.
 	File *FileRequest `protobuf:"bytes,60,opt,name=file,proto3,oneof"` // to a file's actor
 }
 
@@ -2095,7 +2091,6 @@ type Ask_ManageStatus struct {
 }
 
 type Ask_SetPushTarget struct {
-	// From feature level 5 on.
 	SetPushTarget *SetPushTarget `protobuf:"bytes,90,opt,name=set_push_target,json=setPushTarget,proto3,oneof"`
 }
 
@@ -2116,7 +2111,6 @@ type Ask_SetMute struct {
 }
 
 type Ask_PutKeys struct {
-	// From feature level 6 on.
 	PutKeys *PutKeys `protobuf:"bytes,110,opt,name=put_keys,json=putKeys,proto3,oneof"`
 }
 
@@ -2125,12 +2119,11 @@ type Ask_GetKeys struct {
 }
 
 type Ask_ClaimPush struct {
-	// From feature level 8 on.
 	ClaimPush *ClaimPush `protobuf:"bytes,95,opt,name=claim_push,json=claimPush,proto3,oneof"`
 }
 
 type Ask_CheckQuotes struct {
-	CheckQuotes *CheckQuotes `protobuf:"bytes,270,opt,name=check_quotes,json=checkQuotes,proto3,oneof"` // from feature level 9 on; to a user or a group
+	CheckQuotes *CheckQuotes `protobuf:"bytes,270,opt,name=check_quotes,json=checkQuotes,proto3,oneof"` // to a user or a group
 }
 
 type Ask_NotePushHost struct {
@@ -2226,7 +2219,6 @@ type Ask_HasAccount struct {
 }
 
 type Ask_ResolveGroupKey struct {
-	// From feature level 8 on.
 	ResolveGroupKey *ResolveGroupKey `protobuf:"bytes,180,opt,name=resolve_group_key,json=resolveGroupKey,proto3,oneof"` // GroupKeyRow
 }
 
@@ -2243,7 +2235,6 @@ type Ask_ExportRows struct {
 }
 
 type Ask_Purge struct {
-	// From feature level 9 on.
 	Purge *PurgeRequest `protobuf:"bytes,290,opt,name=purge,proto3,oneof"`
 }
 
@@ -2411,7 +2402,7 @@ type Register struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"` // PHC string
-	// spelling, from feature level 3 on, is the id to register. The request then goes
+	// spelling is the id to register. The request then goes
 	// to the lower-case id, which refuses it if another spelling is in use.
 	Spelling      string `protobuf:"bytes,3,opt,name=spelling,proto3" json:"spelling,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2509,13 +2500,12 @@ func (*GetCredentials) Descriptor() ([]byte, []int) {
 // LinkDevice links a new device; password is the PHC string that was
 // verified, and must still be the account's.
 type LinkDevice struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// From feature level 3 on.
-	Backlog       bool   `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
-	ReplaceOldest bool   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
-	RefreshHash   []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	Backlog       bool                   `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	ReplaceOldest bool                   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
+	RefreshHash   []byte                 `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
 	// encrypted_backlog adds the messages with per-device payloads to the backlog. An older node ignores it.
 	EncryptedBacklog bool `protobuf:"varint,6,opt,name=encrypted_backlog,json=encryptedBacklog,proto3" json:"encrypted_backlog,omitempty"`
 	unknownFields    protoimpl.UnknownFields
@@ -2887,12 +2877,10 @@ type PatchProfile struct {
 	Picture  *string                `protobuf:"bytes,2,opt,name=picture,proto3,oneof" json:"picture,omitempty"`
 	About    *string                `protobuf:"bytes,3,opt,name=about,proto3,oneof" json:"about,omitempty"`
 	LastSeen *v1.Profile_Privacy    `protobuf:"varint,4,opt,name=last_seen,json=lastSeen,proto3,enum=rookery.store.v1.Profile_Privacy,oneof" json:"last_seen,omitempty"`
-	// From feature level 8 on.
-	Groups *v1.Profile_Privacy `protobuf:"varint,210,opt,name=groups,proto3,enum=rookery.store.v1.Profile_Privacy,oneof" json:"groups,omitempty"`
-	// From feature level 8 on, and only from the server API.
-	Data *string `protobuf:"bytes,180,opt,name=data,proto3,oneof" json:"data,omitempty"`
-	Bot  *bool   `protobuf:"varint,181,opt,name=bot,proto3,oneof" json:"bot,omitempty"`
-	// From feature level 12 on.
+	Groups   *v1.Profile_Privacy    `protobuf:"varint,210,opt,name=groups,proto3,enum=rookery.store.v1.Profile_Privacy,oneof" json:"groups,omitempty"`
+	// Only from the server API.
+	Data          *string             `protobuf:"bytes,180,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	Bot           *bool               `protobuf:"varint,181,opt,name=bot,proto3,oneof" json:"bot,omitempty"`
 	ReadReceipts  *v1.Profile_Privacy `protobuf:"varint,211,opt,name=read_receipts,json=readReceipts,proto3,enum=rookery.store.v1.Profile_Privacy,oneof" json:"read_receipts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2989,7 +2977,7 @@ type SetPassword struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Old   string                 `protobuf:"bytes,1,opt,name=old,proto3" json:"old,omitempty"`
 	New   string                 `protobuf:"bytes,2,opt,name=new,proto3" json:"new,omitempty"`
-	// From feature level 3 on: unlink all devices but the asker's.
+	// Unlink all devices but the asker's.
 	LogoutOthers  bool `protobuf:"varint,3,opt,name=logout_others,json=logoutOthers,proto3" json:"logout_others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3162,7 +3150,7 @@ type List struct {
 	// park: if nothing is stored after `after`, the only answer is Woken, once an
 	// entry may have arrived or the device has been unlinked.
 	Park *Park `protobuf:"bytes,5,opt,name=park,proto3" json:"park,omitempty"`
-	// From feature level 3 on: the Page also holds typing and signals.
+	// The Page also holds typing and signals.
 	Ephemeral     bool `protobuf:"varint,6,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4142,7 +4130,7 @@ type Presence struct {
 	Online   bool                   `protobuf:"varint,2,opt,name=online,proto3" json:"online,omitempty"`
 	LastSeen uint64                 `protobuf:"varint,3,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"` // Unix milliseconds; 0 where not shown
 	Ref      uint32                 `protobuf:"varint,4,opt,name=ref,proto3" json:"ref,omitempty"`
-	// undecided, from feature level 11 on: the actor has the watch, and answers again after its shard's roll call.
+	// undecided means that the actor has the watch, and answers again after its shard's roll call.
 	Undecided     bool   `protobuf:"varint,5,opt,name=undecided,proto3" json:"undecided,omitempty"`
 	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"` // the watcher; see Notice.to
 	unknownFields protoimpl.UnknownFields
@@ -4228,7 +4216,7 @@ type Notice struct {
 	On    bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	// group is set if the typing is in one.
 	Group string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
-	// From feature level 8 on; see rookery.client.v1.Typing.
+	// See rookery.client.v1.Typing.
 	Id    []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Draft string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	// to is the user whose session it is for, since the ids of connections recur. It is sent at every
@@ -5228,7 +5216,6 @@ type Answer_Vault struct {
 }
 
 type Answer_GroupKey struct {
-	// From feature level 8 on.
 	GroupKey *v1.GroupKeyRow `protobuf:"bytes,180,opt,name=group_key,json=groupKey,proto3,oneof"`
 }
 
@@ -5237,7 +5224,7 @@ type Answer_Journal struct {
 }
 
 type Answer_Quotes struct {
-	Quotes *QuoteVerdicts `protobuf:"bytes,270,opt,name=quotes,proto3,oneof"` // from feature level 9 on
+	Quotes *QuoteVerdicts `protobuf:"bytes,270,opt,name=quotes,proto3,oneof"`
 }
 
 type Answer_Bans struct {
@@ -5265,7 +5252,6 @@ type Answer_Exported struct {
 }
 
 type Answer_Purge struct {
-	// From feature level 9 on.
 	Purge *v1.Purge `protobuf:"bytes,290,opt,name=purge,proto3,oneof"`
 }
 
@@ -5502,7 +5488,7 @@ type DeviceList struct {
 	Generation uint32 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
 	// secret of the asking device, see Attached.
 	Secret []byte `protobuf:"bytes,6,opt,name=secret,proto3" json:"secret,omitempty"`
-	// last_seen, from feature level 9 on, has a time in Unix milliseconds for each of devices.
+	// last_seen has a time in Unix milliseconds for each of devices.
 	LastSeen      []uint64 `protobuf:"varint,7,rep,packed,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6192,7 +6178,6 @@ type GroupRequest_Receipts struct {
 }
 
 type GroupRequest_FindMessage struct {
-	// From feature level 8 on.
 	FindMessage *FindMessage `protobuf:"bytes,150,opt,name=find_message,json=findMessage,proto3,oneof"` // FoundMessage
 }
 
@@ -6229,7 +6214,7 @@ type GroupRequest_Preview struct {
 }
 
 type GroupRequest_ReadOwn struct {
-	// From feature level 9 on. The asker need not be a member.
+	// The asker need not be a member.
 	ReadOwn *ReadHistory `protobuf:"bytes,270,opt,name=read_own,json=readOwn,proto3,oneof"` // HistoryPage with the asker's messages from before its present membership
 }
 
@@ -6289,11 +6274,9 @@ type CreateGroup struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Settings *v1.GroupSettings      `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
 	// members, with user and account, are distinct and do not include the asker.
-	Members []*v1.GroupMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
-	// From feature level 3 on.
-	Channel bool `protobuf:"varint,3,opt,name=channel,proto3" json:"channel,omitempty"`
-	// From feature level 8 on.
-	Encrypted bool `protobuf:"varint,4,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	Members   []*v1.GroupMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	Channel   bool              `protobuf:"varint,3,opt,name=channel,proto3" json:"channel,omitempty"`
+	Encrypted bool              `protobuf:"varint,4,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	// With a key, the request fails with already_exists unless it creates the group.
 	Key           string `protobuf:"bytes,180,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -6421,7 +6404,7 @@ func (x *ResolveGroupKey) GetNext() string {
 
 type GetGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// From feature level 8 on: tell a deleted group from one that was never created.
+	// Tell a deleted group from one that was never created.
 	OrDeleted     bool `protobuf:"varint,1,opt,name=or_deleted,json=orDeleted,proto3" json:"or_deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6465,16 +6448,15 @@ func (x *GetGroup) GetOrDeleted() bool {
 }
 
 type UpdateGroup struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Name        *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
-	Description *string                `protobuf:"bytes,2,opt,name=description,proto3,oneof" json:"description,omitempty"`
-	Icon        *string                `protobuf:"bytes,3,opt,name=icon,proto3,oneof" json:"icon,omitempty"`
-	WhoMaySend  *v1.GroupSettings_Who  `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_send,omitempty"`
-	WhoMayAdd   *v1.GroupSettings_Who  `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_add,omitempty"`
-	// From feature level 8 on.
-	Encrypted     *bool   `protobuf:"varint,6,opt,name=encrypted,proto3,oneof" json:"encrypted,omitempty"`
-	PastVisible   *bool   `protobuf:"varint,150,opt,name=past_visible,json=pastVisible,proto3,oneof" json:"past_visible,omitempty"`
-	Data          *string `protobuf:"bytes,180,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Description   *string                `protobuf:"bytes,2,opt,name=description,proto3,oneof" json:"description,omitempty"`
+	Icon          *string                `protobuf:"bytes,3,opt,name=icon,proto3,oneof" json:"icon,omitempty"`
+	WhoMaySend    *v1.GroupSettings_Who  `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_send,omitempty"`
+	WhoMayAdd     *v1.GroupSettings_Who  `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_add,omitempty"`
+	Encrypted     *bool                  `protobuf:"varint,6,opt,name=encrypted,proto3,oneof" json:"encrypted,omitempty"`
+	PastVisible   *bool                  `protobuf:"varint,150,opt,name=past_visible,json=pastVisible,proto3,oneof" json:"past_visible,omitempty"`
+	Data          *string                `protobuf:"bytes,180,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6718,7 +6700,7 @@ func (x *SetMember) GetAccount() uint64 {
 type RemoveMember struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	// ban, from feature level 8 on, also keeps the user out.
+	// ban also keeps the user out.
 	Ban           bool `protobuf:"varint,2,opt,name=ban,proto3" json:"ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7061,7 +7043,7 @@ type GroupView struct {
 	Role    v1.GroupMember_Role `protobuf:"varint,4,opt,name=role,proto3,enum=rookery.store.v1.GroupMember_Role" json:"role,omitempty"`
 	Created uint64              `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
 	Channel bool                `protobuf:"varint,6,opt,name=channel,proto3" json:"channel,omitempty"`
-	// From feature level 8 on. A channel has no epoch.
+	// A channel has no epoch.
 	Encrypted bool             `protobuf:"varint,7,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	Epoch     uint64           `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Timers    []*v1.GroupTimer `protobuf:"bytes,9,rep,name=timers,proto3" json:"timers,omitempty"`
@@ -7192,7 +7174,7 @@ type GroupMembers struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*v1.GroupMember      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	End     bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
-	// From feature level 8 on, and not for a channel: the epoch of each of members, or 0.
+	// Not for a channel: the epoch of each of members, or 0.
 	Epochs        []uint64 `protobuf:"varint,3,rep,packed,name=epochs,proto3" json:"epochs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7623,7 +7605,7 @@ func (x *ChannelUpdate) GetRecheck() bool {
 // GetName is answered by NameInfo, also for an id without an account.
 type GetName struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// groups, from feature level 8 on, asks for the ids of the user's groups.
+	// groups asks for the ids of the user's groups.
 	Groups        bool `protobuf:"varint,1,opt,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7889,7 +7871,7 @@ type ManageUser struct {
 	//	*ManageUser_Banned
 	//	*ManageUser_Delete
 	Body isManageUser_Body `protobuf_oneof:"body"`
-	// banned_until, from feature level 9 on, gives a ban an end, in Unix milliseconds.
+	// banned_until gives a ban an end, in Unix milliseconds.
 	BannedUntil   uint64 `protobuf:"varint,270,opt,name=banned_until,json=bannedUntil,proto3" json:"banned_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8110,11 +8092,10 @@ type UserDetails struct {
 	HasPassword bool                   `protobuf:"varint,2,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
 	Devices     []*DeviceDetails       `protobuf:"bytes,3,rep,name=devices,proto3" json:"devices,omitempty"`
 	// entries and bytes are what counts in the mailbox's quota.
-	Entries uint32 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
-	Bytes   uint64 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Groups  uint32 `protobuf:"varint,6,opt,name=groups,proto3" json:"groups,omitempty"`
-	Blocks  uint32 `protobuf:"varint,7,opt,name=blocks,proto3" json:"blocks,omitempty"`
-	// From feature level 8 on.
+	Entries       uint32      `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
+	Bytes         uint64      `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Groups        uint32      `protobuf:"varint,6,opt,name=groups,proto3" json:"groups,omitempty"`
+	Blocks        uint32      `protobuf:"varint,7,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	Profile       *v1.Profile `protobuf:"bytes,180,opt,name=profile,proto3" json:"profile,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -34,7 +34,7 @@ type Up struct {
 	Frames []*Frame `protobuf:"bytes,2,rep,name=frames,proto3" json:"frames,omitempty"`
 	// loose messages are unreliable: a stream that breaks loses them.
 	Loose [][]byte `protobuf:"bytes,3,rep,name=loose,proto3" json:"loose,omitempty"`
-	// sent_at is the caller's clock, in nanoseconds from any start. Feature level 10.
+	// sent_at is the caller's clock, in nanoseconds from any start.
 	SentAt        int64 `protobuf:"varint,4,opt,name=sent_at,json=sentAt,proto3" json:"sent_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -114,7 +114,7 @@ type Greeting struct {
 	// supported_level is the highest feature level of the caller's binary.
 	SupportedLevel uint32 `protobuf:"varint,8,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
 	// process is a random number for each start of the caller, because copies of a data directory can
-	// count the same incarnation. Older nodes ignore it, so it is sent at any feature level.
+	// count the same incarnation.
 	Process       uint64 `protobuf:"fixed64,9,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -637,7 +637,7 @@ type Progress struct {
 	// deleted are the seqs of the entries to delete.
 	Deleted    []uint64     `protobuf:"varint,3,rep,packed,name=deleted,proto3" json:"deleted,omitempty"`
 	Watermarks []*Watermark `protobuf:"bytes,4,rep,name=watermarks,proto3" json:"watermarks,omitempty"`
-	// mailbox, from feature level 8 on, takes the place of cursors and head.
+	// mailbox takes the place of cursors and head.
 	Mailbox       *MailboxRow `protobuf:"bytes,5,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -963,17 +963,17 @@ type Step struct {
 	//	*Step_DropOlderChanges
 	//	*Step_ClearedInGroup
 	Body isStep_Body `protobuf_oneof:"body"`
-	// request, from feature level 8 on, is answered by Done once the copy of a removal is applied.
+	// request is answered by Done once the copy of a removal is applied.
 	Request uint64 `protobuf:"varint,30,opt,name=request,proto3" json:"request,omitempty"`
 	// expires, Unix milliseconds, of a copy.
 	Expires uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
-	// keep_until, from feature level 8 on, is set if a copy belongs in its sender's history. It is
+	// keep_until is set if a copy belongs in its sender's history. It is
 	// Unix milliseconds, or 1 if the message has no end of its own.
 	KeepUntil uint64 `protobuf:"varint,24,opt,name=keep_until,json=keepUntil,proto3" json:"keep_until,omitempty"`
-	// target_time, from feature level 8 on, is set if a copy is an edit in a chat that has had a timer,
+	// target_time is set if a copy is an edit in a chat that has had a timer,
 	// and the recipient remembers the time of its target.
 	TargetTime uint64 `protobuf:"varint,31,opt,name=target_time,json=targetTime,proto3" json:"target_time,omitempty"`
-	// own_ttl, from feature level 10 on, is Entry.own_ttl of a copy.
+	// own_ttl is Entry.own_ttl of a copy.
 	OwnTtl        bool `protobuf:"varint,29,opt,name=own_ttl,json=ownTtl,proto3" json:"own_ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1233,7 +1233,6 @@ type Step_Watermark struct {
 }
 
 type Step_Fanout struct {
-	// From feature level 2 on.
 	Fanout *Fanout `protobuf:"bytes,5,opt,name=fanout,proto3,oneof"`
 }
 
@@ -1258,12 +1257,11 @@ type Step_GroupTyping struct {
 }
 
 type Step_ChannelChange struct {
-	// From feature level 3 on. The event names one member, and has no order.
+	// The event names one member, and has no order.
 	ChannelChange *GroupEvent `protobuf:"bytes,15,opt,name=channel_change,json=channelChange,proto3,oneof"`
 }
 
 type Step_CreateAccount struct {
-	// From feature level 3 on.
 	CreateAccount *CreateAccount `protobuf:"bytes,11,opt,name=create_account,json=createAccount,proto3,oneof"`
 }
 
@@ -1272,12 +1270,10 @@ type Step_NameStatus struct {
 }
 
 type Step_SentNotice struct {
-	// From feature level 5 on.
 	SentNotice *SentNotice `protobuf:"bytes,13,opt,name=sent_notice,json=sentNotice,proto3,oneof"`
 }
 
 type Step_DevicesChanged struct {
-	// From feature level 8 on.
 	DevicesChanged *DevicesChanged `protobuf:"bytes,14,opt,name=devices_changed,json=devicesChanged,proto3,oneof"`
 }
 
@@ -1298,7 +1294,6 @@ type Step_DropOlderChanges struct {
 }
 
 type Step_ClearedInGroup struct {
-	// From feature level 9 on.
 	ClearedInGroup *ClearedInGroup `protobuf:"bytes,19,opt,name=cleared_in_group,json=clearedInGroup,proto3,oneof"`
 }
 
@@ -1355,18 +1350,18 @@ type Entry struct {
 	//	*Entry_GroupEvent
 	//	*Entry_Post
 	Body isEntry_Body `protobuf_oneof:"body"`
-	// From feature level 5 on. notify_at, Unix milliseconds, is the arrival of a message
+	// notify_at, Unix milliseconds, is the arrival of a message
 	// that devices with a push target are to be notified of.
 	NotifyAt     uint64 `protobuf:"varint,9,opt,name=notify_at,json=notifyAt,proto3" json:"notify_at,omitempty"`
 	NotifyUrgent bool   `protobuf:"varint,10,opt,name=notify_urgent,json=notifyUrgent,proto3" json:"notify_urgent,omitempty"`
-	// From feature level 8 on: that message is in a group, and mentions the user.
+	// That message is in a group, and mentions the user.
 	NotifyMention bool `protobuf:"varint,28,opt,name=notify_mention,json=notifyMention,proto3" json:"notify_mention,omitempty"`
-	// From feature level 8 on. disappears, Unix milliseconds, is when a timer ends the message
+	// disappears, Unix milliseconds, is when a timer ends the message
 	// or the target of the edit, if that is before expires. A GroupRef has that of its entry.
 	Disappears uint64 `protobuf:"varint,16,opt,name=disappears,proto3" json:"disappears,omitempty"`
 	// emptied marks an entry of a group's own log that has lost its content. It is never shown or delivered.
 	Emptied bool `protobuf:"varint,17,opt,name=emptied,proto3" json:"emptied,omitempty"`
-	// own_ttl, from feature level 10 on, means that the sender chose expires. A gap in time does not delay that.
+	// own_ttl means that the sender chose expires. A gap in time does not delay that.
 	OwnTtl        bool `protobuf:"varint,18,opt,name=own_ttl,json=ownTtl,proto3" json:"own_ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1543,7 +1538,6 @@ type Entry_DeviceEvent struct {
 }
 
 type Entry_GroupRef struct {
-	// From feature level 2 on.
 	GroupRef *GroupRef `protobuf:"bytes,7,opt,name=group_ref,json=groupRef,proto3,oneof"`
 }
 
@@ -1552,7 +1546,7 @@ type Entry_GroupEvent struct {
 }
 
 type Entry_Post struct {
-	// From feature level 3 on; only in the log of a channel.
+	// Only in the log of a channel.
 	Post *Message `protobuf:"bytes,15,opt,name=post,proto3,oneof"`
 }
 
@@ -1582,27 +1576,27 @@ type Message struct {
 	ReplyTo  []byte           `protobuf:"bytes,8,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"` // 16 bytes or none
 	Payload  []byte           `protobuf:"bytes,9,opt,name=payload,proto3" json:"payload,omitempty"`
 	Payloads []*DevicePayload `protobuf:"bytes,10,rep,name=payloads,proto3" json:"payloads,omitempty"`
-	// From feature level 5 on, and only in a group's log: a rookery.client.v1.Send.Push.
+	// Only in a group's log: a rookery.client.v1.Send.Push.
 	Push uint32 `protobuf:"varint,11,opt,name=push,proto3" json:"push,omitempty"`
-	// From feature level 8 on: it is a released client's encrypted edit, reaction, deletion or timer.
+	// It is a released client's encrypted edit, reaction, deletion or timer.
 	OlderChange bool `protobuf:"varint,27,opt,name=older_change,json=olderChange,proto3" json:"older_change,omitempty"`
-	// From feature level 8 on, and only in a group's log: the order of the message that this one deletes.
+	// Only in a group's log: the order of the message that this one deletes.
 	Deletes uint64 `protobuf:"varint,20,opt,name=deletes,proto3" json:"deletes,omitempty"`
-	// From feature level 8 on; see Send and Deliver in rookery.client.v1.
+	// See Send and Deliver in rookery.client.v1.
 	Media     []string `protobuf:"bytes,21,rep,name=media,proto3" json:"media,omitempty"`
 	Mentions  []string `protobuf:"bytes,22,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	RemovedBy string   `protobuf:"bytes,23,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`
-	// From feature level 8 on, and only in a group's log: the orders that a removal deletes.
+	// Only in a group's log: the orders that a removal deletes.
 	Erases []uint64 `protobuf:"varint,25,rep,packed,name=erases,proto3" json:"erases,omitempty"`
 	// Likewise: the former members whom their branches tell of a removal.
 	Former []*FormerMember `protobuf:"bytes,26,rep,name=former,proto3" json:"former,omitempty"`
-	// From feature level 9 on: the id of the CONTROL message that this notice removes, in place of
+	// The id of the CONTROL message that this notice removes, in place of
 	// reply_to. The notice then has deletes in a direct chat too.
 	RemovedControl []byte `protobuf:"bytes,30,opt,name=removed_control,json=removedControl,proto3" json:"removed_control,omitempty"`
-	// From feature level 10 on, and only in a group's log: the media ids of the message that this notice removes.
+	// Only in a group's log: the media ids of the message that this notice removes.
 	RemovedMedia []string `protobuf:"bytes,31,rep,name=removed_media,json=removedMedia,proto3" json:"removed_media,omitempty"`
 	// generation of from, see AccountRow. It is set only in the copy of a message from
-	// device 0, which is the server API. From feature level 5 on.
+	// device 0, which is the server API.
 	Generation    uint32 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1972,8 +1966,8 @@ type DeviceEvent struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Linked              []*DeviceRow           `protobuf:"bytes,1,rep,name=linked,proto3" json:"linked,omitempty"`
 	Unlinked            []uint32               `protobuf:"varint,2,rep,packed,name=unlinked,proto3" json:"unlinked,omitempty"`
-	PrekeysLow          []uint32               `protobuf:"varint,3,rep,packed,name=prekeys_low,json=prekeysLow,proto3" json:"prekeys_low,omitempty"`                            // from feature level 6 on
-	CertificateReplaced []uint32               `protobuf:"varint,4,rep,packed,name=certificate_replaced,json=certificateReplaced,proto3" json:"certificate_replaced,omitempty"` // from feature level 8 on
+	PrekeysLow          []uint32               `protobuf:"varint,3,rep,packed,name=prekeys_low,json=prekeysLow,proto3" json:"prekeys_low,omitempty"`
+	CertificateReplaced []uint32               `protobuf:"varint,4,rep,packed,name=certificate_replaced,json=certificateReplaced,proto3" json:"certificate_replaced,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -2041,7 +2035,7 @@ type MailboxRow struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	LastSeq  uint64                 `protobuf:"varint,1,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	LastTime uint64                 `protobuf:"varint,2,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
-	// From feature level 8 on, and only for a user. If head is set, the user's
+	// Only for a user. If head is set, the user's
 	// HeadRow and Cursor rows are out of date.
 	Head uint64 `protobuf:"varint,3,opt,name=head,proto3" json:"head,omitempty"`
 	// cursors has two numbers for each linked device: the device, and last_seq less its cursor.
@@ -2173,7 +2167,7 @@ type Sender struct {
 	Accepted uint64 `protobuf:"varint,3,opt,name=accepted,proto3" json:"accepted,omitempty"`
 	// order is the last given to the device in this conversation.
 	Order uint64 `protobuf:"varint,4,opt,name=order,proto3" json:"order,omitempty"`
-	// highest_id, from feature level 8 on, is at least the first 8 bytes of every id
+	// highest_id is at least the first 8 bytes of every id
 	// in the device's results. It is 0 if that is not known.
 	HighestId     uint64 `protobuf:"varint,5,opt,name=highest_id,json=highestId,proto3" json:"highest_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2328,22 +2322,21 @@ type Watermark struct {
 	Since uint64 `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
 	// to_generation, in a step, is the generation of the account that sent the messages.
 	ToGeneration uint32 `protobuf:"varint,9,opt,name=to_generation,json=toGeneration,proto3" json:"to_generation,omitempty"`
-	// From feature level 5 on.
 	// time, in a step, is that of the sender's last message, or 0.
 	Time uint64 `protobuf:"varint,10,opt,name=time,proto3" json:"time,omitempty"`
 	// uncounted, in a row, are orders that never count as unread.
 	Uncounted []*Range `protobuf:"bytes,11,rep,name=uncounted,proto3" json:"uncounted,omitempty"`
 	// wake, for a group, asks the branch to activate the member for each entry.
 	Wake bool `protobuf:"varint,12,opt,name=wake,proto3" json:"wake,omitempty"`
-	// silent, from feature level 8 on, is an order up to which the sender has not written to
+	// silent is an order up to which the sender has not written to
 	// the recipient: its messages were all of kind CONTROL with push NONE.
 	Silent uint64 `protobuf:"varint,13,opt,name=silent,proto3" json:"silent,omitempty"`
-	// dismissed, from feature level 8 on and in a row, are orders above read whose messages
+	// dismissed, in a row, are orders above read whose messages
 	// were deleted or have disappeared.
 	Dismissed []*Range `protobuf:"bytes,20,rep,name=dismissed,proto3" json:"dismissed,omitempty"`
-	// timed, from feature level 9 on and in a row, are acked orders above read that a timer ends.
+	// timed, in a row, are acked orders above read that a timer ends.
 	Timed []*TimedRange `protobuf:"bytes,21,rep,name=timed,proto3" json:"timed,omitempty"`
-	// withheld, from feature level 12 on and in a row, is how far read has moved with read receipts
+	// withheld, in a row, is how far read has moved with read receipts
 	// turned off since it last moved with them on. The sender is told read minus withheld.
 	Withheld      uint64 `protobuf:"varint,22,opt,name=withheld,proto3" json:"withheld,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2692,9 +2685,9 @@ type ReceiptRow struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Seq     uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	Receipt *Receipt               `protobuf:"bytes,2,opt,name=receipt,proto3" json:"receipt,omitempty"`
-	// From feature level 5 on: the highest Watermark.time of the peer's receipts.
+	// The highest Watermark.time of the peer's receipts.
 	Time uint64 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
-	// silent, from feature level 8 on, is set while no receipt has gone beyond Watermark.silent.
+	// silent is set while no receipt has gone beyond Watermark.silent.
 	Silent        bool `protobuf:"varint,4,opt,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2826,12 +2819,12 @@ type AccountRow struct {
 	StartSeq   uint64 `protobuf:"varint,7,opt,name=start_seq,json=startSeq,proto3" json:"start_seq,omitempty"`
 	StartTime  uint64 `protobuf:"varint,8,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
 	Banned     bool   `protobuf:"varint,9,opt,name=banned,proto3" json:"banned,omitempty"`
-	// banned_until, from feature level 9 on, is when the ban ends in Unix milliseconds, or 0 for never.
+	// banned_until is when the ban ends in Unix milliseconds, or 0 for never.
 	BannedUntil uint64 `protobuf:"varint,270,opt,name=banned_until,json=bannedUntil,proto3" json:"banned_until,omitempty"`
 	// spellings are the other ids that differ from this one only in case. Only a
 	// lower-case id has them, with or without an account of its own.
 	Spellings []*Spelling `protobuf:"bytes,10,rep,name=spellings,proto3" json:"spellings,omitempty"`
-	// From feature level 4 on. These are here so that activation reads no further row.
+	// These are here so that activation reads no further row.
 	// has_contacts is set once the account has added a contact.
 	HasContacts bool `protobuf:"varint,11,opt,name=has_contacts,json=hasContacts,proto3" json:"has_contacts,omitempty"`
 	// looked_up counts the ids that the account looked up on lookup_day (since 1970, in UTC).
@@ -2839,29 +2832,29 @@ type AccountRow struct {
 	LookedUp  uint32 `protobuf:"varint,13,opt,name=looked_up,json=lookedUp,proto3" json:"looked_up,omitempty"`
 	// statuses are the times of the account's status posts, ascending.
 	Statuses []uint64 `protobuf:"varint,14,rep,packed,name=statuses,proto3" json:"statuses,omitempty"`
-	// From feature level 5 on, and here for the same reason. Each is set once the account
+	// Here for the same reason. Each is set once the account
 	// has had a push target or a mute.
 	HasPush  bool `protobuf:"varint,20,opt,name=has_push,json=hasPush,proto3" json:"has_push,omitempty"`
 	HasMutes bool `protobuf:"varint,21,opt,name=has_mutes,json=hasMutes,proto3" json:"has_mutes,omitempty"`
-	// push_claimed, from feature level 8 on, is set once every push target has a claim.
+	// push_claimed is set once every push target has a claim.
 	PushClaimed bool `protobuf:"varint,22,opt,name=push_claimed,json=pushClaimed,proto3" json:"push_claimed,omitempty"`
-	// has_keys, from feature level 6 on, is set once a device has uploaded keys.
+	// has_keys is set once a device has uploaded keys.
 	HasKeys bool `protobuf:"varint,30,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`
-	// has_timers, from feature level 8 on, is set once a direct chat has had a timer.
+	// has_timers is set once a direct chat has had a timer.
 	HasTimers bool `protobuf:"varint,190,opt,name=has_timers,json=hasTimers,proto3" json:"has_timers,omitempty"`
-	// From feature level 8 on. vault_version is the last that was given, and outlives the vault.
+	// vault_version is the last that was given, and outlives the vault.
 	HasVault     bool   `protobuf:"varint,40,opt,name=has_vault,json=hasVault,proto3" json:"has_vault,omitempty"`
 	VaultVersion uint64 `protobuf:"varint,41,opt,name=vault_version,json=vaultVersion,proto3" json:"vault_version,omitempty"`
-	// From feature level 8 on. It stays after a deletion.
+	// It stays after a deletion.
 	Rewrites *RewritePeriods `protobuf:"bytes,200,opt,name=rewrites,proto3" json:"rewrites,omitempty"`
-	// From feature level 8 on: the device numbers that restores have skipped. They stay after a deletion.
+	// The device numbers that restores have skipped. They stay after a deletion.
 	SkippedDevices []*Range `protobuf:"bytes,201,rep,name=skipped_devices,json=skippedDevices,proto3" json:"skipped_devices,omitempty"`
-	// From feature level 9 on. It stays after a deletion, and passes to the next owner while it runs.
+	// It stays after a deletion, and passes to the next owner while it runs.
 	Purge *Purge `protobuf:"bytes,290,opt,name=purge,proto3" json:"purge,omitempty"`
-	// From feature level 9 on: the devices that the server has unlinked by its own choice, oldest
+	// The devices that the server has unlinked by its own choice, oldest
 	// first. Each is the first 8 bytes of its refresh_hash.
 	EvictedDevices []uint64 `protobuf:"fixed64,280,rep,packed,name=evicted_devices,json=evictedDevices,proto3" json:"evicted_devices,omitempty"`
-	// many_groups, from feature level 10 on, counts a bot's MembershipRows while they exceed a user's limit, and is otherwise 0.
+	// many_groups counts a bot's MembershipRows while they exceed a user's limit, and is otherwise 0.
 	ManyGroups    uint32 `protobuf:"varint,300,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3092,12 +3085,12 @@ type Profile struct {
 	Picture  string                 `protobuf:"bytes,2,opt,name=picture,proto3" json:"picture,omitempty"`
 	About    string                 `protobuf:"bytes,3,opt,name=about,proto3" json:"about,omitempty"`
 	LastSeen Profile_Privacy        `protobuf:"varint,4,opt,name=last_seen,json=lastSeen,proto3,enum=rookery.store.v1.Profile_Privacy" json:"last_seen,omitempty"`
-	// From feature level 8 on. data is a JSON object, or empty.
+	// data is a JSON object, or empty.
 	Data string `protobuf:"bytes,28,opt,name=data,proto3" json:"data,omitempty"`
 	Bot  bool   `protobuf:"varint,29,opt,name=bot,proto3" json:"bot,omitempty"`
 	// groups says who may add the user to a group.
 	Groups Profile_Privacy `protobuf:"varint,17,opt,name=groups,proto3,enum=rookery.store.v1.Profile_Privacy" json:"groups,omitempty"`
-	// read_receipts, from feature level 12 on, is EVERYONE or NOBODY. It says who learns what the
+	// read_receipts is EVERYONE or NOBODY. It says who learns what the
 	// user reads in direct conversations, and which status posts the user views.
 	ReadReceipts  Profile_Privacy `protobuf:"varint,18,opt,name=read_receipts,json=readReceipts,proto3,enum=rookery.store.v1.Profile_Privacy" json:"read_receipts,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3194,7 +3187,7 @@ func (x *Profile) GetReadReceipts() Profile_Privacy {
 type SeenRow struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	LastSeen uint64                 `protobuf:"varint,1,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"` // Unix milliseconds
-	// spared, from feature level 9 on, is a later time from which the device's absence counts.
+	// spared is a later time from which the device's absence counts.
 	Spared        uint64 `protobuf:"varint,2,opt,name=spared,proto3" json:"spared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3252,12 +3245,12 @@ type DeviceRow struct {
 	Linked uint64                 `protobuf:"varint,3,opt,name=linked,proto3" json:"linked,omitempty"` // Unix milliseconds
 	// start is the seq after which the device's history begins.
 	Start uint64 `protobuf:"varint,4,opt,name=start,proto3" json:"start,omitempty"`
-	// From feature level 3 on, and never in a DeviceEvent.
+	// Never in a DeviceEvent.
 	// refresh_hash is the SHA-256 of the device's refresh token.
 	RefreshHash []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"`
 	// hidden are seqs above start that predate the device and are not in its backlog.
 	Hidden []*Range `protobuf:"bytes,6,rep,name=hidden,proto3" json:"hidden,omitempty"`
-	// keyless, from feature level 8 on, is set until the device publishes keys, if the
+	// keyless is set until the device publishes keys, if the
 	// account had some when the device was linked.
 	Keyless       bool `protobuf:"varint,7,opt,name=keyless,proto3" json:"keyless,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3434,7 +3427,7 @@ type GroupRef struct {
 	Size uint32 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
 	// receipted is set for the messages of other members.
 	Receipted bool `protobuf:"varint,4,opt,name=receipted,proto3" json:"receipted,omitempty"`
-	// encrypted_at, from feature level 8 on, is when an encrypted message was sent, in Unix milliseconds.
+	// encrypted_at is when an encrypted message was sent, in Unix milliseconds.
 	EncryptedAt   uint64 `protobuf:"varint,5,opt,name=encrypted_at,json=encryptedAt,proto3" json:"encrypted_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3512,9 +3505,9 @@ type GroupSettings struct {
 	Icon        string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
 	WhoMaySend  GroupSettings_Who      `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_send,omitempty"`
 	WhoMayAdd   GroupSettings_Who      `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_add,omitempty"`
-	// From feature level 8 on: members may read the history from before they joined.
+	// Members may read the history from before they joined.
 	PastVisible bool `protobuf:"varint,6,opt,name=past_visible,json=pastVisible,proto3" json:"past_visible,omitempty"`
-	// From feature level 8 on: a JSON object, or empty.
+	// A JSON object, or empty.
 	Data          string `protobuf:"bytes,28,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3678,12 +3671,11 @@ type GroupEvent struct {
 	Time  uint64                 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
 	// by is the user who made the change; empty for a change of owner after the
 	// owner has left.
-	By       string            `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	Change   GroupEvent_Change `protobuf:"varint,5,opt,name=change,proto3,enum=rookery.store.v1.GroupEvent_Change" json:"change,omitempty"`
-	Settings *GroupSettings    `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
-	Members  []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
-	// From feature level 3 on.
-	Channel       bool `protobuf:"varint,8,opt,name=channel,proto3" json:"channel,omitempty"`
+	By            string            `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Change        GroupEvent_Change `protobuf:"varint,5,opt,name=change,proto3,enum=rookery.store.v1.GroupEvent_Change" json:"change,omitempty"`
+	Settings      *GroupSettings    `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
+	Members       []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
+	Channel       bool              `protobuf:"varint,8,opt,name=channel,proto3" json:"channel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3780,11 +3772,10 @@ type GroupRow struct {
 	Settings *GroupSettings         `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
 	Created  uint64                 `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
 	Deleted  bool                   `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	// From feature level 3 on.
-	Channel bool `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"`
+	Channel  bool                   `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"`
 	// admins of a channel, without its owner, in the order of their appointment.
 	Admins []string `protobuf:"bytes,5,rep,name=admins,proto3" json:"admins,omitempty"`
-	// From feature level 8 on. epoch is 0 until it first rises.
+	// epoch is 0 until it first rises.
 	Epoch uint64 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// encrypted_at is the epoch at which the group became encrypted, or 0.
 	EncryptedAt uint64 `protobuf:"varint,7,opt,name=encrypted_at,json=encryptedAt,proto3" json:"encrypted_at,omitempty"`
@@ -3794,15 +3785,15 @@ type GroupRow struct {
 	Leavers []*GroupLeaver `protobuf:"bytes,9,rep,name=leavers,proto3" json:"leavers,omitempty"`
 	// timers are the latest changes of the disappearing timer, oldest first.
 	Timers []*GroupTimer `protobuf:"bytes,10,rep,name=timers,proto3" json:"timers,omitempty"`
-	// remains, from feature level 8 on, is set while a deleted group keeps its log without content.
+	// remains is set while a deleted group keeps its log without content.
 	Remains *GroupRemains `protobuf:"bytes,11,opt,name=remains,proto3" json:"remains,omitempty"`
 	// removed has a hash of the author and id of the latest removed messages, oldest first.
 	Removed []uint64 `protobuf:"varint,23,rep,packed,name=removed,proto3" json:"removed,omitempty"`
 	// has_bans is set from the first ban on. Without it, no bans are read.
 	HasBans bool `protobuf:"varint,21,opt,name=has_bans,json=hasBans,proto3" json:"has_bans,omitempty"`
-	// From feature level 8 on: the application's key.
+	// The application's key.
 	Key string `protobuf:"bytes,28,opt,name=key,proto3" json:"key,omitempty"`
-	// From feature level 8 on. It stays after a deletion.
+	// It stays after a deletion.
 	Rewrites      *RewritePeriods `protobuf:"bytes,200,opt,name=rewrites,proto3" json:"rewrites,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4179,7 +4170,7 @@ type GroupTimer struct {
 	Seconds uint32                 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
 	// time of the message that set it.
 	Time uint64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
-	// purged, from feature level 9 on, marks a change that a purge has taken back or made. No purge returns to it.
+	// purged marks a change that a purge has taken back or made. No purge returns to it.
 	Purged        bool `protobuf:"varint,3,opt,name=purged,proto3" json:"purged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4236,7 +4227,7 @@ func (x *GroupTimer) GetPurged() bool {
 	return false
 }
 
-// LogExpiryRow, from feature level 8 on, locates the entries of a group's log that may
+// LogExpiryRow locates the entries of a group's log that may
 // expire before earlier ones, or disappear.
 type LogExpiryRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4318,7 +4309,7 @@ func (x *LogExpiryRow) GetOverdueBy() uint64 {
 	return 0
 }
 
-// MemberStatus, from feature level 8 on, is what a group knows of a member's account.
+// MemberStatus is what a group knows of a member's account.
 type MemberStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// asked marks the group's question, and the user's answer to it.
@@ -4474,12 +4465,12 @@ type GroupMemberRow struct {
 	LastSent      uint64 `protobuf:"varint,4,opt,name=last_sent,json=lastSent,proto3" json:"last_sent,omitempty"`
 	DeliveredTold uint64 `protobuf:"varint,5,opt,name=delivered_told,json=deliveredTold,proto3" json:"delivered_told,omitempty"`
 	ReadTold      uint64 `protobuf:"varint,6,opt,name=read_told,json=readTold,proto3" json:"read_told,omitempty"`
-	// From feature level 8 on: the group's epoch at the member's joining or last change of devices.
+	// The group's epoch at the member's joining or last change of devices.
 	Epoch uint64 `protobuf:"varint,7,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// From that level on too: the member's last MemberStatus.
+	// The member's last MemberStatus.
 	Banned   bool `protobuf:"varint,8,opt,name=banned,proto3" json:"banned,omitempty"`
 	NoDevice bool `protobuf:"varint,9,opt,name=no_device,json=noDevice,proto3" json:"no_device,omitempty"`
-	// From that level on too: the order up to which the member has cleared its view of the history.
+	// The order up to which the member has cleared its view of the history.
 	Cleared uint64 `protobuf:"varint,15,opt,name=cleared,proto3" json:"cleared,omitempty"`
 	// hidden are the later orders that the member has deleted from its view, ascending.
 	Hidden        []uint64 `protobuf:"varint,23,rep,packed,name=hidden,proto3" json:"hidden,omitempty"`
@@ -4768,7 +4759,7 @@ type BranchMemberRow struct {
 	// spans are the orders that the account may read, from the event that added it
 	// to the one that removed it. last is 0 while it is a member.
 	Spans []*Range `protobuf:"bytes,2,rep,name=spans,proto3" json:"spans,omitempty"`
-	// From feature level 8 on: the order of the last mention that had to wake the member.
+	// The order of the last mention that had to wake the member.
 	Mentioned     uint64 `protobuf:"varint,28,opt,name=mentioned,proto3" json:"mentioned,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5006,11 +4997,11 @@ func (x *FanoutAck) GetOrder() uint64 {
 }
 
 // GroupProgress reports members' watermarks to their group. peer is the member.
-// From feature level 8 on, it is also a row of the group, and the group's confirmation to a branch.
+// It is also a row of the group, and the group's confirmation to a branch.
 type GroupProgress struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*Watermark           `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	// repeats, from feature level 8 on, marks a report that bypasses the outbox. The branch
+	// repeats marks a report that bypasses the outbox. The branch
 	// repeats it until the group has stored the watermarks and sent them back.
 	Repeats       bool `protobuf:"varint,2,opt,name=repeats,proto3" json:"repeats,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5318,7 +5309,7 @@ func (x *DevicesChanged) GetStatusOnly() bool {
 }
 
 // GroupKeyRow names the group that an application's key stands for. That group
-// may be deleted, or not created yet. From feature level 8 on.
+// may be deleted, or not created yet.
 type GroupKeyRow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -5369,7 +5360,7 @@ type GroupTyping struct {
 	User   string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
 	Device uint32                 `protobuf:"varint,2,opt,name=device,proto3" json:"device,omitempty"`
 	On     bool                   `protobuf:"varint,3,opt,name=on,proto3" json:"on,omitempty"`
-	// From feature level 8 on; see rookery.client.v1.Typing.
+	// See rookery.client.v1.Typing.
 	Id            []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Draft         string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields

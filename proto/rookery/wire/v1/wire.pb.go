@@ -480,7 +480,7 @@ type Request_FollowChannel struct {
 }
 
 type Request_Roll struct {
-	// Feature level 11. It has no user.
+	// It has no user.
 	Roll *v1.Roll `protobuf:"bytes,40,opt,name=roll,proto3,oneof"`
 }
 
@@ -956,7 +956,6 @@ type Delivery_ChannelUpdate struct {
 }
 
 type Delivery_RollCall struct {
-	// Feature level 11.
 	RollCall *v1.RollCall `protobuf:"bytes,40,opt,name=roll_call,json=rollCall,proto3,oneof"`
 }
 
@@ -1409,23 +1408,21 @@ type Heartbeat struct {
 	Epoch uint32 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The node takes no clients. Older nodes ignore this, and still advertise it.
 	Draining bool `protobuf:"varint,9,opt,name=draining,proto3" json:"draining,omitempty"`
-	// How long work waits in the node's queues, in milliseconds. Feature level 8.
+	// How long work waits in the node's queues, in milliseconds.
 	QueueDelay uint32 `protobuf:"varint,10,opt,name=queue_delay,json=queueDelay,proto3" json:"queue_delay,omitempty"`
 	// The sends that gateways must limit: 1 those of frequent senders, 2 also those to groups,
-	// 3 all. Feature level 8.
+	// 3 all.
 	Limit uint32 `protobuf:"varint,11,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The node's own wall clock in Unix milliseconds. Older nodes ignore this, and send 0.
 	Clock uint64 `protobuf:"varint,12,opt,name=clock,proto3" json:"clock,omitempty"`
-	// A digest of the term that the node and its sessions know of each shard, or 0. Feature level 9.
+	// A digest of the term that the node and its sessions know of each shard, or 0.
 	TermsDigest uint64 `protobuf:"fixed64,210,opt,name=terms_digest,json=termsDigest,proto3" json:"terms_digest,omitempty"`
-	// Gateways that accept clients and whose heartbeats the node receives. Feature level 7.
+	// Gateways that accept clients and whose heartbeats the node receives.
 	Gateways []*GatewayLoad `protobuf:"bytes,20,rep,name=gateways,proto3" json:"gateways,omitempty"`
-	// The node should lead only where no other can. Below feature level 10 it sets degraded instead.
-	Standby bool `protobuf:"varint,13,opt,name=standby,proto3" json:"standby,omitempty"`
-	// Feature level 10.
-	Links *Links `protobuf:"bytes,14,opt,name=links,proto3" json:"links,omitempty"`
+	// The node should lead only where no other can.
+	Standby bool   `protobuf:"varint,13,opt,name=standby,proto3" json:"standby,omitempty"`
+	Links   *Links `protobuf:"bytes,14,opt,name=links,proto3" json:"links,omitempty"`
 	// How long recent hellos have waited for their shards, in microseconds, or 0 if there were none.
-	// Nodes before feature level 12 ignore this field and the next two, and send 0.
 	HelloTime uint32 `protobuf:"varint,15,opt,name=hello_time,json=helloTime,proto3" json:"hello_time,omitempty"`
 	// The most connections that the node takes, or 0 for any number.
 	MaxConnections uint32 `protobuf:"varint,16,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
