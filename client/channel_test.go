@@ -53,17 +53,18 @@ func TestChannelSubscription(t *testing.T) {
 	expect(3, "two")
 	n.kill()
 	n.start()
-	post("three")
-	expect(4, "three")
+	three, err := alice.Send(ctx, client.GroupText(g.ID, "three")) // a restart skips orders
+	must(err)
+	expect(three.Order, "three")
 	must(bob.Subscribe(ctx, g.ID, 0))
 	name := "Olds"
 	_, err = alice.UpdateGroup(ctx, g.ID, client.GroupUpdate{Name: &name})
 	must(err)
-	if e := next[*client.GroupEvent](t, bob); e.Order != 5 || e.Settings.Name != name {
+	if e := next[*client.GroupEvent](t, bob); e.Order != three.Order+1 || e.Settings.Name != name {
 		t.Fatalf("got %+v", e)
 	}
 	page, err := bob.GroupHistory(ctx, g.ID, 3, 1)
-	if must(err); len(page.Events) != 1 || page.Events[0].(*client.Post).Order != 4 {
+	if must(err); len(page.Events) != 1 || page.Events[0].(*client.Post).Order != three.Order {
 		t.Errorf("history: %+v", page)
 	}
 

@@ -71,7 +71,7 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 		leaversLog := slices.Clone(shown)
 		members = members[:len(members)-1]
 		last := say("waits")
-		devices["bob"].expect(group, shown...)
+		devices["bob"].expectOnce(group, shown...)
 		devices["bob"].gets(" /v1/conversations", `"unread":2`)
 		unread := map[string]string{}
 		for _, name := range members {
@@ -126,13 +126,13 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 		for _, name := range members {
 			d := devices[name]
 			d.moveTo(s)
-			d.expect(group, shown...)
+			d.expectOnce(group, shown...)
 			d.ack()
 			d.read(group, last)
 			d.gets(" /v1/groups/"+channel+"/messages?limit=100", `"order":"`)
 		}
-		leaver.expect(group, leaversLog...)
-		devices["Carol"].expect("", direct...)
+		leaver.expectOnce(group, leaversLog...)
+		devices["Carol"].expectOnce("", direct...)
 		waits := slices.Repeat([]string{"waits"}, len(direct))
 		devices["Carol"].expectKept("alice", waits...)
 		alice.expectKept("Carol", waits...)

@@ -49,7 +49,7 @@ func TestChatOutlivesRestores(t *testing.T) {
 	}
 	s.kill()
 
-	s.restore(newer, "--redeliver")
+	s.restore(newer)
 	_, byBob = round("again")
 	eventually(t, "bob gets the encrypted direct message", func() error {
 		if strings.Contains(byBob, "alice: late\n") {

@@ -141,7 +141,7 @@ func (l streamHandler) Opened(id uint64, h events.Hello) {
 		l.node.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
-	l.sessions.Stream(l.idPrefix().Stream(id), session.Identity{User: h.User, Device: h.Device, Expires: h.Expires}, h.After, h.Heartbeat)
+	l.sessions.Stream(l.idPrefix().Stream(id), session.Identity{User: h.User, Device: h.Device, Linked: h.Linked, Expires: h.Expires}, h.After, h.Heartbeat)
 }
 
 func (l streamHandler) Drained(id uint64) { l.sessions.Drained(l.idPrefix().Stream(id)) }

@@ -42,3 +42,21 @@ func IsFloor(order uint64) bool { return order >= FirstEra.Floor() && order%(1<<
 
 // SameEra reports whether two orders or seqs are certain to be of one era.
 func SameEra(a, b uint64) bool { return a>>eraShift == b>>eraShift || max(a, b) < FirstEra.Floor() }
+
+// numbersPerMilli is more than one counter gives on average. It keeps a seq below FirstEra's floor for eight years.
+const numbersPerMilli = 16
+
+// StartFloor is above all that a counter can have given before this node started. created is when the
+// counter's owner was created, in Unix milliseconds. The floor is 0 for an owner that is newer than the start.
+//
+// A node cannot tell a restart from a return to a snapshot of its disk, after which clients remember numbers
+// that the rows lack. So the floor comes from the clock. It moves only at a start, which keeps numbers dense in between.
+func (c *Context) StartFloor(created uint64) uint64 {
+	if c.Era != 0 {
+		created = max(created, uint64(c.Era.Start().UnixMilli()))
+	}
+	if c.Started <= created {
+		return 0
+	}
+	return c.Era.Floor() + (c.Started-created)*numbersPerMilli
+}

@@ -25,8 +25,8 @@ type Kind struct {
 	// the attachment of that connection, if there is one. False means that the step needs the core. Optional.
 	Detach func(ctx Context, id string, attachments []Attachment, m *nodepb.Detach) (Output, bool)
 	// BeginEra moves an actor that a restore has skipped into Context.Era, and must do no harm to one that is
-	// there already. With redeliver, waiting entries get new seqs. Like Load it may run off the loop. Optional.
-	BeginEra func(ctx Context, id string, redeliver bool) (Output, error)
+	// there already. Like Load it may run off the loop. Optional.
+	BeginEra func(ctx Context, id string) (Output, error)
 	// Deletion lets the operator delete an actor that is quarantined. Optional.
 	Deletion Deletion
 }

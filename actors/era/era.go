@@ -15,10 +15,9 @@
 // The rows of push tokens and group keys are erased first, and built again from the users' targets
 // and from the groups.
 //
-// Before a user takes its first step, its mailbox is raised to the floor and its one-time prekeys
-// are discarded. So only an entry that had its seq in the backup is below the floor, where a
-// returning device's cursor hides it. The cursor says nothing about copies and group entries that
-// had no seq yet: the device gets those, perhaps again.
+// Before a user takes its first step, its entries get new seqs above the floor, and its one-time
+// prekeys are discarded. A returning device's cursor may come from the restore of another backup, so
+// the cursor hides nothing: the device gets all that waited for it in this backup, perhaps again.
 //
 // Conversations, groups and devices may have begun after the backup, and left no row to raise.
 // The cores apply the floor to those when they give a number.
@@ -59,10 +58,7 @@ type Config struct {
 	ShardOf func(id string) uint32
 	Now     time.Time
 	// Lag is how many milliseconds before Now do not count for the age of rows yet.
-	Lag uint64
-	// Redeliver lifts all waiting entries above the floor. It is for clients whose cursors come
-	// from a restore of an older backup, and so cover entries that they never got.
-	Redeliver bool
+	Lag       uint64
 	Takedowns Takedowns
 	// Skipped, if set, is told of each actor whose code fails.
 	Skipped func(Faulty)
@@ -78,10 +74,9 @@ type converter struct {
 	pending []*storepb.Step   // relayed, and not delivered yet
 	given   map[uint32]uint64 // the last number in each shard's outbox to itself
 
-	call           guard.Call
-	skipped        map[place]*storepb.QuarantineRow
-	converted      bool            // all actors that are not skipped are in the new era
-	owesRedelivery map[string]bool // from an earlier restore
+	call      guard.Call
+	skipped   map[place]*storepb.QuarantineRow
+	converted bool // all actors that are not skipped are in the new era
 }
 
 // Begin starts the era of cfg.Now. After an error the rows are unusable.
@@ -92,7 +87,7 @@ func Begin(cfg Config) error {
 	}
 	c := &converter{
 		Config: cfg, ctx: contextAt(cfg.Now), kinds: allKinds(cfg.ShardOf), shards: map[uint32]actor.ShardRows{}, given: map[uint32]uint64{},
-		skipped: map[place]*storepb.QuarantineRow{}, owesRedelivery: map[string]bool{},
+		skipped: map[place]*storepb.QuarantineRow{},
 	}
 	c.ctx.Era, c.ctx.Expiry, c.ctx.Lag = era, c.ctx.Now-cfg.Lag, cfg.Lag
 	for n := uint32(1); n <= cfg.Shards; n++ {
@@ -203,7 +198,7 @@ func (c *converter) convertUser(n uint32, id string) error {
 	}
 	ctx := c.ctx
 	ctx.Rows = c.rowsOf(id)
-	beginEra := func() (actor.Output, error) { return c.kinds.Of(id).BeginEra(ctx, id, c.redelivers(id)) }
+	beginEra := func() (actor.Output, error) { return c.kinds.Of(id).BeginEra(ctx, id) }
 	return cmp.Or(c.convert(n, id, beginEra), c.holdVault(n, id))
 }
 
@@ -216,14 +211,14 @@ func (c *converter) load(id string) (actor.Core, error) {
 		return core, err
 	}
 
-	out, err := u.BeginEra(c.ctx, rows, c.redelivers(id))
+	out, err := u.BeginEra(c.ctx, rows)
 	if err == nil {
 		err = c.write(c.ShardOf(id), out)
 	}
-	if err != nil || !c.redelivers(id) {
-		return core, err
+	if err != nil {
+		return nil, err
 	}
-	return kind.Load(id, rows, nil)
+	return kind.Load(id, rows, nil) // the first core still has the old seqs
 }
 
 // holdVault adds the holds that are lacking because a file's shard was captured before the user's.

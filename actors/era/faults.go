@@ -5,7 +5,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group/branch"
-	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/actors/internal/guard"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -36,7 +35,7 @@ func (c *converter) try(n uint32, id string, code func() (actor.Output, error)) 
 	}
 
 	if !c.isSkipped(n, id) {
-		c.skipped[place{n, id}] = &storepb.QuarantineRow{OwesEra: !c.converted, Redeliver: c.redelivers(id)}
+		c.skipped[place{n, id}] = &storepb.QuarantineRow{OwesEra: !c.converted}
 		if c.Skipped != nil {
 			c.Skipped(Faulty{id, f.Cause})
 		}
@@ -54,18 +53,8 @@ func (c *converter) convert(n uint32, id string, code func() (actor.Output, erro
 
 func (c *converter) isSkipped(n uint32, id string) bool { return c.skipped[place{n, id}] != nil }
 
-func (c *converter) redelivers(id string) bool { return c.Redeliver || c.owesRedelivery[id] }
-
 // readParked collects the steps that waited for quarantined actors. They are older than those in the outboxes.
 func (c *converter) readParked(n uint32) error {
-	owing, err := host.ReadOwing(c.shards[n])
-	if err != nil {
-		return err
-	}
-	for _, x := range owing {
-		c.owesRedelivery[x.Actor] = x.Row.GetOwesEra() && x.Row.GetRedeliver()
-	}
-
 	return c.shards[n].Scan(byte(mailbox.Parked), nil, nil, func(_, value []byte) error {
 		step := &storepb.Step{}
 		c.pending = append(c.pending, step)

@@ -23,7 +23,7 @@ var (
 
 // restoreBob restores a mailbox with a receipt and three messages from alice, of which the second has
 // expired. Device 1 has acked the first, and the third is hidden from device 2.
-func restoreBob(t *testing.T, redeliver bool) (rowMap, actor.Era) {
+func restoreBob(t *testing.T) (rowMap, actor.Era) {
 	rows := rowMap{}
 	put := func(kind mailbox.Kind, suffix []byte, m proto.Message) {
 		rows[string(bobsSpace.Key("bob", kind, suffix...))], _ = proto.Marshal(m)
@@ -41,7 +41,7 @@ func restoreBob(t *testing.T, redeliver bool) (rowMap, actor.Era) {
 	receipt := &storepb.Receipt{Peer: "alice", By: "alice", Delivered: 1}
 	put(mailbox.Entry, mailbox.U64(40), &storepb.Entry{Seq: 40, Body: &storepb.Entry_Receipt{Receipt: receipt}})
 	put(mailbox.Receipt, append(mailbox.Peer("alice"), "alice"...), &storepb.ReceiptRow{Seq: 40, Receipt: receipt})
-	err := Begin(Config{Store: rows, Shards: 1, ShardOf: func(string) uint32 { return 1 }, Now: restoredAt, Redeliver: redeliver, Yield: func() error { return nil }})
+	err := Begin(Config{Store: rows, Shards: 1, ShardOf: func(string) uint32 { return 1 }, Now: restoredAt, Yield: func() error { return nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,16 +84,15 @@ func TestClaimsFromLostCluster(t *testing.T) {
 	}
 	otherEra := actor.FirstEra.Floor() + 1
 	for i, c := range []struct {
-		redeliver bool
-		ask       *nodepb.Ask
-		want      string
+		ask  *nodepb.Ask
+		want string
 	}{
-		{false, ack(60), "delivered 3 read 0 except 2 2"},
-		{false, read(7), "delivered 3 read 3 except 2 2"},
-		{true, ack(otherEra), ""},
-		{true, read(otherEra), ""},
+		{ack(60), ""},
+		{read(7), "delivered 3 read 3 except 2 2"},
+		{ack(otherEra), ""},
+		{read(otherEra), ""},
 	} {
-		rows, era := restoreBob(t, c.redeliver)
+		rows, era := restoreBob(t)
 		if got := toldAlice(t, rows, era, c.ask); got != c.want {
 			t.Errorf("case %d: got %q, want %q", i, got, c.want)
 		}
@@ -101,8 +100,8 @@ func TestClaimsFromLostCluster(t *testing.T) {
 }
 
 // Whatever pointed at an entry points at its new seq.
-func TestRedeliverRenumbers(t *testing.T) {
-	rows, era := restoreBob(t, true)
+func TestRestoreRenumbers(t *testing.T) {
+	rows, era := restoreBob(t)
 	floor := era.Floor()
 	for i, c := range []struct {
 		kind   mailbox.Kind

@@ -24,7 +24,7 @@ func EachMember(rows actor.Rows, visit func(m *storepb.GroupMember, channel bool
 }
 
 // beginEraAlone implements actor.Kind.BeginEra.
-func beginEraAlone(ctx actor.Context, id string, _ bool) (actor.Output, error) {
+func beginEraAlone(ctx actor.Context, id string) (actor.Output, error) {
 	return BeginEra(ctx, id, ctx.Rows, func(uint32) bool { return false })
 }
 

@@ -259,6 +259,9 @@ func (g *group) exists() bool { return g.row != nil && !g.row.GetDeleted() }
 // next returns an entry with the next order, which expires after ttl milliseconds (0:
 // the longest time), and its time, which is later than after.
 func (t *step) next(ttl, after uint64) (e *storepb.Entry, time uint64) {
+	if t.channel != nil {
+		t.channel.SkipOrders(&t.output)
+	}
 	now, longest := t.output.Ctx.Now, core.Millis(t.set.current().TimeToLive)
 	e = &storepb.Entry{Seq: t.log.Last + 1, Expires: now + min(cmp.Or(ttl, longest), longest), OwnTtl: t.output.Ctx.OwnTTL(ttl, longest)}
 	return e, t.log.NextTime(now, after)

@@ -103,12 +103,11 @@ func (q *quarantine) passed(a *activation, in trialInput) {
 // beginEra changes the era of an actor that a restore had to skip.
 func (q *quarantine) beginEra(r *faultRecord, t *trial) {
 	var out actor.Output
-	redeliver := r.owed.redeliver
 	q.runAside(r, func(ctx actor.Context, _ *actorrows.Rows) (err error) {
 		if r.kind.BeginEra == nil {
 			return nil
 		}
-		if out, err = r.kind.BeginEra(ctx, r.id, redeliver); err != nil {
+		if out, err = r.kind.BeginEra(ctx, r.id); err != nil {
 			return err
 		}
 		if (&storepb.Batch{Mutations: out.Mutations}).SizeVT() > limits.BatchBytes/2 {
@@ -118,7 +117,7 @@ func (q *quarantine) beginEra(r *faultRecord, t *trial) {
 	}, func() {
 		if q.collect(r, nodepb.Traits{}, out) {
 			owed := r.owed
-			owed.era, owed.redeliver = false, false
+			owed.era = false
 			q.setOwed(r, owed)
 			t.batch, t.busy = r.batch, false
 		}

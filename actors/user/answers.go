@@ -18,6 +18,7 @@ type answers struct {
 type pendingAnswer struct {
 	request uint64
 	device  uint32       // the new device, if the request links one
+	linked  uint64       // and when
 	keys    *nodepb.Keys // the answer, if the request uploads keys
 	epoch   uint64
 	waiting map[uint64]struct{} // sessions
@@ -49,7 +50,7 @@ func (as *answers) finish(l pendingAnswer) bool {
 	}
 	a := &nodepb.Answer{Request: l.request, Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
 	if l.device != 0 {
-		a.Body = &nodepb.Answer_Linked{Linked: &nodepb.Linked{Device: l.device}}
+		a.Body = &nodepb.Answer_Linked{Linked: &nodepb.Linked{Device: l.device, Time: l.linked}}
 	} else if l.keys != nil {
 		a.Body = &nodepb.Answer_Keys{Keys: l.keys}
 	}

@@ -62,6 +62,11 @@ func (ds *devices) add(row *storepb.DeviceRow, seen uint64) *device {
 
 func (d *device) number() uint32 { return d.num }
 
+// fitsToken reports whether a token with the device's number is for d, which may be nil. See nodepb.Ask.Linked.
+func (d *device) fitsToken(linked uint64) bool {
+	return d != nil && (linked == 0 || linked == d.row.GetLinked())
+}
+
 func (d *device) attached() bool { return d.att.Conn != 0 }
 
 // online reports whether the device has a session, or one that is about to begin.

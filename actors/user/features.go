@@ -179,7 +179,7 @@ func (u *State) admit(ask *nodepb.Ask, from plug.Caller) *nodepb.Fault {
 	case from == plug.AnyUser || from == plug.Anyone:
 	case ask.GetServer():
 		return u.refuseServer(ask, from)
-	case !u.exists() || ask.GetAsker() != u.id || d == nil:
+	case !u.exists() || ask.GetAsker() != u.id || !d.fitsToken(ask.GetLinked()):
 		return fault.Unlinked()
 	case u.account.GetBanned():
 		return fault.Banned(u.account.GetBannedUntil())

@@ -178,6 +178,7 @@ func (p *propertyRun) circumstance(n int) {
 // lose drops all sessions and the open batch.
 func (p *propertyRun) lose() {
 	p.w.restart()
+	p.w.started = p.w.now
 	for _, c := range p.m.clients {
 		for _, list := range c.outbox {
 			for _, out := range list {

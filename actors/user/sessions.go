@@ -30,7 +30,7 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 	o := m.GetOrigin()
 	refuse := func(f *nodepb.Fault) { ss.u.reply(o.GetConn(), &nodepb.Attached{Tag: m.GetTag(), Error: f}) }
 	d := ss.u.devices.get(o.GetDevice())
-	if !ss.u.exists() || d == nil {
+	if !ss.u.exists() || !d.fitsToken(m.GetLinked()) {
 		refuse(fault.Unlinked())
 		return
 	}
@@ -38,11 +38,11 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 		refuse(fault.Banned(ss.u.account.GetBannedUntil()))
 		return
 	}
-	if m.GetAcked() > ss.u.index.lastSeq {
+	if !ss.u.index.reaches(m.GetAcked()) {
 		refuse(fault.New(fault.InvalidArgument, "", "hello.acked: it is beyond the last entry of the mailbox"))
 		return
 	}
-	if m.GetAfter() > ss.u.index.lastSeq {
+	if !ss.u.index.reaches(m.GetAfter()) {
 		refuse(fault.New(fault.InvalidArgument, "", "Last-Event-ID: it is beyond the last entry of the mailbox"))
 		return
 	}

@@ -32,8 +32,9 @@ func TestMain(m *testing.M) {
 // that a gateway keeps. The world checks the state's invariants after every step. After every
 // command it checks that loading the rows gives the same state.
 type world struct {
-	fail  func(format string, args ...any)
-	trace func(format string, args ...any)
+	started uint64 // see actor.Context
+	fail    func(format string, args ...any)
+	trace   func(format string, args ...any)
 
 	now        uint64 // Unix milliseconds
 	outboxFull bool
@@ -237,7 +238,7 @@ func (w *world) step1(user string, s *State, in actor.Input) {
 	// There is no Prepare, because no step may depend on it.
 	rows := w.appliedRowsOf(user)
 	w.counter++
-	ctx := actor.Context{Now: w.now, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}
+	ctx := actor.Context{Now: w.now, Started: w.started, Expiry: w.now, History: w.history, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}
 	unloaded := stepUnloaded(ctx, s, in)
 	out := s.Step(ctx, in)
 	if out.Err != nil {

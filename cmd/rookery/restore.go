@@ -27,7 +27,6 @@ Usage:
   --data DIR               a new or empty directory
   --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
   --drill                  make a test copy, which never calls webhooks, push services or buckets
-  --redeliver              give devices all waiting messages again; needed after they have used an older backup
   --taken-down PATH        also leave out the files that this names: a stopped node's data directory, the output
                            of ctl media taken-down, or a file with one media id on each line
   --apply-list CLUSTER     apply the takedowns of another restored cluster, whose list is beside the backup
@@ -98,7 +97,8 @@ func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writ
 func restoreBackup(ctx context.Context, args []string, std streams) error {
 	f := flag.NewFlagSet("rookery restore", flag.ContinueOnError)
 	from, check := f.String("from", "", ""), f.Bool("check", false, "")
-	redeliver, skipLists := f.Bool("redeliver", false, ""), f.Bool("skip-damaged-lists", false, "")
+	skipLists := f.Bool("skip-damaged-lists", false, "")
+	f.Bool("redeliver", true, "") // every restore does that; the manual of 0.8 has the flag
 	var options backup.Options
 	options.Flags(f)
 	var build restore.Options
@@ -158,7 +158,6 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 		faulty.Report(std.out)
 		return nil
 	}
-	build.Redeliver = *redeliver
 	return buildCluster(ctx, data, build, read, std.out)
 }
 

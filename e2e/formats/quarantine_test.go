@@ -34,7 +34,7 @@ func TestParkedStepsAndOwedErasOpen(t *testing.T) {
 			Next uint64 `json:",string"`
 		}
 		check(t, json.Unmarshal(s.expect(tablet, "GET /v1/messages", ""), &page))
-		if !actor.IsFloor(page.Next - 2) {
+		if page.Next <= actor.FirstEra.Floor() {
 			t.Errorf("the two entries end at seq %d", page.Next)
 		}
 

@@ -2,6 +2,7 @@ package formats
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +13,7 @@ import (
 // The encrypted backup of format 1 gives its users the same answers in any number of shards.
 func TestReleasedBackupRestoresIntoOtherShards(t *testing.T) {
 	t.Parallel()
-	now := time.Now()
+	now, seqs := time.Now(), regexp.MustCompile(`"(seq|next)":"\d+"`) // new seqs depend on the time of the start
 	answers := func(shards uint32) (all []string) {
 		dir := t.TempDir()
 		_, err := restore.Options{Shards: shards}.Build(t.Context(), filepath.Join(dir, "data"), func() time.Time { return now }, readBackupFixture)
@@ -22,7 +23,7 @@ func TestReleasedBackupRestoresIntoOtherShards(t *testing.T) {
 		for _, user := range strings.Fields("alice bob erin grace") {
 			token := s.login(user, 1)
 			for _, path := range strings.Fields("conversations groups messages contacts") {
-				all = append(all, string(s.expect(token, "GET /v1/"+path, "")))
+				all = append(all, seqs.ReplaceAllString(string(s.expect(token, "GET /v1/"+path, "")), ""))
 			}
 		}
 		return all

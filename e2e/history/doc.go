@@ -47,8 +47,8 @@
 // unchanged and in order. Nothing else is. See [Checker.CheckKept].
 //
 // Across restores, every message that was confirmed before the backup began or after the last restore
-// reaches all devices of its recipients, in order, and a direct one under one seq. No receipt lists
-// it as undelivered, and none calls a message delivered that a recipient never got.
+// reaches all devices of its recipients, in order, and a direct one under one seq for each restore. No receipt
+// lists it as undelivered, and none calls a message delivered that a recipient never got.
 //
 // A one-time prekey is handed out at most once, and only as a key of the device that uploaded it.
 package history

@@ -25,6 +25,9 @@ func (e Excepted) device() Device { return e.Device }
 func (BackingUp) device() Device  { return Device{} }
 func (Restored) device() Device   { return Device{} }
 
+// A restore changes the bits of a seq above eraShift.
+const eraShift = 22
+
 // acceptance is one order of a message. A message that a restore has lost may get another.
 type acceptance struct {
 	*message
@@ -38,7 +41,7 @@ type restores struct {
 	kept   []acceptance // confirmed, and not lost since
 	saved  int          // how many of kept the backup must hold
 	isKept map[acceptance]bool
-	seqs   map[acceptance]map[Device]uint64 // of its first delivery to each device
+	seqs   map[acceptance]map[Device]uint64 // of its last delivery to each device
 	open   map[direction][]acceptance       // by sender; no receipt has called them delivered
 	top    map[Device]map[direction]uint64  // highest order delivered
 	told   map[direction]uint64             // highest order that a receipt has covered, by sender
@@ -104,9 +107,10 @@ func (j *Checker) deliveredAcrossRestores(e Delivered) {
 	}
 	a, dir := r.accept(m, e.Order), m.direction()
 	switch seq, again := r.seqs[a][e.Device]; {
-	case again && seq != e.Seq && e.Device.User == m.to:
+	case again && seq != e.Seq && seq>>eraShift == e.Seq>>eraShift && e.Device.User == m.to:
 		j.fault("%s got the direct message %s with seq %d and %d", e.Device, m.id, seq, e.Seq)
-	case again:
+	case again: // a restore gives what waits a new seq
+		r.seqs[a][e.Device] = e.Seq
 	case e.Order <= r.top[e.Device][dir]:
 		j.fault("%s got order %d from %s to %s after order %d", e.Device, e.Order, dir.from, dir.to, r.top[e.Device][dir])
 	default:

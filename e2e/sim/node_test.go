@@ -431,7 +431,7 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: unreadable{n.rows, w}, Gateway: shardGateway{r}, Router: router{n.routing},
 		ShardOf: w.shardOf, Log: w.hostLog(),
 		Loader: loader{r}, OnLead: r.started, Cache: cache{n.rows, w}, Kinds: n.kinds(), Level: n.level, History: w.retention,
-		Now: r.now, Expiry: n.expiry, MayLead: n.settled, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: w.idleTime(),
+		Started: n.latest(), Now: r.now, Expiry: n.expiry, MayLead: n.settled, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: w.idleTime(),
 		Metrics: w.fence.metrics.host, KnowsSessions: func(shard uint32) bool { return n.routing.hub.KnowsSessions(shard) },
 		Nodes: n.routing.output(id), Jobs: w.crowd.jobRunner(), Webhooks: w.crowd.webhooks(),
 	})

@@ -79,7 +79,6 @@ func Build(ctx context.Context, path string, now func() time.Time, read func(bac
 // Options change what Build makes.
 type Options struct {
 	Shards    uint32 // of the new cluster; 0 keeps their number
-	Redeliver bool   // see era.Config
 	Drill     bool   // see Outbound
 	Takedowns Takedowns
 	Out       io.Writer // if set, is told what was left out, and what calls outside
@@ -108,7 +107,7 @@ func (o Options) Build(ctx context.Context, path string, now func() time.Time, r
 		takedowns := era.Takedowns{Cluster: t.source.Cluster, Lineage: t.lineage, Marks: o.Takedowns.marks(t.source), Removed: t.takenDown}
 		if err := era.Begin(era.Config{
 			Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Lag: lag(aged, now()),
-			Redeliver: o.Redeliver, Takedowns: takedowns, Skipped: faulty.skipped, Yield: t.yield,
+			Takedowns: takedowns, Skipped: faulty.skipped, Yield: t.yield,
 		}); err != nil {
 			return err
 		}

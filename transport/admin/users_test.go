@@ -14,7 +14,7 @@ import (
 type readyTokens struct{}
 
 func (readyTokens) Ready() error { return nil }
-func (readyTokens) Issue(string, uint32) (string, time.Time, error) {
+func (readyTokens) Issue(string, uint32, uint64) (string, time.Time, error) {
 	return "", time.Time{}, nil
 }
 

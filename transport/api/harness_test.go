@@ -185,7 +185,7 @@ func (w *world) active() int {
 // token is one of alice's.
 func (w *world) token(device uint32) string {
 	w.t.Helper()
-	token, _, err := w.api.cfg.Tokens.Issue("alice", device)
+	token, _, err := w.api.cfg.Tokens.Issue("alice", device, 0)
 	if err != nil {
 		w.t.Fatal(err)
 	}

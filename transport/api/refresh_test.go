@@ -25,6 +25,8 @@ func TestRefreshToken(t *testing.T) {
 		switch {
 		case q.GetAddRefresh() != nil:
 			stored = q.GetAddRefresh().GetHash()
+		case q.GetGetDevices() != nil:
+			return &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: &nodepb.DeviceList{}}}, nil
 		case q.GetCheckRefresh() == nil:
 		case bytes.Equal(q.GetCheckRefresh().GetHash(), stored):
 			return done(), nil

@@ -55,12 +55,13 @@ const signersMax = 1 << 10
 
 // cacheRecord is the pointer-free form of verified.
 type cacheRecord struct {
-	sum             digest
-	device          uint32
-	expires, begins packedTime
-	signer          uint16
-	size            uint8 // of the user's id; one longer than inlineUser is in generation.long
-	user            [inlineUser]byte
+	sum     digest
+	device  uint32
+	expires packedTime
+	since   packedTime // an external token's start of validity, or else Claims.Linked; one field saves a tenth of the memory
+	signer  uint16
+	size    uint8 // of the user's id; one longer than inlineUser is in generation.long
+	user    [inlineUser]byte
 }
 
 const inlineUser = 37
@@ -110,10 +111,13 @@ func (c *cache) get(sum digest) (verified, bool) {
 		if n := g.find(sum); n != 0 {
 			r := g.records.At(n)
 			by := c.signers[r.signer]
-			return verified{
-				claims: Claims{User: g.userOf(r), Device: r.device, Expires: r.expires.time()},
-				key:    by.own, external: by.external, begins: r.begins.time(),
-			}, true
+			v := verified{claims: Claims{User: g.userOf(r), Device: r.device, Expires: r.expires.time()}, key: by.own, external: by.external}
+			if v.external != nil {
+				v.begins = r.since.time()
+			} else {
+				v.claims.Linked = uint64(r.since)
+			}
+			return v, true
 		}
 	}
 	return verified{}, false
@@ -136,9 +140,13 @@ func (c *cache) put(sum digest, v verified) {
 	if c.young.records.Len() >= c.half {
 		c.old, c.young = c.young, newGeneration()
 	}
+	since := packedTime(v.claims.Linked)
+	if v.external != nil {
+		since = packTime(v.begins)
+	}
 	c.young.add(cacheRecord{
 		sum: sum, device: v.claims.Device, signer: uint16(by),
-		expires: packTime(v.claims.Expires), begins: packTime(v.begins),
+		expires: packTime(v.claims.Expires), since: since,
 	}, v.claims.User)
 }
 

@@ -18,9 +18,8 @@ func TestCacheKeepsWhatWasProved(t *testing.T) {
 	of := func(i int) verified {
 		v := verified{claims: Claims{User: strings.Repeat("u", i), Device: 7, Expires: time.Unix(1e10+int64(i), int64(i))}, external: keys[i%3]}
 		if i%3 == 0 {
-			v.key = "k1"
-		}
-		if i%2 == 0 {
+			v.key, v.claims.Linked = "k1", uint64(i)
+		} else if i%2 == 0 {
 			v.begins = time.Unix(5, 999_999_999)
 		}
 		return v
@@ -35,7 +34,7 @@ func TestCacheKeepsWhatWasProved(t *testing.T) {
 		got, ok := c.get(digest{byte(i)})
 		want := of(i)
 		if !ok || got.claims.User != want.claims.User || got.claims.Device != 7 || !got.claims.Expires.Equal(want.claims.Expires) ||
-			got.key != want.key || got.external != want.external || !got.begins.Equal(want.begins) || got.begins.IsZero() != want.begins.IsZero() {
+			got.claims.Linked != want.claims.Linked || got.key != want.key || got.external != want.external || !got.begins.Equal(want.begins) || got.begins.IsZero() != want.begins.IsZero() {
 			t.Fatalf("%d: %+v (%t), want %+v", i, got, ok, want)
 		}
 	}

@@ -20,7 +20,7 @@ func TestTokensOfTwoClocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own, expires, err := tokens.Issue("alice", 3)
+	own, expires, err := tokens.Issue("alice", 3, 0)
 	if err != nil || !expires.Equal(late.now.Add(24*time.Hour)) {
 		t.Errorf("issued until %v, %v", expires, err)
 	}

@@ -18,7 +18,7 @@ func signed(k Key, header, claims string) string {
 // FuzzVerify: arbitrary text and altered tokens are rejected, and the error does not quote them.
 func FuzzVerify(f *testing.F) {
 	tokens, _, _ := newTokens(f)
-	good, _, err := tokens.Issue("alice", 3)
+	good, _, err := tokens.Issue("alice", 3, 0)
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -177,7 +177,7 @@ func TestExternalTokens(t *testing.T) {
 			}
 		}
 	}
-	own, _, err := tokens.Issue("bob", 1)
+	own, _, err := tokens.Issue("bob", 1, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

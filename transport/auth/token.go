@@ -54,6 +54,7 @@ const tokenMax = 2048
 type Claims struct {
 	User    string
 	Device  uint32
+	Linked  uint64 // when the device was linked, in Unix milliseconds; 0 in an issuer's token, and in one of release 0.8
 	Expires time.Time
 }
 
@@ -177,6 +178,7 @@ func (t *Tokens) Update(issuer *Issuer, life time.Duration) error {
 type wireClaims struct {
 	jwt.RegisteredClaims
 	Device uint32 `json:"dev"`
+	Linked uint64 `json:"lnk,omitempty"`
 }
 
 // Ready is ErrNoKey before there is a key to sign with.
@@ -189,7 +191,7 @@ func (t *Tokens) Ready() error {
 
 // Issue makes a token for a device, and says when it expires. The error is
 // ErrNoKey, or a failure to sign.
-func (t *Tokens) Issue(user string, device uint32) (string, time.Time, error) {
+func (t *Tokens) Issue(user string, device uint32, linked uint64) (string, time.Time, error) {
 	key, ok := t.cfg.Keys.Signing()
 	if !ok {
 		return "", time.Time{}, ErrNoKey
@@ -209,6 +211,7 @@ func (t *Tokens) Issue(user string, device uint32) (string, time.Time, error) {
 			ID:        jti.String(),
 		},
 		Device: device,
+		Linked: linked,
 	})
 	token.Header["kid"] = key.ID
 	signed, err := token.SignedString(key.Private)
@@ -384,7 +387,7 @@ func (t *Tokens) parse(token string) (Claims, string, error) {
 	if ident.CheckUser(wire.Subject) != nil || wire.Device == 0 {
 		return Claims{}, "", fmt.Errorf("%w: it names no user and device", ErrTokenInvalid)
 	}
-	return Claims{User: wire.Subject, Device: wire.Device, Expires: wire.ExpiresAt.Time}, kid, nil
+	return Claims{User: wire.Subject, Device: wire.Device, Linked: wire.Linked, Expires: wire.ExpiresAt.Time}, kid, nil
 }
 
 var (

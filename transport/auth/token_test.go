@@ -53,7 +53,7 @@ func newTokens(t testing.TB) (*Tokens, *keyring, *clock) {
 
 func TestTokenLivesItsTime(t *testing.T) {
 	tokens, _, c := newTokens(t)
-	token, expires, err := tokens.Issue("alice", 3)
+	token, expires, err := tokens.Issue("alice", 3, 77)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestTokenLivesItsTime(t *testing.T) {
 	}
 	for range 2 { // the second is cached
 		claims, err := tokens.Verify(token)
-		if err != nil || claims.User != "alice" || claims.Device != 3 || !claims.Expires.Equal(expires) {
+		if err != nil || claims.User != "alice" || claims.Device != 3 || claims.Linked != 77 || !claims.Expires.Equal(expires) {
 			t.Fatalf("%+v, %v", claims, err)
 		}
 	}
@@ -76,7 +76,7 @@ func TestTokenLivesItsTime(t *testing.T) {
 			t.Errorf("at its end: %v", err)
 		}
 	}
-	again, _, err := tokens.Issue("alice", 3)
+	again, _, err := tokens.Issue("alice", 3, 0)
 	if err != nil || again == token {
 		t.Errorf("two tokens are alike (%v)", err)
 	}
@@ -85,7 +85,7 @@ func TestTokenLivesItsTime(t *testing.T) {
 // A cached token must not outlive the key that it was signed with.
 func TestExpiredTokenStillNamesItsDevice(t *testing.T) {
 	tokens, _, now := newTokens(t)
-	token, expires, err := tokens.Issue("alice", 2)
+	token, expires, err := tokens.Issue("alice", 2, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestExpiredTokenStillNamesItsDevice(t *testing.T) {
 
 func TestTokenDiesWithItsKey(t *testing.T) {
 	tokens, ring, _ := newTokens(t)
-	token, _, err := tokens.Issue("alice", 1)
+	token, _, err := tokens.Issue("alice", 1, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestTokenDiesWithItsKey(t *testing.T) {
 		t.Errorf("after its key was withdrawn: %v", err)
 	}
 	delete(ring.keys, "k2")
-	if _, _, err := tokens.Issue("alice", 1); !errors.Is(err, ErrNoKey) {
+	if _, _, err := tokens.Issue("alice", 1, 0); !errors.Is(err, ErrNoKey) {
 		t.Errorf("without a key: %v", err)
 	}
 }
@@ -220,7 +220,7 @@ func TestConfigsReportAllErrors(t *testing.T) {
 
 func BenchmarkVerify(b *testing.B) {
 	tokens, _, _ := newTokens(b)
-	token, _, err := tokens.Issue("alice", 1)
+	token, _, err := tokens.Issue("alice", 1, 0)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -247,7 +247,7 @@ func ExampleTokens() {
 		fmt.Println(err)
 		return
 	}
-	token, _, _ := tokens.Issue("alice", 1)
+	token, _, _ := tokens.Issue("alice", 1, 0)
 	claims, err := tokens.Verify(token)
 	fmt.Println(claims.User, claims.Device, err)
 	// Output: alice 1 <nil>
@@ -261,7 +261,7 @@ func TestTokenIsNotRefusedBeforeAllKeysAreKnown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, _, err := tokens.Issue("alice", 3)
+	token, _, err := tokens.Issue("alice", 3, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -279,7 +279,7 @@ func TestTokenIsNotRefusedBeforeAllKeysAreKnown(t *testing.T) {
 // The event loop asks the cache before it gives a token to its worker. That must accept nothing that Verify refuses.
 func TestCachedAcceptsOnlyWhatIsStillValid(t *testing.T) {
 	tokens, ring, c := newTokens(t)
-	token, expires, err := tokens.Issue("alice", 3)
+	token, expires, err := tokens.Issue("alice", 3, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,7 @@ type Sessions interface {
 type Hello struct {
 	User      string
 	Device    uint32
+	Linked    uint64        // see session.Identity
 	Expires   time.Time     // of the token; zero means never
 	After     uint64        // the seq after which the stream begins, or 0
 	Heartbeat time.Duration // as requested, or 0

@@ -110,7 +110,7 @@ func (h *handshake) attach(s *session, who Identity, a Arrival, heartbeat *durat
 	h.conns.Admit(s.conn, s.heartbeat, who.Expires, a)
 	h.g.throttle.carryOver(s)
 
-	attach.Origin = s.origin()
+	attach.Origin, attach.Linked = s.origin(), who.Linked
 	attach.Acked = max(attach.GetAcked(), h.g.finalCursor(deviceKey{s.user, s.device}))
 	h.g.deadlines.add(deadline{conn: s.conn, at: s.helloAt})
 	if h.window.full() || len(h.queue) > 0 {

@@ -51,6 +51,7 @@ type Identity struct {
 	User    string
 	Device  uint32
 	Expires time.Time
+	Linked  uint64 // when the device was linked, in Unix milliseconds; 0 if the token does not say
 }
 
 // ErrUndecided means that a token cannot be checked yet, for example because the signing keys

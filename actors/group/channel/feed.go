@@ -91,6 +91,23 @@ func (c *Channel) Publish(o *core.Output, e *storepb.Entry) {
 	})
 }
 
+// SkipOrders passes the orders that subscribers may have read before a return to a snapshot.
+func (c *Channel) SkipOrders(o *core.Output) {
+	if last, floor := c.log.Last, c.startFloor(o); last < floor {
+		c.log.SkipTo(o, floor)
+		c.feeds.answer(o, &nodepb.ChannelUpdate{After: last, Removals: c.removals(), UpTo: floor})
+	}
+}
+
+// startFloor is 0, or high enough for grouplog.ReadGaps to look for the gap.
+func (c *Channel) startFloor(o *core.Output) uint64 {
+	floor := o.Ctx.StartFloor(c.row.GetCreated())
+	if floor != 0 && o.Ctx.Era == 0 {
+		floor += actor.FirstEra.Floor()
+	}
+	return floor
+}
+
 // AnnounceLeaver gives the followers the removal that Unsubscribe has just counted.
 func (c *Channel) AnnounceLeaver(o *core.Output, user string) {
 	f, last := &c.feeds, c.log.Last

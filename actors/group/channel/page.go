@@ -14,6 +14,9 @@ import (
 
 // Read gives a member's session a page of the log.
 func (c *Channel) Read(o *core.Output, m *nodepb.ReadChannel, me *storepb.GroupMemberRow) *nodepb.Fault {
+	if c.log.Last < m.GetAfter() && m.GetAfter() <= c.startFloor(o) {
+		c.SkipOrders(o) // the subscriber has read what a return to a snapshot has undone
+	}
 	if m.GetAfter() > c.log.Last {
 		return fault.New(fault.InvalidArgument, "", "subscribe.after: it is beyond the last entry of the channel")
 	}

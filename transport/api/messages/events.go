@@ -46,7 +46,7 @@ func (a *API) events(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	}
 	c.BeginWait()
 	f = a.Streams.Serve(c.W, c.R, c.From, events.Hello{
-		User: c.Caller.User, Device: c.Caller.Device, Expires: c.Until, After: after, Heartbeat: heartbeat,
+		User: c.Caller.User, Device: c.Caller.Device, Linked: c.LinkedAt, Expires: c.Until, After: after, Heartbeat: heartbeat,
 	})
 	return rest.Reply{}, f
 }

@@ -25,7 +25,7 @@ const (
 
 // Ask sends a request to an actor and returns its answer or fault.
 func (c *Call) Ask(e Effect, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
-	q.Generation, q.Server = c.Generation, c.ByBackend()
+	q.Generation, q.Linked, q.Server = c.Generation, c.LinkedAt, c.ByBackend()
 	answer, err := c.Backend.Ask(c.Context(), q)
 	if err != nil {
 		c.Log.Warn("an actor did not answer in time", "route", c.R.Pattern, "err", err)
@@ -52,7 +52,7 @@ func AskFor[T any](c *Call, e Effect, q *nodepb.Ask, get func(*nodepb.Answer) *T
 // OwnRequest is a request to the caller's own actor, which first checks that the device is
 // linked.
 func (c *Call) OwnRequest() *nodepb.Ask {
-	return &nodepb.Ask{User: c.Caller.User, Asker: c.Caller.User, Device: c.Caller.Device}
+	return &nodepb.Ask{User: c.Caller.User, Asker: c.Caller.User, Device: c.Caller.Device, Linked: c.LinkedAt}
 }
 
 // GroupRequest is a request to a group from the caller, whose account tells the owners of its name apart.

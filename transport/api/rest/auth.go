@@ -54,7 +54,8 @@ func (c *Call) Authenticate(weight int) *nodepb.Fault {
 	if err != nil {
 		return TokenFault("Authorization", err)
 	}
-	c.Caller, c.Until, c.Weight = Caller{User: claims.User, Device: claims.Device}, claims.Expires, weight
+	c.Caller, c.LinkedAt = Caller{User: claims.User, Device: claims.Device}, claims.Linked
+	c.Until, c.Weight = claims.Expires, weight
 	return c.LimitDevice(weight)
 }
 

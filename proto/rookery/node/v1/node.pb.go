@@ -116,7 +116,9 @@ type Attach struct {
 	After uint64 `protobuf:"varint,5,opt,name=after,proto3" json:"after,omitempty"`
 	// resumes is the number of a session that its actor has forgotten, or 0 for a
 	// new session. A resumed session does not displace a later one.
-	Resumes       uint64 `protobuf:"varint,6,opt,name=resumes,proto3" json:"resumes,omitempty"`
+	Resumes uint64 `protobuf:"varint,6,opt,name=resumes,proto3" json:"resumes,omitempty"`
+	// linked, see Ask.
+	Linked        uint64 `protobuf:"varint,7,opt,name=linked,proto3" json:"linked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -189,6 +191,13 @@ func (x *Attach) GetAfter() uint64 {
 func (x *Attach) GetResumes() uint64 {
 	if x != nil {
 		return x.Resumes
+	}
+	return 0
+}
+
+func (x *Attach) GetLinked() uint64 {
+	if x != nil {
+		return x.Linked
 	}
 	return 0
 }
@@ -1089,6 +1098,9 @@ type Ask struct {
 	Device uint32 `protobuf:"varint,4,opt,name=device,proto3" json:"device,omitempty"`
 	// generation of the asker, see Origin.
 	Generation uint32 `protobuf:"varint,9,opt,name=generation,proto3" json:"generation,omitempty"`
+	// linked is when the device was linked according to its token, in Unix milliseconds, or 0 if the token
+	// does not say. It tells the device from one that had its number before a return to a snapshot.
+	Linked uint64 `protobuf:"varint,5,opt,name=linked,proto3" json:"linked,omitempty"`
 	// server marks a request of the server API. It needs no
 	// device. A group checks no role if asker is empty.
 	Server bool `protobuf:"varint,8,opt,name=server,proto3" json:"server,omitempty"`
@@ -1236,6 +1248,13 @@ func (x *Ask) GetDevice() uint32 {
 func (x *Ask) GetGeneration() uint32 {
 	if x != nil {
 		return x.Generation
+	}
+	return 0
+}
+
+func (x *Ask) GetLinked() uint64 {
+	if x != nil {
+		return x.Linked
 	}
 	return 0
 }
@@ -5434,6 +5453,7 @@ func (x *Credentials) GetPassword() string {
 type Linked struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	Time          uint64                 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"` // see Ask.linked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5471,6 +5491,13 @@ func (*Linked) Descriptor() ([]byte, []int) {
 func (x *Linked) GetDevice() uint32 {
 	if x != nil {
 		return x.Device
+	}
+	return 0
+}
+
+func (x *Linked) GetTime() uint64 {
+	if x != nil {
+		return x.Time
 	}
 	return 0
 }
@@ -8421,14 +8448,15 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\asession\x18\x04 \x01(\x04R\asession\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x05 \x01(\rR\n" +
-	"generation\"\xa9\x01\n" +
+	"generation\"\xc1\x01\n" +
 	"\x06Attach\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x10\n" +
 	"\x03tag\x18\x02 \x01(\rR\x03tag\x12\x14\n" +
 	"\x05acked\x18\x03 \x01(\x04R\x05acked\x12\x16\n" +
 	"\x06client\x18\x04 \x01(\tR\x06client\x12\x14\n" +
 	"\x05after\x18\x05 \x01(\x04R\x05after\x12\x18\n" +
-	"\aresumes\x18\x06 \x01(\x04R\aresumes\"}\n" +
+	"\aresumes\x18\x06 \x01(\x04R\aresumes\x12\x16\n" +
+	"\x06linked\x18\a \x01(\x04R\x06linked\"}\n" +
 	"\x06Detach\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
 	"\x05acked\x18\x02 \x01(\x04R\x05acked\x12\x14\n" +
@@ -8499,7 +8527,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xe7'\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xff'\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -8508,6 +8536,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\t \x01(\rR\n" +
 	"generation\x12\x16\n" +
+	"\x06linked\x18\x05 \x01(\x04R\x06linked\x12\x16\n" +
 	"\x06server\x18\b \x01(\bR\x06server\x127\n" +
 	"\bregister\x18\n" +
 	" \x01(\v2\x19.rookery.node.v1.RegisterH\x00R\bregister\x12J\n" +
@@ -8836,9 +8865,10 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
-	"\bpassword\x18\x01 \x01(\tR\bpassword\" \n" +
+	"\bpassword\x18\x01 \x01(\tR\bpassword\"4\n" +
 	"\x06Linked\x12\x16\n" +
-	"\x06device\x18\x01 \x01(\rR\x06device\"\xda\x01\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x04R\x04time\"\xda\x01\n" +
 	"\n" +
 	"DeviceList\x125\n" +
 	"\adevices\x18\x01 \x03(\v2\x1b.rookery.store.v1.DeviceRowR\adevices\x12\x12\n" +

@@ -110,6 +110,11 @@ func (m *Attach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Linked != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Linked))
+		i--
+		dAtA[i] = 0x38
+	}
 	if m.Resumes != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Resumes))
 		i--
@@ -1544,6 +1549,11 @@ func (m *Ask) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		}
 		i--
 		dAtA[i] = 0x40
+	}
+	if m.Linked != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Linked))
+		i--
+		dAtA[i] = 0x28
 	}
 	if m.Device != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Device))
@@ -7251,6 +7261,11 @@ func (m *Linked) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Time != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Time))
+		i--
+		dAtA[i] = 0x10
+	}
 	if m.Device != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Device))
 		i--
@@ -10543,6 +10558,9 @@ func (m *Attach) SizeVT() (n int) {
 	if m.Resumes != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Resumes))
 	}
+	if m.Linked != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Linked))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -10884,6 +10902,9 @@ func (m *Ask) SizeVT() (n int) {
 	}
 	if m.Device != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Device))
+	}
+	if m.Linked != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Linked))
 	}
 	if m.Server {
 		n += 2
@@ -13432,6 +13453,9 @@ func (m *Linked) SizeVT() (n int) {
 	if m.Device != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Device))
 	}
+	if m.Time != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Time))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -15045,6 +15069,25 @@ func (m *Attach) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Resumes |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Linked", wireType)
+			}
+			m.Linked = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Linked |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -17267,6 +17310,25 @@ func (m *Ask) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Device |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Linked", wireType)
+			}
+			m.Linked = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Linked |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -27301,6 +27363,25 @@ func (m *Linked) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Device |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 2:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Time", wireType)
+			}
+			m.Time = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Time |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -33,9 +33,8 @@ type QuarantineRow struct {
 	Bytes uint64 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	// dropped counts the steps that the full queue did not take.
 	Dropped uint64 `protobuf:"varint,4,opt,name=dropped,proto3" json:"dropped,omitempty"`
-	// owes_era is set if a restore has skipped the actor. redeliver is that restore's option.
+	// owes_era is set if a restore has skipped the actor.
 	OwesEra       bool `protobuf:"varint,5,opt,name=owes_era,json=owesEra,proto3" json:"owes_era,omitempty"`
-	Redeliver     bool `protobuf:"varint,6,opt,name=redeliver,proto3" json:"redeliver,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -105,25 +104,17 @@ func (x *QuarantineRow) GetOwesEra() bool {
 	return false
 }
 
-func (x *QuarantineRow) GetRedeliver() bool {
-	if x != nil {
-		return x.Redeliver
-	}
-	return false
-}
-
 var File_rookery_store_v1_quarantine_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_quarantine_proto_rawDesc = "" +
 	"\n" +
-	"!rookery/store/v1/quarantine.proto\x12\x10rookery.store.v1\"\xa2\x01\n" +
+	"!rookery/store/v1/quarantine.proto\x12\x10rookery.store.v1\"\x8a\x01\n" +
 	"\rQuarantineRow\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x14\n" +
 	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x18\n" +
 	"\adropped\x18\x04 \x01(\x04R\adropped\x12\x19\n" +
-	"\bowes_era\x18\x05 \x01(\bR\aowesEra\x12\x1c\n" +
-	"\tredeliver\x18\x06 \x01(\bR\tredeliverB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\bowes_era\x18\x05 \x01(\bR\aowesEraJ\x04\b\x06\x10\aB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_quarantine_proto_rawDescOnce sync.Once

@@ -48,16 +48,6 @@ func (m *QuarantineRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Redeliver {
-		i--
-		if m.Redeliver {
-			dAtA[i] = 1
-		} else {
-			dAtA[i] = 0
-		}
-		i--
-		dAtA[i] = 0x30
-	}
 	if m.OwesEra {
 		i--
 		if m.OwesEra {
@@ -110,9 +100,6 @@ func (m *QuarantineRow) SizeVT() (n int) {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Dropped))
 	}
 	if m.OwesEra {
-		n += 2
-	}
-	if m.Redeliver {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -244,26 +231,6 @@ func (m *QuarantineRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.OwesEra = bool(v != 0)
-		case 6:
-			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Redeliver", wireType)
-			}
-			var v int
-			for shift := uint(0); ; shift += 7 {
-				if shift >= 64 {
-					return protohelpers.ErrIntOverflow
-				}
-				if iNdEx >= l {
-					return io.ErrUnexpectedEOF
-				}
-				b := dAtA[iNdEx]
-				iNdEx++
-				v |= int(b&0x7F) << shift
-				if b < 0x80 {
-					break
-				}
-			}
-			m.Redeliver = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
