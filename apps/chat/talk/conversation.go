@@ -57,6 +57,7 @@ type Line struct {
 	editOrder uint64 // of the last edit
 
 	paged   bool   // only the server's history has brought it
+	undone  bool   // the server has given its order again
 	typed   string // as it was typed, while it has no result
 	failed  bool
 	content *Composed // what to send, while it has no result; nil for plain text
@@ -120,6 +121,7 @@ type Conversation struct {
 	unreadable      map[string][]string // by the id of one's own line: who cannot read it, sorted
 	read            uint64              // how far one has read oneself
 	readElsewhere   uint64              // how far the user's other devices have
+	newestRank      [2]rank             // see noteOrder
 	touched         time.Time
 	typing          map[string]time.Time // until when
 	known           map[lineKey]bool
@@ -213,7 +215,7 @@ func (c *Conversation) Unread(me string) int {
 func (c *Conversation) newest(me string) uint64 {
 	var top uint64
 	for _, l := range c.Lines {
-		if l.From != me && !l.IsEvent() && !l.doubtful() {
+		if l.From != me && !l.IsEvent() && !l.doubtful() && !l.undone {
 			top = max(top, l.Order)
 		}
 	}

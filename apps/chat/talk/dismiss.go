@@ -18,5 +18,5 @@ func (m *Model) dismiss(c *Conversation, l *Line) []Effect {
 
 func (c *Conversation) isUnread(l *Line, me string) bool {
 	isMessage := !l.IsEvent() && l.Body.Kind != KindDeleted && l.Body.Kind != KindTimer
-	return isMessage && l.From != me && !l.paged && l.Order > c.read
+	return isMessage && l.From != me && !l.paged && !l.undone && l.Order > c.read
 }

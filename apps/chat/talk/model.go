@@ -159,6 +159,9 @@ func (m *Model) Draft(peer string) string {
 }
 
 func (m *Model) arrived(e Arrived) []Effect {
+	if isRepair := m.at(e.Conversation).placeholder(e.From, e.ID) != nil; !e.Paged && !isRepair {
+		m.noteOrder(e.Conversation, e.From, e.rank())
+	}
 	if e.Body.isChange() && e.Body.Warning() != "" || m.lacksRight(e) {
 		e.Body.Kind = "ignored " + e.Body.Kind // it becomes a line of its own
 	}
@@ -208,6 +211,7 @@ func (m *Model) settled(e Settled) []Effect {
 		return []Effect{Save{e}, Moved{c, l, Failed}}
 	}
 	c.Pending = slices.Delete(c.Pending, i, i+1)
+	m.noteOrder(c.Peer, m.Me, rank{e.Order, e.Time})
 	if e.Rewritten != nil {
 		l.Body = *e.Rewritten
 	}

@@ -27,9 +27,14 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 	case *clientpb.ServerFrame_Welcome:
 		m.conn.welcome(b.Welcome)
 	case *clientpb.ServerFrame_Sent:
+		m.inbox.marks.noteOwn(&m.env, m.inbox.received, b.Sent.GetConversation(), b.Sent.GetOrder(), b.Sent.GetTime())
 		m.outbox.sent(b.Sent)
 	case *clientpb.ServerFrame_Deliver:
 		d := b.Deliver
+		if d.GetFrom().GetUser() == m.conn.auth.device.User {
+			m.inbox.marks.noteOwn(&m.env, d.GetSeq(), d.GetConversation(), d.GetOrder(), d.GetTime())
+		}
+		m.reads.dropIfUndone(d.GetConversation(), sourceOf(d), d.GetOrder(), d.GetTime())
 		m.inbox.entry(d.GetSeq(), len(d.GetPayload()), idKey(d), d)
 	case *clientpb.ServerFrame_Receipt:
 		m.inbox.entry(b.Receipt.GetSeq(), 0, "", b.Receipt)
@@ -37,6 +42,8 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 		if e := b.GroupEvent; e.GetSeq() == 0 {
 			m.channels.entry(e.GetGroup(), e.GetOrder(), e)
 		} else {
+			group := &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: e.GetGroup()}}
+			m.reads.dropIfUndone(group, e.GetGroup(), e.GetOrder(), e.GetTime())
 			m.inbox.entry(e.GetSeq(), proto.Size(e), eventKey(e), e)
 		}
 	case *clientpb.ServerFrame_Post:

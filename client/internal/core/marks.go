@@ -19,11 +19,12 @@ const (
 	eraShift    = 22
 )
 
-// mark is what a device knows of a conversation, and a server that was restored from a backup does not.
+// mark is what a device knows of a conversation, and a server that has returned to a backup or a snapshot does not.
 type mark struct {
 	Seq uint64 `json:"seq"` // of the entry that changed it last
-	// Time is that of the newest entry of a group, or of one direction of a direct conversation.
-	Time uint64 `json:"time,omitempty"`
+	// Of the newest entry of a group, of one direction of a direct conversation, or of the user's own messages.
+	Order uint64 `json:"order,omitempty"`
+	Time  uint64 `json:"time,omitempty"`
 	// What the receipts have said so far.
 	Delivered   uint64      `json:"delivered,omitempty"`
 	Read        uint64      `json:"read,omitempty"`
@@ -38,11 +39,7 @@ type marks map[string]*mark
 func (ms marks) reconcile(en *env, seq uint64, e Event) (Event, []Record) {
 	switch e := e.(type) {
 	case *clientpb.Deliver:
-		source := e.GetConversation().GetGroup()
-		if source == "" {
-			source = e.GetConversation().GetUser() + "/" + e.GetFrom().GetUser()
-		}
-		return ms.once(en, seq, e, source, e.GetOrder(), e.GetTime())
+		return ms.once(en, seq, e, sourceOf(e), e.GetOrder(), e.GetTime())
 	case *clientpb.GroupEvent:
 		return ms.once(en, seq, e, e.GetGroup(), e.GetOrder(), e.GetTime())
 	case *clientpb.Receipt:
@@ -53,17 +50,59 @@ func (ms marks) reconcile(en *env, seq uint64, e Event) (Event, []Record) {
 	return e, nil
 }
 
+// sourceOf names the group, or the direction of a direct conversation, whose orders a message has.
+func sourceOf(d *clientpb.Deliver) string {
+	if group := d.GetConversation().GetGroup(); group != "" {
+		return group
+	}
+	return d.GetConversation().GetUser() + "/" + d.GetFrom().GetUser()
+}
+
+func eraName(source string, order uint64) string {
+	return source + "/" + strconv.FormatUint(order>>eraShift, 10)
+}
+
 // once hides the entries that a restored server delivers again, which can be more than the
 // remembered ids. Each era has its own mark, because a newer backup may be restored after an older one.
 func (ms marks) once(en *env, seq uint64, e Event, source string, order, time uint64) (Event, []Record) {
 	if order == 0 {
 		return e, nil
 	}
-	name := source + "/" + strconv.FormatUint(order>>eraShift, 10)
-	if k := ms[name]; k != nil && seq >= restoredSeq && order>>eraShift < seq>>eraShift && time <= k.Time {
+	name := eraName(source, order)
+	mayBeFromBackup := seq >= restoredSeq && order>>eraShift < seq>>eraShift
+	if k := ms[name]; k != nil && mayBeFromBackup && time <= k.Time && (k.Order == 0 || order <= k.Order) {
 		return nil, nil
 	}
-	return e, ms.change(en, name, seq, func(k *mark) { k.Time = time })
+	return e, ms.change(en, name, seq, func(k *mark) { k.Order, k.Time = order, time })
+}
+
+// givenAgain reports whether a message has the order of an earlier one, which shows that the server
+// has returned to a snapshot. k may be nil.
+func (k *mark) givenAgain(order, time uint64) bool {
+	return k != nil && order != 0 && order <= k.Order && time > k.Time
+}
+
+// noteOwn notes a message of the user. If its order is given again, the receipts so far were for other
+// messages from that order on.
+func (ms marks) noteOwn(en *env, seq uint64, c *clientpb.Conversation, order, time uint64) {
+	peer := cmp.Or(c.GetGroup(), c.GetUser())
+	newest := ms[peer+"/"]
+	if order == 0 || newest != nil && time <= newest.Time {
+		return
+	}
+	if newest.givenAgain(order, time) {
+		en.write(false, ms.change(en, peer, seq, func(k *mark) { k.forgetFrom(order) })...)
+	}
+	en.write(false, ms.change(en, peer+"/", seq, func(k *mark) { k.Order, k.Time = order, time })...)
+}
+
+// forgetFrom drops what the receipts have said of an order and of later ones.
+func (k *mark) forgetFrom(order uint64) {
+	k.Delivered, k.Read = min(k.Delivered, order-1), min(k.Read, order-1)
+	k.Undelivered = slices.DeleteFunc(k.Undelivered, func(r [2]uint64) bool { return r[0] >= order })
+	if n := len(k.Undelivered); n > 0 {
+		k.Undelivered[n-1][1] = min(k.Undelivered[n-1][1], order-1)
+	}
 }
 
 // merge adds a receipt to the mark, and rewrites it to agree: the first receipt that covers an order decides.

@@ -41,7 +41,7 @@ func TestMarksOfEras(t *testing.T) {
 	}
 }
 
-// A restore with --redeliver repeats any number of direct messages. Each direction has its own orders and clock.
+// A restore repeats any number of direct messages. Each direction has its own orders and clock.
 func TestMarksOfDirectMessages(t *testing.T) {
 	en, ms := &env{}, marks{}
 	for i, c := range []struct {
@@ -63,6 +63,54 @@ func TestMarksOfDirectMessages(t *testing.T) {
 		}
 		if e, _ := ms.reconcile(en, c.seq, entry); (e != nil) != c.shown {
 			t.Errorf("entry %d: got %v", i, e)
+		}
+	}
+}
+
+// A server that has returned to a snapshot gives orders again. The receipts for the undone messages must not
+// cover the new ones, but a receipt that only overtakes its message's answer stays.
+func TestMarksAfterASnapshot(t *testing.T) {
+	en, ms := &env{}, marks{}
+	bob := &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: "bob"}}
+	expect := func(delivered, wantDelivered, wantRead uint64) {
+		t.Helper()
+		r := &clientpb.Receipt{Conversation: bob, By: "bob", DeliveredUpTo: delivered}
+		if ms.reconcile(en, 1, r); r.GetDeliveredUpTo() != wantDelivered || r.GetReadUpTo() != wantRead || len(r.GetUndelivered()) > 0 != (wantRead == 5) {
+			t.Errorf("got %v, want %d delivered and %d read", r, wantDelivered, wantRead)
+		}
+	}
+	ms.reconcile(en, 1, &clientpb.Receipt{Conversation: bob, By: "bob", DeliveredUpTo: 5, ReadUpTo: 5, Undelivered: []*clientpb.Range{{First: 4, Last: 4}}})
+	ms.noteOwn(en, 1, bob, 5, 50)
+	ms.noteOwn(en, 1, bob, 4, 40)
+	expect(1, 5, 5)
+	ms.noteOwn(en, 1, bob, 3, 60)
+	expect(3, 3, 2)
+}
+
+// A restart skips seqs, after which any message of a restored cluster may be from a backup. One with a new
+// order is not, even if the server's clock was set back.
+func TestMarksHideNoNewOrder(t *testing.T) {
+	en, ms := &env{}, marks{}
+	for i, time := range []uint64{90, 80} {
+		entry := &clientpb.GroupEvent{Group: "g_1", Order: restoredSeq + 1 + uint64(i), Time: time}
+		if e, _ := ms.reconcile(en, 2*restoredSeq+uint64(i), entry); e == nil {
+			t.Errorf("entry %d is hidden", i)
+		}
+	}
+}
+
+// A read mark that waits for a connection is dropped once its order turns out to be another message's.
+func TestUndoneReadIsDropped(t *testing.T) {
+	ms := marks{}
+	rs := reads{env: &env{}, inbox: &inbox{marks: ms}, by: map[string]*read{"g:g_1": {order: 5}}}
+	group := &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: "g_1"}}
+	ms.reconcile(rs.env, 1, &clientpb.GroupEvent{Group: "g_1", Order: 5, Time: 50})
+	for _, c := range []struct {
+		order, time uint64
+		left        int
+	}{{5, 50, 1}, {6, 60, 1}, {3, 70, 0}} {
+		if rs.dropIfUndone(group, "g_1", c.order, c.time); len(rs.by) != c.left {
+			t.Errorf("after order %d, %d marks are left", c.order, len(rs.by))
 		}
 	}
 }

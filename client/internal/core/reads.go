@@ -56,6 +56,13 @@ func (rs *reads) read(in Read) {
 	rs.keep()
 }
 
+// dropIfUndone drops a conversation's mark if an arriving entry shows that the marked orders are given again.
+func (rs *reads) dropIfUndone(c *clientpb.Conversation, source string, order, time uint64) {
+	if rs.inbox.marks[eraName(source, order)].givenAgain(order, time) {
+		rs.delete(laneKey(c))
+	}
+}
+
 // dropOne evicts one mark. The next Read in that conversation replaces it.
 func (rs *reads) dropOne() {
 	for key := range rs.by {

@@ -3,7 +3,7 @@ import { eventOf } from "./envelopes.js";
 import { problemOf } from "./errors.js";
 import type { Lease } from "./lease.js";
 import type { Incoming } from "./machine.js";
-import { Marks } from "./marks.js";
+import { Marks, type Place } from "./marks.js";
 import type { Session } from "./socket.js";
 import { keys, type Changes } from "./store.js";
 import { backoff, sleep, Timer } from "./timer.js";
@@ -143,6 +143,16 @@ export class Inbox {
         Object.assign(changes, record);
       },
     });
+  }
+
+  /** See `Marks.noteOwn`. */
+  noteOwn(conversation: string, place: Place): void {
+    void this.#context.write(this.#marks.noteOwn(this.#received, conversation, place), false);
+  }
+
+  /** See `Marks.undoneBy`. */
+  undoneBy(event: StoredEvent): string | undefined {
+    return this.#marks.undoneBy(event);
   }
 
   #remember(key: string): Changes {

@@ -8,10 +8,34 @@ const rangesKept = 256;
 const restoredSeq = 2 ** 42;
 const eraSpan = 2 ** 22;
 
-/** A mark has the clock of the newest entry of a group or of one direction of a direct conversation, or what the receipts have said so far. */
-type Mark = { seq: number; clock?: string } & Partial<Pick<ReceiptEvent, "deliveredUpTo" | "readUpTo" | "undelivered">>;
+export interface Place {
+  order: number;
+  clock: string;
+}
 
-/** What the device knows of its conversations, and a server that was restored from a backup does not. */
+/** A mark has the newest entry of a group, of one direction of a direct conversation or of the user's own, or what the receipts have said so far. */
+type Mark = { seq: number } & Partial<Place> & Partial<Pick<ReceiptEvent, "deliveredUpTo" | "readUpTo" | "undelivered">>;
+
+/** Reports whether a message has the order of an earlier one, which shows that the server has returned to a snapshot. */
+export function isGivenAgain(newest: Partial<Place> | undefined, { order, clock }: Place): boolean {
+  return order > 0 && order <= (newest?.order ?? 0) && clock > (newest?.clock ?? "");
+}
+
+/** Returns what receipts have said of the orders before this one. */
+export function rangesBefore(undelivered: ReceiptEvent["undelivered"], order: number): ReceiptEvent["undelivered"] {
+  return undelivered.filter(({ first }) => first < order).map(({ first, last }) => ({ first, last: Math.min(last, order - 1) }));
+}
+
+/** Returns an entry's place, and the key of the mark for its group or its direction of a direct conversation. */
+function placeOf(event: StoredEvent | undefined): (Place & { conversation: string; key: string }) | undefined {
+  if (event?.type !== "message" && event?.type !== "group") return undefined;
+  const { order, clock } = event.type === "group" ? event : event.message;
+  const conversation = event.type === "group" ? event.group : event.message.conversation;
+  const sender = event.type === "group" || conversation.startsWith("g_") ? "" : `/${event.message.from.user}`;
+  return { order, clock, conversation, key: `${keys.mark}${conversation}${sender}/${Math.floor(order / eraSpan)}` };
+}
+
+/** What the device knows of its conversations, and a server that has returned to a backup or a snapshot does not. */
 export class Marks {
   /** By their keys in the store. The one that was changed least recently is first. */
   readonly #marks = new Map<string, Mark>();
@@ -29,11 +53,8 @@ export class Marks {
 
   /** Compares an entry with the earlier ones. It returns what to store with the cursor, or undefined for a repeat. */
   reconcile(seq: number, event: StoredEvent | undefined): Changes | undefined {
-    if (event?.type === "message") {
-      const { conversation, from } = event.message;
-      return this.#once(seq, conversation.startsWith("g_") ? conversation : `${conversation}/${from.user}`, event.message);
-    }
-    if (event?.type === "group") return this.#once(seq, event.group, event);
+    const place = placeOf(event);
+    if (place) return this.#once(seq, place.key, place);
     return event?.type === "receipt" && event.by === event.conversation ? this.#receipt(seq, event) : {};
   }
 
@@ -41,12 +62,31 @@ export class Marks {
    * Hides the entries that a restored server delivers again, which can be more than the remembered ids.
    * Each era has its own mark, because a newer backup may be restored after an older one.
    */
-  #once(seq: number, source: string, { order, clock }: { order: number; clock: string }): Changes | undefined {
+  #once(seq: number, key: string, { order, clock }: Place): Changes | undefined {
     if (order === 0) return {};
-    const era = Math.floor(order / eraSpan);
-    const key = `${keys.mark}${source}/${era}`;
-    const fromBackup = seq >= restoredSeq && era < Math.floor(seq / eraSpan);
-    return fromBackup && clock <= (this.#marks.get(key)?.clock ?? "") ? undefined : this.#set(key, { seq, clock });
+    const newest = this.#marks.get(key);
+    const mayBeFromBackup = seq >= restoredSeq && Math.floor(order / eraSpan) < Math.floor(seq / eraSpan);
+    const isOld = clock <= (newest?.clock ?? "") && order <= (newest?.order ?? order);
+    return mayBeFromBackup && isOld ? undefined : this.#set(key, { seq, order, clock });
+  }
+
+  /** Returns the conversation of an entry whose order is given again. It must come before `reconcile`. */
+  undoneBy(event: StoredEvent): string | undefined {
+    const place = placeOf(event);
+    return place && isGivenAgain(this.#marks.get(place.key), place) ? place.conversation : undefined;
+  }
+
+  /** Notes a message of the user. If its order is given again, the receipts so far were for other messages from that order on. */
+  noteOwn(seq: number, conversation: string, { order, clock }: Place): Changes {
+    const key = keys.mark + conversation;
+    const newest = this.#marks.get(`${key}/`);
+    if (order === 0 || clock <= (newest?.clock ?? "")) return {};
+    const changes = this.#set(`${key}/`, { seq, order, clock });
+    if (!isGivenAgain(newest, { order, clock })) return changes;
+
+    const { deliveredUpTo = 0, readUpTo = 0, undelivered = [] } = this.#marks.get(key) ?? {};
+    const kept = { deliveredUpTo: Math.min(deliveredUpTo, order - 1), readUpTo: Math.min(readUpTo, order - 1), undelivered: rangesBefore(undelivered, order) };
+    return { ...changes, ...this.#set(key, { seq, ...kept }) };
   }
 
   /** Rewrites a receipt to agree with the earlier ones: the first that covers an order decides. */

@@ -47,6 +47,12 @@ export class Reads {
     this.#send(conversation, mark);
   }
 
+  /** Drops a conversation's mark, because the server has given the marked orders to other messages. */
+  drop(conversation: Conversation | undefined): void {
+    const mark = conversation && this.#marks.get(conversation);
+    if (conversation && mark) this.#forget(conversation, mark);
+  }
+
   drained(): void {
     this.#drained = true;
     for (const [conversation, mark] of this.#marks) if (!mark.sent) this.#send(conversation, mark);

@@ -225,6 +225,29 @@ test("a restored server neither repeats a group's backlog nor takes a delivery b
   assert.deepEqual(events.at(-1), { type: "receipt", conversation: "bob", by: "bob", deliveredUpTo: floor + 1, readUpTo: 3, undelivered });
 });
 
+test("after a return to a snapshot, no old receipt or read mark covers a message with the same order", async (t) => {
+  const { open, pass } = setUp(t);
+  const [store, events, conversation] = [memoryStore(), [] as StoredEvent[], { user: "bob" }];
+  async function run(seq: number, order: number, receipt: JsonObject): Promise<{ reads: JsonObject[] }> {
+    const client = await open(store);
+    client.receive((event) => void events.push(event));
+    await client.queue("bob", "hi");
+    await socket().welcome();
+    await socket().say({ sent: { id: socket().take("send")[0].id, conversation, order, time: seq } });
+    await socket().say({ receipt: { seq, conversation, by: "bob", ...receipt } });
+    await socket().say({ deliver: { seq: seq + 1, id: newId(), from: conversation, conversation, order, time: seq } }, { drained: {} });
+    client.read("bob", order);
+    await pass(100);
+    await client.close();
+    return { reads: socket().take("read") };
+  }
+  await run(1, 5, { deliveredUpTo: 5, readUpTo: 5, undelivered: [{ first: 2, last: 4 }] });
+  const { reads } = await run(100, 3, { deliveredUpTo: 3 });
+  assert.deepEqual(reads, [{ conversation, order: "3" }]);
+  const expected = { type: "receipt", conversation: "bob", by: "bob", deliveredUpTo: 3, readUpTo: 2, undelivered: [{ first: 2, last: 2 }] };
+  assert.deepEqual(events.findLast(({ type }) => type === "receipt"), expected);
+});
+
 test("drafts leave ten times a second at most, and none follows its message in either direction", async (t) => {
   const { open, pass } = setUp(t);
   const client = await open();

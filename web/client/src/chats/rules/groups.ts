@@ -3,9 +3,10 @@ import type { Group, GroupEvent, GroupSettings } from "../../types.js";
 import { beginRequest, endRequest } from "./marks.js";
 import { endWarnings } from "./notices.js";
 import { noteEncryptedSince } from "./plaintext.js";
-import { localPosition, positionAt } from "./positions.js";
+import { clockOf, localPosition, positionAt } from "./positions.js";
 import type { Chat, Message, Records, Source } from "./rows.js";
 import { oweTimer, oweTimerOnJoining } from "./timers.js";
+import { noteOrder } from "./undone.js";
 
 /**
  * Only a live event changes the group, because one from the past may be out of date. The notice of such an event is
@@ -14,7 +15,10 @@ import { oweTimer, oweTimerOnJoining } from "./timers.js";
 export async function recordGroupEvent(records: Records, event: GroupEvent, source: Source): Promise<void> {
   const { change, order, time, clock, by } = event;
   const chat = await records.chat(event.group);
-  const id = `event:${order || clock}`;
+  if (source === "live") await noteOrder(records, chat, by, event);
+  // A server that has returned to a snapshot may have given the order to another event.
+  const first = await records.get(chat.id, `event:${order}`);
+  const id = `event:${order === 0 || (first && clockOf(first.position) !== clock) ? clock : order}`;
   if (change.type === "unknown" || isRepeated(await records.get(chat.id, id), source)) return;
 
   chat.noticedAt ??= records.serverTime();

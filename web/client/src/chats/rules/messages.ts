@@ -11,6 +11,7 @@ import { takeEarlyReport } from "./receipts.js";
 import { openReports } from "./reports.js";
 import type { Body, Chat, Message, Records, Source } from "./rows.js";
 import { addTimer, applyTimers, expiryOf, oweTimer, timerAt } from "./timers.js";
+import { noteOrder } from "./undone.js";
 import { noteUnfetched } from "./unfetched.js";
 import { addUnread, canBeUnread, markUnseen } from "./unread.js";
 
@@ -29,11 +30,13 @@ export async function recordMessage(records: Records, arrival: Arrival): Promise
 
   const chat = await records.chat(arrival.conversation);
   const stored = await records.get(chat.id, arrival.id);
+  const isRepair = stored && fillsPlaceholder(stored, arrival);
+  if (arrival.source === "live" && !isRepair) await noteOrder(records, chat, arrival.from.user, arrival);
   const imported = stored && isFirstDelivery(chat, stored, arrival) ? stored : undefined;
   noteEnvelope(chat, arrival, me);
   if (staysUnreadable(arrival)) return undefined;
   noteContent(chat, arrival, me);
-  if (stored && fillsPlaceholder(stored, arrival)) await endPlaceholder(records, chat, stored, arrival);
+  if (isRepair) await endPlaceholder(records, chat, stored, arrival);
 
   if (isAmendment(content)) {
     await recordChange(records, chat, { ...arrival, content });

@@ -67,7 +67,7 @@ export interface Message {
 
 /** A chat's row has one part for each set of rules. */
 export interface Chat
-  extends Listing, Reading, Ticks, Reports, Timers, Trust, Past, Deletions, Marks, Absence, AppData {
+  extends Listing, Reading, Ticks, Orders, Reports, Timers, Trust, Past, Deletions, Marks, Absence, AppData {
   /** The other user's id, or the group's. */
   id: string;
 }
@@ -112,6 +112,13 @@ export interface Ticks {
   delivered: number;
   read: number;
   undelivered: { first: number; last: number }[];
+}
+
+/** The latest order that has arrived; see undone.ts. */
+interface Orders {
+  /** In a group, or of the user's own messages in a direct chat. */
+  newest?: { order: number; clock: string };
+  newestOfPeer?: { order: number; clock: string };
 }
 
 /** What recipients lack; see reports.ts. */
