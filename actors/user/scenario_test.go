@@ -251,6 +251,7 @@ func (s *script) send() {
 			m.Others = append(m.Others, uint32(s.parse(n)))
 		}
 	}
+	m.KeepOrder = s.has("keeporder")
 	if list, ok := s.option("for"); ok {
 		for _, d := range strings.Split(list, ",") {
 			user, n, _ := strings.Cut(d, "/")

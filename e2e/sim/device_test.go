@@ -54,6 +54,7 @@ type device struct {
 type outgoing struct {
 	id, to, payload string
 	written         bool
+	outdated        bool // its next attempt names a device that the recipient does not have
 }
 
 const window = 8 // sends that a device leaves unanswered
@@ -385,9 +386,12 @@ func (d *device) sendSome() {
 		o.written = true
 		d.open++
 		d.see(history.Sending{Device: d.me, ID: o.id, To: o.to, Payload: o.payload})
-		list = append(list, &clientpb.ClientFrame{Ref: 1, Body: &clientpb.ClientFrame_Send{Send: &clientpb.Send{
-			Id: o.id, To: with(o.to), Kind: clientpb.Kind_TEXT, Payload: []byte(o.payload),
-		}}})
+		send := &clientpb.Send{Id: o.id, To: with(o.to), Kind: clientpb.Kind_TEXT, Payload: []byte(o.payload)}
+		if o.outdated { // the sends behind it must not pass it
+			o.outdated, send.KeepOrder = false, true
+			send.Payloads = []*clientpb.DevicePayload{{User: o.to, Device: 99, Payload: send.GetPayload()}}
+		}
+		list = append(list, &clientpb.ClientFrame{Ref: 1, Body: &clientpb.ClientFrame_Send{Send: send}})
 	}
 	if len(list) > 0 {
 		d.say(list...)
@@ -406,6 +410,7 @@ func (d *device) next() *outgoing {
 	}
 	d.made++
 	o := &outgoing{id: d.world.newID(), to: to, payload: fmt.Sprintf("%s-%d", d.me, d.made)}
+	o.outdated = d.made%16 == 0 && !history.IsGroup(to)
 	d.outbox = append(d.outbox, o)
 	return o
 }

@@ -36,7 +36,7 @@ const (
 
 	// failed_precondition: An earlier send to this conversation was not accepted (retryable). Resend, in order, every message without a `sent`.
 	ReasonOutOfOrder = "out_of_order"
-	// failed_precondition: The payloads do not match the devices. Correct `payloads`.
+	// failed_precondition: The payloads do not match the devices (retryable with `keepOrder`). Correct `payloads`.
 	ReasonDevicesMismatch = "devices_mismatch"
 	// failed_precondition: The device encrypts with the SDK of release 0.2, which could send plaintext by mistake. Update the app.
 	ReasonAppOutdated = "app_outdated"

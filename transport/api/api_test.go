@@ -159,6 +159,7 @@ func TestRefusals(t *testing.T) {
 		{"POST", "/v1/messages", send(`,"bogus":1`), nil, 400, "bogus: unknown field"},
 		{"POST", "/v1/messages", send(manyFields), nil, 400, "m0: unknown field"},
 		{"POST", "/v1/messages", send(`,"replyTo":"x"`), nil, 400, "replyTo: must be a UUID"},
+		{"POST", "/v1/messages", send(`,"keepOrder":true`), nil, 400, "keepOrder: only a WebSocket"},
 		{"POST", "/v1/messages", send(`,"payloads":[{"user":"carol","device":1,"x":1}]`), nil, 400, "payloads[0].x: unknown field"},
 		{"POST", "/v1/messages", send(`,"payload":"` + strings.Repeat("AAAA", limits.Payload/3+1) + `"`), nil, 413, "payload: has 65538 bytes"},
 		{"POST", "/v1/messages", send(``), []string{"Idempotency-Key: 01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7c"}, 400, "id: is not the Idempotency-Key"},

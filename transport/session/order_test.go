@@ -1,9 +1,11 @@
 package session
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -70,6 +72,23 @@ func TestAcceptedIDBlocksNothing(t *testing.T) {
 	s.now = s.now.Add(1 << 33)
 	s.write(sendLine(2))
 	s.expect("bob: send 2 after 0 id 2 others []")
+}
+
+// An actor of 0.8 would let later sends pass, so a client may rely on keepOrder only in a finalized cluster.
+func TestKeepOrderNeedsItsLevel(t *testing.T) {
+	for level, want := range map[feature.Level]string{keepOrderLevel - 1: errorLine(1, "failed_precondition"), keepOrderLevel: "bob: send 1 after 0 …"} {
+		s := newScene(t, nil)
+		s.g.UseLevel(func() feature.Level { return level })
+		s.open()
+		s.write(`{"hello":{"token":"good"}}`)
+		s.reply(&nodepb.Attached{Session: 5})
+		if announced := strings.Contains(strings.Join(s.trace, ""), `"keepsOrder":true`); announced != (level == keepOrderLevel) {
+			t.Errorf("at level %d: %q", level, s.trace)
+		}
+		s.trace = nil
+		s.write(strings.Replace(sendLine(1), `"send":{`, `"send":{"keepOrder":true,`, 1))
+		s.expect(want)
+	}
 }
 
 // If a hello cannot be accepted, the client is not blamed for the frames that it sent after it.

@@ -1036,7 +1036,10 @@ type Send struct {
 	// long as the message.
 	Media []string `protobuf:"bytes,11,rep,name=media,proto3" json:"media,omitempty"`
 	// mentions are user ids. They are notified even if they have muted the group.
-	Mentions      []string `protobuf:"bytes,12,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	Mentions []string `protobuf:"bytes,12,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	// keep_order makes a devices_mismatch retryable, so that later sends wait for
+	// this id. Set it only if the welcome has keeps_order.
+	KeepOrder     bool `protobuf:"varint,13,opt,name=keep_order,json=keepOrder,proto3" json:"keep_order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1153,6 +1156,13 @@ func (x *Send) GetMentions() []string {
 		return x.Mentions
 	}
 	return nil
+}
+
+func (x *Send) GetKeepOrder() bool {
+	if x != nil {
+		return x.KeepOrder
+	}
+	return false
 }
 
 // DevicePayload is the payload for one device.
@@ -1548,7 +1558,9 @@ type Welcome struct {
 	History bool `protobuf:"varint,8,opt,name=history,proto3" json:"history,omitempty"`
 	// cannot lists what users may not do here: "start-chats", "create-groups",
 	// "edit-profile", "look-up", "encrypt".
-	Cannot        []string `protobuf:"bytes,9,rep,name=cannot,proto3" json:"cannot,omitempty"`
+	Cannot []string `protobuf:"bytes,9,rep,name=cannot,proto3" json:"cannot,omitempty"`
+	// keeps_order is set if a send may have keep_order.
+	KeepsOrder    bool `protobuf:"varint,10,opt,name=keeps_order,json=keepsOrder,proto3" json:"keeps_order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1644,6 +1656,13 @@ func (x *Welcome) GetCannot() []string {
 		return x.Cannot
 	}
 	return nil
+}
+
+func (x *Welcome) GetKeepsOrder() bool {
+	if x != nil {
+		return x.KeepsOrder
+	}
+	return false
 }
 
 // Rate is a token bucket: a refill rate per second and a burst size.
@@ -3805,7 +3824,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x127\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x12\x14\n" +
-	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\xf3\x03\n" +
+	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\x92\x04\n" +
 	"\x04Send\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\x02to\x18\x02 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12+\n" +
@@ -3819,7 +3838,9 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05timer\x18\n" +
 	" \x01(\rH\x00R\x05timer\x88\x01\x01\x12\x14\n" +
 	"\x05media\x18\v \x03(\tR\x05media\x12\x1a\n" +
-	"\bmentions\x18\f \x03(\tR\bmentions\">\n" +
+	"\bmentions\x18\f \x03(\tR\bmentions\x12\x1d\n" +
+	"\n" +
+	"keep_order\x18\r \x01(\bR\tkeepOrder\">\n" +
 	"\x04Push\x12\x14\n" +
 	"\x10PUSH_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04NONE\x10\x01\x12\n" +
@@ -3848,7 +3869,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x02to\x18\x01 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\x12\x12\n" +
 	"\x04wake\x18\x03 \x01(\bR\x04wake\"\x06\n" +
-	"\x04Ping\"\x95\x02\n" +
+	"\x04Ping\"\xb6\x02\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
@@ -3858,7 +3879,10 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x04time\x18\x06 \x01(\x04R\x04time\x12\x12\n" +
 	"\x04node\x18\a \x01(\tR\x04node\x12\x18\n" +
 	"\ahistory\x18\b \x01(\bR\ahistory\x12\x16\n" +
-	"\x06cannot\x18\t \x03(\tR\x06cannot\";\n" +
+	"\x06cannot\x18\t \x03(\tR\x06cannot\x12\x1f\n" +
+	"\vkeeps_order\x18\n" +
+	" \x01(\bR\n" +
+	"keepsOrder\";\n" +
 	"\x04Rate\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x14\n" +

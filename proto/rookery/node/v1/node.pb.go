@@ -520,6 +520,8 @@ type Send struct {
 	// See rookery.client.v1.Send.
 	Media    []string `protobuf:"bytes,28,rep,name=media,proto3" json:"media,omitempty"`
 	Mentions []string `protobuf:"bytes,29,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	// From feature level 13 on; see rookery.client.v1.Send.
+	KeepOrder bool `protobuf:"varint,30,opt,name=keep_order,json=keepOrder,proto3" json:"keep_order,omitempty"`
 	// Set if the before-send hook has rewritten or refused it.
 	Rewrite       *v1.Rewrite `protobuf:"bytes,200,opt,name=rewrite,proto3" json:"rewrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -715,6 +717,13 @@ func (x *Send) GetMentions() []string {
 		return x.Mentions
 	}
 	return nil
+}
+
+func (x *Send) GetKeepOrder() bool {
+	if x != nil {
+		return x.KeepOrder
+	}
+	return false
 }
 
 func (x *Send) GetRewrite() *v1.Rewrite {
@@ -8476,7 +8485,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03ref\x18\x02 \x01(\rR\x03ref\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x18\n" +
-	"\awritten\x18\x05 \x01(\x04R\awritten\"\x9a\x05\n" +
+	"\awritten\x18\x05 \x01(\x04R\awritten\"\xb9\x05\n" +
 	"\x04Send\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -8502,7 +8511,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x1a \x01(\x04R\x05epoch\x12\x19\n" +
 	"\x05timer\x18\x1b \x01(\rH\x00R\x05timer\x88\x01\x01\x12\x14\n" +
 	"\x05media\x18\x1c \x03(\tR\x05media\x12\x1a\n" +
-	"\bmentions\x18\x1d \x03(\tR\bmentions\x124\n" +
+	"\bmentions\x18\x1d \x03(\tR\bmentions\x12\x1d\n" +
+	"\n" +
+	"keep_order\x18\x1e \x01(\bR\tkeepOrder\x124\n" +
 	"\arewrite\x18\xc8\x01 \x01(\v2\x19.rookery.store.v1.RewriteR\arewriteB\b\n" +
 	"\x06_timer\"U\n" +
 	"\rTargetPayload\x12\x12\n" +

@@ -448,6 +448,18 @@ func (m *Send) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xc2
 	}
+	if m.KeepOrder {
+		i--
+		if m.KeepOrder {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf0
+	}
 	if len(m.Mentions) > 0 {
 		for iNdEx := len(m.Mentions) - 1; iNdEx >= 0; iNdEx-- {
 			i -= len(m.Mentions[iNdEx])
@@ -10748,6 +10760,9 @@ func (m *Send) SizeVT() (n int) {
 			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
+	if m.KeepOrder {
+		n += 3
+	}
 	if m.Rewrite != nil {
 		if size, ok := interface{}(m.Rewrite).(interface {
 			SizeVT() int
@@ -16329,6 +16344,26 @@ func (m *Send) UnmarshalVT(dAtA []byte) error {
 			}
 			m.Mentions = append(m.Mentions, string(dAtA[iNdEx:postIndex]))
 			iNdEx = postIndex
+		case 30:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeepOrder", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.KeepOrder = bool(v != 0)
 		case 200:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Rewrite", wireType)
