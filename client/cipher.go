@@ -119,7 +119,7 @@ func (c *cipher) Flush() (w core.Flushed) {
 	return w
 }
 
-func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
+func (c *cipher) Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *clientpb.Error) {
 	refuse := func(code Code, reason, message string) (*clientpb.Send, *clientpb.Error) {
 		return nil, &clientpb.Error{Id: s.GetId(), Code: string(code), Reason: reason, Message: message, Retryable: new(reason == ReasonQuarantined)}
 	}
@@ -133,7 +133,7 @@ func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 	}
 	sealed := c.machine.Encrypt(e2ee.Outgoing{
 		ID: s.GetId(), To: e2ee.Conversation(conversation(s.GetTo())), Kind: int32(kind(s.GetKind())), ReplyTo: s.GetReplyTo(),
-		Payload: s.GetPayload(), Mentions: s.GetMentions(), TTLMs: s.GetTtl().AsDuration().Milliseconds(),
+		Payload: s.GetPayload(), Mentions: s.GetMentions(), TTLMs: s.GetTtl().AsDuration().Milliseconds(), QueuedAt: queuedAt.UnixMilli(),
 	})
 	switch {
 	case sealed.Wait:

@@ -149,13 +149,14 @@
 //
 // A Receipt says only that a device has acked. A Readability event says that the recipient cannot
 // read a message, or now can, and SendAgain helps after the recipient has reset its account key.
-// A send that no device could read is refused with ReasonNoReadableDevice. A ReadersAdded event
-// names those who get the keys of a group or of status posts. With CreateRecoveryKey, a user who
-// loses every device can Recover the account key and the chat history.
+// A send that no device could read is refused with ReasonNoReadableDevice, and so are the messages
+// that are queued behind it. A ReadersAdded event names those who get the keys of a group or of
+// status posts. With CreateRecoveryKey, a user who loses every device can Recover the account key
+// and the chat history.
 //
 // The program must receive, even if it only sends: other devices ask it for messages that they
-// could not decrypt. It sends one encrypted direct message per conversation at a time. GroupHistory
-// does not decrypt. docs/reference/encryption.md has the promises and the threat model.
+// could not decrypt. GroupHistory does not decrypt. docs/reference/encryption.md has the promises
+// and the threat model.
 //
 // CreateRecoveryKey makes a vault on the server, which the user's devices then keep current by
 // themselves. With that key, Recover brings the account key and the history to a new device.

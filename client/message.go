@@ -87,7 +87,8 @@ type Draft struct {
 	// Payloads replaces Payload when each device needs its own. It must name exactly
 	// the recipient's devices and the sender's other devices. Otherwise the send
 	// fails with an *Error whose Reason is ReasonDevicesMismatch and whose Missing
-	// and Extra list the differences. A group refuses Payloads.
+	// and Extra list the differences. Later messages do not wait for the corrected one, so
+	// use Send. A group refuses Payloads.
 	Payloads []DevicePayload
 	// ReplyTo is the id of another message.
 	ReplyTo string
@@ -100,6 +101,10 @@ type Draft struct {
 	// Media are the ids of files that a server with history keeps as long as the message. The file of
 	// an attachment or a forward is added by itself.
 	Media []string
+	// After is the id that Queue returned for the conversation's previous message. If that one has failed with
+	// ReasonNoReadableDevice, ReasonDeviceNotApproved or ReasonSafetyNumberChanged, and the handler has not yet
+	// taken that result, this message fails too. A program that sends such messages again sets After to keep their order.
+	After string
 }
 
 // DevicePayload is the payload for one device.

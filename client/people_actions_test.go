@@ -120,7 +120,7 @@ func (s *simulation) talk() bool {
 		s.say(d, u, g)
 		return true
 	}
-	for range 1 + s.rng.IntN(3) { // these race with the next steps
+	for range 1 + s.rng.IntN(6) { // these race with the next steps
 		s.queue(d, u, g)
 	}
 	return true

@@ -18,6 +18,7 @@ const (
 	checkKeyOnce     = "3: a message key is new"
 	checkUnlinked    = "3: an unlinked device lacks the sender key"
 	checkNonMember   = "3: a non-member lacks the sender key"
+	checkOrder       = "4: a message follows its device's earlier ones"
 )
 
 // The excuses that several checks have.
@@ -41,6 +42,7 @@ var peopleFloors = []tally.Floor{
 	{Check: checkNoPlaintext, Runs: 80, Seeds: 4},
 	{Check: checkKeyOnce, Runs: 150, Seeds: 4},
 	{Check: checkNonMember, Runs: 100, Seeds: 4},
+	{Check: checkOrder, Runs: 20, Seeds: 4},
 
 	{Check: checkUnlinked, Runs: 200, Seeds: 20},
 	{Check: checkWarned, Runs: 10, Seeds: 20},

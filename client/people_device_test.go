@@ -51,6 +51,9 @@ type simDevice struct {
 	unreadable  map[readerOf]moment // when it was told so
 	reports     map[readerOf]moment // when it last stored such a report
 
+	keyRequests int    // its lookups and claims
+	lookedUp    func() // if set, it runs before the device gets the answer to a lookup
+
 	showsNothing bool // it takes events, as if they still waited in its store
 }
 

@@ -8,14 +8,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rookery-im/rookery/client"
 	"github.com/rookery-im/rookery/internal/tally"
 )
 
-// The simulation checks three promises:
+// The simulation checks four promises:
 //
 //  1. A message or a change becomes readable, or its sender is told: unreadMessages, and showMessage.
 //  2. No plaintext of an encrypted conversation reaches the server: wrote, and requested.
 //  3. Whoever has left cannot read on, and no message key is used twice: judgeLeavers, and encrypted.
+//  4. One device's messages to one conversation keep their order: judgeOrder.
 
 // judge waits until all devices are at rest, and the promises hold.
 func (s *simulation) judge() {
@@ -41,10 +43,33 @@ func (s *simulation) judge() {
 	s.locked(func() {
 		s.counts.Add(leavers)
 		s.counts.Add(readers)
+		s.judgeOrder()
 	})
+	s.await(func() []string { return nil })
 }
 
 // The functions below need mu.
+
+// judgeOrder compares the orders of the accepted messages with the order in which they were written.
+func (s *simulation) judgeOrder() {
+	type lane struct {
+		from *simDevice
+		to   client.Conversation
+	}
+	last := map[lane]*simMessage{}
+	for _, m := range s.messages {
+		if m.order == 0 {
+			continue
+		}
+		// An old copy of a store may bring back a message that has failed since.
+		l := lane{m.from, m.conversation()}
+		if before := last[l]; before != nil && !s.counts.Passes(checkOrder, before.order < m.order,
+			tally.If(m.from.forgot(m.queued, m.accepted), senderLostIt)) {
+			s.fault("promise 4: %s has passed %s", m, before)
+		}
+		last[l] = m
+	}
+}
 
 // noteMissedChanges runs when all surviving devices have come to rest.
 func (s *simulation) noteMissedChanges() {

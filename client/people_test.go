@@ -165,6 +165,7 @@ type simMessage struct {
 	user     *simUser  // the recipient, or
 	group    *simGroup // the group
 	queued   moment
+	withheld chan struct{} // if set, its device gets "sent" once this is closed
 
 	written  moment // when its last attempt left the device
 	order    uint64 // 0 until the server has accepted it

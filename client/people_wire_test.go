@@ -58,6 +58,7 @@ func (t *tap) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	resp, err := t.transport.RoundTrip(r)
 	t.d.s.locked(func() { t.d.requested(r, body, resp) })
+	t.d.answered(r)
 	if err != nil || resp.StatusCode != http.StatusSwitchingProtocols {
 		return resp, err
 	}
@@ -90,7 +91,14 @@ func (t *tappedSocket) Read(b []byte) (int, error) {
 	n, err := t.ReadWriteCloser.Read(b)
 	for _, data := range t.down.add(b[:n]) {
 		if f := (&clientpb.ServerFrame{}); proto.Unmarshal(data, f) == nil {
-			t.d.s.locked(func() { t.d.got(f) })
+			var m *simMessage
+			t.d.s.locked(func() {
+				t.d.got(f)
+				m = t.d.s.byID[f.GetSent().GetId()]
+			})
+			if m != nil && m.withheld != nil {
+				<-m.withheld
+			}
 		}
 	}
 	return n, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/rookery-im/rookery/client/internal/core"
 )
@@ -92,7 +93,7 @@ func (c *Client) queue(ctx context.Context, d Draft, in core.Queue, result chan 
 	if err != nil {
 		return "", err
 	}
-	in.Send = s
+	in.Send, in.After = s, strings.ToLower(d.After)
 	e, err := c.request(ctx, request{in: in, result: result})
 	if err != nil {
 		return "", err

@@ -307,6 +307,7 @@ calls:
       mentions: string[]=; The users to notify even if they have muted the group.
       media: string[]=; The ids of further files that must live as long as the message.
       payloads: DevicePayload[]=; A payload for each device, for raw content without one.
+      after: string?; The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
     returns: Sent
   queue: {doc: Stores a message and returns its id. Its result arrives as a Settled event., args: *message, returns: string}
   unsent: {doc: Returns the messages that have no result yet., returns: "Unsent[]"}

@@ -85,6 +85,17 @@ func (m *Model) returned(e Returned) (out []Effect) {
 	return out
 }
 
+// UnsettledBefore returns the id of the last line without a result that was written before the line id, or "".
+func (c *Conversation) UnsettledBefore(id string) string {
+	i, _ := c.pending(id)
+	for _, l := range slices.Backward(c.Pending[:max(i, 0)]) {
+		if !l.failed {
+			return l.ID
+		}
+	}
+	return ""
+}
+
 // IsAbsent reports whether the conversation's unsent lines wait for its user.
 func (c *Conversation) IsAbsent() bool { return c.absence != nil }
 

@@ -52,6 +52,18 @@ func TestLinesWaitForAnAbsentUser(t *testing.T) {
 	}
 }
 
+// The SDK fails a line along with the one before, so that the line cannot pass a refusal which the model has yet to hear of.
+func TestLineNamesTheUnsettledOneBefore(t *testing.T) {
+	m := online()
+	for _, id := range []string{"a1", "a2", "a3"} {
+		m.Step(Submitted{"bob", id, "text", at(1)})
+	}
+	m.Step(Settled{Conversation: "bob", ID: "a2", Refusal: "too long"})
+	if c := m.Conversation("bob"); c.UnsettledBefore("a1") != "" || c.UnsettledBefore("a3") != "a1" {
+		t.Errorf("a1 follows %q, and a3 %q", c.UnsettledBefore("a1"), c.UnsettledBefore("a3"))
+	}
+}
+
 // Taking back the last waiting line ends the wait, and leaves a draft that a logout would destroy.
 func TestWaitingLineIsTakenBack(t *testing.T) {
 	m := online()

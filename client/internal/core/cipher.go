@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -15,7 +16,7 @@ type Cipher interface {
 	SetForbidden(bool)
 	// Seal returns what to transmit for a message, or its refusal. If both are nil, the message
 	// must wait for Resume.
-	Seal(*clientpb.Send) (*clientpb.Send, *clientpb.Error)
+	Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *clientpb.Error)
 	// Mismatch reports that a message named the wrong devices, or an old epoch of its group.
 	Mismatch(*clientpb.Send)
 	// Settle reports a message's result.
@@ -103,26 +104,36 @@ func (o *outbox) resumeLanes() {
 	}
 }
 
-// mismatched handles a devices_mismatch, and reports whether the message will be sent again. It was
-// the only one in flight in its lane, so nothing has overtaken it.
-func (o *outbox) mismatched(e *entry, x *clientpb.Error) bool {
-	if o.env.cfg.Cipher == nil || x.GetReason() != "devices_mismatch" || !e.inFlight {
-		return false
-	}
-	o.env.cfg.Cipher.Mismatch(e.send)
-	l := o.lanes[laneKey(e.send.GetTo())]
-	o.answered(l, e)
-	o.enqueue(l)
-	return true
+// namesOldDevices reports whether the server's refusal only asks the cipher to look up the devices, or the group, again.
+func namesOldDevices(x *clientpb.Error) bool {
+	return x.GetReason() == "devices_mismatch" || x.GetReason() == "members_changed"
 }
 
-// membersChanged reports whether a refusal only asks the cipher to look at the group again.
-func (o *outbox) membersChanged(e *entry, x *clientpb.Error) bool {
-	if o.env.cfg.Cipher == nil || x.GetReason() != "members_changed" {
-		return false
+// concernsConversation reports whether the cipher's refusal is about somebody's devices or keys, and not
+// about the message. The application may send such a message again once they have changed.
+func concernsConversation(x *clientpb.Error) bool {
+	return slices.Contains([]string{"no_readable_device", "device_not_approved", "safety_number_changed"}, x.GetReason())
+}
+
+// pipelined bounds the messages in flight behind one with a payload for each device. All conversations share
+// the session with another device of this user, their copies can overtake each other, and Olm keeps 40 skipped keys.
+const pipelined = 32
+
+// pace decides whether later messages may follow one with a payload for each device before its answer. They may
+// with keep_order, without which they would pass it after a devices_mismatch. Two kinds still go alone:
+//
+//   - The first one, and those after a refusal. Each attempt uses up message keys, of which a recipient skips
+//     2,000 at most. Giving up a message that was refused with keep_order also costs the connection.
+//   - Those of the cipher. Each attempt gives them a new number, which must stay below those of later messages.
+func (o *outbox) pace(l *lane, e *entry, wire *clientpb.Send) {
+	switch sealed := len(e.send.GetPayloads()) == 0; {
+	case len(wire.GetPayloads()) == 0:
+		l.ahead = 0
+	case sealed && o.conn.keepsOrder && l.accepted && !e.own:
+		l.ahead, wire.KeepOrder = pipelined, true
+	default:
+		l.ahead = 1
 	}
-	o.env.cfg.Cipher.Mismatch(e.send)
-	return true
 }
 
 // place returns where a new message goes in its lane. Keys must not wait behind a long queue, so in a

@@ -16,7 +16,9 @@ type Tick struct{}
 // Answer with the same Call; otherwise it comes as an event.
 type Queue struct {
 	Send *clientpb.Send
-	Call uint64
+	// After is the id of an earlier message. If that waits to report a refusal which concerns its conversation, Send gets the same.
+	After string
+	Call  uint64
 	// Reply marks a bot's reply. Its caller gets ErrStalled instead of waiting for a conversation that stays unavailable.
 	Reply bool
 }

@@ -17,14 +17,16 @@ import (
 type entry struct {
 	pos       uint64 // position in the queue; its key in the store
 	send      *clientpb.Send
-	call      uint64 // the waiting caller; 0 if an event reports the result
-	reply     bool   // see Queue
-	inFlight  bool   // sent on this connection, not answered
-	settled   bool   // its result waits to be taken
-	own       bool   // the cipher sent it, so the application does not know of it
-	tried     bool   // it was transmitted in this run
-	encrypted bool   // as it was last transmitted
-	blocks    bool   // on this connection, the server takes no other message of its lane first
+	queuedAt  time.Time       // zero if an earlier run queued it
+	refusal   *clientpb.Error // while that result waits to be taken
+	call      uint64          // the waiting caller; 0 if an event reports the result
+	reply     bool            // see Queue
+	inFlight  bool            // sent on this connection, not answered
+	settled   bool            // its result waits to be taken
+	own       bool            // the cipher sent it, so the application does not know of it
+	tried     bool            // it may have been transmitted
+	encrypted bool            // as it was last transmitted
+	blocks    bool            // on this connection, the server may take no other message of its lane first
 }
 
 // lane is the undecided messages of one conversation, in order.
@@ -38,9 +40,10 @@ type lane struct {
 	queued   bool // in outbox.runnable
 	sealing  bool // it waits for the cipher
 	stalled  bool // it was last held for a quarantine, or has long been unavailable
-	// alone is set while the last message sent has a payload for each device. The server lets later
-	// messages pass one that it refuses for naming the wrong devices, so they wait for its answer.
-	alone bool
+	accepted bool // the last answer on this connection was "sent"
+	// ahead is set while the last message sent has a payload for each device. The next waits for an
+	// answer if the whole outbox has that many in flight. See pace.
+	ahead int
 }
 
 // outbox is every message without a result, or with one that was not taken.
@@ -98,7 +101,11 @@ func (o *outbox) queue(in Queue) {
 	o.env.write(true, Record{Key: outKey(e.pos), Value: value})
 	o.add(e)
 	o.env.do(Queued{ID: in.Send.GetId()})
-	o.releaseReplies(o.lanes[laneKey(in.Send.GetTo())])
+	l := o.lanes[laneKey(in.Send.GetTo())]
+	if before := o.byID[in.After]; before != nil && concernsConversation(before.refusal) {
+		o.refuse(l, e, before.refusal)
+	}
+	o.releaseReplies(l)
 	if o.conn.state == online {
 		o.inbox.ack() // piggybacked: the message's sync covers the cursor too
 	}
@@ -112,7 +119,7 @@ func (o *outbox) add(e *entry) {
 		l = &lane{key: key}
 		o.lanes[key] = l
 	}
-	e.own = IsOwn(e.send)
+	e.own, e.queuedAt = IsOwn(e.send), o.env.now
 	l.list = slices.Insert(l.list, l.place(e), e)
 	if e.own {
 		o.own++
@@ -205,7 +212,7 @@ func (o *outbox) first(l *lane) *entry {
 	if theirs := int(o.conn.limits.GetInFlightPerConversation()); theirs > 0 {
 		lim = min(lim, theirs)
 	}
-	if l.alone {
+	if l.ahead > 0 && o.inFlight >= l.ahead {
 		lim = 1
 	}
 	if l.held || l.sealing || l.inFlight >= lim || l.inFlight >= len(l.list) {
@@ -220,7 +227,7 @@ func (o *outbox) first(l *lane) *entry {
 func (o *outbox) transmit(l *lane, e *entry) {
 	wire, refusal := e.send, o.tooLarge(e.send)
 	if o.env.cfg.Cipher != nil && refusal == nil {
-		if wire, refusal = o.env.cfg.Cipher.Seal(e.send); wire != nil {
+		if wire, refusal = o.env.cfg.Cipher.Seal(e.send, e.queuedAt); wire != nil {
 			refusal = o.tooLarge(wire)
 		}
 	}
@@ -230,10 +237,7 @@ func (o *outbox) transmit(l *lane, e *entry) {
 		return
 	}
 	if refusal != nil {
-		o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: refusal}})
-		if e.blocks {
-			o.conn.drop("a message that the server waits for cannot be sent again")
-		}
+		o.refuse(l, e, refusal)
 		return
 	}
 	if l.sealing = wire == nil; l.sealing {
@@ -246,12 +250,30 @@ func (o *outbox) transmit(l *lane, e *entry) {
 	if !o.conn.history {
 		wire = withoutMedia(wire)
 	}
-	l.alone = len(wire.GetPayloads()) > 0
+	o.pace(l, e, wire)
 	e.inFlight, e.tried, e.blocks = true, true, false
 	l.inFlight++
 	o.inFlight++
 	o.conn.session.bucket--
 	o.conn.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: wire}}, refSend)
+}
+
+// refuse settles a message that this client will not transmit. If the application may send it again
+// later, the messages behind it fail too, so that none of them passes it.
+func (o *outbox) refuse(l *lane, first *entry, x *clientpb.Error) {
+	refused := []*entry{first}
+	if !first.own && concernsConversation(x) {
+		behind := slices.Clone(l.list[slices.Index(l.list, first):])
+		refused = slices.DeleteFunc(behind, func(e *entry) bool { return e.own })
+	}
+	for _, e := range refused {
+		refusal := proto.CloneOf(x)
+		refusal.Id = e.send.GetId()
+		o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: refusal}})
+	}
+	if slices.ContainsFunc(refused, func(e *entry) bool { return e.blocks }) {
+		o.conn.drop("a message that the server waits for cannot be sent again")
+	}
 }
 
 // withoutMedia leaves out the ids of a message's files, which only a server with history needs.
@@ -327,7 +349,7 @@ func (o *outbox) unanswered() {
 		for _, e := range l.list {
 			e.inFlight, e.blocks = false, false
 		}
-		l.inFlight, l.held = 0, false
+		l.inFlight, l.held, l.accepted = 0, false, false
 	}
 	o.inFlight, o.waiting = 0, nil
 }
@@ -347,10 +369,8 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 	if e == nil || e.settled {
 		return
 	}
-	if o.mismatched(e, x) {
-		return
-	}
-	if !x.GetRetryable() {
+	outdated := o.env.cfg.Cipher != nil && namesOldDevices(x)
+	if !x.GetRetryable() && !outdated {
 		o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: x}})
 		return
 	}
@@ -360,14 +380,16 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 	}
 	o.answered(l, e)
 	o.enqueue(l)
+	l.accepted, e.blocks = false, x.GetRetryable()
 	if x.GetReason() == "out_of_order" && l.held {
 		return // it follows from the one before
 	}
 	if !l.held {
-		l.held, e.blocks = true, true
-		o.waiting = append(o.waiting, l)
+		l.held, o.waiting = true, append(o.waiting, l)
 	}
-	if !o.membersChanged(e, x) {
+	if outdated {
+		o.env.cfg.Cipher.Mismatch(e.send)
+	} else {
 		o.delay(l, e, x)
 	}
 }
@@ -429,7 +451,7 @@ func (o *outbox) settle(e *entry, result *clientpb.ServerFrame) {
 	} else {
 		o.undecided--
 	}
-	if result.GetSent() != nil {
+	if l.accepted = result.GetSent() != nil; l.accepted {
 		l.tries = 0
 	}
 	o.enqueue(l)
@@ -479,7 +501,7 @@ func (r *Result) noteRewrite(s *clientpb.Send) {
 }
 
 func (o *outbox) settledEvent(e *entry, result Result) {
-	o.byID[result.ID] = e
+	o.byID[result.ID], e.refusal = e, result.Refusal
 	if o.settled == nil {
 		o.settled = map[uint64]string{}
 	}

@@ -133,7 +133,8 @@ func (dr *directory) answerFormerStranger(user string) {
 
 // lookup tracks how current a cached answer of the server is.
 type lookup struct {
-	stale, asked uint64 // ticks: when it was invalidated; when the last answered request was made
+	stale, asked uint64    // ticks: when it was invalidated; when the last answered request was made
+	askedAt      time.Time // of a user only
 	answeredAt   time.Time
 	failure      *failure // of that request
 	wanted, busy bool
@@ -227,7 +228,7 @@ func (dr *directory) lookUp(users []string) {
 	for _, user := range users {
 		dr.lookups[user].wanted, dr.lookups[user].busy = false, true
 	}
-	asked := dr.env.tick()
+	asked, askedAt := dr.env.tick(), dr.env.now()
 	var answer struct {
 		Devices             []listedDevice
 		OnceHadKeys, Hidden []string
@@ -252,7 +253,7 @@ func (dr *directory) lookUp(users []string) {
 		for _, user := range users {
 			l := dr.lookups[user]
 			l.busy, l.asked, l.answeredAt, l.failure = false, asked, dr.env.now(), f
-			l.quarantined = false
+			l.askedAt, l.quarantined = askedAt, false
 			if slices.Contains(answer.Hidden, user) { // as if it had been asked for alone
 				l.failure = &failure{Code: "permission_denied", Reason: reasonHidden, Detail: "users of this server cannot look people up"}
 			}

@@ -19,7 +19,8 @@
 // repeated one, in the order of its conversation. If the result is Wait, the conversation pauses
 // until the next Answer or Resume. The SDK passes a devices_mismatch or members_changed to Mismatch
 // and then treats it as a retryable refusal. It reports every final result to Settle. A Refusal with
-// ReasonQuarantined is retryable too.
+// ReasonQuarantined is retryable too. After ReasonNoReader, ReasonNotApproved or ReasonKeyChanged, the SDK
+// refuses the application's later messages in that conversation's outbox as well.
 //
 // In a direct conversation, the machine's own messages pass those that were never transmitted. A
 // group message waits for them, because they carry its key.

@@ -41,7 +41,7 @@ func (sn *sender) encrypt(o Outgoing) Sealed {
 		return refused(ReasonFailed, "the key directory and the server keep disagreeing about the devices of this conversation")
 	}
 	if !r.Internal && r.To.Group == "" {
-		sn.checkApprovals(id, r.To)
+		sn.checkApprovals(id, r.To, o.QueuedAt)
 	}
 	t := r.target()
 	t.unagreed = sn.lacksAgreement(id, r.To)
@@ -73,15 +73,18 @@ func (sn *sender) encrypt(o Outgoing) Sealed {
 }
 
 // checkApprovals makes a direct message wait for a new lookup of each party who has an unapproved device. An approval
-// causes no devices_mismatch, and this device may be gone before it could repair the message.
-func (sn *sender) checkApprovals(id string, to Conversation) {
+// causes no devices_mismatch, and this device may be gone before it could repair the message. One lookup serves
+// all messages that were queued before it began.
+func (sn *sender) checkApprovals(id string, to Conversation, queuedAt int64) {
 	if sn.checked[id] {
 		return
 	}
 	sn.checked[id] = true
 	for _, user := range to.parties(sn.env.self) {
-		if sn.directory.encrypts(to.User) && sn.directory.peer(user).hasUnapproved() {
-			sn.directory.lookup(user).stale = sn.env.tick()
+		l := sn.directory.lookup(user)
+		askedSince := queuedAt != 0 && l.askedAt.UnixMilli() > queuedAt
+		if !askedSince && sn.directory.encrypts(to.User) && sn.directory.peer(user).hasUnapproved() {
+			l.stale = sn.env.tick()
 		}
 	}
 }

@@ -38,6 +38,8 @@ type Outgoing struct {
 	Mentions []string     `json:"mentions,omitempty"`
 	// TTLMs is the message's time to live, if it has one. It is not sent again after that.
 	TTLMs int64 `json:"ttlMs,omitempty"`
+	// QueuedAt is when the message entered the outbox, in Unix milliseconds. Without it, that counts as now.
+	QueuedAt int64 `json:"queuedAt,omitempty"`
 }
 
 // Sealed is what to transmit for a message, a signal or a status post.

@@ -13,6 +13,11 @@ export function newId(): string {
   return `${time.slice(0, 8)}-${time.slice(8)}-7${random.slice(0, 3)}-${variant}${random.slice(4, 7)}-${random.slice(7, 19)}`;
 }
 
+/** When an id of `newId` was made. */
+export function timeOfId(id: string): number | undefined {
+  return /^[\da-f]{8}-[\da-f]{4}-7/.test(id) ? parseInt(id.slice(0, 8) + id.slice(9, 13), 16) : undefined;
+}
+
 /** Reports whether a conversation is a group or a channel. */
 export function isGroup(conversation: Conversation): boolean {
   return conversation.startsWith("g_");

@@ -59,6 +59,6 @@ export const loadPicture = () => import("./picture.js");
 // Small helpers.
 export { coalesce, patiently, roughly } from "./chats/tasks.js";
 export { preloadMachine } from "./machine.js";
-export { isGroup } from "./ids.js";
+export { isGroup, timeOfId } from "./ids.js";
 export { hasCode } from "./errors.js";
 export { inOneTab } from "./tab-lock.js";

@@ -18,6 +18,7 @@ export interface Plaintext {
   payload?: string;
   mentions?: string[];
   ttlMs?: number;
+  queuedAt?: number;
 }
 
 export interface Sealed {

@@ -16,6 +16,8 @@ export interface OutboxRecord {
   awaited: boolean;
   /** Set for a message of the cipher, which keeps its content. No application sees it. */
   own?: true;
+  /** See `SendOptions`. */
+  after?: string;
   sent?: Stamp & { order: number; protection?: "encrypted" };
   error?: Problem;
 }
@@ -40,7 +42,7 @@ export function newRecord(to: Conversation, content: Content | string, options: 
     ttl: options.ttlSeconds ? { seconds: BigInt(checkCount("ttlSeconds", options.ttlSeconds, 2 ** 32 - 1)) } : undefined,
     push: options.push && Send_Push[options.push],
   });
-  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited };
+  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited, after: options.after && checkMessageId("after", options.after) };
 }
 
 export function newOwnRecord(id: string, to: Conversation): OutboxRecord {

@@ -21,6 +21,16 @@ const stalledAfter = 6;
  */
 const window = 64;
 
+/**
+ * The most messages in flight behind one with a payload for each device. All conversations share the session with
+ * another device of this user, their copies can overtake each other, and Olm keeps 40 skipped keys.
+ */
+const pipelined = 32;
+
+/** These refusals are about somebody's devices or keys. An app may send the message again once those have changed. */
+const ofConversation = new Set(["no_readable_device", "device_not_approved", "safety_number_changed"]);
+const refusalsKept = 4096;
+
 export type Result = Extract<StoredEvent, { type: "sent" | "failed" }>;
 
 /** A rejection fails the message. It may return a group's epoch, and then runs again if the group has changed since. It must end when the signal does. */
@@ -31,9 +41,13 @@ interface Entry {
   record: OutboxRecord;
   send: Send;
   state: "waiting" | "sent" | "answered";
-  /** How it was last transmitted. */
-  form?: "plain" | "encrypted" | "perDevice";
-  /** Set while this connection's server takes no other message of the conversation first. */
+  /** Set if it may have been encrypted or transmitted. */
+  tried?: boolean;
+  /** Whether it was last transmitted encrypted. */
+  encrypted?: boolean;
+  /** While it has no answer, later messages wait if the whole outbox has this many in flight. */
+  ahead?: number;
+  /** Set while this connection's server may take no other message of the conversation first. */
   blocks?: boolean;
   /** Its result, while that waits for the handler. */
   reported?: Result;
@@ -45,6 +59,8 @@ interface Lane {
   /** Set after a temporary refusal. The lane waits for this time and for all answers, and then starts over. */
   heldUntil?: number;
   failures: number;
+  /** Set if the last answer on this connection was `sent`. */
+  accepted?: boolean;
   /** Set if it was last held for a quarantine, or has long been unavailable. */
   stalled?: Problem;
   /** Set while the cipher works on the first waiting message. It ends the cipher's wait for the server. */
@@ -68,6 +84,8 @@ export class Outbox {
   readonly #answered: (result: Result) => void;
   readonly #byId = new Map<string, Entry>();
   readonly #lanes = new Map<Conversation, Lane>();
+  /** The last refusals that concern a conversation, by id, for `after`. The oldest is forgotten first. */
+  readonly #refusals = new Map<string, Problem>();
   readonly #timer = new Timer();
   /** They run when the last message of the cipher has its result. */
   readonly #ownFinished = new Set<() => void>();
@@ -88,8 +106,8 @@ export class Outbox {
     this.#answered = answered;
   }
 
-  /** Adds a record of the store, unless the outbox has it. */
-  add(key: string, value: string): void {
+  /** Adds a record of the store, unless the outbox has it. `restored` means that an earlier engine had it. */
+  add(key: string, value: string, restored = false): void {
     const record = JSON.parse(value) as OutboxRecord;
     const entry: Entry = { key, record, send: fromJson(SendSchema, record.send), state: "waiting" };
     const known = this.#byId.get(entry.send.id);
@@ -100,13 +118,24 @@ export class Outbox {
       return;
     }
     this.#byId.set(entry.send.id, entry);
+    this.#noteRefusal(entry);
     if (record.sent ?? record.error) return this.#report(entry);
     const { entries, heldUntil, stalled } = this.#lane(entry);
+    entry.tried = restored && entries.length < pipelined;
     if (stalled && heldUntil) this.#reportDelay(entry, heldUntil - performance.now(), stalled);
     // Keys must not wait behind a long queue, so they pass the messages that the server cannot have seen.
-    const passed = record.own && entry.send.to?.peer.case === "user" ? entries.findIndex((other, i) => i > 0 && !other.form && !other.record.own && other.state === "waiting") : -1;
+    const passed = record.own && entry.send.to?.peer.case === "user" ? entries.findIndex((other, i) => i > 0 && !other.tried && !other.record.own && other.state === "waiting") : -1;
     entries.splice(passed < 0 ? entries.length : passed, 0, entry);
+    const refusal = this.#refusals.get(record.after ?? "");
+    if (refusal) this.#refuse(entry, refusal);
     this.pump();
+  }
+
+  #noteRefusal({ send, record: { error } }: Entry): void {
+    this.#refusals.delete(send.id);
+    if (error && ofConversation.has(error.reason)) this.#refusals.set(send.id, error);
+    const [oldest = ""] = this.#refusals.keys();
+    if (this.#refusals.size > refusalsKept) this.#refusals.delete(oldest);
   }
 
   #lane(entry: Entry): Lane {
@@ -139,6 +168,7 @@ export class Outbox {
     this.#inFlight = 0;
     for (const lane of this.#lanes.values()) {
       lane.heldUntil = undefined;
+      lane.accepted = false;
       lane.sealing?.abort();
       for (const entry of lane.entries) {
         if (entry.state === "sent") entry.state = "waiting";
@@ -169,12 +199,12 @@ export class Outbox {
         lane.heldUntil = undefined;
       }
       for (const entry of head) {
-        // The server lets later messages pass one that it refuses for naming the wrong devices.
-        if (lane.sealing ?? (entry.state === "sent" && entry.form === "perDevice")) break;
+        if (lane.sealing ?? (entry.state === "sent" && this.#inFlight >= (entry.ahead ?? Infinity))) break;
         if (entry.state !== "waiting") continue;
         if (this.#tokens < 1) wait = Math.min(wait, (1 - this.#tokens) / perMs);
         if (this.#tokens < 1 || this.#inFlight + this.#sealing >= (inFlight || Infinity)) break;
         this.#tokens--;
+        entry.tried = true;
         const { cipher } = this.#context;
         if ((cipher ?? this.#check) && !tooLarge(session, entry.send)) void this.#seal(cipher, session, lane, entry);
         else this.#transmit(session, entry, entry.send);
@@ -189,14 +219,14 @@ export class Outbox {
     this.#sealing++;
     try {
       const sealed = cipher
-        ? await cipher.run({ op: "encrypt", message: plaintextOf(entry.send) }, { signal })
+        ? await cipher.run({ op: "encrypt", message: { ...plaintextOf(entry.send), queuedAt: entry.record.queuedAt } }, { signal })
         : { epoch: await this.#check?.(conversationOf(entry.send.to), signal) };
       if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed), sealed.encrypted);
     } catch (e) {
       if (cipher?.stopped) return;
       const error = problemOf(e);
       if (!signal.aborted && isQuarantined(error)) this.#hold(lane, entry, error);
-      else if (!signal.aborted) this.#settle(entry, { error });
+      else if (!signal.aborted) this.#refuse(entry, error);
     }
     lane.sealing = undefined;
     this.#sealing--;
@@ -205,12 +235,26 @@ export class Outbox {
 
   #transmit(session: Session, entry: Entry, send: Send, encrypted = false): void {
     const error = tooLarge(session, send);
-    if (error) return this.#settle(entry, { error });
+    if (error) return this.#refuse(entry, error);
     entry.state = "sent";
     entry.blocks = false;
-    entry.form = !encrypted ? "plain" : send.payloads.length > 0 ? "perDevice" : "encrypted";
+    entry.encrypted = encrypted;
+    // Without keepOrder, a later message would pass this one after a devices_mismatch, so this one goes alone.
+    // `pace` in client/internal/core/cipher.go says why some messages never have keepOrder.
+    const perDevice = send.payloads.length > 0;
+    const keepOrder = perDevice && session.keepsOrder && Boolean(this.#lane(entry).accepted) && !entry.record.own;
+    entry.ahead = keepOrder ? pipelined : perDevice ? 1 : undefined;
     this.#inFlight++;
-    session.send({ case: "send", value: send }, (error) => this.refused(entry.send.id, error));
+    session.send({ case: "send", value: { ...send, keepOrder } }, (error) => this.refused(entry.send.id, error));
+  }
+
+  /** Settles a message that this client will not transmit. If the app may send it again, those behind it fail too, so that none passes it. */
+  #refuse(first: Entry, error: Problem): void {
+    const { entries } = this.#lane(first);
+    const behind = !first.record.own && ofConversation.has(error.reason) ? entries.slice(entries.indexOf(first) + 1) : [];
+    // The first write has all the results, so that no crash comes between them.
+    const changes = this.#settle(first, { error });
+    for (const entry of behind) if (entry.state === "waiting" && !entry.record.own) Object.assign(changes, this.#settle(entry, { error }));
   }
 
   sent({ id, order, time, payload }: Sent): void {
@@ -219,30 +263,28 @@ export class Outbox {
     this.#inFlight--;
     this.#lane(entry).failures = 0;
     // The before-send hook has rewritten it. The server has no say in the content of an encrypted message.
-    if (payload && entry.form === "plain") {
+    if (payload && !entry.encrypted) {
       entry.send = { ...entry.send, payload };
       entry.record.send = toJson(SendSchema, entry.send);
     }
-    this.#settle(entry, { sent: { order: Number(order), ...stampOf(time), ...(entry.form !== "plain" && { protection: "encrypted" }) } });
+    this.#settle(entry, { sent: { order: Number(order), ...stampOf(time), ...(entry.encrypted && { protection: "encrypted" }) } });
   }
 
   refused(id: string, error: Problem): void {
     const entry = this.#byId.get(id);
     if (entry?.state !== "sent") return;
     this.#inFlight--;
-    const mismatch = error.reason === "devices_mismatch" && entry.form !== "plain";
-    if (!error.retryable && !mismatch) return this.#settle(entry, { error });
+    const outdated = error.reason === "members_changed" || (error.reason === "devices_mismatch" && entry.encrypted);
+    if (!error.retryable && !outdated) return void this.#settle(entry, { error });
     entry.state = "waiting";
+    entry.blocks = error.retryable;
     const lane = this.#lane(entry);
+    lane.accepted = false;
     lane.sealing?.abort();
-    if (mismatch) {
+    if (outdated) {
       this.#context.cipher?.tell({ op: "mismatch", id, conversation: peerOf(conversationOf(entry.send.to)) });
-    } else if (error.reason === "members_changed") {
-      this.#context.cipher?.tell({ op: "mismatch", id, conversation: peerOf(conversationOf(entry.send.to)) });
-      entry.blocks = lane.heldUntil === undefined;
       lane.heldUntil ??= 0;
     } else if (lane.heldUntil === undefined) {
-      entry.blocks = true;
       this.#hold(lane, entry, error);
     }
     this.pump();
@@ -265,9 +307,12 @@ export class Outbox {
     if (!record.own) this.#context.publish({ type: "delayed", id: send.id, conversation: conversationOf(send.to), until: Date.now() + Math.round(wait), error, ...stalled });
   }
 
-  #settle(entry: Entry, result: Pick<OutboxRecord, "sent" | "error">): void {
+  /** Returns the changes that store the result. With a cipher, their write has not begun. */
+  #settle(entry: Entry, result: Pick<OutboxRecord, "sent" | "error">): Changes {
     entry.state = "answered";
     Object.assign(entry.record, result);
+    this.#noteRefusal(entry);
+    this.#lane(entry).accepted = Boolean(result.sent);
     if (entry.blocks) queueMicrotask(this.#reconnect); // this client has refused a message that the server waits for
     const { key, record, send } = entry;
     const changes = { [key]: record.own || !this.#isForHandler(record) ? undefined : JSON.stringify(record) };
@@ -279,7 +324,8 @@ export class Outbox {
     const { cipher } = this.#context;
     if (!cipher) {
       void this.#context.write(changes, true).then((written) => written && leave());
-      return this.#report(entry);
+      this.#report(entry);
+      return changes;
     }
     // The report leads to the record's deletion, so it waits for the cipher's turn to write.
     const stored = (): void => {
@@ -290,6 +336,7 @@ export class Outbox {
     };
     const forVault = record.sent && !record.own && { message: plaintextOf(send), sent: record.sent };
     cipher.run({ op: "settle", id: send.id, accepted: Boolean(record.sent), ...forVault }, { changes: () => changes }).then(stored, () => undefined);
+    return changes;
   }
 
   /** Reports whether a result must be kept until a handler has taken it. A bot takes only messages. */

@@ -16,6 +16,8 @@ export type Body = NonNullable<MessageInitShape<typeof ClientFrameSchema>["body"
 /** What the outbox, the inbox and the others need of a connection that has had its welcome. */
 export interface Session {
   readonly limits: Limits | undefined;
+  /** Whether the server takes a send's `keepOrder`. */
+  readonly keepsOrder: boolean;
   /** Returns the frame's ref. */
   send(body: Body, onRefused?: (error: Problem) => void): number;
 }
@@ -29,6 +31,7 @@ export interface SocketListener {
 /** One WebSocket connection: its framing and its heartbeat. */
 export class Socket implements Session {
   limits: Limits | undefined;
+  keepsOrder = false;
   readonly #ws: WebSocket;
   readonly #refusals = new Map<number, (error: Problem) => void>();
   readonly #heartbeat = new Timer();
@@ -113,6 +116,7 @@ export class Socket implements Session {
       const { body } = frame;
       if (body.case === "welcome") {
         this.limits = body.value.limits;
+        this.keepsOrder = body.value.keepsOrder;
         this.#beat(millisOf(body.value.heartbeat) || 30_000);
       }
       if (this.limits) this.#deadline.clear();

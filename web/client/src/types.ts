@@ -115,6 +115,11 @@ export interface SendOptions {
   mentions?: string[];
   /** Up to 32 files that should live as long as the message. An attachment's own file is added by itself. */
   media?: string[];
+  /**
+   * The id of the conversation's last message in `client.outbox`. If that one fails with `no_readable_device`, `device_not_approved` or
+   * `safety_number_changed` before this one is queued, this one fails too. An app that sends such messages again sets it to keep their order.
+   */
+  after?: string;
 }
 
 /** A message in the outbox. */

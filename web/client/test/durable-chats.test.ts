@@ -61,6 +61,31 @@ test("an encrypted message that waits for a logged-out user outlasts a restart",
   await until("the message", () => bob.last("ann")?.text === "when you are back");
 });
 
+test("messages that are written while their recipient logs in keep their order", async (t) => {
+  const { chats, key } = await meetAndLogOut(t, "ida", "jon");
+
+  // The second lookup confirms "no devices". Its answer arrives only when Jon has keys.
+  const { fetch } = globalThis;
+  let lookups = 0;
+  let resume: (() => void) | undefined;
+  t.mock.method(globalThis, "fetch", async (url: string, request: RequestInit) => {
+    const response = await fetch(url, request);
+    const isAboutJon = url.endsWith("/v1/identities") && (request.body as string).includes("jon");
+    if (isAboutJon && ++lookups === 2) await new Promise<void>((resolve) => (resume = resolve));
+    return response;
+  });
+  const texts = ["4", "5", "6"];
+  for (const text of texts) await chats.timeline("jon").send(text);
+  await until("the lookup", () => resume);
+  const jon = await run(t, "jon", { encrypt: true });
+  await jon.client.recovery.recover(key);
+  resume?.();
+
+  const shown = () => jon.chats.timeline("ida").getSnapshot().messages.flatMap(({ text }) => (texts.includes(text) ? text : []));
+  await until("the messages", () => shown().length === 3);
+  assert.deepEqual(shown(), texts);
+});
+
 test("with the chats in memory, that message fails openly", async (t) => {
   const { chats, last } = await meetAndLogOut(t, "cat", "dan", { database: false });
   await chats.timeline("dan").send("when you are back");

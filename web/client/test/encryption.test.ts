@@ -1,7 +1,9 @@
 // End-to-end encryption against a real node.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { connect, createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
@@ -183,6 +185,59 @@ test("a sender learns that a replaced device cannot read, and sends again; nobod
   }
   await ben.logout();
   await assert.rejects(anna.send(ben.user, "anyone there?"), refused("no_readable_device"));
+});
+
+test("a message fails along with the one that it names, although the recipient is back", async (t) => {
+  const [anna, gone] = [await signUp(t), await signUp(t)];
+  await gone.logout();
+  const { id } = await anna.queue(gone.user, "first");
+  await anna.next("failed");
+  const ben = await link(t, gone.user);
+  if (!(await ben.encryption.status()).approved) await ben.encryption.reset();
+
+  await assert.rejects(anna.send(ben.user, "second", { after: id }), refused("no_readable_device"));
+  await Promise.all([anna.send(ben.user, "first", { id }), anna.send(ben.user, "second", { after: id })]);
+  assert.deepEqual(await shown(ben, 2), ["encrypted first", "encrypted second"]);
+});
+
+/** A way to the node that can withhold a connection's answers. It stops after the chunk that has `gate.after`. */
+async function gatedNode(t: TestContext) {
+  const gate = { url: "", after: "nothing yet", resume: (): void => undefined };
+  const { port, hostname } = new URL(node.url);
+  const server = createServer((client) => {
+    const upstream = connect(Number(port), hostname);
+    for (const socket of [client, upstream]) socket.on("error", () => undefined).on("close", () => [client, upstream].forEach((end) => end.destroy()));
+    t.after(() => client.destroy());
+    client.pipe(upstream);
+    upstream.on("data", (chunk: Buffer) => {
+      client.write(chunk);
+      if (!chunk.includes(gate.after)) return;
+      upstream.pause();
+      gate.resume = () => void upstream.resume();
+    });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  gate.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return gate;
+}
+
+test("30 messages take two round trips, and keep their order when the recipient's devices change", async (t) => {
+  const gate = await gatedNode(t);
+  const [anna, ben] = [await signUp(t, { url: gate.url }), await signUp(t)];
+  const texts = Array.from({ length: 60 }, (_, i) => String(i));
+  const expected = texts.map((text) => `encrypted ${text}`);
+  const queue = (part: string[], id: string): Promise<unknown> => Promise.all(part.map((text, i) => anna.queue(ben.user, text, i === 0 ? { id } : {})));
+
+  await queue(texts.slice(0, 30), (gate.after = newId()));
+  assert.deepEqual(await shown(ben, 30), expected.slice(0, 30), "only the first message has had its answer");
+
+  // Up to 32 messages are in flight, so some of these meet the new device, and others wait behind them.
+  const laptop = await secondDevice(t, ben);
+  await queue(texts.slice(30), newId());
+  gate.resume();
+  assert.deepEqual(await shown(ben, 60), expected);
+  assert.deepEqual(await shown(laptop, 30), expected.slice(30));
 });
 
 test("members and contacts that no approved device added are reported, and a group keeps its order when it changes", async (t) => {

@@ -33,8 +33,9 @@ abstract class RookeryCalls {
   /// * [mentions]: The users to notify even if they have muted the group.
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
-  Future<Sent> send(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
+  /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+  Future<Sent> send(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
 
   /// Calls [send] with a text.
   /// * [to]: A user's or a group's id.
@@ -44,8 +45,9 @@ abstract class RookeryCalls {
   /// * [mentions]: The users to notify even if they have muted the group.
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
-  Future<Sent> sendText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
+  /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+  Future<Sent> sendText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('send', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => Sent.fromJson(json), timeout: timeout, cancellation: cancellation);
 
   /// Stores a message and returns its id. Its result arrives as a Settled event.
   /// * [to]: A user's or a group's id.
@@ -55,8 +57,9 @@ abstract class RookeryCalls {
   /// * [mentions]: The users to notify even if they have muted the group.
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
-  Future<String> queue(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
+  /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+  Future<String> queue(String to, Content content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
 
   /// Calls [queue] with a text.
   /// * [to]: A user's or a group's id.
@@ -66,8 +69,9 @@ abstract class RookeryCalls {
   /// * [mentions]: The users to notify even if they have muted the group.
   /// * [media]: The ids of further files that must live as long as the message.
   /// * [payloads]: A payload for each device, for raw content without one.
-  Future<String> queueText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], Duration? timeout, Cancellation? cancellation}) =>
-      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
+  /// * [after]: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
+  Future<String> queueText(String to, String content, {String? replyTo, String? id, Duration? ttl, Push? push, List<String> mentions = const [], List<String> media = const [], List<DevicePayload> payloads = const [], String? after, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('queue', {'to': to, 'content': content, 'replyTo': replyTo, 'id': id, if (ttl case final ttl?) 'ttl': ttl.inMilliseconds, 'push': push, 'mentions': mentions, 'media': media, 'payloads': payloads, 'after': after}, (json) => asString(json), timeout: timeout, cancellation: cancellation);
 
   /// Returns the messages that have no result yet.
   Future<List<Unsent>> unsent({Duration? timeout, Cancellation? cancellation}) =>

@@ -105,6 +105,7 @@ class Calls(ABC):
         mentions: Sequence[str] = (),
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
+        after: str | None = None,
         timeout: v.Timeout = None,
     ) -> m.Sent:
         """Stores a message, and waits until the server has it on disk. If the wait is cancelled, the message is still sent, and its result arrives as a Settled event.
@@ -117,6 +118,7 @@ class Calls(ABC):
             mentions: The users to notify even if they have muted the group.
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
+            after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
         """
         answer = self._call("send", {
             "to": to,
@@ -128,6 +130,7 @@ class Calls(ABC):
             "mentions": mentions or None,
             "media": media or None,
             "payloads": payloads or None,
+            "after": after,
         }, timeout)
         return c.decode_sent(answer["result"])
 
@@ -143,6 +146,7 @@ class Calls(ABC):
         mentions: Sequence[str] = (),
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
+        after: str | None = None,
         timeout: v.Timeout = None,
     ) -> str:
         """Stores a message and returns its id. Its result arrives as a Settled event.
@@ -155,6 +159,7 @@ class Calls(ABC):
             mentions: The users to notify even if they have muted the group.
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
+            after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
         """
         answer: dict[str, str] = self._call("queue", {
             "to": to,
@@ -166,6 +171,7 @@ class Calls(ABC):
             "mentions": mentions or None,
             "media": media or None,
             "payloads": payloads or None,
+            "after": after,
         }, timeout)
         return answer["result"]
 
@@ -1157,6 +1163,7 @@ class AsyncCalls(ABC):
         mentions: Sequence[str] = (),
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
+        after: str | None = None,
         timeout: v.Timeout = None,
     ) -> m.Sent:
         """Stores a message, and waits until the server has it on disk. If the wait is cancelled, the message is still sent, and its result arrives as a Settled event.
@@ -1169,6 +1176,7 @@ class AsyncCalls(ABC):
             mentions: The users to notify even if they have muted the group.
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
+            after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
         """
         answer = await self._call("send", {
             "to": to,
@@ -1180,6 +1188,7 @@ class AsyncCalls(ABC):
             "mentions": mentions or None,
             "media": media or None,
             "payloads": payloads or None,
+            "after": after,
         }, timeout)
         return c.decode_sent(answer["result"])
 
@@ -1195,6 +1204,7 @@ class AsyncCalls(ABC):
         mentions: Sequence[str] = (),
         media: Sequence[str] = (),
         payloads: Sequence[m.DevicePayload] = (),
+        after: str | None = None,
         timeout: v.Timeout = None,
     ) -> str:
         """Stores a message and returns its id. Its result arrives as a Settled event.
@@ -1207,6 +1217,7 @@ class AsyncCalls(ABC):
             mentions: The users to notify even if they have muted the group.
             media: The ids of further files that must live as long as the message.
             payloads: A payload for each device, for raw content without one.
+            after: The id of the previous queued message. If that has failed for want of a device or key, and its Settled event is not taken yet, this message fails too.
         """
         answer: dict[str, str] = await self._call("queue", {
             "to": to,
@@ -1218,6 +1229,7 @@ class AsyncCalls(ABC):
             "mentions": mentions or None,
             "media": media or None,
             "payloads": payloads or None,
+            "after": after,
         }, timeout)
         return answer["result"]
 

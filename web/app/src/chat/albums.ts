@@ -1,7 +1,7 @@
 // Gives photos that were sent together one bubble, also once they are deleted. Each photo stays a message of its own.
 import type { Tick } from "@rookery/client/chats";
 import type { VNode } from "preact";
-import { isSuspect, textOf, type Message } from "../../../client/src/internal";
+import { isSuspect, textOf, timeOfId, type Message } from "../../../client/src/internal";
 
 /** The app makes the ids of an album at once, so this only allows for a busy device and a coarse clock. */
 const longestGapMs = 250;
@@ -24,7 +24,7 @@ export type Row = VNode | BubbleRow;
 
 /** When the sender chose Send, which a UUID of version 7 begins with. The server's time is later by the upload. */
 function sendTime({ id, time }: Message): number {
-  return /^[\da-f]{8}-[\da-f]{4}-7/.test(id) ? parseInt(id.slice(0, 8) + id.slice(9, 13), 16) : time;
+  return timeOfId(id) ?? time;
 }
 
 export function wereSentTogether(a: Message, b: Message): boolean {

@@ -31,7 +31,7 @@ export class FakeClient {
   readonly user = "me";
   device = 1;
   state: sdk.ConnectionState = { status: "online", synced: false, history: true };
-  outbox: sdk.Outgoing[] = [];
+  outbox: (sdk.Outgoing & { after?: string })[] = [];
 
   /** What the server has. `entries` are both its newest page and its groups' log. */
   server = {
@@ -84,9 +84,9 @@ export class FakeClient {
     this.server.read = order;
   }
 
-  async queue(conversation: string, content: sdk.Content, { id = "", replyTo }: sdk.SendOptions) {
+  async queue(conversation: string, content: sdk.Content, { id = "", replyTo, after }: sdk.SendOptions) {
     const message = { conversation, content, id, replyTo, queuedAt: Date.now() };
-    this.outbox.push(message);
+    this.outbox.push(after ? { ...message, after } : message);
     this.#emit({ type: "queued", message });
     return message;
   }

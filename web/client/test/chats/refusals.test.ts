@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { openChats } from "../../src/chats/index.js";
 import { problem } from "../../src/errors.js";
+import { newId } from "../../src/ids.js";
 import type { RookeryError } from "../../src/index.js";
 import { FakeClient, settled } from "./fake-client.js";
 
@@ -16,7 +17,7 @@ const edit = {
 
 async function open(t: TestContext) {
   const bob = { number: "1", back: false };
-  const encryption = { safety: async () => bob, hasReader: async () => bob.back };
+  const encryption = { enabled: true, safety: async () => bob, hasReader: async () => bob.back };
   const client = Object.assign(new FakeClient(), { encryption });
   t.after(() => client.close());
   const errors: RookeryError[] = [];
@@ -45,6 +46,43 @@ test("onError gets a change that has waited through a reset, once", async (t) =>
   assert.deepEqual(
     errors.map(({ reason }) => reason),
     ["reset_while_waiting"],
+  );
+});
+
+test("what is written in one millisecond leaves in order after each refusal, and only once all are held", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"], now: 1e9 });
+  const { client, bob, timeline } = await open(t);
+  const error = problem("failed_precondition", "logged out", { reason: "no_readable_device" });
+  const ids: string[] = [];
+  for (let i = 0; i < 8; i++) ids.push(await timeline.send(String(i)));
+  const inOrder = ids.map((id, i) => [id, ids[i - 1]]);
+  const outbox = () => client.outbox.map(({ id, after }) => [id, after]);
+  assert.deepEqual(outbox(), inOrder);
+
+  bob.back = true;
+  for (const message of [...client.outbox]) {
+    await client.deliver({ type: "failed", message, error });
+    await client.setState({});
+    if (message.id !== ids.at(-1)) assert.deepEqual(outbox(), inOrder.slice(ids.indexOf(message.id) + 1));
+  }
+  assert.deepEqual(outbox(), inOrder);
+});
+
+test("a change that is refused again stays ahead of a later one", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"], now: 1e9 });
+  const { client, bob } = await open(t);
+  const error = problem("failed_precondition", "logged out", { reason: "no_readable_device" });
+  const first = newId();
+  t.mock.timers.tick(1000);
+  const second = newId();
+  await client.deliver({ type: "failed", message: { ...edit, id: second, queuedAt: Date.now() }, error });
+  await client.deliver({ type: "failed", message: { ...edit, id: first, queuedAt: Date.now() + 1000 }, error });
+
+  bob.back = true;
+  await client.setState({});
+  assert.deepEqual(
+    client.outbox.map(({ id }) => id),
+    [first, second],
   );
 });
 

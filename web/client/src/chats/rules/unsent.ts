@@ -1,6 +1,6 @@
 // The rows of what the server does not have. What is sent to a user who has no device that could read it is held
 // until that user is back. Changes have no row, so their chat keeps them.
-import { isGroup } from "../../ids.js";
+import { isGroup, timeOfId } from "../../ids.js";
 import type { Outgoing } from "../../types.js";
 import { isAmendment, isUnknownControl } from "./kinds.js";
 import { localPosition, waitingPosition, waitingStart } from "./positions.js";
@@ -41,8 +41,13 @@ export function waitingMessage(records: Records, outgoing: Outgoing): Message | 
 /** Stores a message behind all that wait, even if the device's clock has been set back. */
 export async function recordHeld(records: Records, message: Message): Promise<void> {
   (await records.chat(message.chat)).hidden = false;
-  const later = (await records.since(message.chat, message.position)).at(-1);
-  await records.put({ ...message, state: "held", position: later ? `${later.position}+` : message.position });
+  await records.put({ ...message, state: "held", position: await lastPosition(records, message) });
+}
+
+/** The position decides in which order held messages are sent, and two messages may be written in one millisecond. */
+async function lastPosition(records: Records, { chat, position }: Message): Promise<string> {
+  const later = (await records.since(chat, position)).at(-1);
+  return later ? `${later.position}+` : position;
 }
 
 /** Stores a message that has entered the outbox, unless the server's answer was faster. A held one keeps its place. */
@@ -51,7 +56,8 @@ export async function recordQueued(records: Records, outgoing: Outgoing): Promis
   const stored = await records.get(outgoing.conversation, outgoing.id);
   if (!message || (stored && stored.state !== "held")) return;
   (await records.chat(message.chat)).hidden = false;
-  const { position, unreadableFor, revision } = stored ?? message;
+  const { unreadableFor, revision } = stored ?? message;
+  const position = stored?.position ?? (await lastPosition(records, message));
   await records.put({ ...message, position, unreadableFor, revision });
 }
 
@@ -108,7 +114,9 @@ export async function holdChange(records: Records, change: Outgoing): Promise<vo
   // Nobody has the message, so it need not leave only to be deleted.
   if (change.content.type === "delete" && target?.state === "held") return records.remove(target);
   const others = (chat.heldChanges ?? []).filter(({ id }) => id !== change.id);
-  chat.heldChanges = [...others, change].sort((a, b) => a.queuedAt - b.queuedAt);
+  // A change that is refused again keeps its place, although it has been queued anew.
+  const queuedAt = Math.min(change.queuedAt, timeOfId(change.id) ?? Infinity);
+  chat.heldChanges = [...others, { ...change, queuedAt }].sort((a, b) => a.queuedAt - b.queuedAt);
 }
 
 /** Fails a held message, unless the user has deleted it meanwhile. */

@@ -12,7 +12,7 @@ import { coalesce, isFinal, Listeners, patiently } from "../tasks.js";
 import { checkCopy } from "./copies.js";
 import { reportFailedChange } from "./failures.js";
 import { askServer, checkPlaintext, mustAskServer } from "./plaintext.js";
-import type { Queue } from "./queue.js";
+import type { Queue, Unsent } from "./queue.js";
 import { renew, upload, type FitVideo } from "./uploads.js";
 
 /** How often the client is asked about a user who is logged out. No event reports a login. */
@@ -104,7 +104,8 @@ export class Held {
     if (heldChanges.length + (await this.messages(user)).length === 0) {
       return model.update(user, (chat) => (chat.absence = undefined));
     }
-    if (!model.online) return;
+    // What is still in the outbox may be refused too, and must then be held before anything is released.
+    if (!model.online || this.#queue.last(user)) return;
 
     const { encryption } = model.client;
     const isBack = absence.number !== undefined && (await encryption.hasReader(user));
@@ -126,15 +127,17 @@ export class Held {
     if (absence) return;
     for (const change of heldChanges.filter((change) => waitingPosition(change) < before)) {
       if (!(await this.#learnEncryption(id))) return;
-      await this.#queue.add(change, await model.message(id, change.replyTo ?? "")).catch((error: unknown) => {
+      try {
+        if (!(await this.#queueUnlessAbsent(change, await model.message(id, change.replyTo ?? "")))) return;
+      } catch (error) {
         if (!isFinal(error)) throw error;
         reportFailedChange(model, change, problemOf(error, "failed_precondition"));
-      });
+      }
       await model.update(id, (chat) => (chat.heldChanges &&= chat.heldChanges.filter(({ id }) => id !== change.id)));
     }
   }
 
-  /** Queues a held message, or marks it as failed. It returns false if the message must wait for the connection. */
+  /** Queues a held message, or marks it as failed. It returns false if the message must wait. */
   async #releaseMessage(conversation: string, id: string): Promise<boolean> {
     const model = this.#model;
     const message = await model.message(conversation, id);
@@ -149,11 +152,19 @@ export class Held {
       await checkPlaintext(model, conversation, body); // before a file is uploaded
       const content = isFile(body) ? await this.#withFileOnServer(message, body) : body;
       const stillHeld = (await model.message(conversation, id))?.state === "held";
-      if (stillHeld) await this.#queue.add({ conversation, id, content, replyTo, mentions });
+      if (stillHeld) return await this.#queueUnlessAbsent({ conversation, id, content, replyTo, mentions });
     } catch (error) {
       if (mustWait()) return false;
       await model.write((writer) => failHeld(writer, message, error));
     }
+    return true;
+  }
+
+  /** Returns false if an earlier message has been refused meanwhile, as during an upload. */
+  async #queueUnlessAbsent(unsent: Unsent, target?: Message): Promise<boolean> {
+    const after = this.#queue.last(unsent.conversation);
+    if ((await this.#model.storedChat(unsent.conversation)).absence) return false;
+    await this.#queue.add({ ...unsent, after }, target);
     return true;
   }
 

@@ -13,7 +13,7 @@ import { recordQueued } from "../rules/unsent.js";
 import { isFinal } from "../tasks.js";
 import { checkPlaintext } from "./plaintext.js";
 
-export type Unsent = Omit<Outgoing, "queuedAt">;
+export type Unsent = Omit<Outgoing, "queuedAt"> & { after?: string };
 
 /** Only the user's own words in a group notify anyone. */
 export function mentionsIn(chat: string, content: Content): string[] {
@@ -32,6 +32,14 @@ export class Queue {
     this.#model = model;
   }
 
+  /**
+   * The id of the chat's last message in the outbox, for `after`. Read it before the chat's absence: the stored chat
+   * then shows the refusal of any message that has left the outbox, and `after` covers those that have not.
+   */
+  last(chat: string): string | undefined {
+    return this.#model.client.outbox.filter(({ conversation }) => conversation === chat).at(-1)?.id;
+  }
+
   /** `target` is the message that an amendment changes. */
   async add(unsent: Unsent, target?: Message): Promise<void> {
     await checkPlaintext(this.#model, unsent.conversation, unsent.content);
@@ -39,11 +47,11 @@ export class Queue {
   }
 
   /** It awaits nothing before the client has the message, so that a repeated timer stays ahead of it. */
-  async #enqueue({ conversation, id, content, replyTo, mentions }: Unsent, target?: Message): Promise<void> {
+  async #enqueue({ conversation, id, content, replyTo, mentions, after }: Unsent, target?: Message): Promise<void> {
     const model = this.#model;
     const chat = model.chats.get(conversation);
     if (content.type === "timer") this.#replacedTimers.set(conversation, chat?.timers.at(-1)?.position);
-    if (!changesOthers(content)) this.#repeatTimer(conversation);
+    if (!changesOthers(content)) this.#repeatTimer(conversation, after);
 
     // A timer or a deletion must arrive however late.
     const lasts = content.type === "timer" || content.type === "delete";
@@ -51,6 +59,7 @@ export class Queue {
     const outgoing = await model.client.queue(conversation, content, {
       id,
       replyTo,
+      after,
       mentions: mentions ?? mentionsIn(conversation, content),
       ttlSeconds: lasts || seconds === 0 ? undefined : seconds,
       push: changesOthers(content) ? "NONE" : undefined,
@@ -78,12 +87,12 @@ export class Queue {
   }
 
   /** Sets the timer again for someone who lacks it. */
-  #repeatTimer(conversation: string): void {
+  #repeatTimer(conversation: string, after?: string): void {
     const chat = this.#model.chats.get(conversation);
     if (!chat || lacksKeys(chat, this.#model)) return;
     const seconds = untoldTimer(chat);
     if (seconds === 0 || this.#timerMayChange(conversation)) return;
-    this.#model.attempt(this.#enqueue({ conversation, id: newId(), content: { type: "timer", seconds } }));
+    this.#model.attempt(this.#enqueue({ conversation, id: newId(), content: { type: "timer", seconds }, after }));
   }
 
   /** A repeated timer must not undo a change that is on its way, in either direction. */

@@ -43,10 +43,11 @@ export class Sender {
   send(unsent: Unsent): Promise<void> {
     const { conversation, content, replyTo } = unsent;
     return this.#inOrder(async () => {
+      const after = this.queue.last(conversation);
       const behindOthers = (await this.held.messages(conversation)).length > 0;
       const chat = await this.#model.storedChat(conversation);
       const mustWait = behindOthers || isWaiting(chat) || mustAskServer(this.#model, chat);
-      if (!mustWait) return this.queue.add(unsent);
+      if (!mustWait) return this.queue.add({ ...unsent, after });
       newRecord(conversation, content, { replyTo }, false); // refuses what the outbox would
       await this.#hold(conversation, [unsent]);
     });
@@ -109,9 +110,10 @@ export class Sender {
   /** A change waits for its recipient. An edit has a text, so it also waits to learn whether the chat is encrypted. */
   async amend(target: Message, content: Amendment): Promise<void> {
     const change = { conversation: target.chat, id: newId(), content, replyTo: target.id };
+    const after = this.queue.last(target.chat);
     const chat = await this.#model.storedChat(target.chat);
     const mustWait = isWaiting(chat) || (content.type === "edit" && mustAskServer(this.#model, chat));
-    if (!mustWait) return this.queue.add(change, target);
+    if (!mustWait) return this.queue.add({ ...change, after }, target);
     await checkPlaintext(this.#model, target.chat, content);
     await this.#model.write((writer) => holdChange(writer, { ...change, queuedAt: Date.now() }));
     this.held.release(target.chat);
