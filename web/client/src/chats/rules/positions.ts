@@ -11,15 +11,16 @@ export const waitingStart = "w";
 
 const hex = (value: number | bigint, digits: number) => value.toString(16).padStart(digits, "0");
 
-export function positionAt(clock: string, rank: number, from: string): string {
-  return clock + hex(rank, 12) + from;
+/** The 12 digits hold one bit and the low bits of the order, which a restore can raise beyond them. */
+export function positionAt(clock: string, order: number, from: string, sortsSecond = false): string {
+  return clock + hex((sortsSecond ? 2 ** 47 : 0) + (order % 2 ** 47), 12) + from;
 }
 
 /** Each direction of a direct chat has its own orders, so there the user id decides before the order does. */
 export function positionOf({ conversation, clock, order, from }: Accepted, me: string): string {
   const recipient = from.user === me ? conversation : me;
   const sortsSecond = !isGroup(conversation) && order > 0 && from.user > recipient;
-  return positionAt(clock, sortsSecond ? 2 ** 47 + order : order, from.user);
+  return positionAt(clock, order, from.user, sortsSecond);
 }
 
 /** The position of what the server has not stamped. It sorts as the server's clock at that time would. */
