@@ -11,13 +11,8 @@ import (
 // login links a new device.
 func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
 	var t tokenAnswer
-	in := map[string]any{"deviceName": cfg.DeviceName}
-	if cfg.Backlog || cfg.ReplaceOldest {
-		in["backlog"], in["replaceOldest"] = cfg.Backlog, cfg.ReplaceOldest
-	}
-	if cfg.Backlog && cfg.Encrypt {
-		in["encryptedBacklog"] = true
-	}
+	// A node of release 0.8 gives what waits only on request. Later nodes ignore both backlog fields.
+	in := map[string]any{"deviceName": cfg.DeviceName, "replaceOldest": cfg.ReplaceOldest, "backlog": true, "encryptedBacklog": cfg.Encrypt}
 	if err := r.postAsUser(ctx, cfg, "/v1/devices", in, &t); err != nil {
 		return core.Token{}, fmt.Errorf("log in: %w", err)
 	}

@@ -127,8 +127,8 @@ func TestRedeployedBot(t *testing.T) {
 		return strings.Contains(got, "direct again") && strings.Contains(got, "group again")
 	})
 
-	const overlap, noBacklog = "another copy of the bot", "without the option backlog"
-	if bot.logged(overlap) || bot.logged(noBacklog) {
+	const overlap = "another copy of the bot"
+	if bot.logged(overlap) {
 		t.Errorf("the only copy logs: %s", &bot.log)
 	}
 	bot.stop()
@@ -137,5 +137,5 @@ func TestRedeployedBot(t *testing.T) {
 		cfg.ReplaceOldest = true
 		return client.Open(ctx, cfg)
 	})
-	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(noBacklog) && second.logged(overlap) })
+	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(overlap) })
 }

@@ -150,7 +150,7 @@ func (s *simulation) queueOffline() bool {
 	}
 	s.tell("%s writes without a network", d)
 	d.disconnect()
-	d.open(false)
+	d.open()
 	for range 1 + s.rng.IntN(3) {
 		u, g := s.someConversation(d)
 		s.queue(d, u, g)
@@ -212,7 +212,7 @@ func (s *simulation) restart() bool {
 	if d != nil {
 		s.tell("%s restarts", d)
 		d.close()
-		d.open(false)
+		d.open()
 	}
 	return d != nil
 }

@@ -98,13 +98,13 @@ func (s *simulation) newDevice(u *simUser) *simDevice {
 }
 
 // open starts the program, unless it runs.
-func (d *simDevice) open(backlog bool) {
+func (d *simDevice) open() {
 	if d.Client != nil {
 		return
 	}
 	cfg := d.user.cfg
 	cfg.Store, cfg.HTTPClient = watchedStore{d.store, d}, &http.Client{Transport: d.tap}
-	cfg.Encrypt, cfg.Backlog = d.user != d.s.bot, backlog
+	cfg.Encrypt = d.user != d.s.bot
 	cfg.AckDelay, cfg.Backoff, cfg.MaxBackoff = 2*time.Millisecond, 20*time.Millisecond, 500*time.Millisecond
 	d.stop = func() {} // a fault of another device can end the run before this one receives
 	d.s.must("open", func(ctx context.Context) (err error) {
@@ -158,7 +158,7 @@ func (d *simDevice) connect() {
 	d.s.tell("%s comes online", d)
 	d.offline = false
 	d.tap.cut(false)
-	d.open(false)
+	d.open()
 	d.Wake()
 }
 

@@ -20,17 +20,17 @@ func (s *simulation) linkDevice() bool {
 	if len(s.devicesOf(u)) >= mostDevices || len(linked) >= 2*mostDevices {
 		return false
 	}
-	d := s.link(u, s.oneIn(2))
+	d := s.link(u)
 	if s.focus = u; s.oneIn(2) {
 		s.letIn(d)
 	}
 	return true
 }
 
-func (s *simulation) link(u *simUser, backlog bool) *simDevice {
+func (s *simulation) link(u *simUser) *simDevice {
 	d := s.newDevice(u)
-	s.tell("%s links a device, backlog %v", u.name, backlog)
-	d.open(backlog)
+	s.tell("%s links a device", u.name)
+	d.open()
 	if u != s.bot {
 		d.encryption()
 		s.tell("it is %s, approved %v", d, d.approved)
@@ -125,7 +125,7 @@ func (s *simulation) approve(by, d *simDevice) {
 
 func (s *simulation) approveAll(u *simUser) {
 	if len(s.devicesOf(u)) == 0 {
-		s.link(u, s.oneIn(2))
+		s.link(u)
 	}
 	for _, d := range s.devicesOf(u) {
 		if !d.gone { // by the reset of another
@@ -265,7 +265,7 @@ func (s *simulation) copyStore(d *simDevice) {
 		d.backup.records, err = d.store.Load(ctx)
 		return err
 	})
-	d.open(false)
+	d.open()
 }
 
 func (s *simulation) restore() bool {

@@ -84,7 +84,7 @@ func TestPeopleKeepTheOrderForSomeoneWhoLogsIn(t *testing.T) {
 	list, queue := s.writeMany(anna, dan, 3)
 	queue()
 	<-arrived
-	s.recover(s.link(dan, true))
+	s.recover(s.link(dan))
 	resume()
 
 	s.awaitResults(anna)
@@ -100,7 +100,7 @@ func TestPeopleKeepTheOrderBehindARefusalThatIsNotTaken(t *testing.T) {
 	anna.stop()
 	first := s.queue(anna, dan, nil)
 	s.awaitResults(anna)
-	s.recover(s.link(dan, true))
+	s.recover(s.link(dan))
 
 	m, draft := s.write(anna, dan, nil)
 	draft.After = first.id
@@ -138,7 +138,7 @@ func TestPeopleSendThirtyMessagesInFourRoundTrips(t *testing.T) {
 		})
 		resume()
 		s.awaitResults(anna)
-		s.link(dan, false)
+		s.link(dan)
 		s.say(anna, dan, nil)
 	}
 	s.judge()
@@ -150,7 +150,7 @@ func TestPeopleKeepTheOrderWhenDevicesChangeInABurst(t *testing.T) {
 	s := newSimulation(t, 0)
 	anna, phone := s.devices[0], s.devices[3]
 	dan := phone.user
-	s.letIn(s.link(anna.user, false))
+	s.letIn(s.link(anna.user))
 	s.makeKey(phone)
 	burst := func(change func()) []*simMessage {
 		list, queue := s.writeMany(anna, dan, 50)
@@ -165,7 +165,7 @@ func TestPeopleKeepTheOrderWhenDevicesChangeInABurst(t *testing.T) {
 
 	var laptop *simDevice
 	list := burst(func() {
-		laptop = s.link(dan, false)
+		laptop = s.link(dan)
 		s.recover(laptop)
 	})
 	s.judge()
@@ -182,7 +182,7 @@ func TestPeopleKeepTheOrderWhenDevicesChangeInABurst(t *testing.T) {
 		phone.rest()
 		s.unlink(phone, phone)
 	})
-	s.recover(s.link(dan, true))
+	s.recover(s.link(dan))
 	s.sendRefusedAgain(list[1:])
 	s.judge()
 }

@@ -92,7 +92,7 @@ func TestPeopleHearOfAnEditThatOutlivedBothDevices(t *testing.T) {
 	logOut(anna)
 
 	for _, u := range []*simUser{ben.user, anna.user} {
-		d := s.link(u, true)
+		d := s.link(u)
 		s.recover(d)
 		d.rest()
 	}
@@ -105,7 +105,7 @@ func TestPeopleHearOfAnEditThatOutlivedBothDevices(t *testing.T) {
 func TestPeopleNeverAckAReceiptThatTheirReadReplaced(t *testing.T) {
 	t.Parallel()
 	s := newSimulation(t, 0)
-	anna, phone, laptop := s.devices[0], s.devicesOf(s.bot)[0], s.link(s.bot, false)
+	anna, phone, laptop := s.devices[0], s.devicesOf(s.bot)[0], s.link(s.bot)
 	for _, d := range []*simDevice{phone, laptop} {
 		d.rest()
 		d.stop()
@@ -147,7 +147,7 @@ func TestPeopleSendAgainAfterAResetThatTheyMissed(t *testing.T) {
 	phone.rest()
 	phone.discard()
 	m := s.say(anna, dan, nil)
-	laptop := s.link(dan, true)
+	laptop := s.link(dan)
 	s.recover(laptop)
 	s.judge()
 	s.locked(func() {
@@ -175,7 +175,7 @@ func TestPeopleRepairAMessageWhoseReportARestoreTook(t *testing.T) {
 	s.copyStore(anna)
 
 	s.locked(func() { anna.showsNothing = true })
-	laptop := s.link(dan, true)
+	laptop := s.link(dan)
 	s.await(func() []string {
 		return unless(anna.reports[readerOf{m.id, dan.name}] != 0, "%s has stored no report on %s", anna, m)
 	})
@@ -204,7 +204,7 @@ func TestPeopleReadARepairWhoseSenderWasRestored(t *testing.T) {
 	s.copyStore(anna)
 	anna.close()
 
-	laptop := s.link(ben, true)
+	laptop := s.link(ben)
 	s.recover(laptop)
 	s.await(func() []string {
 		return unless(m.copyOn(laptop).placeholder != 0, "%s shows no placeholder for %s", laptop, m)

@@ -207,7 +207,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	}
 	s.bot = &simUser{name: "bot", cfg: s.node.person("bot")}
 	for _, u := range append(slices.Clone(s.users), s.bot) {
-		s.link(u, false)
+		s.link(u)
 	}
 	s.found("club", s.users[0], s.users[1], s.users[2])
 	s.add(s.devicesOf(s.users[1])[0], s.found("shop", s.users[1], s.users[3]), s.bot)

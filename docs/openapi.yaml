@@ -359,8 +359,8 @@ paths:
                 user: { $ref: "#/components/schemas/UserId" }
                 password: { $ref: "#/components/schemas/Password" }
                 deviceName: { type: string, maxLength: 64, format: max-64-bytes, description: For the list of devices. }
-                backlog: { type: boolean, description: The device also gets the waiting messages that no device has acked. }
-                encryptedBacklog: { type: boolean, description: "With `backlog`, also those that have per-device `payloads`. The device gets their `payload`." }
+                backlog: { type: boolean, description: Is ignored. }
+                encryptedBacklog: { type: boolean, description: Is ignored. }
                 replaceOldest: { type: boolean, description: "At the limit of devices, unlinks the one that was seen least recently." }
               dependentRequired:
                 password: [user]
@@ -2844,8 +2844,8 @@ paths:
               additionalProperties: false
               properties:
                 deviceName: { type: string, maxLength: 64, format: max-64-bytes }
-                backlog: { type: boolean }
-                encryptedBacklog: { type: boolean }
+                backlog: { type: boolean, description: Is ignored. }
+                encryptedBacklog: { type: boolean, description: Is ignored. }
                 replaceOldest: { type: boolean }
             example: { deviceName: phone }
       responses:

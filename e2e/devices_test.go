@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -102,7 +103,7 @@ func TestDevicesComeAndGo(t *testing.T) {
 	if status, p := s.logIn(""); status != http.StatusConflict || len(p["devices"].([]any)) != 10 {
 		t.Fatalf("the eleventh login: %d %v", status, p)
 	}
-	_, phone := s.logIn(`,"replaceOldest":true,"backlog":true`)
+	_, phone := s.logIn(`,"replaceOldest":true`)
 	st := s.stream(fmt.Sprint(phone["token"]), "")
 	st.next("welcome")
 	if text := st.text(); text != "waiting" {
@@ -150,5 +151,33 @@ func TestBulkTakesManyPasswords(t *testing.T) {
 		if u.Error != nil {
 			t.Errorf("user %d: %v", i, u.Error)
 		}
+	}
+}
+
+// Bob loses his phone, logs in on a new one and unlinks the old one. Monday's messages must reach the
+// new phone, also if an SDK of release 0.8 asks for no backlog.
+func TestNewPhoneGetsWhatWaitedForTheLostOne(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	alice := s.client(s.people(1, "alice")["alice/1"])
+	register(t, s, "bob", "correct horse")
+	shop := s.backend(t, s.apiKey())
+	lost := s.addDevice()
+
+	for how, link := range map[string]func() map[string]any{
+		"a login":    s.addDevice,
+		"a backend":  func() map[string]any { return shop.call(201, "POST /users/bob/devices", "{}") },
+		"an old SDK": func() map[string]any { _, d := s.logIn(`,"backlog":false,"replaceOldest":true`); return d },
+	} {
+		alice.send(t, "bob", "before "+how)
+		phone := link()
+		token := fmt.Sprint(phone["token"])
+		s.expectStatus(204, fmt.Sprint("DELETE /v1/devices/", lost["device"]), token, "")
+
+		page := s.expectStatus(200, "GET /v1/messages", token, "")
+		if want := base64.StdEncoding.EncodeToString([]byte("before " + how)); !strings.Contains(fmt.Sprint(page), want) {
+			t.Errorf("after %s, the mailbox is %v", how, page)
+		}
+		lost = phone
 	}
 }

@@ -3,7 +3,9 @@ package host
 import (
 	"fmt"
 	"testing"
+	"time"
 
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -59,7 +61,7 @@ func TestAbsentDeviceBlocksNoGroupMessages(t *testing.T) {
 	bob.expect("12")
 }
 
-// A new device gets what waits in groups only if it asks for the backlog.
+// A new device gets what waits in groups.
 func TestGroupBacklog(t *testing.T) {
 	c := newChat(t, 100)
 	phones := c.team("ann1", "bob2")
@@ -73,59 +75,40 @@ func TestGroupBacklog(t *testing.T) {
 	ann.send("in the branch")
 	c.rest()
 
-	plain := c.link("bob2")
-	linked := c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Backlog: true}}})
-	reinstalled := &phone{chat: c, origin: &nodepb.Origin{User: "bob2", Device: linked.GetLinked().GetDevice()}}
+	reinstalled := c.link("bob2")
 	ann.send("later")
-	plain.connect()
 	reinstalled.connect()
 	c.rest()
-	plain.expect("later")
 	reinstalled.expect("unacked", "in the branch", "later")
 }
 
-// A lost phone leaves a full quota that nobody acks, and that may not be dropped.
-func TestLostDeviceBlocksNoNewDevice(t *testing.T) {
+// Each lost phone leaves a full quota of encrypted messages, which a new device without keys cannot deliver.
+func TestLostDevicesBlockNoNewDevice(t *testing.T) {
 	c := newChat(t, 4)
 	phones := c.team("ann1", "bob2")
 	ann, lost := phones[0], phones[1]
-	for _, text := range []string{"1", "2", "3"} {
-		ann.send(text)
-	}
-	c.rest()
-	bob := c.link("bob2")
-	bob.connect()
-	c.rest()
-	ann.talk(bob, 4, 9)
-	c.crash(2)
-	bob.connect()
-	c.rest()
-	ann.talk(bob, 10, 11)
-
-	if n := lost.waiting(); n != 4 {
-		t.Errorf("%d were skipped, want 4", n)
-	}
-	lost.expect("CREATED", "1", "2", "3", "8", "9", "10", "11")
-}
-
-// Each lost device leaves a full quota of its own.
-func TestSeveralLostDevicesBlockNoNewDevice(t *testing.T) {
-	c := newChat(t, 4)
-	phones := c.team("ann1", "bob2")
-	ann, bob := phones[0], phones[1]
-	for _, texts := range []string{"abc", "defg", "hijk"} {
+	c.must(c.ask(lost.own(certify("lost"))))
+	var bob *phone
+	for _, texts := range []string{"abcd", "efgh"} {
 		for _, text := range texts {
-			ann.send(string(text))
+			ask := ann.message(string(text), 0)
+			ask.GetSend().Kind = uint32(clientpb.Kind_ENCRYPTED)
+			c.must(c.ask(team, ask))
 		}
-		c.rest()
+		c.after(time.Second)
 		bob = c.link("bob2")
 	}
 	connect(c, bob)
+	for range 3 {
+		bob.ack()
+		c.after(time.Second)
+	}
+	bob.expect("CREATED", "a", "b", "c", "d", "e", "f", "g", "h")
 	ann.talk(bob, 1, 6)
 	c.crash(2)
 	connect(c, bob)
 	ann.talk(bob, 7, 8)
 
-	connect(c, phones[1])
-	phones[1].expect("CREATED", "a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "5", "6", "7", "8")
+	connect(c, lost)
+	lost.expect("a", "b", "c", "d", "e", "f", "g", "h", "5", "6", "7", "8")
 }

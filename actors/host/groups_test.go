@@ -37,7 +37,7 @@ func TestGroupMessage(t *testing.T) {
 	order := c.must(alice.send("hello")).GetSent().GetOrder()
 	c.rest()
 	alice.expect("CREATED")
-	tablet.expect("hello")
+	tablet.expect("CREATED", "hello")
 	bob.expect("CREATED", "hello")
 	if before != nil || c.shards[1].actors.find("carol") != nil {
 		t.Error("an offline member is active")

@@ -94,23 +94,20 @@ func TestReadingInTheHistoryDelivers(t *testing.T) {
 	}
 }
 
-// A new device cannot see a waiting message without history, or one that was encrypted for the old device.
+// A new device without keys cannot see a waiting message that was encrypted for the old device.
 func TestReadingDoesNotDeliverWhatTheDeviceCannotSee(t *testing.T) {
-	forOldPhone := func(m *nodepb.Send) {
+	c := chatKeeping(t, actor.Forever)
+	ann, old := c.register("ann1"), c.register("bob2")
+	ann.sendTo("bob2", func(m *nodepb.Send) {
 		m.Kind, m.Payloads = uint32(clientpb.Kind_ENCRYPTED), []*nodepb.TargetPayload{{User: "bob2", Device: 1, Payload: []byte("x")}}
-	}
-	for keep, option := range map[uint64]func(*nodepb.Send){0: func(*nodepb.Send) {}, actor.Forever: forOldPhone} {
-		c := chatKeeping(t, keep)
-		ann, old := c.register("ann1"), c.register("bob2")
-		ann.sendTo("bob2", option)
-		bob := c.link("bob2")
-		ann.sendTo("bob2")
-		bob.fetch()
-		bob.markRead("ann1", 2)
-		ann.expectReceipt("bob2", 0, 2)
-		bob.unlink(old)
-		ann.expectReceipt("bob2", 2, 2, 1, 1)
-	}
+	})
+	bob := c.link("bob2")
+	ann.sendTo("bob2")
+	bob.fetch()
+	bob.markRead("ann1", 2)
+	ann.expectReceipt("bob2", 0, 2)
+	bob.unlink(old)
+	ann.expectReceipt("bob2", 2, 2, 1, 1)
 }
 
 // A client that only shows a group's pages never fetches its mailbox, which also fills up.
@@ -303,8 +300,8 @@ func TestReadingAnOwnOrderSaysWhichToSend(t *testing.T) {
 	bob.expectUnread("ann1", 1)
 }
 
-// Ann's encrypted edit waits for Bob's lost phone, so his new one cannot have read it. A key that her
-// SDK has sent by itself holds no receipt back.
+// Ann's encrypted edit waits for Bob's lost phone, and his new one has no keys to read it. A key that
+// her SDK has sent by itself holds no receipt back.
 func TestReadingAGroupDoesNotDeliverAnEncryptedChange(t *testing.T) {
 	control := func(push clientpb.Send_Push) func(*nodepb.Send) {
 		return func(m *nodepb.Send) {
@@ -321,7 +318,6 @@ func TestReadingAGroupDoesNotDeliverAnEncryptedChange(t *testing.T) {
 	c.rest()
 
 	bob := c.link("bob2")
-	c.must(c.ask(bob.own(certify("new"))))
 	last := ann.sendTo(team).GetOrder()
 	c.rest()
 	bob.fetch()

@@ -178,7 +178,7 @@ func TestDisappearedDirectMessageWaitsOnlyForDevices(t *testing.T) {
 		p.expect("before", minuteTimer, "secret", lastingEdit, secretEdit)
 	}
 
-	linked := c.ask("alice", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Backlog: true}}}).GetLinked()
+	linked := c.ask("alice", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{}}}).GetLinked()
 	late := &phone{chat: c, origin: &nodepb.Origin{User: "alice", Device: linked.GetDevice()}}
 	alice.logOut()
 	tablet.logOut()

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -13,60 +12,59 @@ import (
 )
 
 // Bob replaces a phone that has not acked Ann's message, and acks a later one on the new phone.
-// No receipt may then count the first as delivered, unless the new phone got it.
+// No receipt may then count the first as delivered, unless the new phone can read it.
 func TestReceiptAfterADeviceIsReplaced(t *testing.T) {
 	const linkFirst, unlinkFirst, replaceOldest, ackFirst = "link, unlink", "unlink, link", "replaceOldest", "link, ack, unlink"
 	for _, how := range []string{linkFirst, unlinkFirst, replaceOldest, ackFirst} {
 		for _, kind := range []string{"direct", "payloads", "group"} {
-			for _, backlog := range []bool{false, true} {
-				t.Run(fmt.Sprintf("%s/%s/backlog=%v", how, kind, backlog), func(t *testing.T) {
-					c := newChat(t, 100)
-					phones := c.team("ann1", "bob2")
-					ann, old, to := phones[0], phones[1], "bob2"
-					first := ann.message("first", 0)
-					switch kind {
-					case "group":
-						to = team
-					case "payloads":
-						first.GetSend().Payloads = []*nodepb.TargetPayload{{User: "bob2", Device: 1, Payload: []byte("for the old phone")}}
-					}
-					order := c.must(c.ask(to, first)).GetSent().GetOrder()
-					c.rest()
-
-					for i := 1; how == replaceOldest && i < limits.Devices; i++ {
-						c.link("bob2")
-					}
-					if how == unlinkFirst {
-						old.unlink(old)
-					}
-					link := &nodepb.LinkDevice{Backlog: backlog, ReplaceOldest: how == replaceOldest}
-					device := c.must(c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: link}})).GetLinked().GetDevice()
-					bob := &phone{chat: c, origin: &nodepb.Origin{User: "bob2", Device: device}}
-					if how == linkFirst {
-						bob.unlink(old)
-					}
-					c.must(c.ask(to, ann.message("second", 0)))
-					bob.connect()
-					c.rest()
-					bob.ack()
-					c.after(2 * limits.AckDeferral)
-					if how == ackFirst {
-						bob.unlink(old)
-						c.rest()
-					}
-
-					// A user's only device starts at the oldest waiting entry.
-					got := slices.Contains(bob.shown, "first")
-					if got != (how == unlinkFirst || backlog && kind != "payloads") {
-						t.Errorf("the new phone was shown %q", bob.shown)
-					}
-					page := c.ask(ann.own(&nodepb.Ask{Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 100}}})).GetPage().GetEntries()
-					r := page[len(page)-1].GetReceipt()
-					if r.GetDelivered() != order+1 || ranges.Contains(r.GetUndelivered(), order) == got || ranges.Contains(r.GetUndelivered(), order+1) {
-						t.Errorf("the new phone was shown %q, and the receipt for order %d is %v", bob.shown, order, r)
-					}
-				})
+			if how == replaceOldest && kind == "payloads" {
+				continue // the message still waits for the eight other devices
 			}
+			t.Run(how+"/"+kind, func(t *testing.T) {
+				c := newChat(t, 100)
+				phones := c.team("ann1", "bob2")
+				ann, old, to := phones[0], phones[1], "bob2"
+				first := ann.message("first", 0)
+				switch kind {
+				case "group":
+					to = team
+				case "payloads":
+					first.GetSend().Payloads = []*nodepb.TargetPayload{{User: "bob2", Device: 1, Payload: []byte("for the old phone")}}
+				}
+				order := c.must(c.ask(to, first)).GetSent().GetOrder()
+				c.rest()
+
+				for i := 1; how == replaceOldest && i < limits.Devices; i++ {
+					c.link("bob2")
+				}
+				if how == unlinkFirst {
+					old.unlink(old)
+				}
+				link := &nodepb.LinkDevice{ReplaceOldest: how == replaceOldest}
+				device := c.must(c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: link}})).GetLinked().GetDevice()
+				bob := &phone{chat: c, origin: &nodepb.Origin{User: "bob2", Device: device}}
+				if how == linkFirst {
+					bob.unlink(old)
+				}
+				c.must(c.ask(to, ann.message("second", 0)))
+				bob.connect()
+				c.rest()
+				bob.ack()
+				c.after(2 * limits.AckDeferral)
+				if how == ackFirst {
+					bob.unlink(old)
+					c.rest()
+				}
+
+				if !slices.Contains(bob.shown, "first") {
+					t.Errorf("the new phone was shown %q", bob.shown)
+				}
+				page := c.ask(ann.own(&nodepb.Ask{Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 100}}})).GetPage().GetEntries()
+				r := page[len(page)-1].GetReceipt()
+				if r.GetDelivered() != order+1 || ranges.Contains(r.GetUndelivered(), order) != (kind == "payloads") || ranges.Contains(r.GetUndelivered(), order+1) {
+					t.Errorf("the new phone was shown %q, and the receipt for order %d is %v", bob.shown, order, r)
+				}
+			})
 		}
 	}
 }
@@ -110,46 +108,76 @@ func TestReceiptAfterItsSenderHasRejoined(t *testing.T) {
 	}
 }
 
-// Ann encrypts for Bob's phone, which is lost. A device that is linked later acks the message. If it
-// has no keys, it can neither read the message nor tell Ann so, and she did not know of it.
+// Ann encrypts for Bob's phone, which is away. A device that is linked later acks the message. If it
+// has no keys, it can neither read the message nor tell Ann so, and her receipt must not move.
 func TestAckOfALaterDeviceWithoutKeys(t *testing.T) {
-	for _, newcomer := range []string{"has no keys", "is the only device", "publishes keys", "will ask"} {
-		t.Run(newcomer, func(t *testing.T) {
-			c := newChat(t, 100)
-			phones := c.team("ann1", "bob2")
-			ann, old := phones[0], phones[1]
-			connect(c, ann)
-			c.must(c.ask(old.own(certify("old"))))
-			send := func(kind clientpb.Kind) uint64 {
-				ask := ann.message(fmt.Sprint(kind, c.now), 0)
-				ask.GetSend().Kind = uint32(kind)
-				defer c.rest()
-				return c.must(c.ask(team, ask)).GetSent().GetOrder()
-			}
-			plain, early := send(clientpb.Kind_TEXT), send(clientpb.Kind_ENCRYPTED)
+	const keysFirst, keysLater, returns, replaced, unlinked = "has keys", "gets keys later", "the phone returns", "a new phone comes", "the phone is unlinked"
+	for _, to := range []string{"bob2", team} {
+		for _, story := range []string{keysFirst, keysLater, returns, replaced, unlinked} {
+			t.Run(to+"/"+story, func(t *testing.T) {
+				c := newChat(t, 100)
+				phones := c.team("ann1", "bob2")
+				ann, old := phones[0], phones[1]
+				c.must(c.ask(old.own(certify("old"))))
+				ask := ann.message("secret", 0)
+				ask.GetSend().Kind = uint32(clientpb.Kind_ENCRYPTED)
+				if to != team {
+					ask.GetSend().Payloads = []*nodepb.TargetPayload{{User: "bob2", Device: 1, Payload: []byte("for the phone")}}
+				}
+				order := c.must(c.ask(to, ask)).GetSent().GetOrder()
+				c.after(time.Second)
+				fetch := func(p *phone) {
+					connect(c, p)
+					p.ack()
+					c.after(2 * time.Second)
+				}
+				expect := func(want string) {
+					t.Helper()
+					got := "open"
+					for _, e := range c.ask(ann.own(&nodepb.Ask{Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 100}}})).GetPage().GetEntries() {
+						if r := e.GetReceipt(); ranges.Contains(r.GetUndelivered(), order) {
+							got = "undelivered"
+						} else if r.GetDelivered() >= order {
+							got = "delivered"
+						}
+					}
+					if got != want {
+						t.Fatalf("Ann's message is %s, want %s", got, want)
+					}
+				}
 
-			link := &nodepb.LinkDevice{Backlog: true, EncryptedBacklog: newcomer == "will ask"}
-			if newcomer == "is the only device" {
-				old.unlink(old)
-				link.Backlog = false
-			}
-			device := c.must(c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: link}})).GetLinked().GetDevice()
-			bob := &phone{chat: c, origin: &nodepb.Origin{User: "bob2", Device: device}}
-			if newcomer == "publishes keys" {
-				c.must(c.ask(bob.own(certify("new"))))
-			}
-			c.rest()
-			late := send(clientpb.Kind_ENCRYPTED)
-			c.crash(2)
-			connect(c, bob)
-			bob.ack()
-			c.after(2 * time.Second)
+				script := c.link("bob2")
+				if story == keysFirst {
+					c.must(c.ask(script.own(certify("new"))))
+					fetch(script)
+					expect("delivered")
+					return
+				}
+				fetch(script)
+				script.expect("CREATED", "secret")
+				if story == keysLater {
+					c.must(c.ask(script.own(certify("new"))))
+				}
+				c.crash(2)
+				c.after(2 * time.Second)
+				expect("open")
 
-			r, mute := ann.receipt, newcomer == "has no keys" || newcomer == "is the only device"
-			lost := func(order uint64) bool { return ranges.Contains(r.GetUndelivered(), order) }
-			if r.GetDelivered() != late || lost(plain) || lost(late) || lost(early) != mute {
-				t.Errorf("orders %d, %d and %d have the receipt %v", plain, early, late, r)
-			}
-		})
+				switch story {
+				case returns:
+					fetch(old)
+					expect("delivered")
+				case replaced:
+					next := c.link("bob2")
+					next.unlink(old)
+					c.must(c.ask(next.own(certify("next"))))
+					fetch(next)
+					expect("delivered")
+				default:
+					script.unlink(old)
+					c.after(2 * time.Second)
+					expect("undelivered")
+				}
+			})
+		}
 	}
 }

@@ -63,27 +63,29 @@ func (ak *acks) ackUpTo(d *device, seq uint64) {
 	skipsOf(ak.u).confirm(d, seq)
 	ak.u.push.recheck(d, ak.u.settings.pushDelay())
 	moved := make([]string, 0, 1)
-	var timed []string
+	var changed []string // their rows are written even if their watermarks stay
 	for i := from; i < len(ak.u.index.items) && ak.u.index.items[i].seq <= seq; i++ {
 		it := &ak.u.index.items[i]
 		tracingOf(ak.u).acked(d, it)
-		if it.acked || !d.gets(it) {
+		if it.acked || !d.delivers(it) {
 			continue
 		}
 		it.acked = true
 		if it.kind == itemInbound {
 			ak.u.convs.get(it.peer).settle(it.order)
-			ak.doubtAck(d, it)
 			moved = addPeer(moved, *it)
 			if disappearingOf(ak.u).noteAcked(it) {
-				timed = addPeer(timed, *it)
+				changed = addPeer(changed, *it)
 			}
 		}
 	}
+	gone, lost := ak.u.index.sweep(from, seq) // lost only to a device without keys
+	for _, peer := range lost {
+		moved, changed = withPeer(moved, peer), withPeer(changed, peer)
+	}
 	moved = slices.DeleteFunc(moved, func(peer string) bool { return !ak.u.convs.get(peer).advance() })
-	gone, _ := ak.u.index.sweep(from, seq)
-	timed = slices.DeleteFunc(timed, func(peer string) bool { return slices.Contains(moved, peer) })
-	ak.u.index.progress(gone, d, append(moved, timed...)...)
+	changed = slices.DeleteFunc(changed, func(peer string) bool { return slices.Contains(moved, peer) })
+	ak.u.index.progress(gone, d, append(moved, changed...)...)
 	ak.u.convs.receipts(moved)
 	ak.u.convs.raiseReceipts(hook.MessageDelivered, moved...)
 }

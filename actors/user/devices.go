@@ -119,7 +119,7 @@ func (d *device) hidden() []*storepb.Range { return d.row.GetHidden() }
 
 func (ds *devices) ackedByAny(it item) bool {
 	return slices.ContainsFunc(ds.list, func(d *device) bool {
-		return d.start < it.seq && d.cursor >= it.seq && d.gets(&it)
+		return d.start < it.seq && d.cursor >= it.seq && d.delivers(&it)
 	})
 }
 
@@ -144,14 +144,11 @@ func (ds *devices) link(m *nodepb.LinkDevice) *device {
 	if len(ds.list) > 0 {
 		ds.u.index.append(ds.event(&storepb.DeviceEvent{Linked: []*storepb.DeviceRow{row}}), 0, nil)
 		row = proto.CloneOf(row)
-		row.Start = ds.u.index.lastSeq
-		if m.GetBacklog() {
-			row.Start, row.Hidden = ds.u.index.backlog(m.GetEncryptedBacklog())
-		}
+		row.Start, row.Hidden = ds.u.index.backlog()
 	} else {
 		row.Start = ds.u.index.firstStored() - 1
 	}
-	row.RefreshHash, row.Keyless = m.GetRefreshHash(), ds.linksKeyless(m)
+	row.RefreshHash, row.Keyless = m.GetRefreshHash(), ds.linksKeyless()
 	ds.u.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
 	ds.u.raiseDevice(hook.DeviceLinked, row)
 	ds.u.answers.noteDevicesChanged()
@@ -161,7 +158,7 @@ func (ds *devices) link(m *nodepb.LinkDevice) *device {
 
 // heldByAny reports whether an ack that waits for the outbox covers the entry.
 func (ds *devices) heldByAny(it *item) bool {
-	return slices.ContainsFunc(ds.list, func(d *device) bool { return d.start < it.seq && d.heldAck >= it.seq && d.gets(it) })
+	return slices.ContainsFunc(ds.list, func(d *device) bool { return d.start < it.seq && d.heldAck >= it.seq && d.delivers(it) })
 }
 
 // unlinkOthers unlinks every device but keep, which may be 0. It returns the sessions that
@@ -192,9 +189,7 @@ func (ds *devices) unlink(d *device) []actor.Attachment {
 	for _, peer := range lost {
 		ds.u.convs.get(peer).advance()
 		ds.u.push.unreadFell(peer, 0)
-		if !slices.Contains(peers, peer) {
-			peers = append(peers, peer)
-		}
+		peers = withPeer(peers, peer)
 	}
 	if len(gone)+len(peers) > 0 {
 		ds.u.index.progress(gone, nil, peers...)

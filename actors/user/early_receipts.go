@@ -32,8 +32,8 @@ func (u *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 		if it.kind != itemInbound || it.acked || !d.gets(it) {
 			continue
 		}
-		if it.group {
-			return steps[:first], false // a group's receipts wait for the ack itself
+		if it.group || d.cannotRead(it) {
+			return steps[:first], false // such receipts wait for the ack itself
 		}
 		var ok bool
 		if steps, ok = u.acks.addEarlyReceipt(it, steps, first); !ok {

@@ -153,34 +153,20 @@ func (m *model) committed(mut *storepb.Mutation) {
 		var row storepb.DeviceRow
 		_ = proto.Unmarshal(op.Row.GetValue(), &row)
 		m.linked[k], m.start[k] = true, row.GetStart()
-		if row.GetStart() < m.highest(user) && len(m.devices(user)) > 1 {
-			m.w.fail("%v was linked at %d, before the newest entry %d", k, row.GetStart(), m.highest(user))
-		}
-		m.first(k)
+		m.assignWaiting(k, &row)
 	}
 }
 
-func (m *model) highest(user string) uint64 {
-	var seq uint64
-	for d, list := range m.messages {
-		if d.to == user {
-			for _, a := range list {
-				seq = max(seq, a.seq)
-			}
-		}
-	}
-	return seq
-}
-
-// first assigns the messages that arrived while no device was linked to the first device.
-func (m *model) first(k deviceKey) {
-	if len(m.devices(k.user)) > 1 {
-		return
-	}
+// assignWaiting checks that a new device gets every message for which no device has sent an ack.
+func (m *model) assignWaiting(k deviceKey, row *storepb.DeviceRow) {
 	for d, list := range m.messages {
 		for _, a := range list {
-			if d.to == k.user && a.seq > m.start[k] && !a.deleted {
+			switch {
+			case d.to != k.user || a.seq == 0 || a.deleted:
+			case a.seq > row.GetStart() && !ranges.Contains(row.GetHidden(), a.seq):
 				a.due[k.device] = true
+			case !a.ackSent && d.from != d.to:
+				m.w.fail("%v does not get %s, which waits", k, a.id)
 			}
 		}
 	}

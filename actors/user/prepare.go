@@ -75,7 +75,7 @@ func (u *State) readForRequest(ask *nodepb.Ask) {
 	case *nodepb.Ask_LinkDevice:
 		if b.LinkDevice.GetReplaceOldest() {
 			u.readForUnlink(false)
-		} else if b.LinkDevice.GetBacklog() {
+		} else {
 			u.convs.loadFor(u.index.items)
 		}
 	case *nodepb.Ask_UnlinkDevice, *nodepb.Ask_SetPassword:

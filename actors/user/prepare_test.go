@@ -47,7 +47,7 @@ func TestPrepareReadsAheadForFeatures(t *testing.T) {
 		"a profile":              &nodepb.Ask{Asker: "alice", Generation: 1, Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}}},
 		"status posts":           &nodepb.Ask{Asker: "alice", Body: &nodepb.Ask_ReadStatuses{ReadStatuses: &nodepb.ReadStatuses{UpTo: 1 << 63}}},
 		"a new group":            &nodepb.Ask{Asker: "alice", Body: &nodepb.Ask_ReserveGroup{ReserveGroup: &nodepb.ReserveGroup{Group: "g_2"}}},
-		"a backlog":              &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: "pw", Backlog: true}}},
+		"a backlog":              &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: "pw"}}},
 		"unlinking":              &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: 2}}},
 		"a deletion":             &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: "pw"}}},
 		"expiry":                 actor.Tick{Expiry: 1 << 62},

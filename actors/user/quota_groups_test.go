@@ -25,7 +25,7 @@ func TestDroppedGroupEntriesAreNotReadAgain(t *testing.T) {
 	}
 	h.run("list bob/1 park=1")
 	push("g_a", 1, 1) // no device acks it
-	h.run("link bob new", "attach bob/3")
+	h.run("link bob new", "skipwaiting bob/3", "attach bob/3")
 	push("g_a", 2, 3)
 	h.ackAll(3)
 	push("g_b", 1, 8) // a whole quota; the unacked reference has one of its own

@@ -229,15 +229,15 @@ func TestBacklog(t *testing.T) {
 	h.write("a2")
 	h.run("link bob tablet")
 	h.write("c1")
-	h.expect(3, 0, 0, "c1")
+	h.expect(3, 0, 0, "a2", "c1")
 	h.ackAll(3)
 	h.run("send d/1 bob X rest for=bob/1,bob/2,bob/3")
 	h.write("a3")
 
-	// Not a1 and c1, which are acked, nor the message that has no payload for the new device.
-	h.link(&nodepb.LinkDevice{Backlog: true})
+	// Not a1, a2 and c1, which are acked. The new device has no keys, so it does not deliver the message from d.
+	h.link(&nodepb.LinkDevice{})
 	h.run("restart")
-	h.expect(4, 0, 0, "a2", "a3")
+	h.expect(4, 0, 0, "", "a3")
 	h.ackAll(4)
 	if bob := h.state("bob"); bob.convs.get("a").delivered != 3 || bob.convs.get("d").delivered != 0 {
 		t.Errorf("delivered are %d of a and %d of d", bob.convs.get("a").delivered, bob.convs.get("d").delivered)
@@ -259,7 +259,7 @@ func TestReplaceOldest(t *testing.T) {
 	if f.GetReason() != fault.ReasonDeviceLimit || len(f.GetDevices()) != limits.Devices || f.GetDevices()[0].GetName() != "phone" {
 		t.Fatalf("at the limit: %v", f)
 	}
-	n := h.link(&nodepb.LinkDevice{ReplaceOldest: true, Backlog: true}).GetLinked().GetDevice()
+	n := h.link(&nodepb.LinkDevice{ReplaceOldest: true}).GetLinked().GetDevice()
 	h.expect(n, 0, 0, "a1")
 
 	// Device 3 makes a request, which must outlast a restart. Device 4 is connected.
@@ -335,12 +335,12 @@ func TestRefreshHashEndsWithItsDevice(t *testing.T) {
 	}
 }
 
-// What waits for a lost phone must not keep messages from a new one, which cannot ack it.
+// What waits for a lost phone must not keep messages from a new one, which does not get it.
 func TestLostPhoneBlocksNoNewOne(t *testing.T) {
 	h := newHome(t)
 	h.write("a1", "a2", "c1", "c2", "d1", "d2", "e1")
 	h.refused("a", fault.ReasonSenderShare)
-	h.run("link bob new", "restart")
+	h.run("link bob new", "skipwaiting bob/3")
 
 	h.write("a3", "a4", "f1", "f2", "g1", "g2", "h1", "h2")
 	h.refused("i", "") // the new phone has a quota of its own, and no more
@@ -351,7 +351,7 @@ func TestLostPhoneBlocksNoNewOne(t *testing.T) {
 	h.expect(1, 0, 1, "a1", "a2", "c1", "c2", "d1", "d2", "e1", "a4", "f1", "f2", "g1", "g2", "h1", "h2", "a5")
 }
 
-// A backlog counts, because the new device can ack it. What was left out of it does not.
+// A backlog counts, because the new device can ack it. What the device cannot read does not.
 func TestBacklogCountsInTheQuota(t *testing.T) {
 	h := newHome(t)
 	h.write("a1", "a2")
@@ -361,7 +361,7 @@ func TestBacklogCountsInTheQuota(t *testing.T) {
 			t.Fatal(f)
 		}
 	}
-	h.link(&nodepb.LinkDevice{Backlog: true})
+	h.link(&nodepb.LinkDevice{})
 
 	h.refused("a", fault.ReasonSenderShare)
 	h.write("c3", "c4")
@@ -370,14 +370,15 @@ func TestBacklogCountsInTheQuota(t *testing.T) {
 // Linking one device after another does not grow a mailbox without bound.
 func TestStrandedMessagesAreBounded(t *testing.T) {
 	h := newHome(t)
+	link := func() { h.skipWaiting("bob", h.link(&nodepb.LinkDevice{}).GetLinked().GetDevice()) }
 	for range limits.Devices - 2 {
 		h.write("a1", "a2")
-		h.link(&nodepb.LinkDevice{})
+		link()
 	}
 	for newest := uint32(limits.Devices); newest < limits.Devices+2; newest++ {
 		h.write("a1", "a2")
 		h.call(1, &nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: newest}}})
-		h.link(&nodepb.LinkDevice{})
+		link()
 	}
 	h.refused("a", fault.ReasonSenderShare)
 }

@@ -130,12 +130,11 @@ func (cs *conversations) deliverRead(d *device, c *conv) bool {
 		if it.kind != itemInbound || it.peer != c.peer || it.acked {
 			continue
 		}
-		if isForDevice := it.seq > d.start && d.gets(it); !isForDevice && !cs.inPages(it) {
+		if isForDevice := it.seq > d.start && d.delivers(it); !isForDevice && !cs.inPages(it) {
 			break
 		}
 		it.acked = true
 		c.settle(it.order)
-		cs.u.acks.doubtAck(d, it)
 	}
 	return c.advance()
 }

@@ -184,7 +184,7 @@ func (s *script) run() {
 	case "unpark":
 		user, device := s.device(1)
 		w.step(user, &nodepb.Unpark{Origin: &nodepb.Origin{Conn: parkedConn + s.number(2), User: user, Device: device}})
-	case "hold", "commit", "drop", "restart", "hibernate", "clock", "outbox", "quiet", "fill":
+	case "hold", "commit", "drop", "restart", "skipwaiting", "hibernate", "clock", "outbox", "quiet", "fill":
 		s.circumstance()
 	default:
 		s.ask()
@@ -202,6 +202,8 @@ func (s *script) circumstance() {
 	case "drop": // the open batch is lost, and what was computed on it
 		w.holding = false
 		w.restart()
+	case "skipwaiting": // skipwaiting bob/2
+		w.skipWaiting(s.device(1))
 	case "restart":
 		w.restart()
 	case "hibernate":

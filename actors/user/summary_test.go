@@ -164,7 +164,7 @@ func (r *randomInputs) ofDevice(s *State, peer string) actor.Input {
 	case n < 40 && d.online():
 		return &nodepb.Read{Origin: o, Peer: []string{peer, "g_1"}[pick(2)], Order: r.random.Uint64N(r.count/8 + 1)}
 	case n == 40:
-		ask.Body = &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: s.account.GetPassword(), Backlog: pick(2) == 0}}
+		ask.Body = &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: s.account.GetPassword()}}
 	case n == 41 && len(s.devices.list) > 1:
 		ask.Body = &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: s.devices.list[pick(2)].number()}}
 	case n == 42:

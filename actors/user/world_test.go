@@ -91,6 +91,19 @@ func homeFrom(t *testing.T, fixture string) *home {
 	return &home{world: w, t: t, ids: int(f.Numbers["ids"])}
 }
 
+// skipWaiting hides what waits from a new device, which release 0.8 did by default.
+func (w *world) skipWaiting(user string, device uint32) {
+	u := w.state(user)
+	row := proto.CloneOf(u.devices.get(device).row)
+	row.Hidden = []*storepb.Range{{First: row.GetStart() + 1, Last: u.index.lastSeq}}
+	value, err := proto.Marshal(row)
+	if err != nil {
+		w.fail("%v", err)
+	}
+	w.rows[string(space.Key(user, mailbox.Device, mailbox.U32(device)...))] = value
+	w.reload(user, u.Attachments())
+}
+
 // userRows are the rows of one user at one moment, ascending.
 type userRows []row
 

@@ -74,7 +74,7 @@ func (b *backend) login(w http.ResponseWriter, r *http.Request) {
 		err = b.say(ctx, user, "Welcome, "+user+"!", "welcome-"+user)
 	}
 	if err == nil {
-		options := map[string]any{"deviceName": "example", "backlog": true, "replaceOldest": true}
+		options := map[string]any{"deviceName": "example", "replaceOldest": true}
 		err = b.api.do(ctx, request{Method: http.MethodPost, Path: userPath(user) + "/devices", Body: options, Out: &device})
 	}
 	if err != nil {

@@ -24,7 +24,7 @@ export class Chat {
     let answer = device && await this.rest('/v1/tokens', { ...me, device }, 401) // 401: it was unlinked
     if (!answer || answer.serverId !== serverId) { // another server may have a device of the same number
       await this.rest('/v1/users', { ...me, name: user }, 403, 409) // 409: registered before; 403: no new users, but this one may exist
-      answer = await this.rest('/v1/devices', { ...me, deviceName: 'browser', backlog: true })
+      answer = await this.rest('/v1/devices', { ...me, deviceName: 'browser' })
       this.save({ device: answer.device, serverId: answer.serverId, stored: '0' })
     }
     this.token = answer.token

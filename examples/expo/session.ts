@@ -32,8 +32,7 @@ export async function resume(): Promise<Session | undefined> {
 
 /** Call it only after `resume` has found no device. A store that has one opens with any password. */
 export function logIn(user: string, password: string): Promise<Session> {
-  // With `backlog`, the new device also gets the messages that have waited for the user, as after a reinstall.
-  return openOnce({ user, password, backlog: true, deviceName: "Expo example" });
+  return openOnce({ user, password, deviceName: "Expo example" });
 }
 
 function openOnce(login: LoginOptions): Promise<Session> {

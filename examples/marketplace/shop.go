@@ -92,7 +92,7 @@ func (s *shop) login(r *http.Request) (any, error) {
 // link makes a device for the chat element, which asks once in each browser. The session says whose it is.
 func (s *shop) link(r *http.Request) (device any, err error) {
 	user, _ := s.sessions.Load(r.Header.Get("Authorization"))
-	err = s.api.call(r.Context(), "POST", fmt.Sprintf("/users/%s/devices", user), object{"deviceName": "browser", "backlog": true, "replaceOldest": true}, &device)
+	err = s.api.call(r.Context(), "POST", fmt.Sprintf("/users/%s/devices", user), object{"deviceName": "browser", "replaceOldest": true}, &device)
 	return device, err
 }
 

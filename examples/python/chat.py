@@ -39,7 +39,7 @@ def login():                    # a token for this installation's device, which 
     except urllib.error.HTTPError as e:
         if e.code not in (403, 409):  # 409: registered before; 403: no new users, but this one may exist
             raise
-    answer = rest("/v1/devices", deviceName="chat.py", backlog=True)
+    answer = rest("/v1/devices", deviceName="chat.py")
     db.execute("replace into device (rowid, server, number, stored) values (1, ?, ?, '0')", (answer["serverId"], answer["device"]))
     return answer["token"]
 

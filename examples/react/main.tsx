@@ -12,8 +12,7 @@ const root = createRoot(document.getElementById("app") as HTMLElement);
 const store = indexedDBStore("rookery");
 
 async function open(login?: { user: string; password: string }) {
-  // With `backlog`, a new device also gets the messages that have waited for the user.
-  const client = await Client.open({ url, store, backlog: true, ...login });
+  const client = await Client.open({ url, store, ...login });
   root.render(<Account client={client} chats={await openChats(client)} />);
 }
 

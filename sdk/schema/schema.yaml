@@ -59,7 +59,7 @@ types:
       issuerToken: bool=; The application supplies an identity provider's token in place of the password.
       deviceName: string=
       clientName: string=; The program's name and version, in at most 64 bytes.
-      backlog: bool=; Gives a new device the messages that no device has received.
+      backlog: bool=; Is ignored.
       replaceOldest: bool=; At the limit of devices, unlinks the one that was seen least recently.
       invite: string=; The invitation that registering may need.
       caFile: string=; A PEM file of the certificate authorities to trust in place of the system's.

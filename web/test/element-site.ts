@@ -85,7 +85,7 @@ export async function startSite() {
     "/react.js": () => reactApp(node.url, copy),
     "/chat-token": async (user) => {
       linked.push(user);
-      return JSON.stringify(await api("POST", `/users/${user}/devices`, { backlog: true, replaceOldest: true }));
+      return JSON.stringify(await api("POST", `/users/${user}/devices`, { replaceOldest: true }));
     },
   };
   // The policy that the guide asks for, and inline scripts for the pages above.

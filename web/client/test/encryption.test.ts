@@ -167,7 +167,7 @@ test("a sender learns that a replaced device cannot read, and sends again; nobod
   await lost.close();
   const sent = [await anna.send(lost.user, "directly"), await anna.send(group, "in the group")];
 
-  const ben = await link(t, lost.user, { backlog: true });
+  const ben = await link(t, lost.user);
   await ben.encryption.reset();
   for (const { id, conversation } of sent) {
     assert.deepEqual(await anna.next("readability", (e) => e.id === id), { type: "readability", id, conversation, users: [ben.user], readable: false });

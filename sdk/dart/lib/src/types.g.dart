@@ -312,7 +312,7 @@ final class RookeryConfig extends Value {
   final String deviceName;
   /// The program's name and version, in at most 64 bytes.
   final String clientName;
-  /// Gives a new device the messages that no device has received.
+  /// Is ignored.
   final bool backlog;
   /// At the limit of devices, unlinks the one that was seen least recently.
   final bool replaceOldest;

@@ -144,7 +144,7 @@ public data class Config(
     val deviceName: String = "",
     /** The program's name and version, in at most 64 bytes. */
     val clientName: String = "",
-    /** Gives a new device the messages that no device has received. */
+    /** Is ignored. */
     val backlog: Boolean = false,
     /** At the limit of devices, unlinks the one that was seen least recently. */
     val replaceOldest: Boolean = false,

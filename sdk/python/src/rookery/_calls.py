@@ -52,7 +52,7 @@ class Calls(ABC):
             token_source: The application supplies the tokens of a device that is already linked.
             issuer_token: The application supplies an identity provider's token in place of the password.
             client_name: The program's name and version, in at most 64 bytes.
-            backlog: Gives a new device the messages that no device has received.
+            backlog: Is ignored.
             replace_oldest: At the limit of devices, unlinks the one that was seen least recently.
             invite: The invitation that registering may need.
             ca_file: A PEM file of the certificate authorities to trust in place of the system's.
@@ -1110,7 +1110,7 @@ class AsyncCalls(ABC):
             token_source: The application supplies the tokens of a device that is already linked.
             issuer_token: The application supplies an identity provider's token in place of the password.
             client_name: The program's name and version, in at most 64 bytes.
-            backlog: Gives a new device the messages that no device has received.
+            backlog: Is ignored.
             replace_oldest: At the limit of devices, unlinks the one that was seen least recently.
             invite: The invitation that registering may need.
             ca_file: A PEM file of the certificate authorities to trust in place of the system's.

@@ -587,7 +587,9 @@ export interface RemoveMessageParams {
 
 export interface LinkDeviceParams {
   deviceName?: string;
+  /** Is ignored. */
   backlog?: boolean;
+  /** Is ignored. */
   encryptedBacklog?: boolean;
   replaceOldest?: boolean;
 }

@@ -223,7 +223,12 @@ class ServerClient(BlockingTransport):
         encrypted_backlog: bool | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields are those of `login`."""
+        """Link a device without a password. The fields are those of `login`.
+
+        Args:
+            backlog: Is ignored.
+            encrypted_backlog: Is ignored.
+        """
         return self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
@@ -954,7 +959,12 @@ class AsyncServerClient(AsyncTransport):
         encrypted_backlog: bool | None = None,
         replace_oldest: bool | None = None,
     ) -> m.Token:
-        """Link a device without a password. The fields are those of `login`."""
+        """Link a device without a password. The fields are those of `login`.
+
+        Args:
+            backlog: Is ignored.
+            encrypted_backlog: Is ignored.
+        """
         return await self._call(m.Token, Request(
             "POST", "/users/{id:id}/devices",
             path={"id": id},
