@@ -32,7 +32,7 @@ const (
 	FailedPrecondition Code = "failed_precondition"
 	// PayloadTooLarge: The message, body or file is too large. Drop it.
 	PayloadTooLarge Code = "payload_too_large"
-	// MailboxFull: A mailbox has no room for the message. Retry later, in order.
+	// MailboxFull: A mailbox has no room for the message. Retry after `retryAfterMs`, in order.
 	MailboxFull Code = "mailbox_full"
 	// RateLimited: The caller has exceeded a limit. Retry after `retryAfterMs`.
 	RateLimited Code = "rate_limited"
@@ -123,12 +123,19 @@ func MembersChanged(inSession bool) *nodepb.Fault {
 	return f
 }
 
+// mailboxFullRetryMs only keeps clients from retrying in a loop. The server cannot know when a mailbox will have room.
+const mailboxFullRetryMs = 5000
+
 // New makes a fault; the message is for people and names the field at fault.
 func New(code Code, reason, format string, args ...any) *nodepb.Fault {
-	return &nodepb.Fault{
+	f := &nodepb.Fault{
 		Code:      string(code),
 		Reason:    reason,
 		Message:   fmt.Sprintf(format, args...),
 		Retryable: code.Retryable() || reason == ReasonOutOfOrder,
 	}
+	if code == MailboxFull {
+		f.RetryAfterMs = mailboxFullRetryMs
+	}
+	return f
 }

@@ -220,7 +220,7 @@ func TestRetryableRefusalBlocks(t *testing.T) {
 	s.reply(&nodepb.Refused{Tag: s.tagOf(1), Fault: fault.New(fault.MailboxFull, "", "full")})
 	s.write(sendLine(2), `{"send":{"id":"`+uuidOf(9)+`","to":{"user":"carol"}}}`, sendLine(1), sendLine(2))
 	s.expect("bob: send 1 after 0 id 1 others []",
-		`< {"ref":1,"error":{"id":"`+uuidOf(1)+`","code":"mailbox_full","message":"send.full","retryable":true}}`,
+		`< {"ref":1,"error":{"id":"`+uuidOf(1)+`","code":"mailbox_full","message":"send.full","retryable":true,"retryAfterMs":5000}}`,
 		"carol: send 2 after 0 id 9 others []",
 		"bob: send 3 after 0 id 1 others []", "bob: send 4 after 3 id 2 others []",
 		`< {"ref":2,"error":{"id":"`+uuidOf(2)+`","code":"failed_precondition","reason":"out_of_order",…`)

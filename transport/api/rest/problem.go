@@ -63,7 +63,7 @@ func WriteProblem(w http.ResponseWriter, f *nodepb.Fault, status int) {
 	}
 	h := w.Header()
 	switch status {
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusInsufficientStorage:
 		if p.RetryAfterMs == 0 {
 			p.RetryAfterMs = RetryMs
 		}
