@@ -134,7 +134,7 @@ func TestClusterKeepsOnlyTheHistoryOfAllDataNodes(t *testing.T) {
 	for _, s := range c.nodes {
 		s.expectSetting("history", "30d", "cluster")
 	}
-	first.expectSetting("history-quota", "1GiB", "cluster")
+	first.expectSetting("history-quota", "unlimited", "cluster")
 
 	const warning = "once started with that value"
 	first.stop()

@@ -96,7 +96,7 @@ type Config struct {
 	RowCache int64
 	// MailboxEntries and MailboxBytes limit one user's mailbox.
 	MailboxEntries, MailboxBytes int
-	// HistoryQuota limits the bytes of one user's history. 0 is no limit.
+	// HistoryQuota limits the bytes of one user's or group's history. 0 is no limit, as the default is.
 	HistoryQuota int64
 	// PushDelay is how long a connected device has to ack a message before it gets a push
 	// notification. 0 means the default.
@@ -155,7 +155,7 @@ func DefaultConfig() Config {
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
 		DiskReserve: store.DefaultReserve, RowCache: store.DefaultCacheBytes, EraseWithin: erasure.DefaultWithin,
-		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay, HistoryQuota: limits.HistoryQuota,
+		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay, HistoryQuota: limits.NoHistoryQuota,
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
 		TLSRecords: compactRecords,
 

@@ -92,7 +92,10 @@ func serviceCluster(members []Member, settings *controlpb.Settings, level featur
 	}
 
 	if level < feature.Level11 { // rows from before the migration, or in a backup
-		return c.WithRecords()
+		c = c.WithRecords()
+	}
+	if level < feature.Level13 {
+		c = c.WithoutDefaultHistoryQuota()
 	}
 	return c
 }

@@ -16,31 +16,31 @@ type migration func(*Control, *draft) error
 // changed the rows of actors, the code that loads those rows reads both forms.
 var migrations = [feature.Newest + 1]migration{
 	// Release 0.2.
-	feature.Level1: onlyAdds,                 // the level in the data directory and in the cluster's row
-	feature.Level2: onlyAdds,                 // groups
-	feature.Level3: onlyAdds,                 // channels, refresh tokens, bans, and reserved names, which package directory fills in
-	feature.Level4: onlyAdds,                 // media, contacts and status posts
+	feature.Level1: onlyAdds,                  // the level in the data directory and in the cluster's row
+	feature.Level2: onlyAdds,                  // groups
+	feature.Level3: onlyAdds,                  // channels, refresh tokens, bans, and reserved names, which package directory fills in
+	feature.Level4: onlyAdds,                  // media, contacts and status posts
 	feature.Level5: (*Control).ensureVAPIDKey, // push, webhooks, API keys and the conversation list
-	feature.Level6: onlyAdds,                 // the key directory
-	feature.Level7: onlyAdds,                 // records, such as leases and join tokens, and the names of nodes
+	feature.Level6: onlyAdds,                  // the key directory
+	feature.Level7: onlyAdds,                  // records, such as leases and join tokens, and the names of nodes
 
 	// Releases 0.3 to 0.6. A member's row gets its new fields when the node next describes itself.
-	feature.Level8:  onlyAdds,            // history, moderation, vaults, timers, cluster settings and summaries of mailboxes
-	feature.Level9:  onlyAdds,            // the members' keys and limits, the stored time and purges
-	feature.Level10: onlyAdds,            // the members' statements, and parked updates
+	feature.Level8:  onlyAdds,          // history, moderation, vaults, timers, cluster settings and summaries of mailboxes
+	feature.Level9:  onlyAdds,          // the members' keys and limits, the stored time and purges
+	feature.Level10: onlyAdds,          // the members' statements, and parked updates
 	feature.Level11: recordInheritance, // each member's record of what it has inherited
 
 	// Releases 0.7 and 0.8.
 	feature.Level12: onlyAdds, // read receipts that are turned off
 
 	// Release 0.9.
-	feature.Level13: onlyAdds,
+	feature.Level13: recordInheritance, // the records lose the former default of history-quota
 }
 
 // onlyAdds is the migration of a level at which every earlier row keeps its meaning.
 func onlyAdds(*Control, *draft) error { return nil }
 
-// recordInheritance stores the values that each member was taking from the others, so that none of them changes.
+// recordInheritance stores what each member takes from the others, as serviceCluster reads that from the older rows.
 func recordInheritance(_ *Control, d *draft) error {
 	d.storeRecords(serviceCluster(d.ordered(), d.settings, d.level()))
 	return nil

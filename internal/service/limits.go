@@ -15,7 +15,7 @@ import (
 // DefaultLimits has the default of each limit that deletes.
 var DefaultLimits = Values{
 	"time-to-live": number(int64(limits.TimeToLive)), "mailbox-entries": number(limits.MailboxEntries), "mailbox-size": number(limits.MailboxBytes),
-	"history-quota": number(limits.HistoryQuota), "webhook-queue-size": number(limits.WebhookQueue),
+	"history-quota": number(limits.NoHistoryQuota), "webhook-queue-size": number(limits.WebhookQueue),
 	"backup-every": number(int64(limits.BackupEvery)), "backup-keep": number(limits.BackupKeep),
 }
 

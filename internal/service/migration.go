@@ -1,6 +1,9 @@
 package service
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // WithRecords gives each node the record of what it takes from the others below feature level 11. At level 10,
 // that is every setting that it does not state, and no default counts. Before that, it is only the highest limits.
@@ -40,6 +43,28 @@ func (c Cluster) WithRecords() Cluster {
 			}
 		}
 		c.Nodes[i].Record = record
+	}
+	return c
+}
+
+// WithoutDefaultHistoryQuota drops the default of releases up to 0.8 from the records, into which every join
+// has copied it. The value stays if a node states it.
+func (c Cluster) WithoutDefaultHistoryQuota() Cluster {
+	const name, formerDefault = "history-quota", "1073741824"
+	if c.stater(name, formerDefault).ID != "" {
+		return c
+	}
+	without := func(r Record) Record {
+		if r[name].Value == formerDefault {
+			r = maps.Clone(r)
+			delete(r, name)
+		}
+		return r
+	}
+
+	c.Nodes, c.Remembered = slices.Clone(c.Nodes), without(c.Remembered)
+	for i, n := range c.Nodes {
+		c.Nodes[i].Record = without(n.Record)
 	}
 	return c
 }

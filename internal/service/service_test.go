@@ -150,3 +150,22 @@ func TestAFeatureComesFromOneMember(t *testing.T) {
 		}
 	}
 }
+
+// Up to release 0.8, a record could hold the default quota of a history, which no operator had chosen.
+func TestTheFormerDefaultHistoryQuotaEnds(t *testing.T) {
+	const name, former = "history-quota", "1073741824"
+	for _, c := range []struct{ stated, held, want string }{
+		{"", former, DefaultLimits[name]},
+		{former, former, former},
+		{"", "2147483648", "2147483648"},
+	} {
+		first := Node{ID: "1", Number: 1, Roles: Data, Stated: Values{}, Record: Record{name: {Value: c.held}}}
+		second := Node{ID: "2", Number: 2, Roles: Data, Stated: Values{}, Record: first.Record}
+		if c.stated != "" {
+			first.Stated[name] = c.stated
+		}
+		if got := (Cluster{Nodes: []Node{first, second}}).WithoutDefaultHistoryQuota().Limit(name); got != c.want {
+			t.Errorf("stated %q and held %s give %s, want %s", c.stated, c.held, got, c.want)
+		}
+	}
+}

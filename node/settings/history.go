@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/node"
 )
 
@@ -30,5 +31,21 @@ func retention() form[time.Duration] {
 			return "forever"
 		}
 		return formatDuration(d)
+	}}
+}
+
+// historyQuota is the form of the setting history-quota.
+func historyQuota() form[int64] {
+	bytes := least(size[int64](), 64<<10)
+	return form[int64]{"unlimited or " + bytes.values, func(s string) (int64, error) {
+		if strings.EqualFold(s, "unlimited") {
+			return limits.NoHistoryQuota, nil
+		}
+		return bytes.parse(s)
+	}, func(n int64) string {
+		if n == 0 || n == limits.NoHistoryQuota {
+			return "unlimited"
+		}
+		return bytes.format(n)
 	}}
 }

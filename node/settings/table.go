@@ -358,7 +358,7 @@ func rates() []Setting {
 		kind: scalar(func(c *Config) *int { return &c.Node.MailboxBytes }, within(size[int](), 2<<20, 1<<30)),
 	}, {
 		Name: "history-quota", Scope: Service, Doc: "Bytes of history in one user's direct chats, or in one group. Beyond it, each new message displaces as many old bytes. Chats in which the user has never written have a second quota of this size",
-		kind: scalar(func(c *Config) *int64 { return &c.Node.HistoryQuota }, least(size[int64](), 64<<10)),
+		kind: scalar(func(c *Config) *int64 { return &c.Node.HistoryQuota }, historyQuota()),
 	}, {
 		Name: "group-members", Scope: Service, Doc: "Members per group. Lowering it removes nobody",
 		kind: scalar(func(c *Config) *int { return &c.Node.GroupMembers }, within(number[int](), 1, limits.GroupMembersMax)),
