@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -111,4 +112,27 @@ func TestDisappearedMessageLeavesBehindAFormerMember(t *testing.T) {
 	c.fetch(gone, late)
 	gone.expect("CREATED", on, "REMOVED")
 	late.expect("for late2", "REMOVED")
+}
+
+// A timer that was set while the clock was a day ahead ends the messages after the correction, and no earlier ones.
+func TestTimerSetByAWrongClock(t *testing.T) {
+	const day = 24 * 3_600_000
+	c := chatKeeping(t, actor.Forever)
+	phones := c.team("alice", "bob2")
+	alice, bob := phones[0], phones[1]
+	alice.say(team, "before", nil)
+	c.fetch(alice, bob)
+
+	c.now += day
+	alice.setTimer(60)
+	alice.say("bob2", minuteTimer, nil)
+	c.now -= day
+	c.commitAndCrash(1) // the group forgets the rate of its deliveries
+
+	alice.say(team, "secret", nil)
+	alice.say("bob2", "secret", nil)
+	c.fetch(alice, bob)
+	c.jump(20 * time.Minute)
+	c.expectPast("alice", "CREATED", "before", minuteTimer)
+	c.expectNoSecret()
 }

@@ -55,6 +55,7 @@ func (u *State) takeForMailbox(m *storepb.Step) {
 func (u *State) takeCopy(m *storepb.Step) {
 	msg := m.MessageCopy()
 	byFormerOwner := u.sentByFormerOwner(msg)
+	timersOf(u).redate(msg)
 	if timersOf(u).note(msg, byFormerOwner) {
 		lateTimersOf(u).takeCopy(msg)
 	}

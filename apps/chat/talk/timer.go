@@ -3,6 +3,7 @@ package talk
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/rookery-im/rookery/apps/chat/plain"
@@ -75,6 +76,7 @@ func (m *Model) stepTimers(e Event) []Effect {
 	case Aged:
 		out, gone := m.expireEarly(e.At.Add(m.serverAhead)), false
 		for _, c := range m.conversations {
+			gone = c.redateTimers(e.At.Add(max(0, m.serverAhead))) || gone // the server's word must not be enough
 			for _, l := range c.expire(e.At.Add(m.serverAhead)) {
 				out, gone = append(out, m.dismiss(c, l)...), true
 			}
@@ -142,6 +144,39 @@ func (c *Conversation) TimerOf(id string) time.Duration {
 		return 0
 	}
 	return c.TimerAt(l.Time)
+}
+
+// maxAhead is how far the time of a line can be ahead of a right clock.
+const maxAhead = time.Hour
+
+// redateTimers moves each timer that a clock far ahead has dated to just before the first line that arrived after it
+// with a right date. The timer never moves before a line that arrived earlier. It reports whether a timer has moved.
+func (c *Conversation) redateTimers(now time.Time) (moved bool) {
+	horizon := now.Add(maxAhead)
+	for _, timer := range c.timers {
+		if timer.IsEvent() || !timer.Wall().After(horizon) { // an event has no Number
+			continue
+		}
+		var earlier, later uint64
+		for _, l := range c.Lines {
+			switch {
+			case l.IsEvent() || l.Wall().After(horizon):
+			case l.paged || l.Number < timer.Number:
+				earlier = max(earlier, l.Time)
+			case later == 0 && timer.Wall().Sub(l.Wall()) > maxAhead:
+				later = l.Time
+			}
+		}
+		if later != 0 {
+			timer.Time, moved = max(earlier, later-1), true
+		}
+	}
+	if moved {
+		byTime := func(a, b *Line) int { return cmp.Compare(a.Time, b.Time) }
+		slices.SortStableFunc(c.timers, byTime)
+		sort.SliceStable(c.Lines, func(i, j int) bool { return c.Lines[i].before(c.Lines[j]) })
+	}
+	return moved
 }
 
 // expire removes and returns the messages that are due.

@@ -16,6 +16,17 @@ await test("a timer covers the messages after it, in whichever order they are st
   );
 });
 
+await test("a timer with a wrong date covers the messages that arrive after it, until the next timer", async () => {
+  const history = new History();
+  const nextYear = Math.floor(Date.now() / 1000) + 365 * 86_400;
+  await history.add(said(1), having(stamp(nextYear), from("bob", 2, { type: "timer", seconds: 60 })), said(3));
+  await history.add(from("bob", 4, { type: "timer", seconds: 0 }), said(5));
+  assert.deepEqual(
+    ["m1", "m3", "m5"].map((id) => history.message(id).expiresAt),
+    [undefined, 63_000, undefined],
+  );
+});
+
 await test("the server names a group's earlier timer once, and not for older messages", async () => {
   const history = new History();
   await record(history, [from("ann", 3, text("imported"))], "import");

@@ -10,7 +10,7 @@ import { positionOf } from "./positions.js";
 import { takeEarlyReport } from "./receipts.js";
 import { openReports } from "./reports.js";
 import type { Body, Chat, Message, Records, Source } from "./rows.js";
-import { addTimer, applyTimers, expiryOf, oweTimer, timerAt } from "./timers.js";
+import { addTimer, applyTimers, dropTimersAhead, expiryOf, oweTimer, timerAhead, timerAt } from "./timers.js";
 import { noteOrder } from "./undone.js";
 import { noteUnfetched } from "./unfetched.js";
 import { addUnread, canBeUnread, markUnseen } from "./unread.js";
@@ -89,12 +89,15 @@ async function store(records: Records, chat: Chat, arrival: Arrival, body: Body,
   if (stored && outranksServersCopy(stored, arrival)) await succeedServersCopy(records, message, stored);
   if (message.from === me) takeReports(chat, message, arrival, stored);
 
+  const isNew = arrival.source === "live" && message.time === arrival.time; // a repair keeps its placeholder's time
   if (body.type === "timer") {
+    if (isNew) dropTimersAhead(chat, message.time);
     addTimer(chat, body.seconds, message.position);
     // A timer that had to be repaired comes after the messages that it applies to.
     if (arrival.source === "live") await applyTimers(records, chat, await records.since(chat.id, message.position));
   }
-  const expiresAt = expiryOf(message, timerAt(chat, message.position) || timerBeforeJoining(chat, arrival));
+  const ahead = isNew ? timerAhead(chat, message.time) : undefined;
+  const expiresAt = expiryOf(message, ahead ?? (timerAt(chat, message.position) || timerBeforeJoining(chat, arrival)));
   if (expiresAt) message.expiresAt = expiresAt;
 
   const wasOffList = chat.hidden ?? chat.time === 0;

@@ -7,6 +7,7 @@ import { byPosition, chatEnd, shiftClock, timeOf } from "./positions.js";
 import type { Chat, Message, Records, Timers } from "./rows.js";
 
 const maxTimers = 64;
+const maxAheadMs = 3_600_000;
 
 /** Begins the id of a timer whose own message this device does not have. */
 export const adoptedPrefix = "00000000-0000-8000-";
@@ -19,6 +20,22 @@ export function adoptedId(clock: string): string {
 export function addTimer(chat: Timers, seconds: number, position: string): void {
   chat.timers = [...chat.timers, { seconds, position }].sort(byPosition).slice(-maxTimers);
   if (chat.timers.at(-1)?.position === position) chat.timerState = undefined;
+}
+
+/** Whether a wrong clock has dated a timer: it is over an hour after both a new message and the device's clock. */
+function isAhead({ position }: Timers["timers"][number], time: number): boolean {
+  return timeOf(position) > Math.max(time, Date.now()) + maxAheadMs;
+}
+
+/** The seconds of a last timer with a wrong date. They apply to a message of this time that arrives after the timer. */
+export function timerAhead(chat: Timers, time: number): number | undefined {
+  const last = chat.timers.at(-1);
+  return last && isAhead(last, time) ? last.seconds : undefined;
+}
+
+/** A new timer of this time replaces those with a wrong date, which would otherwise count as later. */
+export function dropTimersAhead(chat: Timers, time: number): void {
+  chat.timers = chat.timers.filter((timer) => !isAhead(timer, time));
 }
 
 export function hasTimer(chat: Timers, clock: string): boolean {
