@@ -2314,7 +2314,7 @@ paths:
       tags: [media]
       operationId: renewMedia
       summary: Restart a media id's time to live
-      description: Anyone with the id may renew it, and should before forwarding it.
+      description: Anyone with the id may renew it. A send renews its own files.
       responses:
         "200":
           description: The new expiry.
@@ -3085,7 +3085,7 @@ paths:
       operationId: serverRenewMedia
       summary: Restart a media id's time to live
       security: [{ apiKey: [] }]
-      description: Anyone with the id may renew it, and should before forwarding it.
+      description: Anyone with the id may renew it. A send renews its own files.
       responses:
         "200":
           description: The new expiry.
@@ -4240,7 +4240,8 @@ components:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 503 }, code: { const: unavailable } } }
     MailboxFull:
-      description: The mailbox is full; retry later, in order.
+      description: The mailbox is full; retry after `retryAfterMs`, in order.
+      headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 507 }, code: { const: mailbox_full } } }

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"math"
@@ -24,15 +25,22 @@ type readable struct {
 	Custom struct{ Text string }
 }
 
+func mayHaveFile(kind uint32) bool {
+	switch clientpb.Kind(kind) {
+	case clientpb.Kind_IMAGE, clientpb.Kind_VIDEO, clientpb.Kind_AUDIO, clientpb.Kind_DOCUMENT, clientpb.Kind_CUSTOM:
+		return true
+	}
+	return false
+}
+
 // readableOf ignores faults in other fields, since a payload may be written by hand.
 func readableOf(m *storepb.Message) readable {
-	switch clientpb.Kind(m.GetKind()) {
-	case clientpb.Kind_IMAGE, clientpb.Kind_VIDEO, clientpb.Kind_AUDIO, clientpb.Kind_DOCUMENT, clientpb.Kind_CUSTOM:
-		var content readable
-		_ = json.Unmarshal(m.GetPayload(), &content) // any bytes are a valid payload
-		return content
+	if !mayHaveFile(m.GetKind()) {
+		return readable{}
 	}
-	return readable{}
+	var content readable
+	_ = json.Unmarshal(m.GetPayload(), &content) // any bytes are a valid payload
+	return content
 }
 
 // FilesOf returns the media ids that a message names, or has in a plaintext payload.
@@ -55,9 +63,26 @@ func (r *Record) Files() []string {
 	return ids
 }
 
-// HasFiles reports whether keeping a send needs the outbox.
-func HasFiles(m *nodepb.Send) bool {
-	return len(FilesOf(&storepb.Message{Kind: m.GetKind(), Payload: m.GetPayload(), Media: m.GetMedia()})) > 0
+// FilesOfSend is FilesOf for a send. It parses only a payload that may have a file.
+func FilesOfSend(m *nodepb.Send) []string {
+	if !mayHaveFile(m.GetKind()) || !bytes.Contains(m.GetPayload(), []byte(`"media"`)) {
+		return m.GetMedia()
+	}
+	return FilesOf(&storepb.Message{Kind: m.GetKind(), Payload: m.GetPayload(), Media: m.GetMedia()})
+}
+
+// RenewFiles restarts the time to live of a send's files, so that they last as long as the message can wait.
+// The outbox must have room. A file's actor of release 0.8 stores such a hold until its next review.
+func RenewFiles(ctx *actor.Context, holder string, m *nodepb.Send) (relays []actor.Effect) {
+	for _, id := range FilesOfSend(m) {
+		relays = append(relays, relayHold(id, &storepb.MessageHold{Holder: holder, Sent: ctx.Now}))
+	}
+	return relays
+}
+
+func relayHold(id string, hold *storepb.MessageHold) actor.Relay {
+	step := &storepb.MediaStep{Id: id, Body: &storepb.MediaStep_Hold{Hold: hold}}
+	return actor.Relay{Step: &storepb.Step{To: ident.ActorOfMedia(id), Body: &storepb.Step_Media{Media: step}}}
 }
 
 // holdFiles tells the files of a record's entries where the record is; see package media.
@@ -66,8 +91,7 @@ func (w *Writer) holdFiles(t *thread, rec *Record, entries ...*storepb.Entry) {
 		for _, id := range FilesOf(messageOf(e)) {
 			sent := min(messageOf(e).GetTime()>>16, w.view.now)
 			hold := &storepb.MessageHold{Holder: w.view.owner, Conversation: t.name, Position: rec.Position, Sent: sent}
-			step := &storepb.MediaStep{Id: id, Body: &storepb.MediaStep_Hold{Hold: hold}}
-			w.out.Effects = append(w.out.Effects, actor.Relay{Step: &storepb.Step{To: ident.ActorOfMedia(id), Body: &storepb.Step_Media{Media: step}}})
+			w.out.Effects = append(w.out.Effects, relayHold(id, hold))
 		}
 	}
 }

@@ -9,6 +9,8 @@
 // added before it refers to the id, and never reports that it has stopped. Instead the sweep asks
 // the holders whenever the id's time has run out. So no crash can leak a hold, or lose one.
 //
+// Every send renews the ids that it names, with a hold that has no position and gets no row.
+//
 // A message in a history holds an id too, with one numbered row for each copy of the message. The
 // hold leaves through the outbox in the batch that stores the message, so it arrives late. An id
 // that expires therefore only ends at first, and the hold of an earlier message brings it back.

@@ -26,8 +26,8 @@ func inHistory(row *storepb.MediaRow) bool { return row.GetFirstMessage() < row.
 
 func messageKey(id string, number uint64) string { return id + string(mailbox.U64(number)) }
 
-// take adds a hold, unless the id was unusable when the message was sent. It also renews the id,
-// because the message may wait in a mailbox for longer than a history keeps it.
+// take renews an id for a message, unless the id was unusable when the message was sent. It stores
+// the hold if that names a place in a history.
 func (f *file) take(step *storepb.MediaStep) {
 	id, hold := step.GetId(), step.GetHold()
 	was := f.ids[id]
@@ -35,11 +35,14 @@ func (f *file) take(step *storepb.MediaStep) {
 		return
 	}
 	row := copyRow(was)
-	if !inHistory(row) {
-		row.Review = max(row.GetReview(), f.renewed())
+	if hold.GetPosition() != 0 {
+		if !inHistory(row) {
+			row.Review = max(row.GetReview(), f.renewed())
+		}
+		f.put(messageRow, messageKey(id, row.GetNextMessage()), hold)
+		row.NextMessage++
 	}
-	f.put(messageRow, messageKey(id, row.GetNextMessage()), hold)
-	row.NextMessage, row.Ended, row.Expires = row.GetNextMessage()+1, 0, max(row.GetExpires(), f.renewed())
+	row.Ended, row.Expires = 0, max(row.GetExpires(), f.renewed())
 	f.store(id, row)
 }
 

@@ -23,7 +23,7 @@ func storedWithHistory(t *testing.T) *stored {
 }
 
 func (s *stored) holdFor(id string, sent uint64) {
-	hold := &storepb.MediaStep{Id: id, Body: &storepb.MediaStep_Hold{Hold: &storepb.MessageHold{Holder: "bob", Sent: sent}}}
+	hold := &storepb.MediaStep{Id: id, Body: &storepb.MediaStep_Hold{Hold: &storepb.MessageHold{Holder: "bob", Position: 1, Sent: sent}}}
 	s.step(actor.Relayed{Step: &storepb.Step{Body: &storepb.Step_Media{Media: hold}}})
 }
 

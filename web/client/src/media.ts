@@ -108,7 +108,7 @@ export class MediaFiles {
     return new Blob([bytes], { type: safeType(contentType) });
   }
 
-  /** Restarts a file's time to live. Call it before forwarding the file. */
+  /** Restarts a file's time to live. The server does that for each message that names the file. */
   async renew(id: string): Promise<void> {
     await this.#login.json("POST", `/v1/media/${checkMediaId(id)}/renew`);
   }

@@ -231,7 +231,7 @@ export class ServerClient extends Transport {
     }, options);
   }
 
-  /** Restart a media id's time to live. Anyone with the id may renew it, and should before forwarding it. */
+  /** Restart a media id's time to live. Anyone with the id may renew it. A send renews its own files. */
   renewMedia(id: string, options?: CallOptions): Promise<m.RenewMediaResult> {
     return this.call({
       method: "POST",

@@ -351,7 +351,7 @@ class ServerClient(BlockingTransport):
         self,
         id: str | UUID,
     ) -> m.RenewMediaResult:
-        """Restart a media id's time to live. Anyone with the id may renew it, and should before forwarding it."""
+        """Restart a media id's time to live. Anyone with the id may renew it. A send renews its own files."""
         return self._call(m.RenewMediaResult, Request(
             "POST", "/media/{id}/renew",
             path={"id": id},
@@ -1087,7 +1087,7 @@ class AsyncServerClient(AsyncTransport):
         self,
         id: str | UUID,
     ) -> m.RenewMediaResult:
-        """Restart a media id's time to live. Anyone with the id may renew it, and should before forwarding it."""
+        """Restart a media id's time to live. Anyone with the id may renew it. A send renews its own files."""
         return await self._call(m.RenewMediaResult, Request(
             "POST", "/media/{id}/renew",
             path={"id": id},
