@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -156,20 +155,15 @@ func TestSettingsMoveTheWebhook(t *testing.T) {
 		t.Error("the log has the URL's query")
 	}
 
-	// A typo in the URL fills the queue.
+	// A typo in the URL fills the queue beyond its size, and loses no event.
 	s.set("webhook-url", "http://"+freeAddress(t))
 	s.ctl("setting", "set", "webhook-queue-size", "4KiB", "--yes")
-	users := 0
-	eventually(t, "the status reports the dropped events", func() error {
-		for range 20 {
-			users++
-			s.people(1, fmt.Sprint("user", users))
-		}
-		if text := s.ctlOutput("status"); !strings.HasPrefix(text, "DEGRADED: node 1: it drops webhook events") {
-			return errors.New(text)
-		}
-		return nil
-	})
+	const users = 100
+	for i := range users {
+		s.people(1, fmt.Sprint("user", i))
+	}
+	s.set("webhook-url", good.flags[3])
+	good.awaitEvents(2 + users)
 }
 
 // Closed registration reaches gateways, nodes that join or were down, and restored clusters.

@@ -21,11 +21,13 @@ type manualRunner struct {
 	open       []job.Job
 	finished   []job.Job
 	overflowed int
+	expired    int
 	aside      map[job.Ref]*storepb.Job
 }
 
 func (m *manualRunner) Start(j job.Job)      { m.open = append(m.open, j) }
 func (m *manualRunner) Overflowed(job.Queue) { m.overflowed++ }
+func (m *manualRunner) Expired(job.Queue)    { m.expired++ }
 
 func (m *manualRunner) SetAside(ref job.Ref) *storepb.Job { return m.aside[ref] }
 
@@ -175,8 +177,8 @@ func TestBacklogStaysInTheStore(t *testing.T) {
 	}
 }
 
-// A full queue drops new jobs, also under a new leader. Best-effort jobs get half of it.
-func TestFullQueueDropsNewJobs(t *testing.T) {
+// A full queue of webhooks drops only best-effort jobs, also under a new leader. Those get half of it.
+func TestFullQueueDropsOnlyBestEffortJobs(t *testing.T) {
 	w := newJobWorld(t, 4*limits.JobOverhead)
 	for i := range 6 {
 		w.enqueue(job.Webhooks, fmt.Sprint(i))
@@ -188,14 +190,10 @@ func TestFullQueueDropsNewJobs(t *testing.T) {
 	}
 	w.enqueue(job.Push, "push")
 	w.rest()
-	if w.runner.overflowed != 3 {
+	if w.runner.overflowed != 1 {
 		t.Errorf("%d drops were counted", w.runner.overflowed)
 	}
-	w.expectFinished("0", "1", "2", "3", "push")
-	w.rest()
-	w.enqueue(job.Webhooks, "later")
-	w.rest()
-	w.expectFinished("later")
+	w.expectFinished("0", "1", "2", "3", "4", "5", "push")
 }
 
 // Jobs that were set aside survive a crash. Each is retried or dropped once, in the window or beyond it.

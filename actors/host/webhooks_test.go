@@ -86,24 +86,26 @@ func TestEventsForNamedUsers(t *testing.T) {
 	w.expectEvents()
 }
 
-// With a full mailbox and a full queue of events, the message would be stored nowhere.
-func TestFullMailboxOfABotWhoseWebhookIsDown(t *testing.T) {
-	w := newWebhookWorld(t, nil, "bot")
-	alice := w.register("alice")
+// A full queue refuses the messages for a bot, and drops no event of anybody.
+func TestFullQueueStopsOnlyTheSendersOfABot(t *testing.T) {
+	w := newWebhookWorld(t, []string{"message.accepted"}, "bot", "bob")
+	alice := w.team("alice", "bob")[0]
 	w.ask("bot", &nodepb.Ask{Body: &nodepb.Ask_Register{Register: &nodepb.Register{}}})
 	for _, r := range w.each() {
 		r.SetWebhooks(r.cfg.Webhooks, 1)
 	}
 	w.must(w.ask("bot", alice.message("1", 0)))
-	w.must(w.ask("bot", alice.message("2", 0)))
-	if f := w.ask("bot", alice.message("3", 0)).GetFault(); f.GetCode() != string(fault.MailboxFull) {
+	if f := w.ask("bot", alice.message("2", 0)).GetFault(); f.GetCode() != string(fault.MailboxFull) {
 		t.Errorf("while the queue is full: %v", f)
 	}
+	w.must(w.ask("bob", alice.message("1", 0)))
+	w.must(alice.send("1"))
+	w.must(alice.send("2"))
+	w.expectEvents("alice bot: message.accepted 1", "alice bob: message.accepted 1", team+": message.accepted 2", team+": message.accepted 3")
 
-	w.expectEvents("alice bot: message.accepted 1")
 	w.rest()
-	w.must(w.ask("bot", alice.message("3", 0)))
-	w.expectEvents("alice bot: message.accepted 3")
+	w.must(w.ask("bot", alice.message("2", 0)))
+	w.expectEvents("alice bot: message.accepted 2")
 }
 
 // Nothing empties the mailbox of a bot without a device, so a quota must not silence it.

@@ -169,6 +169,16 @@ groups:
           summary: The node {{ $labels.instance }} has not read the issuer's keys for an hour.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryissuerkeysstale
 
+      - alert: RookeryWebhooksFailing
+        expr: |
+          rookery_jobs_queued{queue="webhook"} > 0
+          unless ignoring (result) increase(rookery_jobs_attempts_total{queue="webhook",result="done"}[10m]) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The webhook receiver has taken no event from {{ $labels.instance }} for an hour.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerywebhooksfailing
+
       # The series appears with its first event, which increase() does not see.
       - alert: RookeryWebhooksDropped
         expr: |

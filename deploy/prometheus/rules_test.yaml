@@ -192,6 +192,8 @@ tests:
       - {series: 'rookery_store_erase_within_seconds', values: 3600+0x80}
       - {series: 'rookery_store_erasures_total{result="failed"}', values: _x70 1+0x10}
       - {series: 'rookery_jobs_drops_total{queue="webhook"}', values: _x70 1+0x10}
+      - {series: 'rookery_jobs_queued{queue="webhook"}', values: 0+0x10 5+0x70}
+      - {series: 'rookery_jobs_attempts_total{queue="webhook",result="done"}', values: 7+0x80}
       - {series: 'rookery_host_quarantined_actors', values: 0+0x70 1 0+0x9}
       - {series: 'rookery_media_missing_files', values: 0+0x10 3+0x70}
       - {series: 'rookery_backup_schedule_failed', values: 0+0x10 1+0x70}
@@ -209,6 +211,7 @@ tests:
           - {labels: '{alertname="RookeryDataDamaged",severity="critical"}', value: 1}
           - {labels: '{alertname="RookeryErasureLate",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryErasureFailing",severity="warning"}', value: 1}
+          - {labels: '{alertname="RookeryWebhooksFailing",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryWebhooksDropped",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryMediaMissing",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryBackupFailed",severity="warning"}', value: 1}

@@ -293,4 +293,7 @@ func (r *jobRecorder) Finished(_ uint32, queue job.Queue, most int) []uint64 {
 func (*jobRecorder) SetAside(job.Ref) *storepb.Job { return nil }
 func (*jobRecorder) Withdraw(job.Ref)              {}
 func (*jobRecorder) Cancel(uint32)                 {}
-func (r *jobRecorder) Overflowed(queue job.Queue)  { r.t.Errorf("the queue %v is full", queue) }
+func (r *jobRecorder) Expired(queue job.Queue) {
+	r.t.Errorf("a job of the queue %v has expired", queue)
+}
+func (r *jobRecorder) Overflowed(queue job.Queue) { r.t.Errorf("the queue %v is full", queue) }

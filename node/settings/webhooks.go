@@ -22,7 +22,7 @@ func webhooks() []Setting {
 		Name: "webhook-users", Scope: Service, Doc: "Limits the events about messages to those for these users, such as bots",
 		kind: list(func(c *Config) *[]string { return &c.Node.Events.Users }, form[string]{"a list of user ids", printable, identity}),
 	}, {
-		Name: "webhook-queue-size", Scope: Service, Doc: "Events that may wait in each shard. Beyond it, new events are dropped",
+		Name: "webhook-queue-size", Scope: Service, Doc: "Events that may wait in each shard before messages for bots without a device get mailbox_full",
 		kind: scalar(func(c *Config) *int { return &c.Node.Events.QueueBytes }, within(size[int](), 4<<10, 1<<30)),
 	}, {
 		Name: "before-send-url", Scope: Service, Doc: "Backend that allows, refuses or rewrites each message of a user (see docs/developers/before-send.md). Needs webhook-secret-file",

@@ -1,0 +1,32 @@
+package formats
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// The node finds the two events, and the erasure that its next pass applies to the first.
+func TestErasuresOfEventsOpen(t *testing.T) {
+	t.Parallel()
+	s := start(t, unpack(t, "testdata/events/level13.tar.gz"))
+	want := []string{`rookery_jobs_queued{queue="webhook"} 2`, `rookery_jobs_queued{queue="webhook_erasure"} 1`}
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.AdminAddr()+"/metrics", nil)
+		check(t, err)
+		request.Close = true
+		response, err := http.DefaultClient.Do(request)
+		check(t, err)
+		text, err := io.ReadAll(response.Body)
+		check(t, err)
+		check(t, response.Body.Close())
+		if strings.Contains(string(text), want[0]) && strings.Contains(string(text), want[1]) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the metrics lack one of %q", want)
+		}
+	}
+}
