@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/cluster/upgrade"
+	"github.com/rookery-im/rookery/internal/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 

@@ -208,8 +208,8 @@ func (x *JournalPage) GetEra() uint32 {
 	return 0
 }
 
-// CheckQuotes compares the messages of a report with the copies that a user or a group holds. From
-// feature level 9 on. Answered by QuoteVerdicts.
+// CheckQuotes compares the messages of a report with the copies that a user or a group holds.
+// Answered by QuoteVerdicts.
 type CheckQuotes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// conversation is the other user of the chat, or the group itself.

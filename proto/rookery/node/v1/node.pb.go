@@ -2528,14 +2528,14 @@ func (*GetCredentials) Descriptor() ([]byte, []int) {
 // LinkDevice links a new device; password is the PHC string that was
 // verified, and must still be the account's.
 type LinkDevice struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	Backlog       bool                   `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
-	ReplaceOldest bool                   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
-	RefreshHash   []byte                 `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
-	// encrypted_backlog adds the messages with per-device payloads to the backlog. An older node ignores it.
-	EncryptedBacklog bool `protobuf:"varint,6,opt,name=encrypted_backlog,json=encryptedBacklog,proto3" json:"encrypted_backlog,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	// backlog and encrypted_backlog are always set. Only a node of release 0.8 reads them.
+	Backlog          bool   `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	ReplaceOldest    bool   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
+	RefreshHash      []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
+	EncryptedBacklog bool   `protobuf:"varint,6,opt,name=encrypted_backlog,json=encryptedBacklog,proto3" json:"encrypted_backlog,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4247,8 +4247,8 @@ type Notice struct {
 	// See rookery.client.v1.Typing.
 	Id    []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Draft string `protobuf:"bytes,5,opt,name=draft,proto3" json:"draft,omitempty"`
-	// to is the user whose session it is for, since the ids of connections recur. It is sent at every
-	// feature level. Nodes before release 0.8 neither set nor check it.
+	// to is the user whose session it is for, since the ids of connections recur.
+	// Nodes of release 0.7 neither set nor check it.
 	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

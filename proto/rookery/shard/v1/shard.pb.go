@@ -739,8 +739,7 @@ type Query struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// node is the asking node, if another node forwarded the query to the leader.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// The index and the term of the last entry that the replica has applied. They are sent at every
-	// feature level, and nodes before release 0.8 ignore them.
+	// The index and the term of the last entry that the replica has applied.
 	Applied       uint64 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
 	AppliedTerm   uint64 `protobuf:"varint,3,opt,name=applied_term,json=appliedTerm,proto3" json:"applied_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
