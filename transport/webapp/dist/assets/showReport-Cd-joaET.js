@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-e8Z_gDTv.js","./main-D7QkkjIy.js","./rolldown-runtime-BLXQ4ufn.js","./index-DY6DMPaG.js","./main-UPkE235z.css","./parts-BEhd0W6N.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{$t as e,Ln as t,Sr as i,Vn as r}from"./main-D7QkkjIy.js";import{n}from"./index-DY6DMPaG.js";var a=e(()=>n(()=>import(`./Report-e8Z_gDTv.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url),t);function o(e,t,n){r(i(a,{user:e,chat:t,message:n}))}export{o as t};
