@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/rookery-im/rookery/internal/waittest"
 )
 
 // The node finds the two events, and the erasure that its next pass applies to the first.
@@ -13,7 +14,7 @@ func TestErasuresOfEventsOpen(t *testing.T) {
 	t.Parallel()
 	s := start(t, unpack(t, "testdata/events/level13.tar.gz"))
 	want := []string{`rookery_jobs_queued{queue="webhook"} 2`, `rookery_jobs_queued{queue="webhook_erasure"} 1`}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	waittest.Until(t, "the metrics count the events and the erasure", func() bool {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.AdminAddr()+"/metrics", nil)
 		check(t, err)
 		request.Close = true
@@ -22,11 +23,6 @@ func TestErasuresOfEventsOpen(t *testing.T) {
 		text, err := io.ReadAll(response.Body)
 		check(t, err)
 		check(t, response.Body.Close())
-		if strings.Contains(string(text), want[0]) && strings.Contains(string(text), want[1]) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the metrics lack one of %q", want)
-		}
-	}
+		return strings.Contains(string(text), want[0]) && strings.Contains(string(text), want[1])
+	})
 }
