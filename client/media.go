@@ -80,8 +80,8 @@ func (c *Client) DeleteMedia(ctx context.Context, id string) error {
 }
 
 // Forward returns a draft that repeats a message's kind and payload in another
-// conversation. A file is not uploaded again: Forward renews its id, and returns
-// ErrNotFound if the id has expired or was deleted. The file keeps any location that it has.
+// conversation. A file is not uploaded again, so Forward returns
+// ErrNotFound if its id has expired or was deleted. The file keeps any location that it has.
 func (c *Client) Forward(ctx context.Context, to Conversation, kind Kind, payload []byte) (Draft, error) {
 	content, err := ParseContent(kind, payload)
 	switch {

@@ -98,8 +98,8 @@ type Draft struct {
 	// Mentions are users to notify even if they have muted the group. The server sees them, also in an
 	// encrypted conversation.
 	Mentions []string
-	// Media are the ids of files that a server with history keeps as long as the message. The file of
-	// an attachment or a forward is added by itself.
+	// Media are the ids of files that the server keeps as long as the message. The server sees them, also
+	// in an encrypted conversation. The file of an attachment or a forward is added by itself.
 	Media []string
 	// After is the id that Queue returned for the conversation's previous message. If that one has failed with
 	// ReasonNoReadableDevice, ReasonDeviceNotApproved or ReasonSafetyNumberChanged, and the handler has not yet

@@ -67,10 +67,10 @@ func TestDraftsArePacedAndEndWithTheirMessage(t *testing.T) {
 	}
 }
 
-// A server without history has no use for the ids of files, so it does not learn them.
-func TestOnlyAServerWithHistoryGetsMedia(t *testing.T) {
+// The server cannot read the id of an encrypted message's file, which would then expire before the message.
+func TestAServerWithoutHistoryGetsMedia(t *testing.T) {
 	p := newWriter(t)
-	p.writes(Queue{Send: &clientpb.Send{Id: "1", To: toBob, Mentions: []string{"bob"}, Media: []string{"m"}}}, "1[bob] []")
+	p.writes(Queue{Send: &clientpb.Send{Id: "1", To: toBob, Mentions: []string{"bob"}, Media: []string{"m"}}}, "1[bob] [m]")
 	p.writes(Queue{Send: &clientpb.Send{Id: "2", To: toBob}}, "2[] []")
 }
 
@@ -85,5 +85,5 @@ func TestTheOutboxKeepsMediaAndMentions(t *testing.T) {
 	}
 	p.command([]string{"open"})
 	p.command([]string{"dialled"})
-	p.writes(p.heard(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{User: "alice", Device: 1, History: true}}}), "1[bob] [m]")
+	p.writes(p.heard(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{User: "alice", Device: 1}}}), "1[bob] [m]")
 }

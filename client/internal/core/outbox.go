@@ -247,9 +247,6 @@ func (o *outbox) transmit(l *lane, e *entry) {
 		e.encrypted = wire.GetKind() != e.send.GetKind() || !bytes.Equal(wire.GetPayload(), e.send.GetPayload())
 		o.env.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
 	}
-	if !o.conn.history {
-		wire = withoutMedia(wire)
-	}
 	o.pace(l, e, wire)
 	e.inFlight, e.tried, e.blocks = true, true, false
 	l.inFlight++
@@ -274,17 +271,6 @@ func (o *outbox) refuse(l *lane, first *entry, x *clientpb.Error) {
 	if slices.ContainsFunc(refused, func(e *entry) bool { return e.blocks }) {
 		o.conn.drop("a message that the server waits for cannot be sent again")
 	}
-}
-
-// withoutMedia leaves out the ids of a message's files, which only a server with history needs.
-// The outbox keeps the ids, because the next connection's server may have history.
-func withoutMedia(s *clientpb.Send) *clientpb.Send {
-	if len(s.GetMedia()) == 0 {
-		return s
-	}
-	s = proto.CloneOf(s)
-	s.Media = nil
-	return s
 }
 
 // refill refills the token bucket that keeps this client below the server's rate.
