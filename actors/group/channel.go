@@ -153,6 +153,9 @@ func (t *step) deleteChannel(by string, how ending) {
 	t.dropAllInvites()
 	bans{t}.clear()
 	t.past().end(how)
+	if how == eraseHistory {
+		t.output.Effect(actor.EraseEvents(t.id, nil))
+	}
 	t.channel.DismissFollowers(&t.output) // before deletedRow appends to the log
 
 	t.row = deletedRow(t)

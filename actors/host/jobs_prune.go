@@ -129,7 +129,7 @@ func (p *prunePass) visit(s *Shard, q *jobQueue, j job.Job) {
 	}
 }
 
-// erases reports whether an event holds a deleted message, an edit of one, or a message for a deleted account.
+// erases reports whether an event holds a deleted message, an edit of one, or a message for a deleted account or channel.
 func (p *prunePass) erases(j *storepb.Job) bool {
 	var e storepb.WebhookEvent
 	if len(p.erased) == 0 || e.UnmarshalVT(j.GetBody()) != nil || e.GetMessage() == nil {

@@ -144,3 +144,18 @@ func TestNoErasureIsStoredBelowItsLevel(t *testing.T) {
 		t.Errorf("stored: %v", jobs)
 	}
 }
+
+// A deleted group's messages still wait for its absent members, so they wait for a bot too. A channel's posts end with it.
+func TestOnlyADeletedChannelsMessagesLeaveTheirEvents(t *testing.T) {
+	w, alice, _ := newOutage(t)
+	w.must(alice.send("a message"))
+	w.deleteTeam("alice")
+	w.expectWaiting(pruneEvery, "a message")
+
+	w = newWebhookWorld(t, []string{"message.accepted"})
+	w.level = feature.Newest
+	w.must(w.channel("alice", "bob")[0].send("a post"))
+	w.expectWaiting(pruneEvery, "a post")
+	w.deleteTeam("alice")
+	w.expectWaiting(pruneEvery)
+}
