@@ -12,7 +12,7 @@ import (
 // part of its description.
 type Limits struct {
 	TimeToLive time.Duration
-	// A mailbox or a queue of webhook events that is beyond these drops entries.
+	// Beyond these, a mailbox drops entries, and a queue of webhook events drops those of presence.
 	MailboxEntries, MailboxBytes, WebhookQueueBytes int
 	// These are 0 on a node that makes no scheduled backups.
 	BackupEvery time.Duration
