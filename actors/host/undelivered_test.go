@@ -2,6 +2,7 @@ package host
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,76 +109,82 @@ func TestReceiptAfterItsSenderHasRejoined(t *testing.T) {
 	}
 }
 
-// Ann encrypts for Bob's phone, which is away. A device that is linked later acks the message. If it
-// has no keys, it can neither read the message nor tell Ann so, and her receipt must not move.
-func TestAckOfALaterDeviceWithoutKeys(t *testing.T) {
-	const keysFirst, keysLater, returns, replaced, unlinked = "has keys", "gets keys later", "the phone returns", "a new phone comes", "the phone is unlinked"
-	for _, to := range []string{"bob2", team} {
-		for _, story := range []string{keysFirst, keysLater, returns, replaced, unlinked} {
+// Ann encrypts for Bob's phone, which is away. A script without keys acks the message. It can neither
+// read the message nor tell Ann so. Her receipt must not move, and a device with keys must still get the message.
+func TestAckOfADeviceWithoutKeys(t *testing.T) {
+	for _, story := range []string{
+		"send, script, script has keys, script acks, delivered",
+		"send, script, script acks, open, phone acks, delivered",
+		"script, send, script acks, open, phone acks, delivered",
+		"send, script, script acks, open, new phone, unlink phone, open, new phone acks, delivered",
+		"send, script, script acks, unlink phone, open, new phone, new phone acks, delivered",
+		"script, send, script acks, unlink phone, open, new phone, new phone acks, delivered",
+		"script, send, unlink phone, script acks, open, new phone, new phone acks, delivered",
+		"send, unlink phone, script, script acks, open, new phone, new phone acks, delivered",
+		"send, script, script acks, script has keys, open, unlink phone, undelivered",
+		"send, script, script acks, unlink phone, script has keys, undelivered",
+		"send, script, script acks, unlink phone, a month passes, undelivered",
+	} {
+		for _, to := range []string{"bob2", team} {
 			t.Run(to+"/"+story, func(t *testing.T) {
 				c := newChat(t, 100)
 				phones := c.team("ann1", "bob2")
-				ann, old := phones[0], phones[1]
-				c.must(c.ask(old.own(certify("old"))))
-				ask := ann.message("secret", 0)
-				ask.GetSend().Kind = uint32(clientpb.Kind_ENCRYPTED)
-				if to != team {
-					ask.GetSend().Payloads = []*nodepb.TargetPayload{{User: "bob2", Device: 1, Payload: []byte("for the phone")}}
-				}
-				order := c.must(c.ask(to, ask)).GetSent().GetOrder()
-				c.after(time.Second)
-				fetch := func(p *phone) {
-					connect(c, p)
-					p.ack()
-					c.after(2 * time.Second)
-				}
-				expect := func(want string) {
-					t.Helper()
-					got := "open"
-					for _, e := range c.ask(ann.own(&nodepb.Ask{Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 100}}})).GetPage().GetEntries() {
-						if r := e.GetReceipt(); ranges.Contains(r.GetUndelivered(), order) {
-							got = "undelivered"
-						} else if r.GetDelivered() >= order {
-							got = "delivered"
+				ann, bob := phones[0], map[string]*phone{"phone": phones[1]}
+				c.must(c.ask(bob["phone"].own(certify("phone"))))
+
+				var order uint64
+				for step := range strings.SplitSeq(story, ", ") {
+					switch step {
+					case "send":
+						ask := ann.message("secret", 0)
+						ask.GetSend().Kind = uint32(clientpb.Kind_ENCRYPTED)
+						for _, name := range []string{"phone", "script"} {
+							if p := bob[name]; p != nil && to != team {
+								ask.GetSend().Payloads = append(ask.GetSend().Payloads, &nodepb.TargetPayload{User: "bob2", Device: p.origin.GetDevice(), Payload: []byte("secret")})
+							}
+						}
+						order = c.must(c.ask(to, ask)).GetSent().GetOrder()
+					case "script":
+						bob[step] = c.link("bob2")
+					case "new phone":
+						bob[step] = c.link("bob2")
+						c.must(c.ask(bob[step].own(certify(step))))
+					case "script has keys":
+						c.must(c.ask(bob["script"].own(certify("script"))))
+					case "unlink phone":
+						bob["phone"].unlink(bob["phone"])
+					case "script acks", "phone acks", "new phone acks":
+						p := bob[strings.TrimSuffix(step, " acks")]
+						connect(c, p)
+						p.ack()
+						if !slices.Contains(p.shown, "secret") {
+							t.Fatalf("%s, and was shown only %q", step, p.shown)
+						}
+					case "a month passes":
+						c.jump(limits.TimeToLive + time.Hour)
+					default:
+						c.crash(2)
+						c.after(2 * time.Second)
+						if got := ann.fateOf(order); got != step {
+							t.Fatalf("Ann's message is %s, want %s", got, step)
 						}
 					}
-					if got != want {
-						t.Fatalf("Ann's message is %s, want %s", got, want)
-					}
-				}
-
-				script := c.link("bob2")
-				if story == keysFirst {
-					c.must(c.ask(script.own(certify("new"))))
-					fetch(script)
-					expect("delivered")
-					return
-				}
-				fetch(script)
-				script.expect("CREATED", "secret")
-				if story == keysLater {
-					c.must(c.ask(script.own(certify("new"))))
-				}
-				c.crash(2)
-				c.after(2 * time.Second)
-				expect("open")
-
-				switch story {
-				case returns:
-					fetch(old)
-					expect("delivered")
-				case replaced:
-					next := c.link("bob2")
-					next.unlink(old)
-					c.must(c.ask(next.own(certify("next"))))
-					fetch(next)
-					expect("delivered")
-				default:
-					script.unlink(old)
 					c.after(2 * time.Second)
-					expect("undelivered")
 				}
 			})
 		}
 	}
+}
+
+// fateOf says what the receipts in the phone's mailbox tell of an order.
+func (p *phone) fateOf(order uint64) string {
+	fate := "open"
+	for _, e := range p.chat.ask(p.own(&nodepb.Ask{Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 100}}})).GetPage().GetEntries() {
+		if r := e.GetReceipt(); ranges.Contains(r.GetUndelivered(), order) {
+			fate = "undelivered"
+		} else if r.GetDelivered() >= order {
+			fate = "delivered"
+		}
+	}
+	return fate
 }

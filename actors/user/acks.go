@@ -67,7 +67,7 @@ func (ak *acks) ackUpTo(d *device, seq uint64) {
 	for i := from; i < len(ak.u.index.items) && ak.u.index.items[i].seq <= seq; i++ {
 		it := &ak.u.index.items[i]
 		tracingOf(ak.u).acked(d, it)
-		if it.acked || !d.delivers(it) {
+		if it.acked || !ak.u.devices.delivers(d, it) {
 			continue
 		}
 		it.acked = true

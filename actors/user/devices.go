@@ -119,7 +119,7 @@ func (d *device) hidden() []*storepb.Range { return d.row.GetHidden() }
 
 func (ds *devices) ackedByAny(it item) bool {
 	return slices.ContainsFunc(ds.list, func(d *device) bool {
-		return d.start < it.seq && d.cursor >= it.seq && d.delivers(&it)
+		return d.start < it.seq && d.cursor >= it.seq && ds.delivers(d, &it)
 	})
 }
 
@@ -158,7 +158,7 @@ func (ds *devices) link(m *nodepb.LinkDevice) *device {
 
 // heldByAny reports whether an ack that waits for the outbox covers the entry.
 func (ds *devices) heldByAny(it *item) bool {
-	return slices.ContainsFunc(ds.list, func(d *device) bool { return d.start < it.seq && d.heldAck >= it.seq && d.delivers(it) })
+	return slices.ContainsFunc(ds.list, func(d *device) bool { return d.start < it.seq && d.heldAck >= it.seq && ds.delivers(d, it) })
 }
 
 // unlinkOthers unlinks every device but keep, which may be 0. It returns the sessions that
@@ -184,7 +184,18 @@ func (ds *devices) unlink(d *device) []actor.Attachment {
 	ds.u.convs.loadFor(ds.u.index.items)
 	ds.list = slices.DeleteFunc(ds.list, func(x *device) bool { return x == d })
 	ds.end(d)
-	peers := ds.u.acks.keepAcks()
+	ds.dropUnwanted(ds.u.acks.keepAcks())
+	if len(ds.list) > 0 {
+		ds.u.index.append(ds.event(&storepb.DeviceEvent{Unlinked: []uint32{d.number()}}), 0, nil)
+		ds.u.sessions.tellDevices()
+	} else {
+		disappearingOf(ds.u).tellBranches()
+	}
+	return ds.u.sessions.endingOf(d.number())
+}
+
+// dropUnwanted deletes the entries that no device waits for, and also stores the watermarks of peers.
+func (ds *devices) dropUnwanted(peers []string) {
 	gone, lost := ds.u.index.sweep(0, ds.u.index.lastSeq)
 	for _, peer := range lost {
 		ds.u.convs.get(peer).advance()
@@ -195,13 +206,6 @@ func (ds *devices) unlink(d *device) []actor.Attachment {
 		ds.u.index.progress(gone, nil, peers...)
 	}
 	ds.u.convs.receipts(lost)
-	if len(ds.list) > 0 {
-		ds.u.index.append(ds.event(&storepb.DeviceEvent{Unlinked: []uint32{d.number()}}), 0, nil)
-		ds.u.sessions.tellDevices()
-	} else {
-		disappearingOf(ds.u).tellBranches()
-	}
-	return ds.u.sessions.endingOf(d.number())
 }
 
 // end closes the sessions of an unlinked device, and deletes its rows.

@@ -32,7 +32,7 @@ func (u *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 		if it.kind != itemInbound || it.acked || !d.gets(it) {
 			continue
 		}
-		if it.group || d.cannotRead(it) {
+		if it.group || u.devices.cannotRead(d, it) {
 			return steps[:first], false // such receipts wait for the ack itself
 		}
 		var ok bool

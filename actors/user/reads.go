@@ -130,7 +130,7 @@ func (cs *conversations) deliverRead(d *device, c *conv) bool {
 		if it.kind != itemInbound || it.peer != c.peer || it.acked {
 			continue
 		}
-		if isForDevice := it.seq > d.start && d.delivers(it); !isForDevice && !cs.inPages(it) {
+		if isForDevice := it.seq > d.start && cs.u.devices.delivers(d, it); !isForDevice && !cs.inPages(it) {
 			break
 		}
 		it.acked = true
