@@ -2553,7 +2553,7 @@ paths:
 
   /v1/server/users/{id}:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
     put:
       tags: [server]
       operationId: serverPutUser
@@ -2624,7 +2624,7 @@ paths:
 
   /v1/server/users/{id}/ban:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
     put:
       tags: [server]
       operationId: serverBan
@@ -2666,7 +2666,7 @@ paths:
 
   /v1/server/users/{id}/purge:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
     post:
       tags: [server]
       operationId: serverPurge
@@ -2701,7 +2701,7 @@ paths:
 
   /v1/server/users/{id}/contacts/{user}:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
       - { name: user, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
     put:
       tags: [server]
@@ -2827,7 +2827,7 @@ paths:
 
   /v1/server/users/{id}/devices:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
     post:
       tags: [server]
       operationId: serverLinkDevice
@@ -2864,7 +2864,7 @@ paths:
 
   /v1/server/users/{id}/devices/{device}:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
       - { name: device, in: path, required: true, schema: { $ref: "#/components/schemas/DeviceId" } }
     delete:
       tags: [server]
@@ -2882,7 +2882,7 @@ paths:
 
   /v1/server/users/{id}/devices/{device}/tokens:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
       - { name: device, in: path, required: true, schema: { $ref: "#/components/schemas/DeviceId" } }
     post:
       tags: [server]
@@ -2903,7 +2903,7 @@ paths:
 
   /v1/server/users/{id}/export:
     parameters:
-      - { name: id, in: path, required: true, description: "A user id. One prefix `user:` is removed, so add it to an id that you have not checked.", schema: { $ref: "#/components/schemas/UserId" } }
+      - { name: id, in: path, required: true, description: "A user id. Write the ids `.` and `..` as `user:.` and `user:..`.", schema: { $ref: "#/components/schemas/UserId" } }
     get:
       tags: [server]
       operationId: serverExportUser
@@ -3518,7 +3518,7 @@ paths:
       summary: List a user's groups
       security: [{ apiKey: [] }]
       parameters:
-        - { name: user, in: query, required: true, schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)$" } }
+        - { name: user, in: query, required: true, schema: { $ref: "#/components/schemas/UserId" } }
         - { name: after, in: query, allowEmptyValue: true, schema: { type: string, pattern: "^(g_[A-Za-z0-9+_.@ -]{1,62})?$" } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 256, default: 100 } }
       responses:

@@ -58,7 +58,7 @@ func readSecret(file string) string {
 	return strings.TrimSpace(string(data))
 }
 
-func userPath(user string) string { return "/v1/server/users/user:" + url.PathEscape(user) }
+func userPath(user string) string { return "/v1/server/users/" + url.PathEscape(user) }
 
 // login gives the caller a new device. It believes any user id: a real backend takes the id from
 // its own session.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -83,6 +84,18 @@ func IDParameter(to *string, check func(string) error) Parameter {
 		if err := check(*to); err != nil && value != "" {
 			return Invalid(name, err.Error())
 		}
+		return nil
+	}
+}
+
+// UserParameter reads the id of the user for whom a backend acts, which may be empty. Unlike
+// IDParameter it refuses a space, or whoever picks the name "a b" would act as the user a+b.
+func UserParameter(to *string) Parameter {
+	return func(name, value string) *nodepb.Fault {
+		if err := ident.CheckUser(value); err != nil && value != "" {
+			return Invalid(name, err.Error())
+		}
+		*to = value
 		return nil
 	}
 }

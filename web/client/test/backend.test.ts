@@ -69,8 +69,8 @@ test("an id never names another user or another call", async () => {
   await assert.rejects(server.revokeGroupInvite("g_a", ".."), /code: must not be empty or dots/);
   await assert.rejects(server.putUser(42 as never), /must be a string, not number/);
   await assert.rejects(server.deleteMedia("m_a", { idonly: true } as never), /idonly: is not a parameter/);
-  // The manual's advice for backends without a client.
-  const response = await fetch(`${node.url}/v1/server/users/user:${encodeURIComponent("user:alice")}`, { headers: { Authorization: `Bearer ${key}` } });
+  // A backend without a client needs no check of its own.
+  const response = await fetch(`${node.url}/v1/server/users/${encodeURIComponent("user:alice")}`, { headers: { Authorization: `Bearer ${key}` } });
   assert.equal((await response.json()).code, "invalid_argument");
 });
 
