@@ -31,6 +31,9 @@ const externalMax = limits.Token
 // DefaultLeeway is how far an issuer's clock may be ahead.
 const DefaultLeeway = 30 * time.Second
 
+// AnyAudience, as Issuer.Audience, accepts the tokens that the issuer has made for any service.
+const AnyAudience = "*"
+
 // The claims that name user and device unless configured.
 const (
 	DefaultUserClaim   = "sub"
@@ -61,8 +64,8 @@ type IssuerKeys interface {
 type Issuer struct {
 	// Name is the required iss claim, apart from trailing slashes.
 	Name string
-	// Audience is the required aud claim. If it is empty, a token that the issuer made for another
-	// service is accepted too.
+	// Audience is the required aud claim, or AnyAudience. If it is empty, a token must name no
+	// audience and no client, because either could be another service.
 	Audience string
 	// UserClaim and DeviceClaim name the claims that name user and device;
 	// DefaultUserClaim and DefaultDeviceClaim if empty.
@@ -144,7 +147,7 @@ func newExternal(i Issuer, now, stamp func() time.Time) *external {
 		jwt.WithTimeFunc(now),
 		jwt.WithStrictDecoding(),
 	}
-	if i.Audience != "" {
+	if i.Audience != "" && i.Audience != AnyAudience {
 		options = append(options, jwt.WithAudience(i.Audience))
 	}
 	return &external{Issuer: i, now: now, stamp: stamp, parser: jwt.NewParser(options...)}
@@ -181,6 +184,8 @@ func (i Issuer) isNamed(iss string) bool {
 
 var errOtherIssuer = fmt.Errorf("%w: its iss is not the server's setting issuer", ErrTokenInvalid)
 
+var errNoAudience = fmt.Errorf("%w: it may be for another service: the server needs issuer-audience", ErrTokenInvalid)
+
 // verify checks a token's signature and claims.
 func (o *external) verify(token string) (verified, error) {
 	claims := externalClaims{from: o.Issuer}
@@ -207,6 +212,8 @@ func (o *external) verify(token string) (verified, error) {
 	switch {
 	case err != nil:
 		return verified{}, externalError(err)
+	case o.Audience == "" && (len(claims.audience) > 0 || claims.namesClient):
+		return verified{}, errNoAudience
 	case claims.fault != nil:
 		return verified{}, fmt.Errorf("%w: %w", ErrTokenInvalid, claims.fault)
 	case !o.now().Before(claims.expires.Time): // exp gets no leeway
@@ -281,6 +288,8 @@ type externalClaims struct {
 	user     string
 	device   uint32
 	fault    error
+
+	namesClient bool
 }
 
 func (c *externalClaims) GetExpirationTime() (*jwt.NumericDate, error) { return c.expires, nil }
@@ -367,6 +376,8 @@ func (c *externalClaims) read(m strictjson.Member) error {
 		if json.Unmarshal(m.Value, &c.audience) != nil {
 			return errClaims
 		}
+	case "azp", "client_id": // the access tokens of Cognito and Keycloak may have no aud
+		c.namesClient = true
 	case "exp", "nbf":
 		at, err := date(m.Value)
 		if err != nil {

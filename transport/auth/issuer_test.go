@@ -370,7 +370,7 @@ func TestExternalTokenExpires(t *testing.T) {
 
 func TestOtherClaims(t *testing.T) {
 	tokens, o, _, claims := externalTokens(t, func(i *Issuer) {
-		i.UserClaim, i.DeviceClaim, i.Audience = "https://chat.example/user", "https://chat.example/device", ""
+		i.UserClaim, i.DeviceClaim, i.Audience = "https://chat.example/user", "https://chat.example/device", AnyAudience
 	})
 	token := mint(t, jwt.SigningMethodEdDSA, o.private["ed"], map[string]any{"kid": "ed"},
 		claims("sub", "auth0|17", "device", "a phone", "aud", "shop", "https://chat.example/user", "carol", "https://chat.example/device", 7))

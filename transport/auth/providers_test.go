@@ -101,3 +101,32 @@ func TestTokensAsProvidersWriteThem(t *testing.T) {
 		}
 	}
 }
+
+// A provider signs tokens for all of a company's services.
+func TestTokensForOtherServices(t *testing.T) {
+	for _, row := range []struct {
+		audience, claims string
+		accepted         bool
+	}{
+		{"", ``, true},
+		{"", `,"aud":"shop"`, false},
+		{"", `,"aud":["shop"]`, false},
+		{"", `,"azp":"shop"`, false},
+		{"", `,"client_id":"shop"`, false},
+		{"chat", `,"aud":"chat","azp":"web"`, true},
+		{"chat", `,"aud":"shop"`, false},
+		{"chat", `,"aud":"*"`, false},
+		{AnyAudience, `,"aud":"shop","azp":"shop"`, true},
+		{AnyAudience, ``, true},
+	} {
+		tokens, sign := provider(t, "")
+		issuer := tokens.external.Load().Issuer
+		issuer.Audience = row.audience
+		if err := tokens.Update(&issuer, time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := tokens.Prove(sign(edDSA, later+`,"sub":"alice"`+row.claims)); (err == nil) != row.accepted {
+			t.Errorf("%+v: %v", row, err)
+		}
+	}
+}
