@@ -58,6 +58,20 @@ func (s *servers) openAdmin(api http.Handler) error {
 	return nil
 }
 
+// refuseOtherUsers protects an admin address without a token, once the node listens on it.
+func (s *servers) refuseOtherUsers() {
+	if s.cfg.AdminLock.TokenFile != "" {
+		return
+	}
+	guarded, err := admin.RefuseOtherUsers(s.admin.Handler, s.adminListener.Addr())
+	if err != nil {
+		s.cfg.Log.Warn("this system does not tell who connects to the admin address, so all users of this machine may use it; "+
+			"if there are others, set admin-token-file, or make admin a Unix socket", "err", err)
+		return
+	}
+	s.admin.Handler = guarded
+}
+
 func (s *servers) serveAdmin() error {
 	if s.cfg.AdminLock.TLSCert != "" {
 		return s.admin.ServeTLS(s.adminListener, "", "")

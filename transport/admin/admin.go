@@ -1,6 +1,6 @@
 // Package admin is the HTTP API for operators: metrics, profiles, health checks
-// and bulk user creation. It has no authentication, so it is
-// served on its own address or on a Unix socket.
+// and bulk user creation. It is served on its own address or on a Unix socket,
+// behind [RequireToken] or [RefuseOtherUsers].
 //
 // A feature adds a route with [API.Handle].
 package admin

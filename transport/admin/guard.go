@@ -36,7 +36,7 @@ func Guard(next http.Handler, bound net.Addr, names []string) http.Handler {
 		host := hostName(r.Host)
 		_, notIP := netip.ParseAddr(host)
 		switch {
-		case isProbe(r), isRead(r) && r.URL.Path == "/metrics":
+		case isMonitoring(r):
 			next.ServeHTTP(w, r)
 		case crossSite(r):
 			refuse(w, r, http.StatusForbidden, errors.New("the admin address does not accept requests from the pages of another site"))
@@ -72,6 +72,8 @@ func refuse(w http.ResponseWriter, r *http.Request, status int, why error) {
 		_, _ = io.CopyN(io.Discard, r.Body, limits.DiscardBurst) // the client may stop at any point
 	}
 }
+
+func isMonitoring(r *http.Request) bool { return isProbe(r) || isRead(r) && r.URL.Path == "/metrics" }
 
 func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 

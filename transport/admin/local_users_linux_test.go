@@ -1,0 +1,133 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/user"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+const nobody = 65534
+
+// dialAs opens a connection whose socket belongs to a user. Only root can name another.
+func dialAs(uid int, from net.IP, address string) (c net.Conn, err error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // the thread ends with the goroutine, and its user with the thread
+		if err = unix.Setfsuid(uid); err == nil {
+			c, err = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}).Dial("tcp", address)
+		}
+	}()
+	<-done
+	return c, err
+}
+
+func needRoot(t *testing.T) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("only root can connect as another user")
+	}
+}
+
+func TestOtherUsersGetOnlyProbesAndMetrics(t *testing.T) {
+	needRoot(t)
+	server := httptest.NewUnstartedServer(nil)
+	guarded, err := RefuseOtherUsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), server.Listener.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	server.Config.Handler = guarded
+	server.Start()
+	defer server.Close()
+
+	for path, ofOthers := range map[string]int{
+		"/v1/backup": 403, "/v1/status": 403, "/debug/pprof/heap": 403, "/": 403, "/metrics/../v1/backup": 403,
+		"/metrics": 200, "/healthz": 200, "/readyz": 200, "/servingz": 200,
+	} {
+		for uid, want := range map[int]int{0: 200, nobody: ofOthers} {
+			client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
+				return dialAs(uid, net.IPv4(127, 0, 0, 2), address)
+			}}}
+			response, err := client.Get(server.URL + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, _ := io.ReadAll(response.Body)
+			response.Body.Close()
+			if response.StatusCode != want || want == 403 && !strings.Contains(string(body), "use sudo") {
+				t.Errorf("user %d gets %s for %s, want %d: %s", uid, response.Status, path, want, body)
+			}
+		}
+	}
+}
+
+func TestWhoIsAnOperator(t *testing.T) {
+	needRoot(t)
+	account, err := user.LookupId(strconv.Itoa(nobody))
+	if err != nil {
+		t.Skip(err)
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	c, err := dialAs(nobody, nil, listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	request := &http.Request{RemoteAddr: c.LocalAddr().String()}
+	request = request.WithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, c.RemoteAddr()))
+
+	if err := (operators{uid: nobody}).check(request); err != nil {
+		t.Errorf("the node's own user: %v", err)
+	}
+	if err := (operators{uid: 1, group: &user.Group{Gid: account.Gid}}).check(request); err != nil {
+		t.Errorf("a member of its group: %v", err)
+	}
+	err = operators{uid: 1, group: &user.Group{Gid: "1", Name: "rookery"}}.check(request)
+	if err == nil || !strings.Contains(err.Error(), "usermod -aG rookery") {
+		t.Errorf("another user: %v", err)
+	}
+}
+
+// A client may close its socket before the node reads the request. The kernel then names no owner, or root.
+func TestAClosedSocketHasNoOwner(t *testing.T) {
+	for _, address := range []string{"127.0.0.1:0", "[::1]:0"} {
+		t.Run(address, func(t *testing.T) {
+			listener, err := net.Listen("tcp", address)
+			if err != nil {
+				t.Skip(err)
+			}
+			defer listener.Close()
+			c, err := net.Dial("tcp", listener.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			client, server := addrPort(c.LocalAddr().String()), addrPort(c.RemoteAddr().String())
+			if uid, err := socketOwner(client, server); uid != os.Geteuid() || err != nil {
+				t.Errorf("an open socket: %d, %v", uid, err)
+			}
+
+			c.Close()
+			if uid, err := socketOwner(client, server); !errors.Is(err, errSocketGone) {
+				t.Errorf("a closed socket: %d, %v", uid, err)
+			}
+			if uid, err := socketOwner(server, server); !errors.Is(err, errSocketGone) {
+				t.Errorf("a port that has only a listener: %d, %v", uid, err)
+			}
+		})
+	}
+}
