@@ -158,7 +158,8 @@ func TestDeployChart(t *testing.T) {
 	for _, p := range pods {
 		p.await(p.spec.ReadinessProbe)
 	}
-	alice, bob := w.restFrom(5, 4, 8080).signUp(t, "alice"), w.restFrom(5, 4, 8080).signUp(t, "bob")
+	alice := w.restFrom(5, 4, 8080).signUp(t, "alice", pods[0].invite())
+	bob := w.restFrom(5, 4, 8080).signUp(t, "bob", pods[0].invite())
 	alice.send(t, "bob", "before")
 	if w.restFrom(5, 1, 9090).call(t.Context(), "GET", "/healthz", "", nil) == nil {
 		t.Error("another host reaches the admin API")

@@ -79,7 +79,7 @@ func TestDeployCompose(t *testing.T) {
 	alice.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
 	for user, c := range map[string]*rest{"alice": alice, "bob": bob} {
 		eventually(t, "HAProxy has a node", func() error { return c.call(t.Context(), "GET", "/readyz", "", nil) })
-		c.signUp(t, user)
+		c.signUp(t, user, nodes[0].invite())
 	}
 	awaitSeries("sum(up) == 3")
 	talkThroughProxy(t, alice, bob)

@@ -73,6 +73,17 @@ func (c *container) exec(args ...string) {
 	}
 }
 
+// invite returns an invitation, which the image needs by default.
+func (c *container) invite() string {
+	c.t.Helper()
+	out, err := c.command("rookery", "ctl", "invite").CombinedOutput()
+	if err != nil {
+		c.t.Fatalf("ctl invite: %v: %s", err, out)
+	}
+	code, _, _ := strings.Cut(string(out), " ")
+	return code
+}
+
 // mount adds a file that the container can only read.
 func (c *container) mount(path, text string) {
 	c.t.Helper()
@@ -108,11 +119,11 @@ func (w *network) restFrom(from, to, port int) *rest {
 }
 
 // signUp registers a user, and makes the client a device of that user.
-func (c *rest) signUp(t *testing.T, user string) *rest {
+func (c *rest) signUp(t *testing.T, user, invitation string) *rest {
 	t.Helper()
 	var device struct{ Token string }
 	if err := errors.Join(
-		c.call(t.Context(), "POST", "/v1/users", fmt.Sprintf(`{"user":%q,"name":"Name","password":"correct horse"}`, user), nil),
+		c.call(t.Context(), "POST", "/v1/users", fmt.Sprintf(`{"user":%q,"name":"Name","password":"correct horse","invite":%q}`, user, invitation), nil),
 		c.call(t.Context(), "POST", "/v1/devices", fmt.Sprintf(`{"user":%q,"password":"correct horse","deviceName":"phone"}`, user), &device),
 	); err != nil {
 		t.Fatal(err)

@@ -96,7 +96,7 @@ func (p *project) expectEcho(line, answer string) {
 
 	register(p.t, p.node, "alice", "correct horse")
 	observer := &rest{base: "http://" + p.node.address, http: &http.Client{Timeout: waitTimeout}}
-	observer.signUp(p.t, "observer")
+	observer.signUp(p.t, "observer", "")
 	within(p.t, 4*waitTimeout, "the bot has published its keys", func() error {
 		var found struct {
 			Devices []struct{ Certificate string }

@@ -60,7 +60,7 @@ type Config struct {
 	// Echo enables GET /v1/ws/echo.
 	Echo bool
 	// Registration is "open", "invite", "closed" or "webhook", which asks Webhook.
-	// With an external Issuer there is no registration.
+	// RegistrationMode says what the empty default means. With an external Issuer there is no registration.
 	Registration string
 	Webhook      Webhook
 	Issuer       Issuer
@@ -151,7 +151,7 @@ type Config struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Registration: "open", Issuer: defaultIssuer(), Place: defaultClusterConfig(), Bootstrap: defaultBootstrapConfig(), Shards: 64,
+		Issuer: defaultIssuer(), Place: defaultClusterConfig(), Bootstrap: defaultBootstrapConfig(), Shards: 64,
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
 		DiskReserve: store.DefaultReserve, RowCache: store.DefaultCacheBytes, EraseWithin: erasure.DefaultWithin,

@@ -36,7 +36,7 @@ type live struct {
 func (n *Node) HasIssuer() bool { return n.live.Load().Issuer.Name != "" }
 
 // Registration returns the mode in force, which the cluster may have set.
-func (n *Node) Registration() string { return n.live.Load().Registration }
+func (n *Node) Registration() string { return n.live.Load().RegistrationMode() }
 
 // outdated reports whether a view has other settings or statements than those in force.
 func (v *live) outdated(view *control.View) bool {

@@ -30,6 +30,7 @@ func TestOverlay(t *testing.T) {
 		"no secret":                          {func(*Config) {}, "webhook-url", `"https://example.org"`, "secret", "open"},
 	} {
 		own := DefaultConfig()
+		own.Registration = "open"
 		c.own(&own)
 		got := overlay(own, sources{stored: &controlpb.Settings{Values: map[string]string{c.setting: c.value, "mailbox-entries": "8"}}})
 		if problem := got.problems[c.setting]; !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {

@@ -6,12 +6,18 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/auth/exchange"
 	"github.com/rookery-im/rookery/transport/webapp"
 )
 
 // webClientID is the web app's id at the issuer.
-func (c Config) webClientID() string { return cmp.Or(c.Web.ClientID, c.Issuer.Audience) }
+func (c Config) webClientID() string {
+	if c.Issuer.Audience == auth.AnyAudience {
+		return c.Web.ClientID
+	}
+	return cmp.Or(c.Web.ClientID, c.Issuer.Audience)
+}
 
 // webLogin tells the web app how to log in at the issuer. It is nil without one.
 func (c Config) webLogin() *webapp.Login {
@@ -21,7 +27,7 @@ func (c Config) webLogin() *webapp.Login {
 	}
 	return &webapp.Login{
 		Issuer: i.Name, ClientID: c.webClientID(), Parameters: c.Web.LoginParameters,
-		IDToken:   i.Audience == "" || i.Audience == c.webClientID(), // the audience of an ID token is the client
+		IDToken:   i.Audience == auth.AnyAudience || c.audience() == c.webClientID(), // the audience of an ID token is the client
 		HasSecret: c.Web.ClientSecretFile != "",
 	}
 }

@@ -68,3 +68,24 @@ func TestAudienceAsClientIDWarns(t *testing.T) {
 		}
 	}
 }
+
+// The web app must send a token that has the audience which the node requires.
+func TestAudienceDefaultsToTheClientID(t *testing.T) {
+	for _, row := range []struct {
+		audience, clientID string
+		required, appsID   string
+		appSendsIDToken    bool
+	}{
+		{"", "web", "web", "web", true},
+		{"web", "", "web", "web", true},
+		{"api", "web", "api", "web", false},
+		{"*", "web", "*", "web", true},
+		{"*", "", "*", "", true},
+	} {
+		c := loginConfig()
+		c.Issuer.Audience, c.Web.ClientID = row.audience, row.clientID
+		if login := c.webLogin(); c.audience() != row.required || login.ClientID != row.appsID || login.IDToken != row.appSendsIDToken {
+			t.Errorf("%+v: the node requires %q, and the app is told %+v", row, c.audience(), login)
+		}
+	}
+}

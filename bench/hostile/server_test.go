@@ -43,7 +43,7 @@ func startTLSServer(t *testing.T) *server {
 	if err = errors.Join(err, os.WriteFile(file, pair, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	s := startServer(t, "--tls-cert", file, "--tls-key", file)
+	s := startServer(t, "--tls-cert", file, "--tls-key", file, "--registration", "open")
 	s.tls = true
 	return s
 }

@@ -102,7 +102,9 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 		command = append(command, "--checkpoint-every", cfg.CheckpointEvery.String())
 		set = []string{fmt.Sprintf("checkpoint every %v", cfg.CheckpointEvery)}
 	}
-	if !cfg.Limited {
+	if cfg.Limited {
+		command = append(command, "--registration", "open") // TLS would otherwise ask for invitations
+	} else {
 		command = append(command, "--registration", "closed", "--rate-sends", "1000000/1000000")
 		lifted = []string{"rate of sends of a device (1000000/s, burst 1000000)", "registration (users are made over the admin address)"}
 	}

@@ -1,7 +1,12 @@
 package settings
 
-// This file reads the names that `rookery config` printed up to release 0.8, because operators' files
-// have them. No help, suggestion or output shows them.
+import (
+	"slices"
+	"strings"
+)
+
+// This file reads what `rookery config` printed up to release 0.8, because operators' files have that.
+// No help, suggestion or output shows the former names.
 
 // formerNames maps a setting's name to the one that it had before.
 var formerNames = map[string]string{"accept-rate": "newcomers", "failures-per-address": "fruitless-per-address"}
@@ -19,4 +24,10 @@ func byName(settings []Setting) map[string]Setting {
 		}
 	}
 	return table
+}
+
+// isFormerDefault reports whether a file has "registration: open" only because that was printed as the default.
+// Today's comment above the setting mentions loopback, so "open" below such a comment is the operator's own.
+func isFormerDefault(s Setting, texts []string, comment string) bool {
+	return s.Name == "registration" && slices.Equal(texts, []string{"open"}) && marksDefault(comment) && !strings.Contains(comment, "loopback")
 }

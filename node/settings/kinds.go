@@ -225,6 +225,20 @@ func choice(at field[string], words ...string) kind {
 	return quoted(scalar(at, word(all, words...)))
 }
 
+// optionalChoice is one of several words, or empty.
+func optionalChoice(at field[string], words ...string) kind {
+	k := choice(at, words...)
+	readWord := k.read
+	k.read = func(c *Config, texts []string) error {
+		if slices.Equal(texts, []string{""}) {
+			*at(c) = ""
+			return nil
+		}
+		return readWord(c, texts)
+	}
+	return k
+}
+
 func level(at field[slog.Level]) kind {
 	const words = "debug, info, warn or error"
 	return quoted(scalar(at, form[slog.Level]{words, func(s string) (slog.Level, error) {

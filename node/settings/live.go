@@ -124,9 +124,17 @@ func (e *Effective) List(cluster map[string]string) (all []admin.Setting) {
 	return all
 }
 
+// inForce returns the value that the node obeys. The default of registration depends on other settings.
+func (s Setting) inForce(c *Config) []string {
+	if s.Name == "registration" {
+		return []string{c.Node.RegistrationMode()}
+	}
+	return s.kind.show(c)
+}
+
 // forDisplay returns a value as it may be listed or logged.
 func forDisplay(s Setting, c *Config) string {
-	texts := s.kind.show(c)
+	texts := s.inForce(c)
 	for i, text := range texts {
 		texts[i] = redact.IfURL(text)
 	}

@@ -14,6 +14,10 @@ import (
 // fromDefault ends the comment above a default. A file that repeats it in this way does not state the setting.
 const fromDefault = "# From: default"
 
+func marksDefault(comment string) bool {
+	return strings.HasSuffix(strings.TrimSpace(comment), fromDefault)
+}
+
 // YAML returns a file that reproduces the configuration. Comments give each setting's meaning and
 // source.
 func (e *Effective) YAML() (string, error) {

@@ -60,3 +60,30 @@ func TestPrintedDefaultsAreNoStatements(t *testing.T) {
 		}
 	}
 }
+
+// Release 0.8 printed open as the default. An operator who writes it into today's file means it.
+func TestPrintedRegistration(t *testing.T) {
+	e, err := Load([]string{"--listen=:8080"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	printed, _ := e.YAML()
+
+	for _, row := range []struct{ name, text, want string }{
+		{"printed today", printed, "invite"},
+		{"edited", strings.Replace(printed, "\nregistration: \"\"", "\nregistration: open", 1), "open"},
+		{"printed by 0.8", "listen: :8080\n\n# Who may register an account.\n# From: default\nregistration: open\n", "invite"},
+		{"written by hand", "listen: :8080\nregistration: open\n", "open"},
+	} {
+		file := filepath.Join(t.TempDir(), "rookery.yaml")
+		if err := os.WriteFile(file, []byte(row.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if e, err = Load([]string{"--config", file}, nil); err != nil {
+			t.Fatal(err)
+		}
+		if got := e.Shared()["registration"]; got != row.want {
+			t.Errorf("%s: registration is %q, want %s", row.name, got, row.want)
+		}
+	}
+}

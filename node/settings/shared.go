@@ -24,7 +24,7 @@ func (e *Effective) Shared() map[string]string {
 		if service.Settings[s.Name].UsedBy&roles == 0 || slices.Contains(comparedElsewhere, s.Name) {
 			continue
 		}
-		value := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.kind.show(&e.Config)))), ",")
+		value := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.inForce(&e.Config)))), ",")
 		switch {
 		case s.kind.path && value != "" && !strings.Contains(value, "://"):
 			value = "a file" // each machine may keep it elsewhere

@@ -198,8 +198,8 @@ func cluster() []Setting {
 
 func accounts() []Setting {
 	return []Setting{{
-		Name: "registration", Scope: Service, Doc: "Who may register an account. webhook calls registration-webhook",
-		kind: choice(func(c *Config) *string { return &c.Node.Registration }, "open", "invite", "closed", "webhook"),
+		Name: "registration", Scope: Service, Doc: "Who may register an account. webhook calls registration-webhook. If empty, it is invite, but open on a node that listens only on loopback, without TLS, a proxy or public-url",
+		kind: optionalChoice(func(c *Config) *string { return &c.Node.Registration }, "open", "invite", "closed", "webhook"),
 	}, {
 		Name: "registration-webhook", Scope: Service, Doc: "Service that approves registrations (see docs/reference/accounts.md). http only on loopback",
 		kind: receiver(func(c *Config) *string { return &c.Node.Webhook.URL }),
@@ -210,7 +210,7 @@ func accounts() []Setting {
 		Name: "issuer", Scope: Service, Doc: "The iss claim of an external identity provider (see docs/operators/identity-providers.md). Its tokens replace registration and passwords",
 		kind: text(func(c *Config) *string { return &c.Node.Issuer.Name }, "a string"),
 	}, {
-		Name: "issuer-audience", Scope: Service, Doc: "Required aud claim. If empty, the issuer's tokens for other services are accepted too",
+		Name: "issuer-audience", Scope: Service, Doc: "Required aud claim. If empty, it is issuer-client-id. * accepts the issuer's tokens for any service",
 		kind: text(func(c *Config) *string { return &c.Node.Issuer.Audience }, "a string"),
 	}, {
 		Name: "issuer-keys", Scope: Service, Doc: "The issuer's key set (JWKS), reloaded periodically. http only on loopback",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
@@ -23,6 +24,23 @@ const (
 	Closed  Mode = "closed"
 	Webhook Mode = "webhook"
 )
+
+// Local is Invite for a request that a proxy has forwarded, and otherwise Open.
+const Local Mode = "local"
+
+// forwardingHeaders are those that proxies add to a request.
+var forwardingHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+
+// of returns the mode that applies to a request.
+func (m Mode) of(r *http.Request) Mode {
+	switch {
+	case m != Local:
+		return m
+	case slices.ContainsFunc(forwardingHeaders, func(name string) bool { return r.Header[name] != nil }):
+		return Invite
+	}
+	return Open
+}
 
 // Pending is the mode of a node that does not know yet who may register. A node cannot start in it.
 const Pending Mode = "pending"
@@ -48,7 +66,7 @@ type Registrar interface {
 
 // register: POST /v1/users.
 func (a *API) register(c *rest.Call) (rest.Reply, *nodepb.Fault) {
-	mode := a.Mode() // read once, so that all steps follow one mode
+	mode := a.Mode().of(c.R) // read once, so that all steps follow one mode
 	switch {
 	case a.Tokens.External():
 		return rest.Reply{}, issuerOnly("registration is off")
@@ -111,7 +129,7 @@ func invited(c *rest.Call, mode Mode, step func(c *rest.Call, code, user string)
 	if mode != Invite {
 		return nil
 	}
-	refused := fault.New(fault.PermissionDenied, fault.ReasonInvite, "invite: a valid invitation is needed")
+	refused := fault.New(fault.PermissionDenied, fault.ReasonInvite, "invite: a valid invitation is needed; the server's operator makes one with `rookery ctl invite`")
 	if code == "" {
 		return refused
 	}

@@ -98,7 +98,7 @@ export function Login({ enter }: { enter: Enter }) {
           minLength={registering ? 8 : 1}
           autocomplete={registering ? "new-password" : "current-password"}
         />
-        {registering && (asksFor === "invite" || link?.[1]) && <Field key="invite" label={t("Invitation code")} name="invite" defaultValue={link?.[1]} required autocomplete="off" />}
+        {registering && (asksFor === "invite" || link?.[1]) && <Field key="invite" label={t("Invitation code")} name="invite" hint={t("The server's operator makes one with the command {command}.", { command: "rookery ctl invite" })} defaultValue={link?.[1]} required autocomplete="off" />}
         {registering && asksFor === "proof" && <Field key="proof" label={t("Verification code")} name="proof" autocomplete="one-time-code" />}
         {error && (
           <p class="error-text" role="alert">

@@ -1,0 +1,136 @@
+package node
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/internal/service"
+)
+
+// Only a node that nobody else can reach is open by default.
+func TestDefaultRegistration(t *testing.T) {
+	proxy := []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+	for name, row := range map[string]struct {
+		change func(*Config)
+		want   string
+	}{
+		"loopback":            {func(*Config) {}, "open"},
+		"localhost":           {func(c *Config) { c.Listen = "localhost:8080" }, "open"},
+		"every address":       {func(c *Config) { c.Listen = ":8080" }, "invite"},
+		"a private network":   {func(c *Config) { c.Listen = "10.0.0.1:8080" }, "invite"},
+		"a certificate":       {func(c *Config) { c.TLSCert = "cert.pem" }, "invite"},
+		"ACME":                {func(c *Config) { c.ACME.Domains = []string{"chat.example.org"} }, "invite"},
+		"a public URL":        {func(c *Config) { c.PublicURL = "wss://chat.example.org" }, "invite"},
+		"an HTTP proxy":       {func(c *Config) { c.Conns.TrustedProxies = proxy }, "invite"},
+		"a TCP proxy":         {func(c *Config) { c.Conns.Proxies = proxy }, "invite"},
+		"public, and opened":  {func(c *Config) { c.Listen, c.Registration = ":8080", "open" }, "open"},
+		"public, with issuer": {func(c *Config) { c.Listen, c.Issuer.Name = ":8080", "acme" }, "open"},
+	} {
+		c := DefaultConfig()
+		c.Listen = "127.0.0.1:8080"
+		row.change(&c)
+		if got := c.RegistrationMode(); got != row.want {
+			t.Errorf("%s: registration is %s, want %s", name, got, row.want)
+		}
+		if stated := c.statements()["registration"]; (stated != "") != (c.Registration != "") {
+			t.Errorf("%s: new nodes inherit %q", name, stated)
+		}
+	}
+}
+
+// The default must not hide what the operator has chosen on another node.
+func TestAPublicNodeInheritsOpenRegistration(t *testing.T) {
+	own := DefaultConfig()
+	own.Listen = ":8080"
+	got := overlay(own, sources{inherited: service.Inheritance{"registration": {Value: `"open"`, Node: 1}}})
+	if mode := got.RegistrationMode(); mode != "open" {
+		t.Errorf("registration is %s", mode)
+	}
+}
+
+// askOperator posts to the admin address, and returns one field of the answer.
+func askOperator(t *testing.T, n *Node, path, field string) string {
+	t.Helper()
+	status, body := post(t, "http://"+n.AdminAddr()+path, "", "{}")
+	var answer map[string]string
+	if err := json.Unmarshal(body, &answer); err != nil || status != http.StatusCreated {
+		t.Fatalf("%s: %d %s", path, status, body)
+	}
+	return answer[field]
+}
+
+// expectAnswer sends a request such as "POST /v1/users" with one header, and requires a status.
+func expectAnswer(t *testing.T, n *Node, want int, call, header, body string) {
+	t.Helper()
+	method, path, _ := strings.Cut(call, " ")
+	request, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.Addr()+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Close = true
+	request.Header.Set("Content-Type", "application/json")
+	if name, value, found := strings.Cut(header, ": "); found {
+		request.Header.Set(name, value)
+	}
+
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if answer, _ := io.ReadAll(response.Body); response.StatusCode != want {
+		t.Errorf("%s %s: %s, want %d: %.200s", call, body, response.Status, want, answer)
+	}
+}
+
+// A stranger needs an invitation, also behind a proxy that no setting names.
+func TestStrangersNeedAnInvitation(t *testing.T) {
+	t.Parallel()
+	const proxied = "X-Forwarded-For: 192.0.2.1"
+	for name, row := range map[string]struct {
+		change          func(*Config)
+		direct, byProxy int
+	}{
+		"private": {nil, http.StatusCreated, http.StatusForbidden},
+		"public":  {func(c *Config) { c.PublicURL = "wss://chat.example.org" }, http.StatusForbidden, http.StatusForbidden},
+		"opened":  {func(c *Config) { c.Registration = "open" }, http.StatusCreated, http.StatusCreated},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := startReady(t, row.change)
+			defer (&testCluster{t: t}).end(n)
+
+			expectAnswer(t, n, row.direct, "POST /v1/users", "", `{"user":"alice","password":"correct horse"}`)
+			expectAnswer(t, n, row.byProxy, "POST /v1/users", proxied, `{"user":"bob","password":"correct horse"}`)
+			code := askOperator(t, n, "/v1/invites", "code")
+			expectAnswer(t, n, http.StatusCreated, "POST /v1/users", proxied, `{"user":"carol","password":"correct horse","invite":"`+code+`"}`)
+		})
+	}
+}
+
+// A backend passes on the names that its users have chosen.
+func TestNoNameOpensAnotherAccount(t *testing.T) {
+	t.Parallel()
+	n := startReady(t, func(c *Config) { c.History = HistoryForever })
+	defer (&testCluster{t: t}).end(n)
+	key := "Authorization: Bearer " + askOperator(t, n, "/v1/api-keys", "key")
+	for _, user := range []string{"alice", "...", "a+b"} {
+		expectAnswer(t, n, http.StatusCreated, "PUT /v1/server/users/"+user, key, "{}")
+	}
+
+	for _, name := range []string{"user:alice", "user%3Aalice", "user:...", "a%20b"} {
+		expectAnswer(t, n, http.StatusBadRequest, "PUT /v1/server/users/"+name, key, "{}")
+		expectAnswer(t, n, http.StatusBadRequest, "POST /v1/server/users/"+name+"/devices", key, "{}")
+		expectAnswer(t, n, http.StatusBadRequest, "GET /v1/server/groups?user="+name, key, "")
+		expectAnswer(t, n, http.StatusBadRequest, "POST /v1/server/media?type=document&user="+name, key, "a file")
+	}
+
+	expectAnswer(t, n, http.StatusCreated, "POST /v1/server/users/alice/devices", key, "{}")
+	expectAnswer(t, n, http.StatusOK, "GET /v1/server/groups?user=a%2Bb", key, "")
+	expectAnswer(t, n, http.StatusCreated, "POST /v1/server/media?type=document&user=a%2Bb", key, "a file")
+	expectAnswer(t, n, http.StatusNotFound, "GET /v1/server/users/user:..", key, "")
+	expectAnswer(t, n, http.StatusOK, "GET /v1/server/users/a+b/conversations/user:alice/messages", key, "")
+}
