@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/google/uuid"
+
+	"github.com/rookery-im/rookery/internal/mounts"
 )
 
 var (
@@ -44,7 +46,8 @@ type Dir struct {
 	readOnly bool
 	id       atomic.Pointer[identity] // the identity itself is immutable
 
-	marking sync.Mutex // held by RefuseAsCopy
+	marking      sync.Mutex // held by RefuseAsCopy
+	markingMedia sync.Mutex
 }
 
 // Open locks the directory and creates what a new one needs. It refuses a directory
@@ -52,6 +55,9 @@ type Dir struct {
 func Open(path string) (*Dir, error) {
 	if path == "" {
 		return nil, errors.New("datadir: no directory is given")
+	}
+	if err := checkDisk(path); err != nil {
+		return nil, err
 	}
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -214,6 +220,22 @@ func (d *Dir) Close() error {
 	d.lock = nil
 	if err != nil {
 		return fmt.Errorf("datadir: unlock: %w", err)
+	}
+	return nil
+}
+
+// checkDisk refuses to begin a directory in the place of one whose disk is not mounted.
+func checkDisk(path string) error {
+	if !isEmpty(path) {
+		return nil
+	}
+	if err := mounts.Check(path); err != nil {
+		return fmt.Errorf("%w: %w", ErrMissing, err)
+	}
+	// A relative path, such as data/1, is on the disk of the working directory.
+	parent := filepath.Dir(filepath.Clean(path))
+	if _, err := os.Lstat(parent); filepath.IsAbs(path) && errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: %s does not exist, so the disk of %s may not be mounted; mount it, or create that directory", ErrMissing, parent, path)
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func TestLastTime(t *testing.T) {
 }
 
 func TestNewFolderIsPrivateAndKeepsItsNode(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "a", "data")
+	path := filepath.Join(t.TempDir(), "data")
 	d := open(t, path)
 	if !d.New() {
 		t.Error("not new")

@@ -4,6 +4,8 @@
 //	identity   format and feature level, node id, cluster, node number, count of starts
 //	view       the last known view of the cluster, private keys included
 //	backup-to  the directory that scheduled backups last used
+//	media-disk exists once media/ has been a mount or a link; media/ must then have its marker
+//	lease-*    the names of the node's leases on media/, its bucket and its backups (package lease)
 //	ballot     the vote for the cluster's creator, with bootstrap-expect
 //	clock      the last known time of day
 //	running    locked while the node runs; its settings, for the check before a reload

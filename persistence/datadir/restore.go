@@ -61,7 +61,7 @@ func checkEmpty(path string) error {
 // Build makes an empty directory that of a new cluster's first node, with the data that fill
 // writes. The identity appears last, so no node starts on what a crash leaves.
 func Build(path string, fill func(*Dir) error) error {
-	if err := checkEmpty(path); err != nil {
+	if err := errors.Join(checkEmpty(path), checkDisk(path)); err != nil {
 		return err
 	}
 	if err := makeAll(path); err != nil {

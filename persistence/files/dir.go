@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +29,8 @@ type Config struct {
 	Reserve int64
 	// Free returns the free bytes of a folder's file system.
 	Free func(folder string) (int64, error)
+	// Mounted, if set, fails while the folder is not on its disk. Nothing is written then.
+	Mounted func() error
 }
 
 // Dir is a node's media folder.
@@ -43,6 +46,9 @@ type Dir struct {
 
 // Open deletes the unfinished files of an earlier run, and counts the others.
 func Open(cfg Config) (*Dir, error) {
+	if cfg.Mounted == nil {
+		cfg.Mounted = func() error { return nil }
+	}
 	d := &Dir{cfg: cfg, durable: map[string]bool{}}
 	if cfg.ReadOnly {
 		return d, nil
@@ -110,7 +116,7 @@ func (d *Dir) Size(name string) (int64, bool) {
 func (d *Dir) Open(name string, offset int64) (*os.File, error) {
 	f, err := os.Open(d.path(name))
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(d.cfg.Mounted(), err) // a file on a missing disk is not lost
 	}
 	if _, err := f.Seek(offset, io.SeekStart); err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -159,6 +165,9 @@ func (d *Dir) add(from, name string, size int64) error {
 // makeFolder durably creates a folder directly below Config.Path, and that path too. An existing
 // folder is synced once as well, because an earlier run may have ended before it did so.
 func (d *Dir) makeFolder(folder string) error {
+	if err := d.cfg.Mounted(); err != nil {
+		return err
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, path := range []string{d.cfg.Path, folder} {
