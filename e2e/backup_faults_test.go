@@ -118,7 +118,9 @@ func TestScheduledBackupsInLockedBucket(t *testing.T) {
 		var folders []string
 		for object := range s3.client.ListObjectsIter(t.Context(), "locked", minio.ListObjectsOptions{Recursive: true}) {
 			folder, _, _ := strings.Cut(object.Key, "/")
-			folders = slices.Compact(append(folders, folder))
+			if !strings.HasPrefix(folder, leaseFolder) {
+				folders = slices.Compact(append(folders, folder))
+			}
 		}
 		if len(seen) < 3 || len(folders) != 4 || !slices.Equal(folders[2:], []string{"manual", "media"}) {
 			return fmt.Errorf("after %q the bucket has %q", seen, folders)
@@ -150,6 +152,10 @@ func TestScheduledBackupFails(t *testing.T) {
 	}
 
 	s.restart()
+	s.awaitStatus("does not exist, so its disk may not be mounted")
+	if err := os.Mkdir(to, 0o700); err != nil { // it fails if the node has created the directory
+		t.Fatal(err)
+	}
 	expect := func(failed float64, want string) {
 		t.Helper()
 		eventually(t, "the status says "+want, func() error {
@@ -201,8 +207,8 @@ func TestBackupsLeaveTheDiskReserve(t *testing.T) {
 		return nil
 	})
 	s.ctlFails("does not fit on the node's data disk", "backup", "--to", filepath.Join(to, "manual"))
-	if left, err := os.ReadDir(to); err != nil || len(left) != 1 {
-		t.Errorf("want only the marker: %v, %v", left, err)
+	if left, err := os.ReadDir(to); err != nil || len(left) != 2 {
+		t.Errorf("want only the marker and the lease: %v, %v", left, err)
 	}
 	sendToBob(s, s.people(1, "alice", "bob"))
 }
@@ -210,7 +216,7 @@ func TestBackupsLeaveTheDiskReserve(t *testing.T) {
 // The status must not go on naming a backup that was on the old disk.
 func TestANewBackupDiskGetsABackupAtOnce(t *testing.T) {
 	t.Parallel()
-	to := filepath.Join(t.TempDir(), "backups")
+	to := t.TempDir()
 	s := startServer(t, "--shards", "1", "--backup-to", to)
 	awaitBackup := func() {
 		t.Helper()

@@ -44,7 +44,7 @@ func TestRestoreDrill(t *testing.T) {
 	offline(t, 0, "Left out what would call outside:"+list, "restore", "--from", backup, "--data", data, "--drill")
 
 	// The copy stays a drill with the real service's settings, also after a restart.
-	own, backups := newEventReceiver(t, 1000), filepath.Join(t.TempDir(), "scheduled")
+	own, backups := newEventReceiver(t, 1000), t.TempDir()
 	url = own.flags[3]
 	drill := newServerIn(t, data, append(flags, "--webhook-url", url, "--before-send-url", url, "--backup-to", backups, "--push-delay", "1ms",
 		"--registration", "webhook", "--registration-webhook", url, "--registration-webhook-secret-file", secret)...)
@@ -63,7 +63,7 @@ func TestRestoreDrill(t *testing.T) {
 		})
 		drill.stop()
 	}
-	if _, err := os.Stat(backups); len(own.recorded()) > 0 || err == nil {
-		t.Errorf("the copy has made %d calls; its directory for backups: %v", len(own.recorded()), err)
+	if written, err := os.ReadDir(backups); len(own.recorded()) > 0 || len(written) > 0 || err != nil {
+		t.Errorf("the copy has made %d calls; its directory for backups has %v (%v)", len(own.recorded()), written, err)
 	}
 }

@@ -104,10 +104,10 @@ func randomFile(seed byte, size int) []byte {
 	return data
 }
 
-// mediaFiles lists the files in a node's media folder, unfinished ones included.
+// mediaFiles lists the files in a node's media folder, unfinished ones included, but no marker or lease.
 func (s *server) mediaFiles() (paths []string) {
 	_ = filepath.WalkDir(filepath.Join(s.args[slices.Index(s.args, "--data")+1], "media"), func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
+		if err == nil && !entry.IsDir() && !strings.Contains(path, "/.rookery-") {
 			paths = append(paths, path)
 		}
 		return nil

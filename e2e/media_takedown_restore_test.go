@@ -79,7 +79,7 @@ func TestTakedownsOutliveARestore(t *testing.T) {
 // A schedule stores the list without another backup, as soon as its destination is back.
 func TestTakedownReachesScheduledBackups(t *testing.T) {
 	t.Parallel()
-	to := filepath.Join(t.TempDir(), "backups")
+	to := t.TempDir()
 	s := startServer(t, "--shards", "1", "--backup-to", to)
 	await := func(text string, want bool) {
 		t.Helper()

@@ -94,7 +94,7 @@ func (s *s3Server) put(key string, data []byte) {
 	}
 }
 
-// awaitObjects waits until the bucket has this many objects, and returns their keys.
+// awaitObjects waits until the bucket has this many objects besides the leases, and returns their keys.
 func (s *s3Server) awaitObjects(want int) (keys []string) {
 	s.t.Helper()
 	eventually(s.t, fmt.Sprintf("the bucket has %d objects", want), func() error {
@@ -103,7 +103,9 @@ func (s *s3Server) awaitObjects(want int) (keys []string) {
 			if object.Err != nil {
 				return object.Err
 			}
-			keys = append(keys, object.Key)
+			if !strings.Contains(object.Key, leaseFolder) {
+				keys = append(keys, object.Key)
+			}
 		}
 		if len(keys) != want {
 			return fmt.Errorf("it has %s", strings.Join(keys, ", "))

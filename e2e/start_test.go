@@ -38,6 +38,9 @@ func TestARestartNeedsOnlyWhatServes(t *testing.T) {
 	if err := os.WriteFile(turnSecret, []byte("a secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Mkdir(filepath.Join(mount, "backups"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	s := startServer(t, "--shards=1", "--backup-to", filepath.Join(mount, "backups"), "--ice-servers=turn:127.0.0.1:1", "--turn-secret-file", turnSecret)
 	token := s.people(1, "alice", "bob")["alice/1"]
 

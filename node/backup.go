@@ -18,7 +18,7 @@ import (
 
 func (n *Node) openBackups() {
 	n.backups = backup.Start(backup.Config{
-		Node: n.dir.Node(), Cluster: n.cluster, Media: n.media, Terms: n.backupTerms,
+		Node: n.dir.Node(), Cluster: n.cluster, Media: n.media, Terms: n.backupTerms, Lease: n.places.backups,
 		Export: func(ctx context.Context) (map[uint32]shard.Snapshot, error) {
 			return n.shardLoops.export(ctx, n.history)
 		},

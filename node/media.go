@@ -63,8 +63,9 @@ func mediaKinds(settings *live) actor.Kinds {
 }
 
 func (n *Node) openMedia() error {
+	n.places.open(n)
 	c := n.cfg.Media.withDefaults()
-	dir, err := files.Open(files.Config{Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes})
+	dir, err := files.Open(files.Config{Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes, Mounted: n.places.checkMediaDisk})
 	if err != nil {
 		return wrap("open media", err)
 	}
@@ -74,6 +75,7 @@ func (n *Node) openMedia() error {
 	n.media = media.Start(media.Config{
 		Node: n.dir.Node(), Dir: dir, Ask: n.requests.Ask, Records: n.shardLoops.visitMedia,
 		View: n.agent.View, ShardOf: n.routing.shardOf, Tunnel: n.agent.Tunnel, Actors: n.observer.Handler(),
+		DirLease: n.places.media, BucketLease: n.places.bucket,
 		Bucket:         func() *media.Bucket { return n.bucket.inForce(n.live.Load()) },
 		Backup:         notForGateways(func(w http.ResponseWriter, r *http.Request) { n.backups.ServeRows(w, r) }),
 		StoreTakedowns: func(ctx context.Context) { n.backups.StoreTakedowns(ctx) },

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+
+	"github.com/rookery-im/rookery/internal/mounts"
 )
 
 // markerName is an empty file in the directory of a schedule. Without its disk, a mount point is
@@ -31,7 +33,7 @@ type Disk struct {
 	mu      sync.Mutex // guards Marked, and keeps a file system that hangs from taking a thread for each check
 }
 
-// check fails if the directory is not the one that the node has used. At the first use it creates it.
+// check fails if the directory is not the one that the node has used. At the first use it marks it.
 // A nil Disk, as that of a bucket, passes.
 func (d *Disk) check(ctx context.Context) error {
 	if d == nil {
@@ -45,7 +47,7 @@ func (d *Disk) check(ctx context.Context) error {
 		case missing && d.Marked:
 			return nil, errUnmounted
 		case missing:
-			err = d.Dir.Put(ctx, markerName, nil)
+			err = d.mark(ctx)
 		}
 		if err != nil {
 			return nil, err
@@ -61,6 +63,17 @@ func (d *Disk) check(ctx context.Context) error {
 		return nil, nil
 	})
 	return err
+}
+
+// mark creates no directory, because a missing one may be on a missing disk.
+func (d *Disk) mark(ctx context.Context) error {
+	if err := mounts.Check(string(d.Dir)); err != nil {
+		return err
+	}
+	if _, err := os.Stat(string(d.Dir)); errors.Is(err, fs.ErrNotExist) {
+		return errors.New("the directory does not exist, so its disk may not be mounted. Mount it, or create the directory")
+	}
+	return d.Dir.Put(ctx, markerName, nil)
 }
 
 // forBackup guards the folder of one backup.

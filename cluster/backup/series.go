@@ -111,6 +111,9 @@ func (s series) extend(ctx context.Context, plan Schedule, open func() (io.ReadC
 	if err != nil {
 		return nil, err
 	}
+	if plan.shared {
+		all = nil // a leftover may be the copy's backup in progress, and a recent backup may have the copy's data
+	}
 	var newest *stored
 	for _, b := range all {
 		if b.leftover {
@@ -129,7 +132,10 @@ func (s series) extend(ctx context.Context, plan Schedule, open func() (io.ReadC
 			return nil, err
 		}
 	}
-	if err = s.prune(ctx, *newest, plan.Keep); err != nil {
+	if !plan.shared {
+		err = s.prune(ctx, *newest, plan.Keep)
+	}
+	if err != nil {
 		err = fmt.Errorf("the backup is stored, but older ones cannot be deleted: %w", err)
 	}
 	if newest.missingFiles > 0 {

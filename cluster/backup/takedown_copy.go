@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/lease"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/takedown"
 )
@@ -51,6 +52,9 @@ func (s *Service) copyTakedowns(ctx context.Context, plan *Schedule) {
 			return
 		}
 		last, err := s.updateList(ctx, &list, known)
+		if s.cfg.Lease.Shared() {
+			err = lease.ErrShared // a restore would leave out the files that were taken down only on a clone
+		}
 		if err == nil && (last != known || s.TakedownError() != "" || !time.Now().Before(due)) {
 			known, due = last, time.Time{}
 			if err := SaveTakedowns(ctx, plan.Disk.forList(plan.Folder), s.cfg.Node, list); err != nil {

@@ -25,6 +25,7 @@ func (s *sweeper) sweepBucket(ctx context.Context, bucket *Bucket, v *control.Vi
 	if err != nil {
 		return err
 	}
+	s.cfg.BucketLease.Take(ctx)
 	err = s.emptyFolder(ctx)
 	left, _ := s.cfg.Dir.Usage()
 	report.UnderReplicated = uint64(left)
@@ -72,12 +73,16 @@ func (s *sweeper) deleteOrphans(ctx context.Context, bucket *Bucket, v *control.
 
 func (s *sweeper) deleteIfOrphan(ctx context.Context, bucket *Bucket, v *control.View, name string) error {
 	file, err := s.records.describe(ctx, name)
-	if err == nil && file == nil {
-		if err = bucket.remove(ctx, v.Cluster, name); err == nil {
+	if err != nil || file != nil {
+		return err
+	}
+	return unlessShared(ctx, s.cfg.BucketLease, func() error {
+		err := bucket.remove(ctx, v.Cluster, name)
+		if err == nil {
 			s.replicas.repairs.done.WithLabelValues(repairUnused).Inc()
 		}
-	}
-	return err
+		return err
+	})
 }
 
 // move puts this node's copy of a file into the bucket, unless another node has, and deletes it.
@@ -90,7 +95,7 @@ func (p *repairs) move(ctx context.Context, bucket *Bucket, file *storepb.MediaF
 	if err != nil {
 		return fmt.Errorf("move %s to the bucket: %w", file.GetName(), err)
 	}
-	return cfg.Dir.Remove(file.GetName())
+	return unlessShared(ctx, cfg.DirLease, func() error { return cfg.Dir.Remove(file.GetName()) })
 }
 
 func (p *repairs) putCopy(ctx context.Context, bucket *Bucket, file *storepb.MediaFile) error {

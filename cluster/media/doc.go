@@ -29,5 +29,7 @@
 // With a Bucket, step 3 puts the file there instead. A sweep then moves the node's files to the
 // bucket, and deletes the objects without a record.
 //
+// A node deletes no file where a copy of it has a lease too (package lease).
+//
 // Nothing here runs on the event loop, except Service.Report and Service.ViewChanged.
 package media

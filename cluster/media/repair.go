@@ -104,12 +104,11 @@ func (p *repairs) repair(ctx context.Context, name string, verify bool) error {
 	switch bucket := r.cfg.Bucket(); {
 	case err != nil:
 		return fmt.Errorf("ask for the record of %s: %w", name, err)
-	case file == nil && stored:
-		p.done.WithLabelValues(repairUnused).Inc()
-		return r.cfg.Dir.Remove(name)
+	case file == nil:
+		return p.removeUnused(ctx, bucket, name, stored)
 	case bucket != nil && stored:
 		return p.move(ctx, bucket, file)
-	case bucket != nil || file == nil || !r.belongsHere(name):
+	case bucket != nil || !r.belongsHere(name):
 		return nil
 	case !stored:
 		return p.fetch(ctx, file, repairMissing)
@@ -121,6 +120,20 @@ func (p *repairs) repair(ctx context.Context, name string, verify bool) error {
 		r.cfg.Log.Error("cannot repair a damaged media file", "file", name, "err", err)
 	}
 	return err
+}
+
+func (p *repairs) removeUnused(ctx context.Context, bucket *Bucket, name string, stored bool) (err error) {
+	cfg := &p.replicas.cfg
+	if stored {
+		err = unlessShared(ctx, cfg.DirLease, func() error {
+			p.done.WithLabelValues(repairUnused).Inc()
+			return cfg.Dir.Remove(name)
+		})
+	}
+	if err != nil || bucket == nil {
+		return err
+	}
+	return unlessShared(ctx, cfg.BucketLease, func() error { return bucket.remove(ctx, cfg.View().Cluster, name) })
 }
 
 func (p *repairs) intact(file *storepb.MediaFile) bool {

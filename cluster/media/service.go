@@ -15,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/lease"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/files"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
@@ -22,7 +23,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Config configures a Service. Every field but Bucket, Backup, Actors, StoreTakedowns and Registry must be set, and any goroutine may
+// Config configures a Service. Every field but Bucket, the leases, Backup, Actors, StoreTakedowns and Registry must be set, and any goroutine may
 // call the functions.
 type Config struct {
 	// Node is this node's id.
@@ -30,6 +31,8 @@ type Config struct {
 	Dir  *files.Dir
 	// Bucket returns what keeps the files instead of Dir, or nil. It may change.
 	Bucket func() *Bucket
+	// DirLease and BucketLease say whether the node may delete files there.
+	DirLease, BucketLease *lease.Lease
 
 	// Ask sends a request to an actor. After an error the outcome is unknown.
 	Ask func(context.Context, *nodepb.Ask) (*nodepb.Answer, error)

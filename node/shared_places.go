@@ -1,0 +1,108 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/media"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/lease"
+	"github.com/rookery-im/rookery/persistence/datadir"
+)
+
+// How often a node looks at its leases. A bucket charges for each request.
+const directoryPoll, bucketPoll = 2 * time.Second, 20 * time.Second
+
+// places are those outside the data directory's disk, which a copy of the node may use too.
+type places struct {
+	dir      *datadir.Dir
+	log      *slog.Logger
+	warnings *status.Checks
+
+	media, bucket, backups *lease.Lease
+	unmounted              atomic.Pointer[status.Problem] // of media/
+}
+
+func (p *places) leases() []*lease.Lease { return []*lease.Lease{p.media, p.bucket, p.backups} }
+
+func (p *places) open(n *Node) {
+	p.dir, p.log, p.warnings = n.dir, n.cfg.Log, &n.warnings
+	folder := lease.FolderOf(n.dir.Node())
+	n.checks.Add(p.unmounted.Load)
+
+	p.media = p.newLease("media", "media/", func() time.Duration { return directoryPoll }, func(context.Context) (lease.Folder, error) {
+		if err := p.checkMediaDisk(); err != nil || !n.dir.MediaHasDisk() {
+			return nil, err
+		}
+		return backup.Directory(filepath.Join(n.dir.Media(), folder)), nil
+	})
+
+	sweepEvery := n.cfg.Media.withDefaults().SweepEvery
+	p.bucket = p.newLease("bucket", "the cluster's folder in media-store", func() time.Duration { return min(bucketPoll, sweepEvery) }, func(context.Context) (lease.Folder, error) {
+		bucket := n.bucket.inForce(n.live.Load())
+		if bucket == nil || !n.cfg.Place.isDataNode() { // only data nodes delete
+			return nil, nil
+		}
+		return media.Objects{Bucket: bucket, Folder: path.Join(n.dir.Cluster(), folder)}, nil
+	})
+
+	p.backups = p.newLease("backups", "backup-to", func() time.Duration { return backupsPoll(n.backups.Schedule()) }, func(ctx context.Context) (lease.Folder, error) {
+		return n.backups.Schedule().Sub(ctx, folder)
+	})
+}
+
+func backupsPoll(plan *backup.Schedule) time.Duration {
+	if plan != nil && plan.Disk == nil {
+		return min(bucketPoll, plan.Every)
+	}
+	return directoryPoll
+}
+
+func (p *places) newLease(place, name string, poll func() time.Duration, folder func(context.Context) (lease.Folder, error)) *lease.Lease {
+	saved, err := p.dir.Lease(place)
+	if err != nil { // not worth refusing to start
+		p.log.Warn("cannot read which leases are this node's", "err", err)
+	}
+	l := lease.New(lease.Config{Folder: folder, Poll: poll, Saved: saved, Save: func(memory []byte) error { return p.dir.SetLease(place, memory) }})
+
+	warning := status.Problem{
+		Kind:  "copy",
+		Cause: fmt.Sprintf("it deletes nothing in %s, which a copy of it has used too, such as a clone or the run that a snapshot has undone", name),
+		Next:  fmt.Sprintf("Stop the copy for good. Deletions resume after %.0f days, or when you delete %s there.", lease.Abandoned.Hours()/24, lease.FolderOf(p.dir.Node())),
+	}
+	var logged atomic.Bool
+	p.warnings.Add(func() *status.Problem {
+		shared := l.Shared()
+		if was := logged.Swap(shared); shared && !was {
+			logWarning(p.log, warning)
+		}
+		if !shared {
+			return nil
+		}
+		return &warning
+	})
+	return l
+}
+
+// checkMediaDisk keeps its result for the status, which must not wait for a disk.
+func (p *places) checkMediaDisk() error {
+	err := p.dir.CheckMedia()
+	if err == nil {
+		p.unmounted.Store(nil)
+		return nil
+	}
+	problem := &status.Problem{
+		Kind: "media-disk", Cause: fmt.Sprintf("it stores no media files (%v)", err),
+		Next: "Mount the disk. If you have replaced or emptied it, create the empty file .rookery-media in media/.",
+	}
+	if p.unmounted.Swap(problem) == nil {
+		p.log.Error("cannot use the disk of media files", "err", err)
+	}
+	return err
+}
