@@ -14,7 +14,7 @@ var (
 	ErrLong       = errors.New("is too long once decompressed")
 	ErrCompressed = errors.New("is damaged, cut short, or not compressed as its Content-Encoding says")
 	ErrBinaryBody = errors.New("has zero bytes; send UTF-8, and name a compression in Content-Encoding")
-	ErrEncoding   = errors.New("has a Content-Encoding that is not supported; use gzip or none")
+	ErrEncoding   = errors.New("has a Content-Encoding that is not supported; use gzip, deflate or none")
 )
 
 // Body decompresses the body of a request to at most most bytes, and decodes it. A Content-Encoding

@@ -26,8 +26,15 @@ func byName(settings []Setting) map[string]Setting {
 	return table
 }
 
-// isFormerDefault reports whether a file has "registration: open" only because that was printed as the default.
-// Today's comment above the setting mentions loopback, so "open" below such a comment is the operator's own.
+// formerDefaults has the defaults of release 0.8 that have changed, each with a word that only today's comment has.
+var formerDefaults = map[string]struct{ value, newWord string }{
+	"registration":  {"open", "loopback"},
+	"history-quota": {"1GiB", "unlimited"},
+}
+
+// isFormerDefault reports whether a file has a value only because release 0.8 printed that as the default.
+// The same value below today's comment is the operator's own.
 func isFormerDefault(s Setting, texts []string, comment string) bool {
-	return s.Name == "registration" && slices.Equal(texts, []string{"open"}) && marksDefault(comment) && !strings.Contains(comment, "loopback")
+	former, hasChanged := formerDefaults[s.Name]
+	return hasChanged && slices.Equal(texts, []string{former.value}) && marksDefault(comment) && !strings.Contains(comment, former.newWord)
 }

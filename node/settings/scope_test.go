@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/service"
 )
 
@@ -84,6 +85,27 @@ func TestPrintedRegistration(t *testing.T) {
 		}
 		if got := e.Shared()["registration"]; got != row.want {
 			t.Errorf("%s: registration is %q, want %s", row.name, got, row.want)
+		}
+	}
+}
+
+// A file that release 0.8 has printed must not keep the quota that let one member push out a group's history.
+func TestPrintedHistoryQuota(t *testing.T) {
+	for comment, want := range map[string]int64{
+		"# Values: a size; default 1GiB.\n# From: default\n":                   limits.NoHistoryQuota,
+		"# Values: unlimited or a size; default unlimited.\n# From: default\n": 1 << 30,
+		"": 1 << 30,
+	} {
+		file := filepath.Join(t.TempDir(), "rookery.yaml")
+		if err := os.WriteFile(file, []byte("history: 90d\n\n"+comment+"history-quota: 1GiB\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		e, err := Load([]string{"--config", file}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := e.Config.Node.HistoryQuota; got != want {
+			t.Errorf("below %q, the quota is %d, want %d", comment, got, want)
 		}
 	}
 }
