@@ -3,8 +3,11 @@ package accounts
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
@@ -36,10 +39,18 @@ func (m Mode) of(r *http.Request) Mode {
 	switch {
 	case m != Local:
 		return m
-	case slices.ContainsFunc(forwardingHeaders, func(name string) bool { return r.Header[name] != nil }):
+	case isForwarded(r):
 		return Invite
 	}
 	return Open
+}
+
+// isForwarded also recognizes a proxy that adds no header, if that passes on a public host name or, as
+// nginx does by default, speaks HTTP/1.0.
+func isForwarded(r *http.Request) bool {
+	host := (&url.URL{Host: strings.ToLower(r.Host)}).Hostname()
+	isLocal := net.ParseIP(host).IsLoopback() || strings.HasSuffix("."+host, ".localhost")
+	return !isLocal || !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(forwardingHeaders, func(name string) bool { return r.Header[name] != nil })
 }
 
 // Pending is the mode of a node that does not know yet who may register. A node cannot start in it.
