@@ -69,20 +69,19 @@ func (p *places) newLease(place, name string, poll func() time.Duration, folder 
 	if err != nil { // not worth refusing to start
 		p.log.Warn("cannot read which leases are this node's", "err", err)
 	}
-	l := lease.New(lease.Config{Folder: folder, Poll: poll, Saved: saved, Save: func(memory []byte) error { return p.dir.SetLease(place, memory) }})
-
 	warning := status.Problem{
 		Kind:  "copy",
 		Cause: fmt.Sprintf("it deletes nothing in %s, which a copy of it has used too, such as a clone or the run that a snapshot has undone", name),
 		Next:  fmt.Sprintf("Stop the copy for good. Deletions resume after %.0f days, or when you delete %s there.", lease.Abandoned.Hours()/24, lease.FolderOf(p.dir.Node())),
 	}
-	var logged atomic.Bool
+
+	l := lease.New(lease.Config{
+		Folder: folder, Poll: poll, Saved: saved,
+		Save:      func(memory []byte) error { return p.dir.SetLease(place, memory) },
+		FoundCopy: func() { logWarning(p.log, warning) },
+	})
 	p.warnings.Add(func() *status.Problem {
-		shared := l.Shared()
-		if was := logged.Swap(shared); shared && !was {
-			logWarning(p.log, warning)
-		}
-		if !shared {
+		if !l.Shared() {
 			return nil
 		}
 		return &warning

@@ -61,6 +61,8 @@ type Config struct {
 	// Saved is what Save has last stored in the data directory, or nil.
 	Saved []byte
 	Save  func([]byte) error
+	// FoundCopy, if set, is called when Shared becomes true.
+	FoundCopy func()
 }
 
 // memory is the stored format of Config.Saved.
@@ -227,7 +229,10 @@ func (l *Lease) sort(names []string) (obsolete []string) {
 		}
 	}
 	l.memory.Others = others
-	if l.shared.Store(shared); shared { // if someone deletes the lease of a running copy, that copy has time to answer
+	if was := l.shared.Swap(shared); shared && !was && l.cfg.FoundCopy != nil {
+		l.cfg.FoundCopy()
+	}
+	if shared { // if someone deletes the lease of a running copy, that copy has time to answer
 		l.noDeletionBefore = time.Now().Add(max(l.memory.Wait, answerPolls*l.cfg.Poll()))
 	}
 	return obsolete
