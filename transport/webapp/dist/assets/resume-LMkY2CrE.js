@@ -1,1 +1,0 @@
-import{t}from"./account-Cpizr5Al.js";import{Sr as e,Vn as r}from"./main-DV9K_iF_.js";import{n,t as i}from"./provider-Dv6xEFXP.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};
