@@ -25,7 +25,7 @@ type fence struct {
 	}
 	groups   map[uint32]*agreed
 	charter  *charter
-	attached map[uint64]confirmation // by connection, until its first page
+	attached map[attachment]confirmation // until its first page
 }
 
 // agreed is what all replicas of a group have to agree on.
@@ -48,7 +48,7 @@ type entry struct {
 }
 
 func newFence(w *world) *fence {
-	f := &fence{world: w, groups: map[uint32]*agreed{}, charter: newCharter(w), attached: map[uint64]confirmation{}}
+	f := &fence{world: w, groups: map[uint32]*agreed{}, charter: newCharter(w), attached: map[attachment]confirmation{}}
 	f.metrics.raftlog, f.metrics.shard = raftlog.NewMetrics(nil), shard.NewMetrics(nil)
 	f.metrics.host, f.metrics.session = host.NewMetrics(nil), session.NewMetrics(nil)
 	for i := range w.shape.shards + 1 {
@@ -322,24 +322,27 @@ func (g shardGateway) Deliver(conn uint64, msg proto.Message) {
 // coveredByAttach reports whether a message is an empty page that directly follows the confirmation
 // of its session's Attach, by this replica and in this term.
 func (r *replica) coveredByAttach(conn uint64, msg proto.Message) bool {
-	attached := r.node.world.fence.attached
+	attached, key := r.node.world.fence.attached, attachment{r, conn}
 	switch m := msg.(type) {
 	case *nodepb.Attached:
 		if m.GetError() == nil {
-			attached[conn] = confirmation{r, r.term, m.GetSession()}
+			attached[key] = confirmation{r.term, m.GetSession()}
 		}
 	case *nodepb.Page:
-		confirmed := attached[conn] == confirmation{r, r.term, m.GetSession()}
-		delete(attached, conn)
+		confirmed := attached[key] == confirmation{r.term, m.GetSession()}
+		delete(attached, key)
 		return confirmed && len(m.GetEntries()) == 0
 	}
 	return false
 }
 
-type confirmation struct {
-	by            *replica
-	term, session uint64
+// attachment names the replica too, because a paused leader can send its page after its successor's.
+type attachment struct {
+	by   *replica
+	conn uint64
 }
+
+type confirmation struct{ term, session uint64 }
 
 // waits says whether a message may only follow a commit or a confirmed read.
 func waits(msg proto.Message) bool {

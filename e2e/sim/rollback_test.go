@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -19,7 +20,9 @@ import (
 func TestReturnToASnapshot(t *testing.T) {
 	for seed := range seeds(t, max(4, seedCount(t)/2)) {
 		cryptotest.SetGlobalRandom(t, seed)
-		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all", func(s *shape) { s.nodes = []int{1, s.nodes}[seed%2] })
+		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all", func(s *shape) {
+			s.nodes, s.mailbox = []int{1, s.nodes}[seed%2], limits.MailboxEntries // Bob does not ack while Alice writes
+		})
 		(&rollback{world: w}).run()
 		for _, n := range w.nodes[1:] {
 			n.system.Close()
