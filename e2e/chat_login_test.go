@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -219,7 +220,7 @@ func TestChatTokenRunsOut(t *testing.T) {
 	}
 }
 
-// The released server gives no refresh token. The chat then asks for the password, and
+// The first release stored no refresh token. After an upgrade, the chat asks for the password, and
 // keeps its history.
 func TestChatAsksForPasswordAgain(t *testing.T) {
 	t.Parallel()
@@ -227,9 +228,15 @@ func TestChatAsksForPasswordAgain(t *testing.T) {
 	s.begin = running(firstRelease.server(t))
 	s.restart()
 	state := filepath.Join(t.TempDir(), "a")
-	if _, errs, code := chatLines(t, s, state, "alice", "correct horse", "@alice a note to myself\n", "--register"); code != 0 {
-		t.Fatalf("exit %d: %s", code, errs)
+	first := exec.CommandContext(t.Context(), firstRelease.server(t), "chat", "--server", s.address, "--state", state, "--user", "alice", "--register")
+	first.Env, first.Stdin = append(os.Environ(), "ROOKERY_PASSWORD=correct horse"), strings.NewReader("@alice a note to myself\n")
+	if out, err := first.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
 	}
+	s.stop()
+	s.begin = running(binary(t))
+	s.restart()
+
 	eventually(t, "the token runs out", func() error {
 		if _, errs, code := chatLines(t, s, state, "alice", "", "", "--wait", "0s"); code == 0 || !strings.Contains(errs, "login has expired") {
 			return fmt.Errorf("exit %d: %s", code, errs)

@@ -30,7 +30,8 @@ func TestExamplesUnderFaults(t *testing.T) {
 	requireWebsockets(t)
 	pages := httptest.NewServer(http.FileServer(http.Dir("../examples/browser")))
 	defer pages.Close()
-	c := startCluster(t, 3, "--shards", "4", "--cors-origin", pages.URL, "--heartbeat", "2s", "--heartbeat-min", "1s", "--rate-sends", "50/20")
+	c := startCluster(t, 3, "--shards", "4", "--cors-origin", pages.URL, "--heartbeat", "2s", "--heartbeat-min", "1s", "--rate-sends", "50/20",
+		"--registration", "open") // the examples register through the proxy
 	c.people(0)
 	tap := newWiretap(t, c)
 

@@ -77,7 +77,7 @@ func (s *server) bulkError(user string) string {
 // reserve their names, and a login finds an account in any case.
 func TestCaseTwins(t *testing.T) {
 	t.Parallel()
-	s := newServer(t, manyLogins...)
+	s := newServer(t, "--rate-login", "100000/100000", "--fruitless-per-address", "1000000", "--shards", "8") // as the first release names them
 	s.begin = running(firstRelease.server(t))
 	s.restart()
 	s.people(1, "Olga", "G_old")
