@@ -6,6 +6,7 @@ import { textOf } from "../../src/chats/rules/kinds.js";
 import { hasMark } from "../../src/chats/rules/marks.js";
 import { replay } from "../../src/chats/rules/replay.js";
 import { lostChanges, nobody } from "../../src/chats/rules/reports.js";
+import { noteOrder } from "../../src/chats/rules/undone.js";
 import { dueFiles } from "../../src/chats/rules/unfetched.js";
 import { endAbsence } from "../../src/chats/rules/unsent.js";
 import {
@@ -94,6 +95,14 @@ await test("stored reports of an expired message and change name nobody, and end
   assert.deepEqual(expired(), ["m2"]);
   await history.add(from("me", 4, { type: "delete" }, "m2"));
   assert.deepEqual(chat.openReports, []);
+});
+
+await test("a stored chat knows its newest orders, and forgets the ticks of one that is given again", async () => {
+  const history = await openFixture("newest");
+  const chat = await history.chat("ben");
+  await noteOrder(history, chat, "me", { order: 4, clock: "000000000bb80000" });
+  await noteOrder(history, chat, "ben", { order: 2, clock: "000000000bb80000" });
+  assert.deepEqual([chat.delivered, chat.read, chat.seen], [3, 3, 1]);
 });
 
 await test("a stored wait for a logged-out user opens, and another reset refuses what it holds", async () => {
