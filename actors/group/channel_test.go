@@ -136,6 +136,8 @@ func (h *channelHost) perform(e actor.Effect) string {
 			h.t.Fatal(err)
 		}
 		return h.receive(msg)
+	case actor.Enqueue:
+		return "enqueue " + e.Queue.String()
 	case actor.Relay:
 		if e.Step.GetChannelChange() == nil {
 			return "ask " + e.Step.GetTo()
@@ -312,7 +314,7 @@ func TestOnlyAnAdminInheritsAChannel(t *testing.T) {
 	h.expect("ask dave", "tell dave ROLE_CHANGED", "tell alice REMOVED", "tell carol REMOVED", "ok", "end true bob=MEMBER dave=OWNER")
 	h.deleteAccount("dave")
 	h.read("bob", 0)
-	h.expect("not_found")
+	h.expect("enqueue webhook_erasure", "not_found")
 }
 
 func TestChannelCostDoesNotGrowWithMembers(t *testing.T) {
@@ -372,7 +374,7 @@ func TestDeletedChannelTellsEachMemberOnce(t *testing.T) {
 	h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Delete{Delete: &nodepb.DeleteGroup{}}})
 	h.step(actor.Tick{})
 	h.commit()
-	h.expect("tell bob ADDED", "ok", "recheck", "ok")
+	h.expect("tell bob ADDED", "ok", "enqueue webhook_erasure", "recheck", "ok")
 	for i := 0; i < 10 && !h.core.Idle(); i++ {
 		h.ctx.Now = max(h.ctx.Now, h.core.Deadline())
 		if h.step(actor.Tick{}); i == 0 {
