@@ -163,9 +163,13 @@ func startUpgrade(t *testing.T, r release) *upgrade {
 	}
 	if u.level >= levelOfKeys {
 		u.castClaimers(c.people, c.nodes...)
-		u.encrypted = startEncryptedChat(c, r.program(t, "talker"))
+		newer := currentProgram(t, "talker")
+		if r == outdatedSDK { // the current SDK cannot log in to that release's server
+			newer = oldestEncrypting.program(t, "talker")
+		}
+		u.encrypted = startEncryptedChat(c, r.program(t, "talker"), newer)
 		if r == outdatedSDK { // what it has sent still waits for Otto
-			u.encrypted.olga.update(oldestEncrypting.program(t, "talker"))
+			u.encrypted.olga.update(newer)
 		}
 	}
 	return u
@@ -244,26 +248,27 @@ func (u *upgrade) expectEveryFeature() {
 	there.groupDevice(u.t, member).expectKept("founder", "kept")
 
 	if u.encrypted == nil {
-		startEncryptedChat(u.cluster, currentProgram(u.t, "talker")).talk("at-last")
+		current := currentProgram(u.t, "talker")
+		startEncryptedChat(u.cluster, current, current).talk("at-last")
 	}
 }
 
 // encryptedChat is three people in an encrypted group, each on another node. Olga has the release's
-// SDK, and Nina the current one. Otto has the release's too, and is offline from the start.
+// SDK, and Nina a newer one. Otto has the release's too, and is offline from the start.
 type encryptedChat struct {
 	olga, nina, otto *talker
 	group            string
 	backlog          []string // the texts that wait for Otto
 }
 
-func startEncryptedChat(c *cluster, releasedTalker string) *encryptedChat {
+func startEncryptedChat(c *cluster, releasedTalker, newerTalker string) *encryptedChat {
 	join := func(s *server, user, program string) *talker {
 		register(c.t, s, user, "correct horse")
 		return newTalker(c.t, s, user, program)
 	}
 	chat := &encryptedChat{
 		olga: join(c.nodes[0], "olga", releasedTalker),
-		nina: join(c.nodes[1], "nina", currentProgram(c.t, "talker")),
+		nina: join(c.nodes[1], "nina", newerTalker),
 		otto: join(c.nodes[2], "otto", releasedTalker),
 	}
 	chat.group = chat.olga.do("create", "nina", "otto")
