@@ -275,6 +275,8 @@ func TestOutsideIssuer(t *testing.T) {
 	if status, _ := s.rest("GET /readyz", "", ""); status != 503 {
 		t.Errorf("ready without keys: %d", status)
 	}
+	s.expectStatus(200, "GET /servingz", "", "")
+	s.awaitStatus("logins with the identity provider fail")
 	i.fail(false)
 	s.waitReady()
 	if _, _, err := s.hello(i.token(two, "alice", 1, time.Hour)); err != nil {

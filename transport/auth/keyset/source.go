@@ -151,6 +151,24 @@ func New(ctx context.Context, cfg Config) (*Source, error) {
 	return s, nil
 }
 
+// TakeOver starts s with the set of the Source that it replaces, if both read the same URL. last may be nil.
+// It must be called before Run. The keys are copies, so s does not trust what last has verified.
+func (s *Source) TakeOver(last *Source) {
+	if last == nil || last.cfg.From != s.cfg.From || !IsURL(s.cfg.From) {
+		return
+	}
+	last.mu.Lock()
+	defer last.mu.Unlock()
+	if last.keys == nil {
+		return
+	}
+
+	s.keys, s.at = Keys{}, last.at
+	for id, key := range last.keys {
+		s.keys[id] = new(*key)
+	}
+}
+
 // Run reloads the set until the context ends.
 func (s *Source) Run(ctx context.Context) {
 	failures := 0
