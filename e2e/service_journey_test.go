@@ -183,7 +183,7 @@ func TestServiceOutlivesItsFirstNode(t *testing.T) {
 	restored.awaitSend(token, "order")
 }
 
-// An operator can give a running node the same service by commands alone.
+// An operator can give a running node the same service by commands alone, and no command disconnects a client.
 func TestEverySettingOfTheServiceCanBeSet(t *testing.T) {
 	t.Parallel()
 	s3, backend := startS3In(t, "eu-west-1"), refusingBackend(t)
@@ -198,18 +198,31 @@ func TestEverySettingOfTheServiceCanBeSet(t *testing.T) {
 	issuer := newIssuer(t, newKey(t, "k")).flags()
 	s.args = slices.Concat(s.args, serviceFiles(t, backend))
 	s.restart()
+	expectConnected := s.stayConnected(token)
+	set := func(name, value string) {
+		s.ctl("setting", "set", name, value, "--yes")
+		expectConnected(name)
+	}
+	for _, setting := range strings.Fields("log-level=info accept-rate=500 registration=closed registration=open web-app=false web-app=true") {
+		name, value, _ := strings.Cut(setting, "=")
+		set(name, value)
+	}
+	for _, name := range []string{"registration", "web-app"} {
+		s.ctl("setting", "unset", name, "--yes")
+	}
+
 	settings := strings.Fields(changedSettings)[1:] // without shards
 	slices.Reverse(settings)                        // the details of a feature come before its switch
 	for _, setting := range slices.Concat([]string{"webhook-url=" + backend}, settings) {
 		name, value, _ := strings.Cut(setting, "=")
-		s.ctl("setting", "set", name, value, "--yes")
+		set(name, value)
 	}
 	switches := slices.Concat([]string{
 		"--before-send-url", backend, "--push-apns-url", backend, "--push-fcm-url", backend, "--backup-to", "s3://" + s3Bucket + "/backups",
 		"--backup-s3-endpoint", "http://" + s3.address,
 	}, s3.flags()[:4], issuer)
 	for i := len(switches) - 2; i >= 0; i -= 2 {
-		s.set(switches[i][2:], switches[i+1])
+		set(switches[i][2:], switches[i+1])
 	}
 
 	got := s.serviceSettings()
@@ -220,4 +233,34 @@ func TestEverySettingOfTheServiceCanBeSet(t *testing.T) {
 	}
 	s.expectService(got, "", token)
 	s.awaitLogged("the scheduled backup is stored")
+
+	for _, setting := range strings.Fields(`issuer-keys-max-age=6h issuer-user-claim=name issuer-user-id=claim issuer-device-claim=tablet
+		issuer-audience=other issuer-client-id=app issuer=https://other.example.org issuer-keys=` + backend) {
+		name, value, _ := strings.Cut(setting, "=")
+		set(name, value)
+	}
+	s.ctl("setting", "unset", "issuer", "--yes")
+	expectConnected("the end of issuer")
+}
+
+// stayConnected opens a session, and returns a check that the node has neither ended it nor sent it away.
+func (s *server) stayConnected(token string) func(after string) {
+	conn, _, err := s.hello(token)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	go func() {
+		for {
+			if _, text, err := conn.Read(s.t.Context()); err != nil || strings.Contains(string(text), "goAway") {
+				conn.CloseNow()
+				return
+			}
+		}
+	}()
+	return func(after string) {
+		s.t.Helper()
+		if err := conn.Ping(s.t.Context()); err != nil {
+			s.t.Fatalf("the session has ended after %s: %v", after, err)
+		}
+	}
 }

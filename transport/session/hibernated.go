@@ -48,7 +48,7 @@ type hibernatedSet struct {
 	siblings slab.Slab[sibling]
 	watches  slab.Slab[hibernatedWatch]
 	names    slab.Names
-	secrets  map[uint32]review.Secret // by record; nil without a before-send hook
+	secrets  map[uint32]review.Secret // by record; nil without ExpectHook
 }
 
 func newHibernatedSet() *hibernatedSet {

@@ -19,6 +19,7 @@ type hookScene struct {
 
 func newHookScene(t *testing.T) hookScene {
 	s := hookScene{newScene(t, nil), map[byte]func(review.Verdict){}}
+	s.g.ExpectHook()
 	s.g.UseHook(s, func(func()) bool { return false }) // the loop's queue is always full
 	s.attach()
 	t.Cleanup(func() {
@@ -102,9 +103,12 @@ func TestHookTurnsDraftsIntoTyping(t *testing.T) {
 	}
 }
 
-// A session that wakes must seal its rewrites so that the device's next session can open them.
+// A session that wakes must seal its rewrites so that the device's next session can open them,
+// also if the hook is turned on while it sleeps.
 func TestHibernationKeepsTheSecret(t *testing.T) {
-	s := newHookScene(t)
+	s := newScene(t, nil)
+	s.g.ExpectHook()
+	s.attach()
 	s.g.table.find(7).secret = review.Secret{1}
 	if !s.hibernate() || s.g.table.find(7).secret != (review.Secret{1}) || len(s.g.table.hibernated.secrets) != 0 {
 		t.Error("the secret did not move to the record and back")

@@ -79,7 +79,7 @@ type session struct {
 	reattaches uint32         // the tag of the Attach whose response counts
 	number     uint64         // assigned by the user's actor
 	account    uint64         // proves the user to groups, see nodepb.Attached
-	secret     review.Secret  // without a hook, hibernation drops it
+	secret     review.Secret  // without ExpectHook, hibernation drops it
 	from       *nodepb.Origin // cached, see origin
 	sends      uint64         // the last number given to a send
 	ref        uint32         // of hello
