@@ -150,7 +150,7 @@ func TestBotBounds(t *testing.T) {
 	}
 }
 
-// A failing handler is logged, repeated with the same reply id, and then skipped. A displaced bot ends with an error.
+// A failing handler is logged, repeated with the same reply id, and then set aside, after which its reply is not sent again. A displaced bot ends with an error.
 func TestBotSurvivesItsHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, log := newFakeServer(t), &notes{}
@@ -180,11 +180,14 @@ func TestBotSurvivesItsHandler(t *testing.T) {
 				conn.send(sentFrame(send.GetId()))
 			}
 		}
-		if got := log.settled(); strings.Count(got, "on purpose <nil>") != 3 || !strings.Contains(got, "skipping") {
+		if got := log.settled(); strings.Count(got, "on purpose <nil>") < 3 || !strings.Contains(got, "set aside") {
 			t.Errorf("the log has %s", got)
 		}
-		if acked := conn.lastAck(); acked != 1 || drafts == 0 {
-			t.Errorf("acked %d after %d drafts", acked, drafts)
+		conn.written()
+		<-time.After(5 * time.Second)
+		isRepeat := func(f *clientpb.ClientFrame) bool { return f.GetSend() != nil || f.GetTyping() != nil }
+		if got := log.settled(); strings.Count(got, "on purpose <nil>") < 5 || slices.ContainsFunc(conn.written(), isRepeat) || drafts == 0 {
+			t.Errorf("after %d drafts, a later attempt has replied again, or the log has %s", drafts, got)
 		}
 		conn.closeBy(4102, "displaced")
 		if err := <-ended; !errors.Is(err, ErrDisplaced) {

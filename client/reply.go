@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/google/uuid"
@@ -17,8 +19,8 @@ import (
 // Incoming is a message in one call of a bot's Handler.
 //
 // A reply's id is derived from the message and from the reply's place among those of the call.
-// So a handler that runs again does not send its replies twice, and gets Sent.Duplicate. The
-// server remembers a device's last 64 ids in each conversation.
+// So a handler that runs again does not send its replies twice, and gets Sent.Duplicate. If the
+// message was set aside meanwhile, that result has no order.
 //
 // A reply does not wait for a conversation that stays unavailable. It stays queued, and returns without an order.
 type Incoming struct {
@@ -28,6 +30,8 @@ type Incoming struct {
 
 	replies atomic.Int64
 	drafts  atomic.Int64 // streamed replies that are not sent yet
+	leftOut []string     // the ids of the replies that earlier calls have sent
+	queued  sync.Map     // has the ids of this call's replies, except the refused ones
 }
 
 // Text returns the text of a text message, and is empty for other kinds.
@@ -95,6 +99,9 @@ func (r *Reply) Add(ctx context.Context, piece string) error {
 		return fmt.Errorf("client: reply: %w: a text may have at most %d bytes", ErrPayloadTooLarge, limit)
 	}
 	r.text.WriteString(piece)
+	if slices.Contains(r.to.leftOut, r.ID) {
+		return wrap("reply", ctx.Err())
+	}
 
 	if !r.shown {
 		r.shown = true
@@ -140,5 +147,13 @@ func (r *Reply) SendDraft(ctx context.Context, d Draft) (Sent, error) {
 // StartSend is Client.StartSend for this reply. It sets the draft's ID and To.
 func (r *Reply) StartSend(ctx context.Context, d Draft) (*Sending, error) {
 	d.ID, d.To = r.ID, r.to.Conversation
-	return r.to.Client.startSend(ctx, d, core.Queue{Reply: true})
+	if slices.Contains(r.to.leftOut, r.ID) {
+		return nil, wrap("send", r.to.Client.translate(core.ErrDuplicate))
+	}
+	sending, err := r.to.Client.startSend(ctx, d, core.Queue{Reply: true})
+	if err == nil {
+		r.to.queued.Store(r.ID, true)
+		sending.refused = func() { r.to.queued.Delete(r.ID) }
+	}
+	return sending, err
 }

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/client/internal/core"
@@ -34,8 +33,6 @@ const (
 type rest struct {
 	http  *http.Client
 	nodes *nodes
-
-	transientFailures, clusterFaults atomic.Uint64 // see countFailure
 }
 
 // proxyFailure is a proxy's answer for a server that it cannot reach.
@@ -83,11 +80,9 @@ func (r *rest) do(ctx context.Context, method, path, token string, in, out any) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, restTimeout)
 	defer cancel()
-	err := r.nodes.each(ctx, hasKey || repeatable(method, path), func(ctx context.Context, b base) error {
+	return r.nodes.each(ctx, hasKey || repeatable(method, path), func(ctx context.Context, b base) error {
 		return r.at(ctx, b, method, path, header, body, out)
 	})
-	r.countFailure(err)
-	return err
 }
 
 // at makes a call at one node.
@@ -133,7 +128,10 @@ func (r *rest) at(ctx context.Context, b base, method, path string, header http.
 func problemOf(resp *http.Response, data []byte) error {
 	var p problem
 	if err := json.Unmarshal(data, &p); err != nil || p.Code == "" {
-		unexpected := fmt.Errorf("unexpected response: %s", resp.Status)
+		unexpected := fmt.Errorf("a proxy or another program in front of Rookery answered %s", resp.Status)
+		if resp.Request != nil && resp.Request.Method == http.MethodHead { // the server's own answer has no body either
+			unexpected = fmt.Errorf("the server or a proxy answered %s", resp.Status)
+		}
 		if resp.StatusCode >= http.StatusInternalServerError {
 			return proxyFailure{unexpected}
 		}

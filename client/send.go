@@ -26,8 +26,9 @@ func (c *Client) Send(ctx context.Context, d Draft) (Sent, error) {
 type Sending struct {
 	ID string
 
-	client *Client
-	result chan core.Result
+	client  *Client
+	result  chan core.Result
+	refused func() // set for a bot's reply
 }
 
 // StartSend is the first half of Send: it stores the message, which fixes its place in the
@@ -69,6 +70,9 @@ func (s *Sending) decided(f core.Result) (Sent, error) {
 	case f.Sent != nil:
 		return sentOf(f), nil
 	case f.Refusal != nil:
+		if s.refused != nil {
+			s.refused()
+		}
 		return Sent{}, fmt.Errorf("client: send: %w", errorOf(f.Refusal))
 	case errors.Is(f.Err, core.ErrStalled): // only a bot's reply
 		return Sent{ID: f.ID, To: conversation(f.To)}, nil

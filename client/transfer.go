@@ -47,9 +47,6 @@ func (c *Client) transfer(ctx context.Context, try func(context.Context, *attemp
 			c.rest.nodes.answered(a.node)
 			return nil
 		}
-		if !a.advanced { // a file with a damaged block also breaks off, and only the next attempt says so
-			c.rest.countFailure(err)
-		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

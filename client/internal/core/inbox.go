@@ -43,6 +43,8 @@ type inbox struct {
 	tickets uint64
 	done    map[uint64]bool // entries beyond the cursor that are taken
 
+	botRecords map[string][]byte // see KeyBot
+
 	pending   int // entries in items
 	bytes     int // and their size
 	droppable int

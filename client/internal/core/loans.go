@@ -17,6 +17,9 @@ type loan struct {
 	finished bool
 }
 
+// Lent counts the events that MaxLent limits.
+func (m *Machine) Lent() int { return len(m.inbox.lent) }
+
 // handOver answers the waiting Fetch.
 func (in *inbox) handOver(it item) {
 	in.fetching = false

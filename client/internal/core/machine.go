@@ -99,6 +99,7 @@ func New(cfg Config, records []Record) (*Machine, error) {
 	}
 	m.outbox = outbox{env: &m.env, conn: &m.conn, inbox: &m.inbox, byID: map[string]*entry{}, lanes: map[string]*lane{}}
 	m.inbox = inbox{env: &m.env, conn: &m.conn, outbox: &m.outbox, channels: &m.channels, ids: map[string]bool{}, done: map[uint64]bool{}, marks: marks{}}
+	m.inbox.botRecords = map[string][]byte{}
 	m.reads = reads{env: &m.env, conn: &m.conn, inbox: &m.inbox, channels: &m.channels, by: map[string]*read{}}
 	m.channels = channels{env: &m.env, conn: &m.conn, inbox: &m.inbox, by: map[string]*subscription{}}
 	m.drafts = drafts{env: &m.env, conn: &m.conn}
@@ -148,6 +149,9 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 		m.outbox.abandon(in.Call)
 	case Fetch, Unfetch, Take, Finish, Return:
 		m.inbox.request(in)
+	case KeepForBot:
+		m.inbox.keepForBot(in.Records)
+		m.env.do(Done{})
 	case Read:
 		m.reads.read(in)
 	case Typing:
@@ -217,7 +221,7 @@ func (m *Machine) afterStop(in Input) {
 		m.env.do(Queued{Err: ErrStopped})
 	case Fetch, Unfetch, Take, Finish, Return:
 		m.inbox.request(in)
-	case Read, Typing, Signal, Watch, Subscribe, Unsubscribe, Resume:
+	case Read, Typing, Signal, Watch, Subscribe, Unsubscribe, Resume, KeepForBot:
 		m.env.do(Done{Err: ErrStopped})
 	case Close:
 		m.env.do(Write{Sync: true})

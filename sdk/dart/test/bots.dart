@@ -35,8 +35,8 @@ void botTests(Node node) {
 
     expect(await nextText(alice), 're: secret');
     expect(await nextText(alice), 're: next');
-    expect(duplicates, [false, true, true]);
-    for (final part in ['on purpose', 'bots.dart', 'skipping the message']) {
+    expect(duplicates.take(3).toList(), [false, true, true]);
+    for (final part in ['on purpose', 'bots.dart', 'set aside']) {
       expect('$log'.contains(part), true);
     }
     expect('$log'.contains('secret'), false);

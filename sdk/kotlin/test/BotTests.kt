@@ -46,8 +46,8 @@ val botTests: Suite = Suite {
         listOf("secret", "next").forEach { alice.send(config.user, it) }
 
         assertEquals(listOf("re: secret", "re: next"), List(2) { alice.next<Message>().text })
-        assertEquals(listOf(false, true, true), duplicates)
-        for (part in listOf("IOException: on purpose", "BotTests.kt", "skipping the message")) assertContains(log.toString(), part)
+        assertEquals(listOf(false, true, true), duplicates.toList().take(3))
+        for (part in listOf("IOException: on purpose", "BotTests.kt", "set aside")) assertContains(log.toString(), part)
         assertFalse("secret" in log)
     }
 

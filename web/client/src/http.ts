@@ -34,8 +34,6 @@ export interface Request<T> extends RequestOptions {
   timeoutMs?: number;
   /** Keeps the response out of the HTTP cache, which no logout can erase. */
   noStore?: boolean;
-  /** Reports whether a download has got further. Its failure then does not show an outage, because a damaged file also breaks off. */
-  hasAdvanced?: () => boolean;
   /** Reads a successful response. `progressed` restarts the timeout. */
   read: (response: Response, progressed: () => void) => Promise<T>;
 }
@@ -151,7 +149,7 @@ async function fetchFrom<T>(fetch: typeof globalThis.fetch, base: string, reques
   progressed();
   try {
     const response = await fetch(base + path, { method, headers, body, signal: controller.signal, cache: noStore || method === "HEAD" ? "no-store" : "default" });
-    if (!response.ok) throw await refusalOf(response);
+    if (!response.ok) throw await refusalOf(response, request);
     return await read(response, progressed);
   } catch (cause) {
     abort(); // ends a body that was read in part
@@ -167,11 +165,13 @@ async function fetchFrom<T>(fetch: typeof globalThis.fetch, base: string, reques
   }
 }
 
-async function refusalOf(response: Response): Promise<RookeryError> {
+async function refusalOf(response: Response, { method, path }: Request<unknown>): Promise<RookeryError> {
   const { status } = response;
   const said = (await response.json().catch(() => null)) as (Partial<RookeryError> & { detail?: string; title?: string }) | null;
   if (typeof said?.code === "string") return new RookeryError(said.code, said.detail ?? said.title ?? said.code, said);
-  return new RookeryError(codeByStatus[status] ?? (status >= 500 ? "unavailable" : "protocol"), `the server answered with HTTP status ${status}`, {
+  const call = `${method} ${path.split(/[/?]/, 3).join("/")}`; // the rest of a path may be a secret
+  const source = method === "HEAD" ? "the server or a proxy" : "a proxy or another program in front of Rookery";
+  return new RookeryError(codeByStatus[status] ?? (status >= 500 ? "unavailable" : "protocol"), `${source} answered ${call} with HTTP status ${status}`, {
     retryable: status === 423 || status === 429 || status >= 500,
     retryAfterMs: Number(response.headers.get("Retry-After")) * 1000 || 0,
   });

@@ -8,6 +8,8 @@ import type { ClientEvent, Content, Conversation, Message, SendOptions } from ".
 /** Ends an endless stream. No server takes a message this long. */
 const longestText = 1 << 20;
 
+const silent = { draft: (): void => undefined, typing: (): void => undefined };
+
 /** The pieces of a text, such as a language model's answer. */
 export type Pieces = Iterable<string> | AsyncIterable<string>;
 
@@ -40,10 +42,11 @@ export function replyId({ conversation, from, id }: Message, place: number): str
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** Returns the message for one attempt of a handler, which adds its replies to the list. */
-export function withReply(sender: Sender, message: Message, replies: Promise<Message>[]): BotMessage {
+/** Returns the message for one attempt of a handler, which adds its replies to the list. It does not send the replies with the ids `leftOut`. */
+export function withReply(sender: Sender, message: Message, replies: Promise<Message>[], leftOut: string[]): BotMessage {
   const { conversation, content } = message;
   const send = async (answer: Content | string | Pieces, options: SendOptions & { id: string }): Promise<Message> => {
+    if (leftOut.includes(options.id)) return withoutOrder(sender, conversation, options.id, isPieces(answer) ? await stream(silent, conversation, options.id, answer) : answer);
     if (isPieces(answer)) return sendOrLeaveQueued(sender, conversation, await stream(sender, conversation, options.id, answer), options);
     const reacts = typeof answer === "object" && answer?.type === "reaction";
     return sendOrLeaveQueued(sender, conversation, answer, { ...(reacts && { replyTo: message.id }), ...options });
@@ -66,11 +69,15 @@ function sendOrLeaveQueued(sender: Sender, conversation: Conversation, answer: C
     const stopListening = sender.onAny((event) => {
       if (event.type !== "delayed" || event.id !== options.id || !event.stalled) return;
       stopListening();
-      const content: Content = typeof answer === "string" ? { type: "text", text: answer } : answer;
-      resolve({ id: options.id, conversation, from: { user: sender.user, device: sender.device }, order: 0, ...stampOf(0n), content });
+      resolve(withoutOrder(sender, conversation, options.id, answer));
     });
     void sender.send(conversation, answer, options).then(resolve, reject).finally(stopListening);
   });
+}
+
+function withoutOrder({ user, device }: Sender, conversation: Conversation, id: string, answer: Content | string): Message {
+  const content: Content = typeof answer === "string" ? { type: "text", text: answer } : answer;
+  return { id, conversation, from: { user, device }, order: 0, ...stampOf(0n), content };
 }
 
 function isPieces(answer: unknown): answer is Pieces {
@@ -78,7 +85,7 @@ function isPieces(answer: unknown): answer is Pieces {
 }
 
 /** Shows the growing text as a draft, and returns all of it. */
-async function stream(sender: Sender, conversation: Conversation, id: string, pieces: Pieces): Promise<string> {
+async function stream(sender: Pick<Sender, "draft" | "typing">, conversation: Conversation, id: string, pieces: Pieces): Promise<string> {
   let text = "";
   try {
     for await (const piece of pieces) {

@@ -43,3 +43,8 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
     signal?.addEventListener("abort", end);
   });
 }
+
+/** Lets Node end before the timer fires. */
+export function unref(timer: unknown): void {
+  (timer as { unref?: () => void }).unref?.();
+}

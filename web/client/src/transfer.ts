@@ -148,7 +148,6 @@ export async function download(login: Login, id: string, most: number, hash: str
       timeoutMs,
       repeatable: true,
       noStore: hash !== undefined, // a message's file, and not a profile's picture
-      hasAdvanced: () => offset > start,
       read(response, progressed) {
         // Another node may answer the same request after the first sent a part. A proxy may ignore the range.
         [parts, offset] = response.status === 206 ? [parts.slice(0, count), start] : [[], 0];

@@ -1,10 +1,13 @@
 // Client.run, backlogs and the log, against the scripted server. web/test/conformance/bots.ts has a real node.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import type { JsonObject } from "@bufbuild/protobuf";
-import { Client, newId, type BotMessage, type Message } from "../src/index.js";
+import { Aside } from "../src/bot-aside.js";
+import { Client, memoryStore, newId, type BotMessage, type Content, type Message, type Protection, type Store } from "../src/index.js";
+import { Log } from "../src/log.js";
 import { replyId } from "../src/reply.js";
 import { deliver, payloads, setUp, socket } from "./scripted-server.js";
 
@@ -13,9 +16,9 @@ async function reach(what: string, condition: () => unknown): Promise<void> {
   for (const end = process.uptime() + 60; !condition(); await turn()) assert.ok(process.uptime() < end, `gave up waiting for ${what}`);
 }
 
-async function startBot(t: TestContext, handler: (message: BotMessage) => unknown): Promise<ReturnType<typeof setUp> & { client: Client; ended: Promise<void> }> {
+async function startBot(t: TestContext, handler: (message: BotMessage) => unknown, store?: Store): Promise<ReturnType<typeof setUp> & { client: Client; ended: Promise<void> }> {
   const script = setUp(t);
-  const client = await script.open();
+  const client = await script.open(store);
   const listeners = process.listenerCount("SIGTERM");
   const ended = client.run(handler);
   ended.catch(() => undefined); // the test looks at it later
@@ -69,8 +72,10 @@ test("a bot stays within 256 events of a handler that does not end, and rejects 
   assert.match(log[0], /has stopped: another program/);
 });
 
-test("a failing handler is tried three times with the same reply ids, and its error cannot forge a line of the log", async (t) => {
+test("a failing handler is repeated with the same reply ids, and its error cannot forge a line of the log", async (t) => {
+  let attempts = 0;
   const { client, pass, log, ended } = await startBot(t, async (message) => {
+    attempts++;
     void message.reply({ type: "reaction", emoji: "👀" });
     await message.reply("answer");
     throw new Error("bad \x1b[2J\nrookery: forged");
@@ -83,10 +88,11 @@ test("a failing handler is tried three times with the same reply ids, and its er
     assert.deepEqual((await accept()).map((send) => [send.id, send.replyTo]), ids);
     await pass(pause);
   }
-  assert.deepEqual(socket().take("ack"), [{ seq: "1" }]);
-  assert.equal(log.length, 4);
+  assert.match(log[0], /has failed for the message .* in bob: Error: bad {2}\[2J\n {2}rookery: forged/);
   assert.match(log[1], /dropped as a duplicate/);
-  assert.match(log[3], /which is skipped: Error: bad {2}\[2J\n {2}rookery: forged/);
+  assert.match(log[2], /is set aside/);
+  await idle(pass, 5);
+  assert.deepEqual([attempts > 4, socket().take("send")], [true, []], "the server may have forgotten the ids by a later attempt");
   assert.doesNotMatch(log.join(), /private/);
   await Promise.all([client.close(), ended]);
 });
@@ -226,61 +232,110 @@ async function idle(pass: (ms: number) => Promise<void>, seconds: number): Promi
   }
 }
 
-test("a bot waits for a server that is away, and for a minute for quarantined peers, who hold up no other", async (t) => {
-  const handled: string[] = [];
-  const { client, pass, ended } = await startBot(t, async ({ from }): Promise<void> => {
-    await client.account.profile(from.user).catch(() => Promise.reject(new Error("the handler's own error")));
-    handled.push(from.user);
-  });
-  let away = true;
-  t.mock.method(globalThis, "fetch", async (url: string) => 
-    url.includes("gone") ? Response.json({ code: "unavailable", reason: "quarantined" }, { status: 503 }) : Response.json({}, { status: away ? 503 : 200 }),
-  );
-  const ofGonePeers = Array.from({ length: 60 }, (_, i) => deliver(1 + i, "hello", newId(), `gone${i % 20}`));
-  await socket().say(...ofGonePeers, deliver(61, "hello"));
+const lastAck = (): unknown => socket().take("ack").at(-1)?.seq;
+
+async function setAside(store: Store): Promise<string[]> {
+  return (await store.list("chats/bot/aside/")).map(([, value]) => (JSON.parse(value) as { message: Message }).message.id);
+}
+
+test("a bot outlasts an outage of its database in order, and acks nothing meanwhile, in case it loses its store", async (t) => {
+  const [handled, store] = [[] as unknown[], memoryStore()];
+  let isDown = true;
+  const { client, pass, ended } = await startBot(t, ({ text }) => (isDown ? assert.fail("the database is down") : handled.push(text)), store);
+  await socket().say(...[1, 2, 3, 4].map((seq) => deliver(seq, `m${seq}`)));
   await idle(pass, 120);
-  away = false;
-  await idle(pass, 30);
-  assert.deepEqual([handled, socket().take("ack")], [["bob"], []]);
+  assert.deepEqual([lastAck(), (await setAside(store)).length], [undefined, 4]);
 
-  await idle(pass, 60);
-  assert.deepEqual(socket().take("ack").at(-1), { seq: "61" });
+  isDown = false;
+  await socket().say(deliver(5, "new"));
+  await idle(pass, 1);
+  assert.deepEqual([handled, lastAck(), await setAside(store)], [["m1", "m2", "m3", "m4", "new"], "5", []]);
   await Promise.all([client.close(), ended]);
 });
 
-test("a bot skips a file whose last block is lost, so that each download first breaks off", async (t) => {
-  const { client, pass, ended } = await startBot(t, (): Promise<unknown> => client.media.downloadPicture("m_lost"));
-  t.mock.method(globalThis, "fetch", async (url: string, { headers }: { headers: Record<string, string> }) => {
-    if (!url.includes("m_lost")) return Response.json({});
-    if (headers.Range) return Response.json({ code: "unavailable", reason: "file_lost" }, { status: 503 });
-    return new Response(new ReadableStream({ start: (body) => body.enqueue(new Uint8Array(10)), pull: (body) => body.error(new Error("cut")) }));
-  });
-  await socket().say(deliver(1, "hello"));
-  await idle(pass, 600);
-  assert.deepEqual(socket().take("ack"), [{ seq: "1" }]);
+test("a proxy that fails only for uploads stops no user, and the log names it", async (t) => {
+  const handled: unknown[] = [];
+  const { client, pass, log, ended } = await startBot(t, ({ text }): unknown => (text === "file" ? client.request("POST", "/v1/media?type=document") : handled.push(text)));
+  t.mock.method(globalThis, "fetch", async (url: string) => (url.includes("/v1/media") ? new Response("<html>", { status: 500 }) : Response.json({})));
+  await socket().say(...Array.from({ length: 300 }, (_, i) => deliver(1 + i, "file")), deliver(301, "other", newId(), "carol"), deliver(302, "same"));
+  await idle(pass, 3);
+  assert.deepEqual([handled, lastAck()], [["other", "same"], "302"]);
+  assert.match(log[0], /a proxy .* answered POST \/v1\/media with HTTP status 500/);
   await Promise.all([client.close(), ended]);
 });
 
-for (const peer of ["bob", "carol"]) {
-  test(`a bot skips no message of bob while the shard of ${peer} has no majority`, async (t) => {
-    let away = true;
-    let handled = 0;
-    const { client, pass, ended } = await startBot(t, async (): Promise<void> => {
-      if (peer === "carol") await client.account.profile(peer).catch(() => undefined);
-      if (away) throw new Error("the handler's own timeout");
-      handled++;
-    });
-    t.mock.method(globalThis, "fetch", async (url: string) => Response.json({}, { status: away && url.includes(peer) ? 503 : 200 }));
+for (const status of [200, 503]) {
+  test(`a message ${status === 200 ? "is dropped after a day" : "outlasts a partition of more than a day"}`, async (t) => {
+    const store = memoryStore();
+    const { client, pass, log, ended } = await startBot(t, () => assert.fail("always"), store);
+    t.mock.method(globalThis, "fetch", async (url: string) => Response.json({}, { status: url.includes("users/bob") ? status : 200 }));
     await socket().say(deliver(1, "hello"));
-    await idle(pass, 180);
-    assert.deepEqual(socket().take("ack"), []);
-
-    away = false;
-    await idle(pass, 30);
-    assert.deepEqual([handled, socket().take("ack")], [1, [{ seq: "1" }]]);
+    await idle(pass, 10);
+    for (const [hours, count] of [[23, 1], [2, status === 200 ? 0 : 1]]) {
+      for (let left = hours * 180; left > 0; left--) await pass(20_000).then(() => socket().say({ pong: {} }));
+      assert.equal((await setAside(store)).length, count);
+    }
+    assert.equal(/failed for a day/.test(log.join()), status === 200);
     await Promise.all([client.close(), ended]);
   });
 }
+
+// A bot wrote the fixture against the scripted server. It had replied once to the message, and had not acked it.
+test("a bot handles a message of its store once, although the server delivers it again", async (t) => {
+  const [handled, store] = [[] as unknown[], memoryStore()];
+  await store.write(JSON.parse(readFileSync(new URL("testdata/aside.json", import.meta.url), "utf8")) as Record<string, string>, true);
+  const [id] = await setAside(store);
+  const { client, pass, ended } = await startBot(t, async (message) => handled.push(message.text, (await message.reply("answer")).order), store);
+  await idle(pass, 2);
+  await socket().say(deliver(1, "kept", id));
+  await idle(pass, 1);
+  assert.deepEqual([handled, lastAck(), socket().take("send"), await setAside(store)], [["kept", 0], "1", [], []]);
+  await Promise.all([client.close(), ended]);
+});
+
+test("a message that is set aside leaves the store when it is deleted, or disappears", async (t) => {
+  const store = memoryStore();
+  const { client, pass, ended } = await startBot(t, ({ content }) => assert.equal(content.type, "delete"), store);
+  t.mock.method(globalThis, "fetch", async (url: string) => Response.json({ timers: url.includes("carol") ? [{ seconds: 60, time: "1" }] : [] }));
+  const message = (seq: number, user: string, id: string, more: JsonObject): JsonObject => ({ deliver: { ...(deliver(seq, "text", id, user).deliver as JsonObject), time: "2", ...more } });
+  const change = (json: string): JsonObject => ({ kind: "CONTROL", replyTo: "secret", payload: btoa(json) });
+  await socket().say(message(1, "bob", "secret", {}), message(2, "bob", "edit", change('{"edit":{"text":"new"}}')), message(3, "carol", "fleeting", {}));
+  await idle(pass, 5);
+  assert.deepEqual((await setAside(store)).sort(), ["edit", "fleeting", "secret"]);
+  await socket().say(message(4, "bob", "deletion", change('{"delete":{}}')));
+  await idle(pass, 1);
+  assert.deepEqual(await setAside(store), ["fleeting"]);
+  await idle(pass, 60);
+  assert.deepEqual(await setAside(store), []);
+  await Promise.all([client.close(), ended]);
+});
+
+function stored(id: string, content: Content, protection?: Protection, user = "bob"): Message {
+  return { id, conversation: user, from: { user, device: 1 }, order: 1, time: 0, clock: "", replyTo: "secret", content, protection };
+}
+
+test("in an encrypted chat, only the author's encrypted timers and deletions apply to what is set aside", async () => {
+  const store = memoryStore();
+  const aside = new Aside(store, new Log(false));
+  await aside.apply(stored("timer", { type: "timer", seconds: 60 }, "encrypted"));
+  await aside.apply(stored("forged", { type: "timer", seconds: 1 }, "downgraded"));
+  await aside.add({ message: stored("secret", { type: "text", text: "text" }, "encrypted"), replies: [] }, 0);
+  await aside.apply(stored("forged", { type: "delete" }, "downgraded"));
+  await aside.apply({ ...stored("forged", { type: "delete" }, "encrypted", "carol"), conversation: "bob" });
+  await aside.expire(59_000);
+  assert.deepEqual(await setAside(store), ["secret"]);
+  await aside.expire(60_000);
+  assert.deepEqual(await setAside(store), []);
+});
+
+test("a full store costs a message only to a conversation that fills much of it", async () => {
+  for (const [users, hasRoom] of [[2, true], [16, false]] as const) {
+    const aside = new Aside({ list: async () => [], write: async () => undefined }, new Log(false));
+    const add = (user: string): Promise<boolean> => aside.add({ message: stored(newId(), { type: "text", text: "text" }, undefined, user), replies: [] }, 0);
+    for (let i = 0; i < 16_384; i++) assert.ok(await add(`user${i % users}`));
+    assert.deepEqual([await add("bob"), aside.size], [hasRoom, 64 << 20]);
+  }
+});
 
 test("a reply to a peer who stays unavailable is left in the queue", async (t) => {
   const { client, pass, ended } = await startBot(t, (message) => message.reply("answer"));

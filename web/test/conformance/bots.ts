@@ -60,11 +60,13 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Sends a text that the bot must handle this many times, and answer once. */
-async function ask({ bot, replies }: Cast, { user }: Client, sent: Promise<Message>, text: string, attempts = 1): Promise<void> {
+/** Sends a text that the bot must handle, and answer once. The result is the message's id. */
+async function ask({ bot, replies }: Cast, { user }: Client, sent: Promise<Message>, text: string, mayRepeat = false): Promise<string> {
   const message = await sent;
-  for (let i = 0; i < attempts; i++) bot.ledger.expectMessage({ id: message.id, from: user, conversation: user, encrypted: false, text });
+  bot.ledger.expectMessage({ id: message.id, from: user, conversation: user, encrypted: false, text });
+  if (mayRepeat) bot.ledger.allowRepeats(message.id);
   replies.set(user, [...(replies.get(user) ?? []), `${replyId({ ...message, conversation: user }, 0)} echo: ${text}`]);
+  return message.id;
 }
 
 async function expectReplies({ bot, replies }: Cast): Promise<void> {
@@ -100,20 +102,40 @@ step("the node starts, and the bot registers and skips its own account's message
   for (const user of users) user.wake();
 });
 
-step("a stream without text sends nothing, and fails", async ({ bot }) => {
-  const [first] = users;
+step("a stream without text fails, and a deletion ends the attempts", async (cast) => {
+  const [{ bot }, [first]] = [cast, users];
   const { id } = await first.send(bot.user, "empty");
-  for (let i = 0; i < 3; i++) bot.ledger.expectMessage({ id, from: first.user, conversation: first.user, encrypted: false, text: "empty" });
+  bot.ledger.expectMessage({ id, from: first.user, conversation: first.user, encrypted: false, text: "empty" });
+  bot.ledger.allowRepeats(id);
   await bot.logged("the stream has no text");
+  await bot.logged("is set aside");
+  await first.send(bot.user, { type: "delete" }, { replyTo: id });
+  await ask(cast, first, first.send(bot.user, "behind the deletion"), "behind the deletion");
+  await expectReplies(cast);
+  await bot.terminate();
+
+  const attempts = bot.ledger.timesShown(id);
+  await bot.run(failOn);
+  await ask(cast, first, first.send(bot.user, "after the restart"), "after the restart");
+  await expectReplies(cast);
+  assert.equal(bot.ledger.timesShown(id), attempts);
 });
 
-step("a handler that always fails is tried three times, logged and skipped", async (cast) => {
+step("a message that keeps failing is logged and set aside, outlasts SIGKILL, and is answered once", async (cast) => {
   const [{ bot }, [first]] = [cast, users];
-  await ask(cast, first, first.send(bot.user, failOn), failOn, 3);
-  await ask(cast, first, first.send(bot.user, "behind the failure"), "behind the failure");
+  const id = await ask(cast, first, first.send(bot.user, failOn), failOn, true);
+  await ask(cast, first, first.send(bot.user, "behind the failure"), "behind the failure", true);
   await expectReplies(cast);
   await bot.logged("the handler fails on purpose");
   for (const secret of [password, failOn]) assert.ok(!bot.stderr.includes(secret), `the log has "${secret}"`);
+  await bot.kill();
+
+  await bot.logged(id); // this also reads the last events
+  const attempts = bot.ledger.timesShown(id);
+  await bot.run("the handler is repaired");
+  await bot.shown(id, attempts + 1);
+  await ask(cast, first, first.send(bot.user, "after the repair"), "after the repair");
+  await expectReplies(cast);
   await bot.terminate();
 });
 
@@ -134,6 +156,7 @@ step("a handler's call fails for longer than three attempts take", async (cast) 
   for (let i = 0; i < 6; i++) await ask(cast, first, first.send(bot.user, "profile"), "profile");
   await bot.run(failOn, { url: gate.url });
   await until("four failed calls", () => gate.failures >= 4);
+  await bot.logged("a proxy");
 });
 
 step("the node restarts, and the outage has cost no message", async (cast) => {
@@ -146,8 +169,13 @@ step("the node restarts, and the outage has cost no message", async (cast) => {
   for (const user of users) user.wake();
 });
 
-step("a bot with an empty store answers what has waited for it, and nothing earlier", async (cast) => {
-  const [{ bot }, [first]] = [cast, users];
+step("a bot with an empty store answers what has failed or waited, and nothing earlier", async (cast) => {
+  const [{ bot, gate }, [first]] = [cast, users];
+  gate.failing = true;
+  const id = await ask(cast, first, first.send(bot.user, "profile"), "profile");
+  await bot.run(failOn, { url: gate.url });
+  await until("the message to be set aside", () => bot.stderr.split("\n").some((line) => line.includes(id) && line.includes("is set aside")));
+  await bot.terminate();
   await ask(cast, first, first.send(bot.user, "during the deployment"), "during the deployment");
   await bot.run(failOn, { store: join(folder, `${bot.user}-redeployed`) });
   await expectReplies(cast);

@@ -109,6 +109,11 @@ export class Driver {
     }
   }
 
+  /** Waits until the handler has got a message this many times. */
+  async shown(id: string, times: number): Promise<void> {
+    await this.#waitFor(`${times} attempts at ${id}`, () => this.ledger.timesShown(id) >= times);
+  }
+
   /** Waits until stderr has this text. */
   async logged(text: string): Promise<void> {
     await this.#waitFor(`"${text}" in the log`, () => this.stderr.includes(text));

@@ -24,6 +24,7 @@ export class Ledger {
   readonly #events: DriverEvent[] = [];
   readonly #messages: Shown[] = [];
   readonly #results = new Map<string, string>();
+  readonly #repeatable = new Set<string>();
 
   constructor(private readonly user: string) {}
 
@@ -34,6 +35,15 @@ export class Ledger {
   /** The device must show this message once, after the earlier ones of its conversation. */
   expectMessage(message: Shown): void {
     this.#messages.push(message);
+  }
+
+  /** A bot's handler may get this message again at any time. */
+  allowRepeats(id: string): void {
+    this.#repeatable.add(id);
+  }
+
+  timesShown(id: string): number {
+    return this.#events.filter((event) => event.event === "message" && event.id === id).length;
   }
 
   /** The device must report once that a queued message was sent, or was refused with this code. */
@@ -47,6 +57,7 @@ export class Ledger {
     const results = new Set(this.#results.keys());
     for (const event of this.#events) {
       if (event.event === "message") {
+        if (this.#repeatable.has(event.id ?? "") && !messages.some(({ id }) => id === event.id)) continue;
         const next = messages.find(({ conversation }) => conversation === event.conversation);
         const [got, want] = [describe(event), next ? describe(next) : "nothing"];
         assert.ok(next && got === want, `${this.user} was shown ${got} in ${event.conversation}, want ${want}`);

@@ -9,8 +9,8 @@ import 'log.dart';
 import 'session.dart';
 import 'types.g.dart';
 
-/// Handles one message of a bot. If it throws, it is called again, three times
-/// in all.
+/// Handles one message of a bot. If it throws, it is called again, for up to a
+/// day.
 typedef MessageHandler = Future<void> Function(IncomingMessage message);
 
 /// A message in one call of a bot's handler. It can reply until that call ends.

@@ -68,8 +68,8 @@ interface class RookeryClient extends RookeryCalls {
   /// Runs a bot. It waits for the server, logs in or registers, and calls
   /// [handler] for each readable message of another user.
   ///
-  /// It handles up to 16 conversations at once, each in order. It skips a
-  /// message after the handler's third failure.
+  /// It handles up to 16 conversations at once, each in order. It sets a
+  /// failing message aside, and tries it again for a day.
   ///
   /// After Ctrl-C, SIGTERM or [cancellation], it gives running handlers two
   /// seconds, closes the client and returns. Unfinished messages come again.

@@ -1,0 +1,112 @@
+package client
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+const (
+	botRetriers = 8 // of the botHandlers, those that may work on messages that are set aside
+	botTick     = time.Second
+
+	// A message is dropped after botLifetime, which is that of a webhook. A bot that has just
+	// started first makes botAttempts more.
+	botLifetime = 24 * time.Hour
+)
+
+// keepRetrying gives the handler the messages that are set aside, until the run ends.
+func (b *bot) keepRetrying() {
+	ticker := time.NewTicker(botTick)
+	defer ticker.Stop()
+	retriers := make(chan struct{}, botRetriers)
+	for !b.ending() {
+		b.aside.ackIfInTheWay()
+		for len(retriers) < botRetriers && b.client.Status().State == StateOnline {
+			head, due := b.aside.next()
+			if due == nil {
+				break
+			}
+			retriers <- struct{}{}
+			b.workers.Go(func() {
+				b.retryInOrder(head, due)
+				<-retriers
+				b.wakeRetries()
+			})
+		}
+		select {
+		case <-ticker.C:
+			b.aside.expire()
+		case <-b.retries:
+		case <-b.accepting.Done():
+		}
+	}
+}
+
+func (b *bot) wakeRetries() {
+	select {
+	case b.retries <- struct{}{}:
+	default:
+	}
+}
+
+// retryInOrder lets a message pass an earlier one only if the earlier one has just failed again.
+// So the order outlasts an outage.
+func (b *bot) retryInOrder(head, due *task) {
+	defer b.aside.release(due.Message.Conversation)
+	b.slots <- struct{}{}
+	defer func() { <-b.slots }()
+	if head == nil || !b.retry(head) {
+		b.retry(due)
+	}
+}
+
+// retry returns false if the handler has failed.
+func (b *bot) retry(t *task) bool {
+	m, timer := t.Message, b.timerOf(t)
+	if b.aside.update(t, timer, t.Replies) && timer != nil && *timer > 0 {
+		b.aside.expire()
+	}
+	if b.ending() || !b.aside.update(t, timer, t.Replies) {
+		return true
+	}
+
+	replies, isHandled := b.attempt(m, t.Replies)
+	if isHandled {
+		b.aside.remove(t)
+		return true
+	}
+	b.aside.update(t, timer, slices.Concat(t.Replies, replies))
+	b.aside.postpone(t)
+	if time.Since(t.Since) >= botLifetime && t.failures >= botAttempts && !b.isAway(m.Conversation) {
+		b.client.log().Error("a message is dropped, because its handler has failed for a day", "conversation", m.Conversation, "id", m.ID)
+		b.aside.remove(t)
+	}
+	return false
+}
+
+// timerOf returns nil if the server does not answer.
+func (b *bot) timerOf(t *task) *uint32 {
+	if t.Timer != nil {
+		return t.Timer
+	}
+	timers, err := b.client.Timers(b.accepting, t.Message.Conversation)
+	if err != nil {
+		return nil
+	}
+	seconds, _ := timers.At(t.Message.Time)
+	return &seconds
+}
+
+// isAway asks the shards of the bot and of a conversation whether they are available.
+func (b *bot) isAway(conv Conversation) bool {
+	_, ownErr := b.client.Devices(b.accepting)
+	var peerErr error
+	if conv.Group != "" {
+		_, peerErr = b.client.Group(b.accepting, conv.Group)
+	} else {
+		_, peerErr = b.client.Profile(b.accepting, conv.User)
+	}
+	err := errors.Join(ownErr, peerErr)
+	return errors.Is(err, ErrUnavailable) || errors.As(err, &noAnswer{}) || errors.As(err, &proxyFailure{}) || b.ending()
+}

@@ -1,0 +1,23 @@
+package core
+
+import "maps"
+
+// KeyBot begins the keys of the records that a bot keeps. The machine does not interpret them.
+const KeyBot = "bot/"
+
+// KeepForBot durably writes or deletes records of a bot.
+type KeepForBot struct{ Records []Record }
+
+func (KeepForBot) input() {}
+
+// BotRecords returns the values of a bot's records by key.
+func (m *Machine) BotRecords() map[string][]byte { return maps.Clone(m.inbox.botRecords) }
+
+func (in *inbox) keepForBot(records []Record) {
+	for _, r := range records {
+		if in.botRecords[r.Key] = r.Value; r.Value == nil {
+			delete(in.botRecords, r.Key)
+		}
+	}
+	in.env.write(true, records...)
+}
