@@ -39,7 +39,7 @@ type APNsTarget struct {
 	Sandbox bool `json:"sandbox,omitempty"`
 }
 
-// FCMTarget is an app's registration with Firebase Cloud Messaging.
+// FCMTarget is an app's registration with Firebase Cloud Messaging. Token is its installation id, or a registration token.
 type FCMTarget struct {
 	Token string `json:"token"`
 }

@@ -76,6 +76,13 @@ func (p *apns) baseURL(sandbox bool) string {
 	return cmp.Or(strings.TrimSuffix(p.URL, "/"), apple)
 }
 
+func apnsEnvironment(sandbox bool) string {
+	if sandbox {
+		return "Apple's sandbox environment"
+	}
+	return "Apple's production environment"
+}
+
 // apnsHeaders and aps describe a generic alert that the app's notification service extension
 // can rewrite. A silent notification would not do: Apple delivers only a few of those an hour.
 func apnsHeaders(n Notification, now time.Time) map[string]string {
@@ -135,6 +142,8 @@ func (p *apns) send(ctx context.Context, target *storepb.PushTarget, n Notificat
 		r.Outcome = Gone
 	case body.Reason == "IdleTimeout":
 		r.Outcome = Retry
+	case body.Reason == "BadEnvironmentKeyInToken", body.Reason == "BadEnvironmentKeyIdInToken": // Apple uses both spellings
+		r.Err = fmt.Errorf("%w; the key in push-apns-key-file is not valid for %s, which this device uses", r.Err, apnsEnvironment(target.GetApns().GetSandbox()))
 	case body.Reason == "ExpiredProviderToken":
 		r.renewed, r.Err = p.forget(token), fmt.Errorf("%w; check this node's clock", r.Err)
 	}

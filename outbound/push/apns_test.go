@@ -158,6 +158,21 @@ func TestAPNsTokenRenewal(t *testing.T) {
 	}
 }
 
+// A key can be limited to one environment, and Apple's reason does not say what is wrong.
+func TestAPNsNamesTheKeysEnvironment(t *testing.T) {
+	a := startApple(t)
+	sender := a.connect(func(*APNsConfig) {})
+	for reason, environment := range map[string]string{"BadEnvironmentKeyInToken": "sandbox", "BadEnvironmentKeyIdInToken": "production"} {
+		a.locked(func() { a.status, a.reason = 403, reason })
+		target := appleTarget(appleDevice)
+		target.GetApns().Sandbox = environment == "sandbox"
+		r := sender.Send(t.Context(), target, message())
+		if expect(t, reason, r, Refused, 0); !strings.Contains(fmt.Sprint(r.Err), "push-apns-key-file is not valid for Apple's "+environment) {
+			t.Errorf("%v does not name the cause", r.Err)
+		}
+	}
+}
+
 // Only a fault of the device's token drops the target. A mistake in the settings must not.
 func TestAPNsErrors(t *testing.T) {
 	a := startApple(t)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -82,6 +83,17 @@ func newFCM(cfg Config) *fcm {
 	return f
 }
 
+// installationID matches a Firebase installation id, which replaces the much longer registration token.
+var installationID = regexp.MustCompile(`^[\w-]{22}$`)
+
+// fcmAddressField returns the field of a message that takes what an app has registered.
+func fcmAddressField(token string) string {
+	if installationID.MatchString(token) {
+		return "fid"
+	}
+	return "token"
+}
+
 // fcmMessage is a data message, which the Android app shows itself. Only high priority wakes a
 // device from Doze. It has no collapse key, because FCM throttles messages with one.
 func fcmMessage(token string, n Notification, now time.Time) map[string]any {
@@ -91,7 +103,8 @@ func fcmMessage(token string, n Notification, now time.Time) map[string]any {
 		priority = "NORMAL"
 	}
 	return map[string]any{"message": map[string]any{
-		"token":   token,
+		fcmAddressField(token): token,
+
 		"data":    map[string]string{"rookery": string(data)},
 		"android": map[string]string{"priority": priority, "ttl": fmt.Sprintf("%ds", n.timeToLive(now))},
 		"apns":    map[string]any{"headers": apnsHeaders(n, now), "payload": map[string]any{"aps": aps(n)}},
@@ -125,7 +138,7 @@ func (f *fcm) send(ctx context.Context, target *storepb.FcmTarget, n Notificatio
 	return r
 }
 
-// fcmError returns the most specific code of an error answer, and whether it blames the registration token.
+// fcmError returns the most specific code of an error answer, and whether it blames the device's token or id.
 func fcmError(body []byte) (code string, badToken bool) {
 	var e struct {
 		Error struct {
@@ -141,7 +154,7 @@ func fcmError(body []byte) (code string, badToken bool) {
 	for _, d := range e.Error.Details {
 		code = cmp.Or(d.ErrorCode, code)
 		for _, v := range d.FieldViolations {
-			badToken = badToken || v.Field == "message.token"
+			badToken = badToken || v.Field == "message.token" || v.Field == "message.fid"
 		}
 	}
 	return code, badToken && code == "INVALID_ARGUMENT"

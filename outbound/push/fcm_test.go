@@ -89,10 +89,10 @@ func (g *google) send(r *http.Request) (int, string) {
 	}
 	var body struct {
 		Message struct {
-			Token   string
-			Data    map[string]string
-			Android struct{ Priority, TTL string }
-			APNs    struct {
+			Token, FID string
+			Data       map[string]string
+			Android    struct{ Priority, TTL string }
+			APNs       struct {
 				Headers map[string]string
 				Payload map[string]any
 			}
@@ -114,7 +114,9 @@ func (g *google) send(r *http.Request) (int, string) {
 		return badField("message.android.ttl")
 	case !slices.Contains([]string{"NORMAL", "HIGH"}, m.Android.Priority):
 		return badField("message.android.priority")
-	case m.Token != googleDevice:
+	case m.FID != "" && (m.FID != googleInstallation || m.Token != ""):
+		return badField("message.fid")
+	case m.FID == "" && m.Token != googleDevice:
 		return badField("message.token")
 	case g.status != 0:
 		return g.status, g.body
@@ -136,6 +138,15 @@ func (g *google) connect(project, email string) *Sender {
 
 func googleTarget(token string) *storepb.PushTarget {
 	return &storepb.PushTarget{Service: &storepb.PushTarget_Fcm{Fcm: &storepb.FcmTarget{Token: token}}}
+}
+
+const googleInstallation = "cA1b-2C3d_4E5f6G7h8I9j"
+
+// Google takes an installation id in the deprecated field for tokens only during a transition.
+func TestFCMAddressesAnInstallation(t *testing.T) {
+	sender := startGoogle(t).connect("chat", googleAccount)
+	expect(t, "a known id", sender.Send(t.Context(), googleTarget(googleInstallation), message()), Sent, 0)
+	expect(t, "a bad id", sender.Send(t.Context(), googleTarget(strings.ToUpper(googleInstallation)), message()), Gone, 0)
 }
 
 // Concurrent sends share one access token, which is replaced before it expires and after it was refused.

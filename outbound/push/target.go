@@ -54,7 +54,7 @@ func (s *Sender) Check(t *storepb.PushTarget) error {
 		}
 	case serviceFCM:
 		if token := t.GetFcm().GetToken(); len(token) > limits.PushFCMToken || !fcmToken.MatchString(token) {
-			return fmt.Errorf("fcm.token: must be the registration token, at most %d ASCII characters without spaces", limits.PushFCMToken)
+			return fmt.Errorf("fcm.token: must be the installation id or registration token, at most %d ASCII characters without spaces", limits.PushFCMToken)
 		}
 	default:
 		return errors.New("body: must have one of webPush, apns and fcm")
