@@ -41,8 +41,8 @@ func (c *liveConfig) statesAcceptRate() bool {
 	})
 }
 
-// admissionProblem does not affect the probes. A backlog often meets all nodes at once, and a load
-// balancer that removed one would only add its clients to the backlog of the others.
+// admissionProblem reports a node that refuses new clients. Only a full one fails its probe: see yieldsClients. A backlog
+// often meets all nodes at once, and a load balancer that removed one would only add its clients to the backlog of the others.
 func admissionProblem(gate *admission.Gate) *status.Problem {
 	if gate.Verdict().Full {
 		return &status.Problem{

@@ -12,8 +12,7 @@ import (
 
 // monitoring is what the admin address and the metrics address both serve.
 func (n *Node) monitoring() admin.Config {
-	serving := func() error { return n.drain.balancer.answer(n.serving) }
-	return admin.Config{Metrics: n.registry, Healthy: n.stuck.err, Ready: n.Ready, Serving: serving, Warning: n.time.WhyPaused}
+	return admin.Config{Metrics: n.registry, Healthy: n.stuck.err, Ready: n.Ready, Serving: n.servingBalancer, Warning: n.time.WhyPaused}
 }
 
 // retryMissingEvery is how often a node tries again what it has started without.
