@@ -42,6 +42,10 @@ func (n *Node) openCluster() error {
 	}
 
 	n.cluster = n.agent.Client()
+	n.room = room{
+		limit: n.cfg.Connections, self: n.dir.Node(), gate: n.first.conns.Gate, loops: n.loops, live: &n.live,
+		loads: n.routing.loads.Load, view: n.agent.View,
+	}
 	n.drain = drainer{
 		loops: n.loops, log: n.cfg.Log, view: n.agent.View, destinations: n.destinations, spawn: n.running.Go,
 		limit: cmp.Or(n.cfg.DrainTimeout, limits.DrainLongest), timeout: cmp.Or(n.cfg.DrainTimeout, limits.DrainTimeout),

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"github.com/rookery-im/rookery/internal/waittest"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -27,7 +25,8 @@ type testProvider struct {
 
 func startProvider(t *testing.T) *testProvider {
 	private := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	public := base64.RawURLEncoding.EncodeToString(private[ed25519.SeedSize:])
+	encode := base64.RawURLEncoding.EncodeToString
+	public := encode(private[ed25519.SeedSize:])
 	p := &testProvider{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -41,12 +40,9 @@ func startProvider(t *testing.T) *testProvider {
 	}))
 	t.Cleanup(server.Close)
 
-	claims := jwt.MapClaims{"iss": server.URL, "aud": "chat", "sub": "ann", "device": 1, "exp": time.Now().Add(time.Hour).Unix()}
-	token, err := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.url, p.token = server.URL, token
+	claims := fmt.Appendf(nil, `{"iss":%q,"aud":"chat","sub":"ann","device":1,"exp":%d}`, server.URL, time.Now().Add(time.Hour).Unix())
+	signed := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode(claims)
+	p.url, p.token = server.URL, signed+"."+encode(ed25519.Sign(private, []byte(signed)))
 	return p
 }
 

@@ -12,7 +12,11 @@ import (
 
 // monitoring is what the admin address and the metrics address both serve.
 func (n *Node) monitoring() admin.Config {
-	return admin.Config{Metrics: n.registry, Healthy: n.stuck.err, Ready: n.Ready, Serving: n.servingBalancer, Warning: n.time.WhyPaused}
+	serving := n.servingClients
+	if !n.cfg.Place.isGateway() {
+		serving = func() error { return n.drain.balancer.answer(n.serving) }
+	}
+	return admin.Config{Metrics: n.registry, Healthy: n.stuck.err, Ready: n.Ready, Serving: serving, Warning: n.time.WhyPaused}
 }
 
 // retryMissingEvery is how often a node tries again what it has started without.

@@ -1,12 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/transport/admission"
 )
 
 // A load balancer that prefers the node with the fewest connections sends every new client to a node that refuses them.
@@ -18,14 +20,25 @@ const sparePart = 100
 
 var errFull = errors.New("the node is full, and another has room")
 
+// room judges whether the node takes new clients. Any goroutine may use it.
+type room struct {
+	limit int // max-connections
+	self  string
+	gate  *admission.Gate
+	loops loopSet
+	live  *live
+	loads func() *route.Loads // nil before the first report
+	view  func() *control.View
+}
+
 // occupancy returns how many connections the node has, and how many it takes. A limit of 0 means any number.
-func (n *Node) occupancy() (used, limit uint32) {
-	used = uint32(n.first.conns.Len())
-	cannotServe := n.loops.health().err != nil || n.live.Load().refusesClients() != nil
-	if cannotServe || n.first.conns.Gate.Verdict().Full {
+func (r *room) occupancy() (used, limit uint32) {
+	used = uint32(r.gate.Slots())
+	cannotServe := r.loops.health().err != nil || r.live.Load().refusesClients() != nil
+	if cannotServe || r.gate.Verdict().Full {
 		return used, max(used, 1)
 	}
-	return used, uint32(min(n.cfg.Connections, math.MaxInt32))
+	return used, uint32(min(r.limit, math.MaxInt32))
 }
 
 // hasRoom reports whether a node wants new clients. One free place is no room, because a
@@ -35,15 +48,12 @@ func hasRoom(used, limit uint32) bool {
 }
 
 // yieldsClients returns why new clients should go to another gateway, or nil.
-func (n *Node) yieldsClients() error {
-	loads := n.routing.loads.Load()
-	if loads == nil || hasRoom(n.occupancy()) || !anotherHasRoom(*loads, n.agent.View(), n.dir.Node()) {
+func (r *room) yieldsClients() error {
+	loads := r.loads()
+	if loads == nil || hasRoom(r.occupancy()) || !anotherHasRoom(*loads, r.view(), r.self) {
 		return nil
 	}
-	if err := n.live.Load().refusesClients(); err != nil {
-		return err
-	}
-	return errFull
+	return cmp.Or(r.live.Load().refusesClients(), errFull)
 }
 
 // anotherHasRoom reports whether this node's balancer has a better gateway. If other gateways

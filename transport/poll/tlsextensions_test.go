@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-
-	"golang.org/x/crypto/cryptobyte"
 )
 
 // Extension types of RFC 6066, RFC 7301 and RFC 8449.
@@ -34,30 +32,24 @@ func helloWith(extension uint16, data []byte) []byte {
 	wire := &memoryConn{}
 	_ = tls.Client(wire, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}).Handshake() // it fails, because no server answers
 
-	const messageHeader, versionAndRandom = 4, 2 + 32
-	body := cryptobyte.String(wire.out[recordHeader+messageHeader:])
-	rest := body[versionAndRandom:]
-	var skipped, extensions cryptobyte.String
-	rest.ReadUint8LengthPrefixed(&skipped)  // the session id
-	rest.ReadUint16LengthPrefixed(&skipped) // the cipher suites
-	rest.ReadUint8LengthPrefixed(&skipped)  // the compression methods
-	beforeExtensions := body[:len(body)-len(rest)]
-	rest.ReadUint16LengthPrefixed(&extensions)
+	hello := binary.BigEndian.AppendUint16(wire.out, extension)
+	hello = append(binary.BigEndian.AppendUint16(hello, uint16(len(data))), data...)
 
-	b := cryptobyte.NewBuilder(slices.Clone(wire.out[:recordHeader-2]))
-	b.AddUint16LengthPrefixed(func(b *cryptobyte.Builder) {
-		b.AddUint8(wire.out[recordHeader])
-		b.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) {
-			b.AddBytes(beforeExtensions)
-			b.AddUint16LengthPrefixed(func(b *cryptobyte.Builder) {
-				b.AddBytes(extensions)
-				b.AddUint16(extension)
-				b.AddUint16LengthPrefixed(func(b *cryptobyte.Builder) { b.AddBytes(data) })
-			})
-		})
-	})
-	return b.BytesOrPanic()
+	at := recordHeader + messageHeader + 2 + 32 // after the version and the random
+	at += 1 + int(hello[at])                    // the session id
+	at += 2 + uint16At(hello, at)               // the cipher suites
+	at += 1 + int(hello[at])                    // the compression methods
+
+	// The record, the message and its extensions each begin with their length, and end with the hello.
+	for _, lengthEnd := range []int{recordHeader, recordHeader + messageHeader, at + 2} {
+		binary.BigEndian.PutUint16(hello[lengthEnd-2:], uint16(len(hello)-lengthEnd))
+	}
+	return hello
 }
+
+const messageHeader = 4
+
+func uint16At(b []byte, at int) int { return int(binary.BigEndian.Uint16(b[at:])) }
 
 // acceptedExtensions returns the types in the EncryptedExtensions with which a server answers a hello.
 func acceptedExtensions(t *testing.T, hello []byte) (types []uint16) {
@@ -71,7 +63,7 @@ func acceptedExtensions(t *testing.T, hello []byte) (types []uint16) {
 		t.Fatalf("the server has refused the hello: %v", err)
 	}
 
-	size := func(record []byte) int { return recordHeader + int(binary.BigEndian.Uint16(record[3:])) }
+	size := func(record []byte) int { return recordHeader + uint16At(record, 3) }
 	record := wire.out
 	for record[0] != dataRecord {
 		record = record[size(record):]
@@ -87,10 +79,9 @@ func acceptedExtensions(t *testing.T, hello []byte) (types []uint16) {
 		t.Fatal(err)
 	}
 
-	var list, data cryptobyte.String
-	new(cryptobyte.String(message[4:])).ReadUint16LengthPrefixed(&list)
-	for kind := uint16(0); list.ReadUint16(&kind) && list.ReadUint16LengthPrefixed(&data); {
-		types = append(types, kind)
+	list := message[messageHeader+2:][:uint16At(message, messageHeader)]
+	for ; len(list) > 0; list = list[4+uint16At(list, 2):] {
+		types = append(types, binary.BigEndian.Uint16(list))
 	}
 	return types
 }
