@@ -30,7 +30,6 @@ export async function resume(): Promise<Session | undefined> {
   }
 }
 
-/** Call it only after `resume` has found no device. A store that has one opens with any password. */
 export function logIn(user: string, password: string): Promise<Session> {
   return openOnce({ user, password, deviceName: "Expo example" });
 }
@@ -55,9 +54,8 @@ async function open(login: LoginOptions): Promise<Session> {
   }
 }
 
-/** Unlinks the device, and deletes its tokens and chats. That needs the server, unless the client has stopped. */
-export async function logOut({ client, chats }: Session): Promise<void> {
-  await client.logout({ force: client.state.status === "closed" });
+/** Unlinks the device, and deletes its tokens and chats, which the user has confirmed. That needs the server, unless the client has stopped. */
+export async function logOut({ client }: Session): Promise<void> {
+  await client.logout({ discard: true, force: client.state.status === "closed" });
   kept.rookerySession = undefined;
-  await chats.erase();
 }

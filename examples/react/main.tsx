@@ -31,8 +31,10 @@ function Account({ client, chats }: { client: Client; chats: Chats }) {
   const subscribe = useCallback((changed: () => void) => client.on("state", changed), [client]);
   const { status, error } = useSyncExternalStore(subscribe, () => client.state);
   async function logOut() {
-    await client.logout({ force: true }); // empties the store even if the server cannot be reached
-    await chats.erase();
+    await client.logout().catch((error: unknown) => {
+      if (!confirm(`${String(error)}\nErase the chats anyway?`)) throw error;
+      return client.logout({ force: true }); // drops what is unsent, and needs no server
+    });
     location.reload();
   }
   return (
@@ -45,7 +47,7 @@ function Account({ client, chats }: { client: Client; chats: Chats }) {
   );
 }
 
-// Client.open checks no password if the store has a device. So ask for one only if it has none.
+// Without a password, Client.open opens the store's device, also offline.
 open().catch((error: unknown) => {
   const loggedOut = error instanceof RookeryError && error.reason === "no_device";
   root.render(loggedOut ? <LoginForm /> : <p role="alert">{String(error)}</p>);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Client, register } from "../client/src/index.js";
+import { Client, memoryStore, register } from "../client/src/index.js";
 import { AppPage, password, viewports } from "./app-page.js";
 import { accessibilityFaults, startBrowser } from "./browser.js";
 import { startNode, until } from "./node.js";
@@ -164,7 +164,7 @@ test("in a chat", async (t) => {
   });
 
   await t.test("a new group does not warn of a device from before it", async () => {
-    const tablet = await Client.open({ url: node.url, user: "ben", password, encrypt: true });
+    const tablet = await Client.open({ url: node.url, user: "ben", password, encrypt: true, store: memoryStore() });
     t.after(() => tablet.close());
     await ben.button("Review").waitFor();
     await ann.page.getByRole("region", { name: "Starred messages" }).getByRole("button", { name: "Back" }).click();

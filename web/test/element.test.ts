@@ -144,7 +144,8 @@ scenario("drafts and queued messages outlast a reload, an unlink and a failed ge
   assert.deepEqual(await stored("bob", "erin"), ["online", "one", "two"]);
   assert.equal(await composer(chat).inputValue(), "draft");
 
-  await page.evaluate("chat.logout()");
+  await page.evaluate("chat.send('three').then(() => chat.logout())");
+  assert.ok((await stored("bob", "erin")).includes("three"));
   assert.deepEqual((await api("GET", "/users/erin")).devices, []);
   await load();
   assert.equal(await composer(chat).inputValue(), "");

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser } from "playwright-core";
-import { Client, newId, register, type Privacy } from "../client/src/index.js";
+import { Client, memoryStore, newId, register, type Privacy } from "../client/src/index.js";
 import { AppPage, password, viewports } from "./app-page.js";
 import { accessibilityFaults, startBrowser } from "./browser.js";
 import { startNode, until, type TestNode } from "./node.js";
@@ -14,7 +14,7 @@ let node: TestNode, browser: Browser, app: AppPage, sam: Client, eve: Client;
 
 async function signUp(user: string): Promise<Client> {
   await register({ url: node.url, user, password });
-  const client = await Client.open({ url: node.url, user, password, encrypt: true });
+  const client = await Client.open({ url: node.url, user, password, encrypt: true, store: memoryStore() });
   clients.push(client);
   client.receive(() => undefined);
   await client.encryption.status();

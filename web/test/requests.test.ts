@@ -6,7 +6,7 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Browser } from "playwright-core";
-import { Client, register } from "../client/src/index.js";
+import { Client, memoryStore, register } from "../client/src/index.js";
 import { AppPage, password } from "./app-page.js";
 import { startBrowser } from "./browser.js";
 import { startNode, until, type TestNode } from "./node.js";
@@ -79,7 +79,7 @@ before(async () => {
   for (const token of tokens.values()) await call(token, "POST", "/v1/messages", { id: crypto.randomUUID(), to: { user: "ana" }, payload: btoa("hello") });
 
   await register({ url: node.url, user: "ben", name: "Ben", password });
-  ben = await Client.open({ url: node.url, user: "ben", password, encrypt: true, logger: false });
+  ben = await Client.open({ url: node.url, user: "ben", password, encrypt: true, logger: false, store: memoryStore() });
   ben.receive(() => undefined);
   await call(anasToken, "PUT", "/v1/contacts/ben");
   await ben.send("ana", "hello");
@@ -119,7 +119,7 @@ test("a reconnect after a short gap opens two connections, and makes two request
 test("keys that change during a gap are noticed", async (t) => {
   await gap(async () => {
     await ben.encryption.reset();
-    const laptop = await Client.open({ url: node.url, user: "ana", password, encrypt: true, logger: false });
+    const laptop = await Client.open({ url: node.url, user: "ana", password, encrypt: true, logger: false, store: memoryStore() });
     t.after(() => laptop.close());
     await laptop.encryption.status();
   });

@@ -34,8 +34,11 @@ export interface ChatElement extends HTMLElement {
   send(content: string | Custom, conversation?: string): Promise<string>;
   /** Replaces one of the user's custom messages. Resolves once the edit is stored for sending. */
   edit(id: string, content: Custom, conversation?: string): Promise<void>;
-  /** Unlinks the device, and erases the user's data from this browser. `force` erases it even if the server cannot be reached, and needs only `user`. */
-  logout(options?: { force?: boolean }): Promise<LoggedOut>;
+  /**
+   * Sends what waits, unlinks the device, and erases the user's data from this browser. If something is still unsent, it rejects with the reason `unsent`.
+   * `discard` drops that. `force` does too, also erases if the server cannot be reached, and needs only `user`.
+   */
+  logout(options?: { discard?: boolean; force?: boolean }): Promise<LoggedOut>;
 }
 
 /** The element, with the properties that mirror its attributes. */

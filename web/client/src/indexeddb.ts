@@ -6,6 +6,9 @@ import { tabLock } from "./tab-lock.js";
 
 const table = "records";
 
+/** The names that the results of `indexedDBStore` were given. */
+export const namesOfStores = new WeakMap<Store, string>();
+
 /** A store in the browser's IndexedDB. All tabs that use one name share one device and one connection. */
 export function indexedDBStore(name: string): Store {
   let opened: Promise<IDBDatabase> | undefined;
@@ -27,10 +30,7 @@ export function indexedDBStore(name: string): Store {
     try {
       const tx = (await (opened ??= open())).transaction(table, mode, { durability: durable ? "strict" : "relaxed" });
       const result = run(tx.objectStore(table));
-      await new Promise((resolve, reject) => {
-        tx.oncomplete = resolve;
-        tx.onabort = () => reject(tx.error ?? new Error("the transaction was aborted"));
-      });
+      await completionOf(tx);
       return result;
     } catch (cause) {
       throw new RookeryError("store", `IndexedDB failed: ${String(cause)}`, { cause, reason: storageReason(cause) });
@@ -108,7 +108,30 @@ export function indexedDBStore(name: string): Store {
     },
   };
   if (typeof navigator !== "undefined" && "locks" in navigator) leasingStores.set(store, takeLease);
+  namesOfStores.set(store, name);
   return store;
+}
+
+/** Deletes a database's records, if it exists. A deletion of the database itself would wait for every tab that has it open. */
+export async function emptyDatabase(name: string): Promise<void> {
+  const request = indexedDB.open(name);
+  request.onupgradeneeded = () => request.transaction?.abort();
+  const db = await resultOf(request).catch((e: unknown) => {
+    if (request.error?.name !== "AbortError") throw e;
+  });
+  if (!db) return;
+  const tables = [...db.objectStoreNames];
+  const tx = db.transaction(tables, "readwrite", { durability: "strict" });
+  db.close(); // which lets the transaction finish
+  for (const table of tables) tx.objectStore(table).clear();
+  await completionOf(tx);
+}
+
+function completionOf(tx: IDBTransaction): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    tx.oncomplete = resolve;
+    tx.onabort = () => reject(tx.error ?? new Error("the transaction was aborted"));
+  });
 }
 
 function apply(records: IDBObjectStore, changes: Changes): void {

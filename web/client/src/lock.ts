@@ -3,7 +3,7 @@
 
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdir, readdir, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,16 +35,28 @@ async function tryLock(directory: string): Promise<Unlock | undefined> {
 
   // Inside the store, the lock also holds against other containers.
   const [inside, outside] = [join(directory, "lock"), join(tmpdir(), name)];
-  if (Buffer.byteLength(inside) > longestFolder) return tryLockIn(outside);
   return tryLockIn(inside).catch((e: unknown) => {
     rethrowUnless(e, "ENOTSUP", "EOPNOTSUPP", "EPERM", "EINVAL"); // a file system without sockets
     return tryLockIn(outside);
   });
 }
 
-/** Listens first, and then looks for others. Of two processes, the later one therefore always sees the earlier. */
+/** A folder whose path is too long for a socket is reached through a link, which is needed only while the lock is taken. */
 async function tryLockIn(folder: string): Promise<Unlock | undefined> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
+  if (Buffer.byteLength(folder) <= longestFolder) return listenAlone(folder);
+
+  const links = await mkdtemp(join(Buffer.byteLength(tmpdir()) < longestFolder - 20 ? tmpdir() : "/tmp", "rookery-"));
+  try {
+    await symlink(folder, join(links, "l"));
+    return await listenAlone(join(links, "l"));
+  } finally {
+    await rm(links, { recursive: true, force: true });
+  }
+}
+
+/** Listens first, and then looks for others. Of two processes, the later one therefore always sees the earlier. */
+async function listenAlone(folder: string): Promise<Unlock | undefined> {
   const own = randomBytes(4).toString("hex");
   const unlock = await listen(join(folder, own));
 

@@ -80,7 +80,7 @@ export class Recovery {
     return (await this.#ask({ action: "status" }, signal)).status;
   }
 
-  /** Saves what is pending now. Call it before a logout. It does nothing on a device that does not keep a vault. */
+  /** Saves what is pending now. A logout does so by itself. It does nothing on a device that does not keep a vault. */
   async flush({ signal }: WaitOptions = {}): Promise<void> {
     if (!this.#port.enabled) return;
     await this.#ask({ action: "flush" }, signal);

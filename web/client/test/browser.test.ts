@@ -133,7 +133,7 @@ test("a photo is turned upright, reduced, loses its metadata, and stays out of t
 
 test("the connected tab encrypts in a worker for all tabs, and the next one continues with its keys", async (t) => {
   for (const user of ["carol", "dave"]) await nodeSdk.register({ url: node.url, user, password });
-  const dave = await nodeSdk.Client.open({ url: node.url, user: "dave", password, encrypt: true });
+  const dave = await nodeSdk.Client.open({ url: node.url, user: "dave", password, encrypt: true, store: nodeSdk.memoryStore() });
   const context = await browser.newContext();
   t.after(() => Promise.all([dave.close(), context.close()]));
   const received: nodeSdk.Message[] = [];
@@ -191,7 +191,7 @@ for (const encrypt of [false, true]) {
   test(`a tab takes over from a suspended one, which repeats nothing when it wakes (encrypt: ${encrypt})`, async (t) => {
     const [user, peer] = [`sleeper-${encrypt}`, `friend-${encrypt}`];
     for (const name of [user, peer]) await nodeSdk.register({ url: node.url, user: name, password });
-    const friend = await nodeSdk.Client.open({ url: node.url, user: peer, password, encrypt });
+    const friend = await nodeSdk.Client.open({ url: node.url, user: peer, password, encrypt, store: nodeSdk.memoryStore() });
     const context = await browser.newContext();
     t.after(() => Promise.all([friend.close(), context.close()]));
     const received: string[] = [];
@@ -292,7 +292,7 @@ test(`a page under the app's content security policy shares a group's key with $
   const users = Array.from({ length: members }, (_, i) => `member${i}`);
   for (let i = 0; i < members; i += 20) await Promise.all(users.slice(i, i + 20).map((user) => createMember(user, key)));
   for (const user of ["erin", "reader"]) await nodeSdk.register({ url: node.url, user, password });
-  const reader = await nodeSdk.Client.open({ url: node.url, user: "reader", password, encrypt: true });
+  const reader = await nodeSdk.Client.open({ url: node.url, user: "reader", password, encrypt: true, store: nodeSdk.memoryStore() });
   const page = await browser.newPage();
   t.after(() => Promise.all([reader.close(), page.close().then(() => strict.close())]));
   const received: nodeSdk.Message[] = [];
@@ -323,13 +323,13 @@ test("tabs share their chats, which open and take messages while the node is dow
   const context = await browser.newContext();
   t.after(() => context.close());
   await context.addInitScript(watchTab);
-  const open = async () => {
+  const open = async (login: { password?: string } = { password }) => {
     const page = await context.newPage();
     await page.goto(`http://127.0.0.1:${port}/`);
     await page.evaluate(async (options) => {
       const client = await sdk.Client.open({ ...options, store: sdk.indexedDBStore("test") });
       Object.assign(window, { client, chats: await openChats(client) });
-    }, { url: node.url, user: "tabs", password });
+    }, { url: node.url, user: "tabs", ...login });
     return page;
   };
   const shows = (tab: Page, want: string) => tab.waitForFunction((want) => {
@@ -355,39 +355,68 @@ test("tabs share their chats, which open and take messages while the node is dow
   await node.kill();
   await second.evaluate(() => chats.timeline("pal").send("two"));
   await Promise.all([first.close(), second.close()]);
-  const third = await open();
+  const third = await open({});
   await shows(third, "one sent,more sent,two waiting");
   await node.start();
   await shows(third, "one sent,more sent,two sent");
 
-  await third.evaluate(() => client.logout().then(() => chats.erase()));
+  await third.evaluate(() => client.logout());
   assert.deepEqual(await (await open()).evaluate(() => chats.list.getSnapshot()), []);
 });
 
-test("in IndexedDB, a new device keeps the account's chats, and the name's next owner sees none", async (t) => {
+test("in IndexedDB, each store has its own chats, which a logout, an unlinking and the account's deletion erase", async (t) => {
   const account = { url: node.url, user: "heir", password };
   await nodeSdk.register(account);
   const context = await browser.newContext();
   t.after(() => context.close());
   const page = await context.newPage();
-  const logIn = async () => {
+  const open = async (name: string, options: object = account) => {
     await page.goto(`http://127.0.0.1:${port}/`);
-    return page.evaluate(async (options) => {
-      const client = await sdk.Client.open({ ...options, store: sdk.indexedDBStore("test") });
-      Object.assign(window, { client, chats: await openChats(client) });
-      return chats.list.getSnapshot().map(({ last }) => last?.text);
-    }, account);
+    await page.evaluate(async ([options, name]) => {
+      Object.assign(window, { client: await sdk.Client.open({ ...options, store: sdk.indexedDBStore(name) }) });
+    }, [{ url: node.url, ...options }, name] as const);
   };
+  const list = () => page.evaluate(async () => {
+    Object.assign(window, { chats: await openChats(client) });
+    return chats.list.getSnapshot().map(({ last }) => last?.text);
+  });
+  const write = async (name: string, text: string) => {
+    await open(name);
+    assert.deepEqual(await list(), []);
+    await page.evaluate((text) => chats.timeline("heir").send(text), text);
+    await page.waitForFunction(() => chats.list.getSnapshot()[0]?.last?.canEdit, undefined, { polling: 20 });
+  };
+  const stored = async () => JSON.stringify(await context.storageState({ indexedDB: true }));
 
-  await logIn();
-  await page.evaluate(() => chats.timeline("heir").send("a note"));
-  await page.waitForFunction(() => chats.list.getSnapshot()[0]?.last?.canEdit, undefined, { polling: 20 });
+  // Release 0.8 had the same names, and neither of these records.
+  await write("test", "first note");
+  await page.evaluate(async () => {
+    await sdk.indexedDBStore("test").write({ database: undefined }, true);
+    await sdk.indexedDBStore("rookery-chats heir-claim").write({ holder: undefined }, true);
+  });
+  await open("far", { credentials: { user: "heir", device: 1, token: "token", serverId: "another" }, url: "http://127.0.0.1:1", logger: false });
+  assert.deepEqual(await list(), []);
+  await open("test");
+  assert.deepEqual(await list(), ["first note"]);
+
+  await open("test"); // without its chats
   await page.evaluate(() => client.logout());
-  assert.deepEqual(await logIn(), ["a note"]);
+  assert.doesNotMatch(await stored(), /first note/);
 
-  await page.evaluate((password) => client.account.delete(password), password);
+  await write("test", "second note");
+  const laptop = await nodeSdk.Client.open({ ...account, logger: false });
+  t.after(() => laptop.close());
+  await laptop.account.unlink(await page.evaluate(() => client.device));
+  await page.waitForFunction(() => client.state.status === "closed", undefined, { polling: 20 });
+  await page.evaluate(() => client.close());
+  assert.doesNotMatch(await stored(), /second note/);
+
+  await write("test", "third note");
+  await page.goto("about:blank");
+  await laptop.account.delete(password);
   await nodeSdk.register(account);
-  assert.deepEqual(await logIn(), []);
+  await open("test");
+  assert.doesNotMatch(await stored(), /third note/);
 });
 
 test("the model follows its scenarios in IndexedDB, with restarts and a second tab", async (t) => {

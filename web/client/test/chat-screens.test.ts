@@ -7,7 +7,7 @@ import { after, before, test, type TestContext } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { startNode, until, type TestNode } from "../../test/node.js";
 import { openChats, type ChatsOptions, type Timeline } from "../src/chats/index.js";
-import { Client, decodeHistory, register, type ClientOptions } from "../src/index.js";
+import { Client, decodeHistory, memoryStore, register, type ClientOptions } from "../src/index.js";
 import { fileStore } from "../src/node.js";
 
 const password = "correct horse";
@@ -27,7 +27,7 @@ type Options = Partial<ClientOptions> & Pick<ChatsOptions, "onError" | "allowPla
 
 async function logIn(t: TestContext, user: string, given: Options = {}) {
   const { onError = assert.ifError, allowPlaintext, ...options } = given;
-  const client = await Client.open({ url: node.url, user, password, logger: false, ...options });
+  const client = await Client.open({ url: node.url, user, password, logger: false, store: memoryStore(), ...options });
   t.after(() => client.close());
   const chats = await openChats(client, { onError, allowPlaintext });
   await until("the backlog", () => client.state.synced);
@@ -274,7 +274,6 @@ test("a vault holds the chats from before its key, and a new device gets them ba
   await hers.deleteForMe(forgotten);
   await his.send("after the key");
   await shows(hers, "after the key");
-  await ann.client.recovery.flush();
   await ann.client.logout();
 
   const next = await logIn(t, ann.user, { encrypt: true });

@@ -4,7 +4,7 @@ import { after, before, test, type TestContext } from "node:test";
 import { startNode, until, type TestNode } from "../../test/node.js";
 import { baselineJpeg } from "../../test/samples.js";
 import { openChats, type Timeline } from "../src/chats/index.js";
-import { Client, register } from "../src/index.js";
+import { Client, memoryStore, register } from "../src/index.js";
 import { followAppState } from "../src/native/index.js";
 
 const password = "correct horse";
@@ -19,7 +19,7 @@ before(async () => {
 after(() => Promise.all([plain.stop(), keeping.stop()]));
 
 async function logIn(t: TestContext, { url }: TestNode, user: string, encrypt = false) {
-  const client = await Client.open({ url, user, password, encrypt });
+  const client = await Client.open({ url, user, password, encrypt, store: memoryStore() });
   t.after(() => client.close());
   const chats = await openChats(client, { onError: assert.ifError });
   await until("the backlog", () => client.state.synced);

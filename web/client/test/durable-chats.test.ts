@@ -27,7 +27,7 @@ const signUp = (...users: string[]) => Promise.all(users.map((user) => register(
 /** Starts the user's program, always with the same directory. */
 async function run(t: TestContext, user: string, { encrypt, ...options }: ChatsOptions & { encrypt?: boolean } = {}) {
   const store = fileStore(join(root, user));
-  const client = await Client.open({ url: node.url, user, password, encrypt, store, logger: false });
+  const client = await Client.open({ url: node.url, user, password, encrypt, store, replaceOldest: true, logger: false });
   t.after(() => client.close());
   const chats = await openChats(client, { onError: assert.ifError, ...options });
   const listAtStart = chats.list.getSnapshot().map(({ last }) => last?.text);
@@ -93,39 +93,37 @@ test("with the chats in memory, that message fails openly", async (t) => {
   assert.equal(last("dan")?.error?.reason, "no_readable_device");
 });
 
-test("a new device of the account keeps the chats, and the name's next owner sees none", async (t) => {
+test("a lost device's successor keeps the chats, an unlinked one's does not, and the name's next owner sees none", async (t) => {
   await signUp("eve", "fay");
   const logIn = async (user: string) => {
-    const client = await Client.open({ url: node.url, user, password, logger: false });
+    const client = await Client.open({ url: node.url, user, password, replaceOldest: true, logger: false });
     t.after(() => client.close());
     return client;
   };
-  /** Ends the program's device from a newer one, which then leaves too. */
-  async function end({ client }: { client: Client }, how: (other: Client) => Promise<void>) {
-    await how(await logIn("eve"));
-    await until("the end of the device", () => client.state.status === "closed");
+  /** Stops the program, and has ten logins push its device out. */
+  async function lose({ client }: { client: Client }) {
     await client.close();
+    for (let i = 0; i < 10; i++) await (await logIn("eve")).close();
   }
-  const unlink = (program: { client: Client }) =>
-    end(program, (other) => other.account.unlink(program.client.device).then(() => other.logout()));
 
   const fay = await run(t, "fay");
   let eve = await run(t, "eve");
   await eve.chats.timeline("fay").send("one");
   await until("the delivery", () => eve.last("fay")?.tick === "delivered");
-  await unlink(eve);
+  await lose(eve);
   eve = await run(t, "eve");
   assert.deepEqual(eve.listAtStart, ["one"]);
 
+  await (await logIn("eve")).account.unlink(eve.client.device);
+  await until("the end of the device", () => eve.client.state.status === "closed");
+  await eve.client.close();
+  assert.deepEqual(await eve.store.list("chats/"), []);
+
+  eve = await run(t, "eve");
   await fay.chats.timeline("eve").send("two");
   await until("the answer", () => eve.last("fay")?.text === "two");
-  await eve.chats.timeline("fay").markRead();
-  await unlink(eve);
-  await fay.client.send("eve", "while you had no device");
-  eve = await run(t, "eve");
-  assert.deepEqual(eve.listAtStart, ["two"]);
-
-  await end(eve, (other) => other.account.delete(password));
+  await eve.client.close();
+  await (await logIn("eve")).account.delete(password);
   await signUp("eve");
   await (await logIn("eve")).send("fay", "I am new here");
   eve = await run(t, "eve");

@@ -27,7 +27,7 @@ type Device = Client & {
 };
 
 async function open(t: TestContext, options: Partial<ClientOptions>, messages: Message[] = []): Promise<Device> {
-  const client = await Client.open({ url: node.url, ...options });
+  const client = await Client.open({ url: node.url, store: memoryStore(), ...options });
   t.after(() => client.close());
   const events: ClientEvent[] = [];
   client.onAny((event) => events.push(event));

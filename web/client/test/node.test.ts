@@ -39,7 +39,7 @@ test("a store stays the directory that was opened, after chdir and after its lin
 });
 
 for (const [kind, name] of [["short", "s"], ["long", "l".repeat(120)]]) {
-  test(`a store with a ${kind} path has one client at a time, under any name`, async () => {
+  test(`a store with a ${kind} path has one client at a time, under any name`, async (t) => {
     const [path, link] = [join(folder, name), join(folder, `${kind}-link`)];
     await assert.rejects(Client.open({ url: "http://127.0.0.1:1", store: fileStore(path) }), { reason: "no_device" });
     await symlink(path, link);
@@ -47,6 +47,10 @@ for (const [kind, name] of [["short", "s"], ["long", "l".repeat(120)]]) {
     const clients = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
     try {
       assert.equal(clients.length, 1);
+      // Another process may have another directory for temporary files.
+      const before = tmpdir();
+      t.after(() => (process.env.TMPDIR = before));
+      process.env.TMPDIR = folder;
       await assert.rejects(fileStore(link).write({ login: undefined }, true), { code: "store", reason: "store_locked" });
     } finally {
       for (const client of clients) void client.close();

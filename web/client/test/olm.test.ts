@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { test } from "node:test";
 import Olm from "@matrix-org/olm";
 import { startNode, until } from "../../test/node.js";
-import { Client, newId, register, type Message } from "../src/index.js";
+import { Client, memoryStore, newId, register, type Message } from "../src/index.js";
 
 const type = { prekey: 1, olm: 2, megolm: 3 };
 const kind = { TEXT: 1, CONTROL: 10 };
@@ -102,7 +102,7 @@ test("Olm and Megolm messages interoperate with libolm", async (t) => {
   const signUp = async (user: string, encrypt: boolean): Promise<Client> => {
     const account = { url: node.url, user, password: "correct horse" };
     await register(account);
-    const client = await Client.open({ ...account, encrypt });
+    const client = await Client.open({ ...account, encrypt, store: memoryStore() });
     t.after(() => client.close());
     return client;
   };

@@ -61,7 +61,7 @@ test("a device and the servers that do not know it", async (t) => {
     assert.deepEqual([outcome, (await visit({ store })).outcome], ["other_server", "online"]);
   });
 
-  await t.test("a restore that has lost it differs from an unlink, for a client that asks", async (t) => {
+  await t.test("a restore that has lost it differs from an unlink", async (t) => {
     const stolen = await link();
     const restore = await home.backUp();
     const [lost, unaware] = [await link(), await link()];
@@ -72,7 +72,8 @@ test("a device and the servers that do not know it", async (t) => {
     await home.start();
     const reasons = (...devices: Partial<ClientOptions>[]) => Promise.all(devices.map(async ({ store }) => (await visit({ store, reportLost: true })).outcome));
     assert.deepEqual(await reasons(lost, bob), ["device_lost", "device_lost"]);
-    assert.equal((await visit({ store: unaware.store })).outcome, "device_unlinked");
+    assert.equal((await visit({ store: unaware.store })).outcome, "device_lost");
+    await assert.rejects(visit({ store: unaware.store }), { reason: "no_device" });
 
     await register({ url: home.url, ...bob });
     const phone = await Client.open({ url: home.url, ...account });
@@ -93,7 +94,7 @@ test("a device and the servers that do not know it", async (t) => {
     assert.deepEqual([first.outcome, second.client.device], ["online", first.client.device]);
   });
 
-  await t.test("an unlink and a deletion erase it, also after its key is retired and a backup is restored", async (t) => {
+  await t.test("an unlink and a deletion end it, also after its key is retired and a backup is restored", async (t) => {
     const [lost, last] = [await link(), await link()];
     const admin = ["--admin", new URL(home.adminUrl).host];
     const { keys } = (await (await fetch(`${home.adminUrl}/v1/keys`)).json()) as { keys: { id: string }[] };
@@ -105,9 +106,10 @@ test("a device and the servers that do not know it", async (t) => {
     const phone = await Client.open({ url: home.url, ...account });
     t.after(() => phone.close());
     await phone.account.unlink(lost.device);
-    assert.equal((await visit({ store: lost.store })).outcome, "device_unlinked");
+    // Without the key, a restored server cannot tell the device from one that it has lost.
+    assert.equal((await visit({ store: lost.store })).outcome, "device_lost");
     await phone.account.delete(account.password);
-    assert.equal((await visit({ store: last.store })).outcome, "device_unlinked");
+    assert.equal((await visit({ store: last.store })).outcome, "device_lost");
     for (const { store } of [lost, last]) await assert.rejects(visit({ store }), { reason: "no_device" });
   });
 });

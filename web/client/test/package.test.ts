@@ -65,7 +65,7 @@ test("the README's bot answers, refuses a second copy, survives kill -9, and say
   const first = start();
   const account = { url: node.url, user: "alice", password: "correct horse" };
   await sdk.register(account);
-  const alice = await sdk.Client.open({ ...account, encrypt: true });
+  const alice = await sdk.Client.open({ ...account, encrypt: true, store: sdk.memoryStore() });
   t.after(() => alice.close());
   const texts: string[] = [];
   collect(alice, texts);
@@ -189,7 +189,8 @@ test("the package has the encryption module, and a program that uses it ends by 
   const node = await startNode({ args });
   t.after(() => node.stop());
   const program = (await readmeExample(1))
-    .replace("replaceOldest: true", "encrypt: true")
+    .replace("{ Client,", "$& memoryStore,")
+    .replace("replaceOldest: true", "encrypt: true, store: memoryStore()")
     .replace("await alice.send", "await bob.encryption.status(); $&")
     .replace("console.log(", "$&(await received).protection, ");
   await writeFile(join(folder, "encrypted.mjs"), program);

@@ -6,7 +6,7 @@ import { after, before, test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startNode, until, type TestNode } from "../../test/node.js";
-import { Client, decodeHistory, encodeHistory, register, type StoredEvent } from "../src/index.js";
+import { Client, decodeHistory, encodeHistory, memoryStore, register, type StoredEvent } from "../src/index.js";
 
 const password = "correct horse";
 let node: TestNode;
@@ -18,7 +18,7 @@ after(() => node.stop());
 type Device = Client & { events: StoredEvent[] };
 
 async function link(t: TestContext, user: string): Promise<Device> {
-  const client = await Client.open({ url: node.url, user, password, encrypt: true });
+  const client = await Client.open({ url: node.url, user, password, encrypt: true, store: memoryStore() });
   t.after(() => client.close());
   const events: StoredEvent[] = [];
   client.receiveBatch((batch) => events.push(...batch));

@@ -30,7 +30,7 @@ export interface Embedded {
   send(content: string | Custom, conversation: string): Promise<string>;
   edit(id: string, content: Custom, conversation: string): Promise<void>;
   /** Unlinks the device, and removes its login from the store. The loader erases what is left. */
-  logout(): Promise<void>;
+  logout(options?: { discard: boolean }): Promise<void>;
   logoutNotice: Notice;
 }
 

@@ -54,7 +54,7 @@ export function embed(start: () => Promise<void>): VNode {
       await entered;
       await replaceCustom(conversation, id, checked);
     },
-    logout: () => entered.then(leave, () => undefined),
+    logout: (options) => entered.then(() => leave(options?.discard ?? false), () => undefined),
     logoutNotice: { lang: document.documentElement.lang, text: loggedOut.stopped, retry: t("Try again") },
   });
   return <Screen restart={owner.restart} />;
@@ -138,9 +138,9 @@ function stop(owner: Host, error: unknown): void {
   owner.report(error);
 }
 
-async function leave(): Promise<void> {
+async function leave(discard: boolean): Promise<void> {
   leaving = true;
-  await logout().finally(() => (leaving = false));
+  await logout({ discard }).finally(() => (leaving = false));
 }
 
 /** Other devices would ignore an edit of anybody else's message, or one that overtakes its target. */

@@ -40,8 +40,9 @@ function failure(code: string, message: string): Failure {
 
 /** An error from the frame is no instance of the page's Error. */
 function ownError(thrown: unknown): Failure {
-  const { code, message } = Object(thrown) as Record<string, unknown>;
-  return failure(typeof code === "string" ? code : "internal", typeof message === "string" ? message : String(thrown));
+  const { code, reason, message } = Object(thrown) as Record<string, unknown>;
+  const error = failure(typeof code === "string" ? code : "internal", typeof message === "string" ? message : String(thrown));
+  return typeof reason === "string" ? Object.assign(error, { reason }) : error;
 }
 
 function within<T>(ms: number, work: Promise<T>): Promise<T> {
@@ -202,11 +203,11 @@ class RookeryChat extends HTMLElement implements ChatElement {
     return this.#call((app) => app.edit(id, content, conversation));
   }
 
-  async logout(options?: { force?: boolean }): Promise<LoggedOut> {
+  async logout(options?: { discard?: boolean; force?: boolean }): Promise<LoggedOut> {
     const { user } = this;
     if (!user) throw failure("failed_precondition", "the element must have the user who logs out");
     checkId("user", user);
-    const unlinked = this.#call((app) => app.logout());
+    const unlinked = this.#call((app) => app.logout({ discard: options?.discard === true || options?.force === true }));
     if (options?.force !== true) {
       await unlinked.catch((error: unknown) => {
         if (!this.#loggedOut) throw error;

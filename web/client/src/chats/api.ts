@@ -33,7 +33,7 @@ export interface Chats {
   typists(conversation: Conversation): Live<readonly string[]>;
   /** Is `client.recovery.recover`, and adds the vault's chats to these. Repeat it if it was interrupted. */
   recover(key: string): Promise<RecoveredChats>;
-  /** Closes the client, and deletes its chats from this device. Call it after `client.logout()`. */
+  /** Closes the client, and deletes its chats from this device. The device stays linked. A logout needs no such call. */
   erase(): Promise<void>;
 }
 

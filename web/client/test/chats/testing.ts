@@ -33,7 +33,7 @@ export class History implements Records {
   async sentSince(chat: string, order: number) {
     return (await this.since(chat, "")).filter((message) => message.from === this.me && message.order >= order);
   }
-  removeFile(message: Message) {
+  removeFile(message: Pick<Message, "id">) {
     this.released.push(message.id);
     return Promise.resolve();
   }

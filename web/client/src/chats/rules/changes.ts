@@ -37,6 +37,8 @@ async function recordWithoutTarget(records: Records, chat: Chat, change: Change)
   if (change.source !== "live") return;
   chat.missedChanges = (chat.missedChanges ?? 0) + 1;
   keepEarlyChange(chat, change);
+  // The deletion may have erased an early edit, and this tells `sqliteStore` to empty its log.
+  if (change.content.type === "delete") await records.removeFile({ chat: chat.id, id: change.replyTo ?? "" });
 }
 
 /** Records the changes that have come before the import of the message with this id. */

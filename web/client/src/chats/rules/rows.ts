@@ -276,7 +276,7 @@ export interface Records {
   sentSince(chat: string, order: number): Promise<Message[]>;
   put(message: Message): Promise<void>;
   remove(message: Message): Promise<void>;
-  removeFile(message: Message): Promise<void>;
+  removeFile(message: Pick<Message, "chat" | "id">): Promise<void>;
 }
 
 export function newChat(id: string): Chat {

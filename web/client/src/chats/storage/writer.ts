@@ -69,7 +69,7 @@ export class Writer implements Records {
     this.tables.deleteMessage(message.chat, message.id);
   }
 
-  async removeFile({ chat, id }: Message): Promise<void> {
+  async removeFile({ chat, id }: Pick<Message, "chat" | "id">): Promise<void> {
     forgetUnfetched(await this.chat(chat), id);
     this.tables.deleteFile(chat, id);
   }

@@ -1,0 +1,47 @@
+// Finds what would be lost with a store, and gives it time to be sent.
+
+import { RookeryError } from "./errors.js";
+import type { OutboxRecord } from "./outbox-record.js";
+import { heldByChats, type Unsent } from "./receivers.js";
+import { keys, listKeys, type Store } from "./store.js";
+import { sleep } from "./timer.js";
+import type { ConnectionState } from "./types.js";
+
+const pollInterval = 50;
+/** A client that has been woken reconnects within this time, if its server is up. */
+const reconnectTime = 1500;
+
+export function unsentError(message: string): RookeryError {
+  return new RookeryError("failed_precondition", message, { reason: "unsent" });
+}
+
+/** The outbox also has the results that no handler has taken yet. A refusal among them counts, because nobody knows of it. */
+export async function unsentRecords(store: Store): Promise<OutboxRecord[]> {
+  return (await store.list(keys.outbox)).map(([, value]) => JSON.parse(value) as OutboxRecord).filter(({ sent }) => !sent);
+}
+
+export async function countUnsent(client: object, store: Store): Promise<Unsent> {
+  // A message moves between the outbox and the chats in both directions, so the outbox is read twice.
+  const before = await unsentRecords(store);
+  const held = await (heldByChats.get(client)?.count() ?? countInClosedChats(store));
+  const queued = Math.max(before.length, (await unsentRecords(store)).length);
+  return { count: held.count + queued, moving: held.moving + queued };
+}
+
+async function countInClosedChats(store: Store): Promise<Unsent> {
+  const hasChats = (await listKeys(store, keys.database)).length + (await listKeys(store, `${keys.chats}note/`)).length > 0;
+  return { count: hasChats ? await (await import("./chats/storage/held.js")).countStored(store) : 0, moving: 0 };
+}
+
+/** Polls until `isBusy` is false, the signal aborts, or the client cannot connect. */
+export async function waitWhile(isBusy: () => Promise<boolean>, client: { state: ConnectionState; wake(): void }, signal: AbortSignal): Promise<void> {
+  const began = Date.now();
+  if (client.state.status === "offline") client.wake();
+  const isHopeless = (): boolean => client.state.status === "closed" || (client.state.status === "offline" && Date.now() - began > reconnectTime);
+  while (!signal.aborted && !isHopeless() && (await isBusy())) await sleep(pollInterval, signal);
+}
+
+/** The records of the pending list of client/internal/vault, under the prefix that `cipherKeys` gives. */
+export async function hasUnsavedMessages(store: Store): Promise<boolean> {
+  return (await listKeys(store, keys.cipher)).some((key) => /^e2ee\/[^/]+\/\d+\/m\/vault\/pending\//.test(key));
+}
