@@ -55,19 +55,13 @@ class BotTest(ClientTest):
         again = take(self.enter(rookery.Client(**self.options())))
         self.assertEqual((reaction.reply_to, answer.text), (again.id, "answer"))
 
-    def test_an_exit_in_a_handler_ends_the_bot_once(self):
-        def handle(message):
-            if message.text == "last":
-                os.kill(os.getpid(), signal.SIGTERM)
-            else:
-                sys.exit(int(message.text))
-
-        self.tell_bob("3", "4", "last")
-        with self.assertRaisesRegex(SystemExit, "3"):
-            rookery.Client(**self.options()).run(handle)
-        with self.assertRaisesRegex(SystemExit, "4"):
-            asyncio.run(rookery.AsyncClient(**self.options()).run(handle))
-        self.assertEqual(take(self.enter(rookery.Client(**self.options()))).text, "last")
+    def test_an_exit_in_a_handler_acks_only_with_the_status_0(self):
+        self.tell_bob("first", "second")
+        with self.assertRaisesRegex(SystemExit, "first"):
+            rookery.Client(**self.options()).run(lambda message: sys.exit(message.text))
+        with self.assertRaisesRegex(SystemExit, "0"):
+            asyncio.run(rookery.AsyncClient(**self.options()).run(lambda _: sys.exit(0)))
+        self.assertEqual(take(self.enter(rookery.Client(**self.options()))).text, "second")
 
     def test_sigterm_ends_a_child_of_a_handler(self):
         def handle(_):

@@ -170,6 +170,8 @@ class Session:
         except SystemExit as request:
             self.exit = self.exit or request
             self.stop_run()
+            if request.code not in (None, 0):  # the handler gives up, so its message must stay
+                failure = "SystemExit"
         except BaseException as cause:
             failure = type(cause).__name__
             if not self.closing:
