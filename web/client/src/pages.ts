@@ -6,6 +6,7 @@ import { present } from "./content.js";
 import { groupEventOf, incomingOf } from "./convert.js";
 import type { CipherPort } from "./encryption.js";
 import { messageEntry, protectionOf } from "./envelopes.js";
+import { hasCode } from "./errors.js";
 import { Kind, ServerFrameSchema } from "./gen/rookery/client/v1/client_pb.js";
 import { readParts } from "./http.js";
 import { checkMessageId, userSegment } from "./ids.js";
@@ -13,6 +14,14 @@ import type { Login } from "./login.js";
 import type { Conversation, GroupEvent, IncomingEvent, Message } from "./types.js";
 
 const exportTimeout = 60_000;
+const deletionsKept = 1024;
+
+/** What the removal of an encrypted message needs of the client. */
+interface Deleter {
+  readonly encryption: { isEncrypted(conversation: Conversation): Promise<boolean> };
+  readonly recovery: { forgetMessages(conversation: Conversation, ids: string[]): Promise<void> };
+  send(to: Conversation, content: { type: "delete" }, options: { replyTo: string }): Promise<unknown>;
+}
 
 /** Give at most one of `before`, `after` and `around`. Without any, the page is the newest. */
 export interface PageOptions {
@@ -66,8 +75,12 @@ function path(conversation: Conversation): string {
 export class History {
   readonly #login: Login;
   readonly #cipher: CipherPort;
+  readonly #client: Deleter;
+  /** The latest messages for which `remove` has sent a deletion. A program that calls it for each sent deletion must not loop. */
+  readonly #deleted = new Set<string>();
 
-  constructor(login: Login, cipher: CipherPort) {
+  constructor(login: Login, cipher: CipherPort, client: Deleter) {
+    this.#client = client;
     this.#login = login;
     this.#cipher = cipher;
   }
@@ -93,9 +106,24 @@ export class History {
     await this.#login.json("DELETE", `${path(conversation)}?id=${encodeURIComponent(id)}`);
   }
 
-  /** Removes a message for everyone, as its author or a group's admin. In an encrypted conversation, also send a `delete`: devices obey only that. */
+  /** Removes a message for everyone, as its author or a group's admin. In an encrypted conversation it also sends a `delete`, because devices obey only that. */
   async remove(conversation: Conversation, id: string): Promise<void> {
-    await this.#login.json("DELETE", `${path(conversation)}/${checkMessageId("id", id)}`);
+    const [route, key] = [`${path(conversation)}/${checkMessageId("id", id)}`, `${conversation} ${id}`];
+    const isEncrypted = await this.#client.encryption.isEncrypted(conversation);
+    await this.#login.json("DELETE", route).catch((e: unknown) => {
+      if (!isEncrypted || !hasCode(e, "not_found", "failed_precondition")) throw e; // devices may have a message that the server no longer has
+    });
+    if (!isEncrypted) return;
+
+    if (!this.#deleted.has(key)) {
+      if (this.#deleted.size >= deletionsKept) this.#deleted.clear();
+      this.#deleted.add(key);
+      await this.#client.send(conversation, { type: "delete" }, { replyTo: id }).catch((e: unknown) => {
+        this.#deleted.delete(key);
+        throw e;
+      });
+    }
+    await this.#client.recovery.forgetMessages(conversation, [id]);
   }
 
   /** Returns a zip file of all that the server holds about this user. */

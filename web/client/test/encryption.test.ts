@@ -374,6 +374,38 @@ test("an encrypted group has mentions and an admin's deletion, but no drafts in 
   assert.equal((await bob.next("message")).message.removedBy, alice.user);
 });
 
+test("history.remove reaches the devices of an encrypted chat, and sends one deletion", async (t) => {
+  const [alice, bob] = await Promise.all([signUp(t), signUp(t)]);
+  const { id } = await alice.send(bob.user, "secret");
+  await shown(bob, 1);
+  await alice.history.remove(bob.user, id);
+  await alice.history.remove(bob.user, id).catch(() => undefined);
+  await alice.send(bob.user, "later");
+  await bob.next("message", ({ message }) => message.content.type === "text" && message.content.text === "later");
+  assert.deepEqual(await shown(bob, 2), ["encrypted secret", "encrypted delete", "encrypted later"]);
+  assert.equal(bob.messages[1].replyTo, id);
+});
+
+test("an encrypting bot answers what it has set aside, unless that was deleted", async (t) => {
+  const [alice, account] = [await signUp(t), { url: node.url, user: "bot", password }];
+  await register(account);
+  const bot = await Client.open({ ...account, store: memoryStore(), encrypt: true, logger: false });
+  t.after(() => bot.close());
+  let sawDeletion = false;
+  const ended = bot.run(async (message) => {
+    sawDeletion ||= message.content.type === "delete";
+    if (!sawDeletion) throw new Error("the database is down");
+    if (message.text) await message.reply(message.text);
+  });
+  await bot.encryption.status();
+  await alice.send(bot.user, "kept");
+  const { id } = await alice.send(bot.user, "deleted");
+  await alice.send(bot.user, { type: "delete" }, { replyTo: id });
+  await alice.send(bot.user, "later");
+  assert.deepEqual(await shown(alice, 2), ["encrypted kept", "encrypted later"]);
+  await Promise.all([bot.close(), ended]);
+});
+
 test("a message waits for the keys of a quarantined user, and holds up no other", async (t) => {
   const [alice, bob, carol] = [await signUp(t), await signUp(t), await signUp(t)];
   const { fetch } = globalThis;

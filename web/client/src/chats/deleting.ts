@@ -1,6 +1,6 @@
 // Deletes messages from this device, and their copies from the vault and the server.
 import { RookeryError } from "../errors.js";
-import { isGroup } from "../ids.js";
+import { isGroup, userSegment } from "../ids.js";
 import type { StoredEvent } from "../types.js";
 import type { Model } from "./model.js";
 import { markRead } from "./reading.js";
@@ -98,7 +98,9 @@ function needsServer(chat: Chat, target: Message | undefined): boolean {
 
 export async function removeFromServer(model: Model, { id, unremoved = [], uncleared = [] }: Chat): Promise<void> {
   for (const message of unremoved) {
-    await model.client.history.remove(id, message).catch(ignoreFinal);
+    // The devices have their deletion already, which `history.remove` would send again.
+    const path = `/v1/conversations/${userSegment(id)}/messages/${encodeURIComponent(message)}`;
+    await model.client.request("DELETE", path).catch(ignoreFinal);
     await model.update(id, (chat) => (chat.unremoved &&= chat.unremoved.filter((other) => other !== message)));
   }
   for (const message of uncleared) {
