@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math"
 	"mime"
 	"net/http"
@@ -37,11 +36,12 @@ type Attachment struct {
 	// Kind is KindImage, KindVideo, KindAudio or KindDocument, and chooses the server's
 	// size limit. If it is zero, the file's content decides. An image is turned upright,
 	// reduced, stripped of metadata and given a thumbnail. HEIC and AVIF photos, and MP4, M4A
-	// and QuickTime recordings, lose their metadata unless Kind is set to KindDocument. Other
-	// files are sent as they are, with any location that they record.
+	// and QuickTime recordings, lose their metadata, and other photos and videos that may record a place
+	// get ErrMayHoldLocation. With KindDocument, a file is sent as it is, with any location.
 	Kind Kind
-	// RefuseLocation returns ErrMayHoldLocation for a photo or recording whose metadata cannot
-	// be removed, such as a camera's raw file or an AVI video. Setting Kind to KindDocument overrides it.
+	// RefuseLocation is ignored.
+	//
+	// Deprecated: A photo or recording whose metadata cannot be removed is always refused.
 	RefuseLocation bool
 	// Name and ContentType default to what the path and the content suggest.
 	Name, ContentType string
@@ -83,8 +83,7 @@ type Attachment struct {
 // vendor data, subtitles, metadata tracks and data that no track refers to are overwritten.
 // A file of these formats that cannot be parsed gets [ErrMayHoldLocation].
 //
-// These files keep any location. Attach logs a warning, or returns [ErrMayHoldLocation] if
-// RefuseLocation is set:
+// So do these files, unless Kind is KindDocument:
 //
 //   - TIFF, raw photos, JPEG XL, JPEG 2000, Photoshop, AVI, AVCHD, MPEG-TS, MPEG-PS and MXF;
 //   - WebM, Matroska, MP3, Ogg, FLAC, WAV, AIFF, CAF, Windows Media and FLV, if the first or last MiB
@@ -157,7 +156,7 @@ func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentp
 			return nil, err
 		}
 	} else if !unchanged {
-		if err := a.removeLocation(c.log()); err != nil {
+		if err := a.removeLocation(); err != nil {
 			return nil, err
 		}
 	}
@@ -247,7 +246,7 @@ func (a *Attachment) convertImage() error {
 }
 
 // removeLocation replaces the file of a photo or recording with one that lacks its metadata.
-func (a *Attachment) removeLocation(log *slog.Logger) error {
+func (a *Attachment) removeLocation() error {
 	stripped, err := geotag.Strip(a.Data, a.Size)
 	switch {
 	case err == nil:
@@ -256,10 +255,8 @@ func (a *Attachment) removeLocation(log *slog.Logger) error {
 		return fmt.Errorf("read the file: %w", err)
 	case errors.Is(err, geotag.ErrUnreadable):
 		return fmt.Errorf("%w: it is damaged, or in a rare form of its format", ErrMayHoldLocation)
-	case a.RefuseLocation:
-		return ErrMayHoldLocation
 	default:
-		log.Warn("sending a file that may record where it was made; Attachment.RefuseLocation prevents that", "type", a.ContentType)
+		return ErrMayHoldLocation
 	}
 	return nil
 }

@@ -30,8 +30,8 @@ var (
 	// ErrBadImage: an image cannot be decoded, or is too large to decode. KindDocument
 	// sends it as it is.
 	ErrBadImage = errors.New("the file cannot be sent as an image")
-	// ErrMayHoldLocation: a HEIC, AVIF, MP4 or QuickTime file cannot be parsed, or see
-	// Attachment.RefuseLocation. Nothing was uploaded. KindDocument sends it as it is.
+	// ErrMayHoldLocation: the metadata of a photo or recording cannot be removed, as that of a
+	// camera's raw file or a damaged video. Nothing was uploaded. KindDocument sends it as it is.
 	ErrMayHoldLocation = errors.New("the file may record where it was made, and that cannot be removed")
 )
 

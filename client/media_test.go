@@ -133,7 +133,7 @@ func TestMedia(t *testing.T) {
 	t.Run("only a document keeps its location", func(t *testing.T) {
 		for _, name := range []string{"photo.heic", "keys.mp4", "memo.m4a", "photo.tiff"} {
 			for _, kind := range []client.Kind{0, client.KindDocument} {
-				m, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/" + name, Kind: kind, RefuseLocation: true})
+				m, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/" + name, Kind: kind})
 				if name == "photo.tiff" && kind == 0 && errors.Is(err, client.ErrMayHoldLocation) {
 					continue
 				} else if err != nil {
@@ -162,8 +162,8 @@ func TestMedia(t *testing.T) {
 		if _, _, err := alice.Upload(ctx, cut); !errors.Is(err, client.ErrMayHoldLocation) {
 			t.Errorf("a video without its header: %v", err)
 		}
-		if _, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/camera.avi"}); err != nil {
-			t.Errorf("a format that is never cleaned, without RefuseLocation: %v", err)
+		if _, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/camera.avi"}); !errors.Is(err, client.ErrMayHoldLocation) {
+			t.Errorf("a format that is never cleaned: %v", err)
 		}
 	})
 

@@ -47,7 +47,7 @@ func (d *controller) upload(c talk.Command) error {
 	if err != nil {
 		return err
 	}
-	to, a := conversation(d.model.Open), client.Attachment{Path: path, Caption: strings.ToValidUTF8(caption, "\uFFFD"), RefuseLocation: true}
+	to, a := conversation(d.model.Open), client.Attachment{Path: path, Caption: strings.ToValidUTF8(caption, "\uFFFD")}
 	if c.Name == "doc" {
 		a.Kind = client.KindDocument
 	}

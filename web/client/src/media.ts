@@ -12,7 +12,6 @@ const pictureSide = 512;
 const pictureBytes = 16 << 20;
 const fileBytes = 2 ** 30; // no server accepts more
 const captionBytes = 8192;
-const locationWarning = "sending a file that may record where it was made, because its metadata cannot be removed";
 
 const preparing = () => import("./picture.js");
 
@@ -32,16 +31,14 @@ export function blobOf(file: Blob | Uint8Array, contentType?: string): Blob {
 /** Uploads and downloads files. A transfer resumes after an interruption, and holds the whole file in memory. */
 export class MediaFiles {
   readonly #login: Login;
-  readonly #warn: (line: string) => void;
 
-  constructor(login: Login, warn: (line: string) => void = console.warn) {
-    this.#warn = warn;
+  constructor(login: Login) {
     this.#login = login;
   }
 
   /**
    * Encrypts and uploads a file, and returns the content of a message that points to it.
-   * A photo or recording loses its metadata unless `type` is `document`. A damaged one is refused, and a format that cannot be cleaned gets a warning in the log.
+   * A photo or recording loses its metadata unless `type` is `document`. One that cannot be cleaned is refused with `may_hold_location`.
    * In a browser a still image is also turned upright, and reduced to 2,048 pixels a side unless it is long.
    */
   async upload(source: Blob | Uint8Array, options: UploadOptions = {}): Promise<MediaContent> {
@@ -55,8 +52,7 @@ export class MediaFiles {
     const size = { width: checkCount("width", options.width ?? 0, 65_536), height: checkCount("height", options.height ?? 0, 65_536) };
 
     const prepared: PreparedFile = options.type === "document" ? { type: "document", file } : await (await preparing()).prepareFile(file, options.type);
-    const { type, file: sent, mayHoldLocation, ...picture } = prepared;
-    if (mayHoldLocation) this.#warn(locationWarning);
+    const { type, file: sent, ...picture } = prepared;
     const thumbnail = options.thumbnail && (await (await preparing()).cleanThumbnail(options.thumbnail));
 
     let name = options.name ?? (file as Partial<File>).name ?? "";

@@ -28,9 +28,10 @@ export interface Picture {
 
 export interface PreparedFile extends Picture {
   type: MediaType;
-  /** The file's format cannot be cleaned. */
-  mayHoldLocation?: boolean;
 }
+
+/** No camera writes these formats. */
+const drawing = /svg|bmp|icon/;
 
 /** Chooses a file's type unless one is given, and removes its location. */
 export async function prepareFile(file: Blob, given?: MediaType): Promise<PreparedFile> {
@@ -40,8 +41,11 @@ export async function prepareFile(file: Blob, given?: MediaType): Promise<Prepar
 
   const { file: cleaned, state, damaged } = await removeLocation(file);
   if (damaged) throw new RookeryError("may_hold_location", "the file is damaged or in a rare form of its format, so its location cannot be removed; send it as a document");
-  const isVisual = claimed === "image" || type === "video";
-  return { type, file: cleaned, mayHoldLocation: isVisual ? state !== "clean" : state === "uncleanable" };
+  const isFromCamera = type === "video" || (claimed === "image" && !drawing.test(file.type));
+  if (state === "uncleanable" || (state === "unknown" && isFromCamera)) {
+    throw new RookeryError("may_hold_location", "the file may record where it was made, and its format cannot be cleaned; send it as a document");
+  }
+  return { type, file: cleaned };
 }
 
 /** Reports whether a photo or recording has no metadata to remove. */

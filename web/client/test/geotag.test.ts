@@ -1,4 +1,4 @@
-// No photo or recording keeps its location, or else it is reported. The files are those of the Go SDK's tests.
+// No photo or recording keeps its location, or else it is refused. The files are those of the Go SDK's tests.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -89,13 +89,14 @@ test("data that no track refers to goes, however long it is, and every sample st
   }
 });
 
-test("what cannot be cleaned is reported, and other files are not", async () => {
-  const reported = async (file: string, type?: string) => (await prepareFile(blob(file, type))).mayHoldLocation;
-  for (const name of ["camera.avi", "camera.mts", "memo.mp3", "memo.opus", "photo.tiff", "place.webm"]) assert.ok(await reported(fixture(name)), name);
-  assert.ok(await reported("a format of the future", "video/x-new"));
+test("what cannot be cleaned is refused, and other files are not", async () => {
+  const refused = (file: string, type?: string) => assert.rejects(prepareFile(blob(file, type)), { code: "may_hold_location" });
+  for (const name of ["camera.avi", "camera.mts", "memo.mp3", "memo.opus", "photo.tiff", "place.webm"]) await refused(fixture(name));
+  for (const type of ["video/x-new", "image/x-new"]) await refused("a format of the future", type);
+  assert.equal((await prepareFile(blob("<svg/>", "image/svg+xml"))).type, "document");
 
   const song = "ID3\x03\0\0\0\0\x01\0TIT2\0\0\0\x30\0\0\0On location\0";
-  for (const file of ["", "The wide streets of Berlin", "G".repeat(1000), song, fixture("plain.webm"), fixture("plain.opus")]) assert.equal(await reported(file), false);
+  for (const file of ["", "The wide streets of Berlin", "G".repeat(1000), song, fixture("plain.webm"), fixture("plain.opus")]) await assert.doesNotReject(prepareFile(blob(file)));
 });
 
 test("a photo is cleaned under any type, and as a thumbnail", async () => {

@@ -48,7 +48,6 @@ export async function upload(
     const stored = await requireFile(model, message);
     const onCompressed = (done: number) => onProgress(done * compressionShare);
     const file = type === "video" ? await fitVideo(stored, signal, onCompressed) : stored;
-    if (type === "video") await requireCleanable(file);
     const compressed = file !== stored;
     const { name, caption, width, height, durationMs, thumbnail } = compressed
       ? await replaceVideo(model, message, media, file)
@@ -66,13 +65,6 @@ export async function upload(
   } finally {
     stopWatching();
   }
-}
-
-/** The client would only warn of a format that it cannot clean. */
-async function requireCleanable(video: Blob): Promise<void> {
-  const { removeLocation } = await import("../../geotag/index.js");
-  if ((await removeLocation(video)).state === "clean") return;
-  throw new RookeryError("may_hold_location", "the video's location cannot be removed; send it as a document");
 }
 
 /** Stores a compressed video in place of the large one, so that another attempt need not compress it again. */
