@@ -188,5 +188,5 @@ func mustRepeat(path string, refusal *Error) bool {
 // isLookupLimit reports whether identities were refused for the rest of the day. Waiting for that
 // would hold back the messages to all users in the call.
 func isLookupLimit(path string, refusal *Error) bool {
-	return path == "/v1/identities" && refusal.Reason == "too_many_lookups"
+	return path == pathIdentities && refusal.Reason == "too_many_lookups"
 }

@@ -276,6 +276,9 @@ func (c *Client) signal(ctx context.Context, what string, to Conversation, b []b
 			b = sealed.Payload
 		}
 	}
+	if err := c.checkPlaintext(ctx, to); err != nil {
+		return wrap(what, err)
+	}
 	return c.submit(ctx, what, core.Signal{To: to.proto(), Bytes: b, Wake: wake})
 }
 

@@ -189,6 +189,9 @@ func (f fakeREST) RoundTrip(r *http.Request) (*http.Response, error) {
 		body = string(b)
 	}
 	answer := f[r.Method+" "+r.URL.Path]
+	if answer == nil && r.URL.Path == pathIdentities { // the user has never had keys
+		answer = func(string) (int, string) { return http.StatusOK, "{}" }
+	}
 	if answer == nil {
 		return nil, errors.New("connection refused")
 	}

@@ -128,6 +128,9 @@ func (l *loop) holding() bool {
 }
 
 func (l *loop) step(in core.Input) {
+	if f, ok := in.(core.Frames); ok && l.c.guard != nil {
+		l.c.guard.note(f.Frames)
+	}
 	l.gather(l.machine.Step(time.Now(), rand.Float64(), in), nil)
 	l.c.clock.last.Store(l.machine.Clock())
 }

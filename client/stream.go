@@ -44,5 +44,8 @@ func (c *Client) Stream(ctx context.Context, conv Conversation, id, text string)
 			text = ""
 		}
 	}
+	if c.checkPlaintext(ctx, conv) != nil {
+		text = ""
+	}
 	return c.submit(ctx, "stream", core.Typing{Conversation: conv.proto(), On: true, ID: parsed.String(), Draft: text})
 }

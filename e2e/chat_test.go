@@ -434,7 +434,8 @@ func TestChatByLines(t *testing.T) {
 			t.Errorf("by a token: exit %d\ngot\n%swant\n%sand on stderr %q", got, out, want, errs)
 		}
 	}
-	tablet("@bob by token\n", hello("alice")+"* online\nhh:mm > bob: by token [✓ sent]\n", "", 0)
+	tablet("@bob secret\n", "", "", 1)
+	tablet("@bob by token\n", hello("alice")+"* online\nhh:mm > bob: by token [✓ sent]\n", "", 0, "--allow-plaintext")
 	if err := os.WriteFile(token, []byte("no.such.token\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -85,6 +85,10 @@ func (p plugged) TellCertificateReplaced(device uint32) {
 	d.recertified = p.u.index.lastSeq
 }
 
+func (p plugged) TellFirstKeys() {
+	p.u.index.append(p.u.devices.event(&storepb.DeviceEvent{}), 0, nil)
+}
+
 func (p plugged) TellPrekeysLow(devices ...uint32) {
 	p.u.index.append(p.u.devices.event(&storepb.DeviceEvent{PrekeysLow: devices}), 0, nil)
 }

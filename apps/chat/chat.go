@@ -31,6 +31,7 @@ type options struct {
 	register            bool
 	changePassword      bool
 	noEncryption        bool
+	allowPlaintext      bool
 	line, stay          bool
 	wait                time.Duration
 }
@@ -117,6 +118,7 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
 	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token of a device that is linked already")
 	fs.StringVar(&o.issuerTokenFile, "issuer-token-file", "", "file whose first line is a token of the server's identity provider, in place of the password")
+	fs.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "let a device without keys write into encrypted chats; the server can read those messages")
 	fs.BoolVar(&o.noEncryption, "no-encryption", false, "make no keys for end-to-end encryption; a device that has keys keeps encrypting")
 	fs.BoolVar(&o.line, "line", false, "use line mode, as in a pipe")
 	fs.BoolVar(&o.stay, "stay", false, "line mode: keep running after the input ends")

@@ -60,6 +60,8 @@ var refusals = map[string]string{
 	client.ReasonVaultDamaged:      "the vault is damaged, and no key opens it; /devices shows other ways",
 	client.ReasonVaultLocked:       "this device cannot open your vault; type /recover KEY",
 
+	client.ReasonEncrypted: "this chat is encrypted, and this device has no keys; start rookery chat without --no-encryption, or with --allow-plaintext",
+
 	client.ReasonStartChats:   "on this server you can reach only the contacts that it gave you, and those who wrote first",
 	client.ReasonCreateGroups: "this server does not let users create groups or channels",
 	client.ReasonEditProfile:  "this server does not let users change their profiles",

@@ -338,7 +338,7 @@ func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, er
 	}
 	cfg := client.Config{
 		URL: a.Server, User: a.User, Password: d.password, DeviceName: "chat on " + host,
-		Encrypt: !d.given.noEncryption, ClientName: "rookery-chat/1",
+		Encrypt: !d.given.noEncryption, AllowPlaintext: d.given.allowPlaintext, ClientName: "rookery-chat/1",
 	}
 	if path := d.given.tokenFile; path != "" {
 		// Read the file each time, because another program replaces the token before

@@ -68,6 +68,7 @@ types:
       ackDelay: duration?
       backoff: duration?
       maxBackoff: duration?
+      allowPlaintext: bool=; Lets a client without encryption write into conversations that others encrypt. The server can read those messages.
   Failure:
     doc: An error.
     fields:
@@ -358,7 +359,7 @@ calls:
       height: int?
       duration: duration?
       thumbnail: bytes?; A JPEG file of at most 16 KiB.
-      refuseLocation: bool=; Refuses a photo or recording whose metadata cannot be removed.
+      refuseLocation: bool=; Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
       plain: bool=; Does not encrypt, as profile pictures and group icons need.
     returns: MediaContent
   saveMedia: {doc: Downloads a file into a directory and returns its path., progress: true, args: {media: Media, directory: string}, returns: string}

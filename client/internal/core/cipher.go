@@ -10,15 +10,11 @@ import (
 // Cipher is the end-to-end encryption of a machine. It is an interface because it draws random
 // numbers. Its records are written in the same batch as the machine's own of that step.
 type Cipher interface {
+	Sealer
 	// Bind names the device. It discards the keys of any other.
 	Bind(user string, device uint32)
 	// SetForbidden says whether the server forbids encryption.
 	SetForbidden(bool)
-	// Seal returns what to transmit for a message, or its refusal. If both are nil, the message
-	// must wait for Resume.
-	Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *clientpb.Error)
-	// Mismatch reports that a message named the wrong devices, or an old epoch of its group.
-	Mismatch(*clientpb.Send)
 	// Settle reports a message's result.
 	Settle(s *clientpb.Send, r Result)
 	// Receive sees each event before the application. It returns the event to deliver, or nil if
@@ -30,6 +26,23 @@ type Cipher interface {
 	// ReadLimit lowers a read mark to what the application could show.
 	ReadLimit(c *clientpb.Conversation, order uint64) uint64
 	Flush() Flushed
+}
+
+// Sealer sees each message before each transmission.
+type Sealer interface {
+	// Seal returns what to transmit for a message, or its refusal. If both are nil, the message
+	// must wait for Resume.
+	Seal(s *clientpb.Send, queuedAt time.Time) (*clientpb.Send, *clientpb.Error)
+	// Mismatch reports that a message named the wrong devices, or an old epoch of its group.
+	Mismatch(*clientpb.Send)
+}
+
+// sealer returns the cipher, the guard, or nil.
+func (cfg *Config) sealer() Sealer {
+	if cfg.Cipher != nil {
+		return cfg.Cipher
+	}
+	return cfg.Guard
 }
 
 // Flushed is what a cipher has done since its last Flush.
@@ -56,7 +69,7 @@ func IsOwn(s *clientpb.Send) bool {
 // OwnUnsent counts the cipher's messages that have no result yet.
 func (m *Machine) OwnUnsent() int { return m.outbox.own }
 
-// Resume reports that the cipher has changed, so that what waited for it may go on.
+// Resume reports that the sealer has changed, so that what waited for it may go on.
 type Resume struct{}
 
 func (Resume) input() {}

@@ -41,6 +41,7 @@ type Config struct {
 	AckDelay            time.Duration
 	Backoff, MaxBackoff time.Duration
 	Cipher              Cipher // nil without encryption
+	Guard               Sealer // keeps plaintext out of encrypted conversations if there is no Cipher; may be nil
 }
 
 // Errors of Queued and Said.

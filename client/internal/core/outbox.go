@@ -226,8 +226,8 @@ func (o *outbox) first(l *lane) *entry {
 // whose result a power cut would erase here.
 func (o *outbox) transmit(l *lane, e *entry) {
 	wire, refusal := e.send, o.tooLarge(e.send)
-	if o.env.cfg.Cipher != nil && refusal == nil {
-		if wire, refusal = o.env.cfg.Cipher.Seal(e.send, e.queuedAt); wire != nil {
+	if sealer := o.env.cfg.sealer(); sealer != nil && refusal == nil {
+		if wire, refusal = sealer.Seal(e.send, e.queuedAt); wire != nil {
 			refusal = o.tooLarge(wire)
 		}
 	}
@@ -243,7 +243,7 @@ func (o *outbox) transmit(l *lane, e *entry) {
 	if l.sealing = wire == nil; l.sealing {
 		return
 	}
-	if wire != e.send {
+	if wire != e.send && o.env.cfg.Cipher != nil {
 		e.encrypted = wire.GetKind() != e.send.GetKind() || !bytes.Equal(wire.GetPayload(), e.send.GetPayload())
 		o.env.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
 	}
@@ -355,7 +355,7 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 	if e == nil || e.settled {
 		return
 	}
-	outdated := o.env.cfg.Cipher != nil && namesOldDevices(x)
+	outdated := o.env.cfg.Cipher != nil && namesOldDevices(x) || o.env.cfg.Guard != nil && x.GetReason() == "members_changed"
 	if !x.GetRetryable() && !outdated {
 		o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: x}})
 		return
@@ -374,7 +374,7 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 		l.held, o.waiting = true, append(o.waiting, l)
 	}
 	if outdated {
-		o.env.cfg.Cipher.Mismatch(e.send)
+		o.env.cfg.sealer().Mismatch(e.send)
 	} else {
 		o.delay(l, e, x)
 	}

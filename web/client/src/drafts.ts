@@ -39,7 +39,9 @@ export class Drafts {
     if (!this.#context.session || this.#finished.has(`${this.#user} ${id}`) || this.#unsent.size >= mostKept) return;
     const draft = { conversation, text };
     this.#unsent.set(id, draft);
-    const sealed = await this.#context.cipher?.run({ op: "lookupDraft", conversation: peerOf(conversation), id }).catch(() => ({ encrypted: true }));
+    const { cipher, guard } = this.#context;
+    const asked = cipher ? cipher.run({ op: "lookupDraft", conversation: peerOf(conversation), id }) : guard?.check(conversation).then(() => undefined);
+    const sealed = await asked?.catch(() => ({ encrypted: true }));
     Object.assign(draft, { plain: !sealed?.encrypted });
     this.#sendNext();
   }

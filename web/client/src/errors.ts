@@ -30,6 +30,12 @@ export class RookeryError extends Error implements Problem {
   }
 }
 
+export const encryptedProblem = {
+  code: "failed_precondition",
+  reason: "encrypted",
+  message: "this chat is end-to-end encrypted, and this device cannot encrypt",
+} as const;
+
 export function errorOf(problem: Problem): RookeryError {
   return new RookeryError(problem.code, problem.message, problem);
 }

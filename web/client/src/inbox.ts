@@ -2,6 +2,7 @@ import type { Cipher } from "./cipher.js";
 import { eventOf } from "./envelopes.js";
 import { problemOf } from "./errors.js";
 import type { Lease } from "./lease.js";
+import type { PlaintextGuard } from "./plaintext.js";
 import type { Incoming } from "./machine.js";
 import { Marks, type Place } from "./marks.js";
 import type { Session } from "./socket.js";
@@ -23,6 +24,8 @@ export interface Context {
   readonly session: Session | undefined;
   /** Undefined while encryption is off. */
   readonly cipher: Cipher | undefined;
+  /** Applies while encryption is off. Undefined with `allowPlaintext`. */
+  readonly guard: PlaintextGuard | undefined;
   readonly lease: Lease;
   /** True while the handler's sends have taken the outbox over its limit. */
   readonly overdrawn: () => boolean;

@@ -12,7 +12,6 @@ export type { CreatedGroup, GroupDraft, GroupPreview, Groups, HistoryPage } from
 export type { RequestOptions } from "./http.js";
 export type { Logger } from "./log.js";
 export type { MediaFiles } from "./media.js";
-export type { PlaintextCheck } from "./outbox.js";
 export type { History, MessagePage, PageOptions, SearchOptions, SearchPage } from "./pages.js";
 export type { Recovery, RecoveryOptions } from "./recovery.js";
 export type { BotMessage, Pieces } from "./reply.js";

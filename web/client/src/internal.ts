@@ -61,4 +61,5 @@ export { coalesce, patiently, roughly } from "./chats/tasks.js";
 export { preloadMachine } from "./machine.js";
 export { isGroup, timeOfId } from "./ids.js";
 export { hasCode } from "./errors.js";
+export { plaintextChecks } from "./plaintext.js";
 export { inOneTab } from "./tab-lock.js";

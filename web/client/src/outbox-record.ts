@@ -18,6 +18,7 @@ export interface OutboxRecord {
   own?: true;
   /** See `SendOptions`. */
   after?: string;
+  allowPlaintext?: true;
   sent?: Stamp & { order: number; protection?: "encrypted" };
   error?: Problem;
 }
@@ -42,7 +43,8 @@ export function newRecord(to: Conversation, content: Content | string, options: 
     ttl: options.ttlSeconds ? { seconds: BigInt(checkCount("ttlSeconds", options.ttlSeconds, 2 ** 32 - 1)) } : undefined,
     push: options.push && Send_Push[options.push],
   });
-  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited, after: options.after && checkMessageId("after", options.after) };
+  const after = options.after && checkMessageId("after", options.after);
+  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited, after, ...(options.allowPlaintext === true && { allowPlaintext: true }) };
 }
 
 export function newOwnRecord(id: string, to: Conversation): OutboxRecord {

@@ -7,6 +7,7 @@ import { isQuarantined, problem, problemOf, type Problem } from "./errors.js";
 import { SendSchema, type Send, type Sent } from "./gen/rookery/client/v1/client_pb.js";
 import type { Context, Inbox } from "./inbox.js";
 import { outgoingOf, type OutboxRecord } from "./outbox-record.js";
+import { isSealed } from "./plaintext.js";
 import type { Session } from "./socket.js";
 import type { Changes } from "./store.js";
 import { backoff, Timer } from "./timer.js";
@@ -32,9 +33,6 @@ const ofConversation = new Set(["no_readable_device", "device_not_approved", "sa
 const refusalsKept = 4096;
 
 export type Result = Extract<StoredEvent, { type: "sent" | "failed" }>;
-
-/** A rejection fails the message. It may return a group's epoch, and then runs again if the group has changed since. It must end when the signal does. */
-export type PlaintextCheck = (to: Conversation, signal: AbortSignal) => Promise<string | undefined>;
 
 interface Entry {
   key: string;
@@ -90,16 +88,14 @@ export class Outbox {
   /** They run when the last message of the cipher has its result. */
   readonly #ownFinished = new Set<() => void>();
   readonly #reconnect: () => void;
-  readonly #check: PlaintextCheck | undefined;
   #inFlight = 0;
   #sealing = 0;
   // A token bucket keeps the client below the server's rate.
   #tokens = Infinity;
   #filledAt = 0;
 
-  constructor(context: Context, inbox: Inbox, self: Device, answered: (result: Result) => void, reconnect: () => void, check?: PlaintextCheck) {
+  constructor(context: Context, inbox: Inbox, self: Device, answered: (result: Result) => void, reconnect: () => void) {
     this.#reconnect = reconnect;
-    this.#check = check;
     this.#context = context;
     this.#inbox = inbox;
     this.#self = self;
@@ -205,8 +201,9 @@ export class Outbox {
         if (this.#tokens < 1 || this.#inFlight + this.#sealing >= (inFlight || Infinity)) break;
         this.#tokens--;
         entry.tried = true;
-        const { cipher } = this.#context;
-        if ((cipher ?? this.#check) && !tooLarge(session, entry.send)) void this.#seal(cipher, session, lane, entry);
+        const { cipher, guard } = this.#context;
+        const isGuarded = guard !== undefined && !entry.record.allowPlaintext && !isSealed(entry.send);
+        if ((cipher ?? isGuarded) && !tooLarge(session, entry.send)) void this.#seal(cipher, session, lane, entry);
         else this.#transmit(session, entry, entry.send);
       }
     }
@@ -220,12 +217,12 @@ export class Outbox {
     try {
       const sealed = cipher
         ? await cipher.run({ op: "encrypt", message: { ...plaintextOf(entry.send), queuedAt: entry.record.queuedAt } }, { signal })
-        : { epoch: await this.#check?.(conversationOf(entry.send.to), signal) };
+        : { epoch: await this.#context.guard?.check(conversationOf(entry.send.to)) };
       if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed), sealed.encrypted);
     } catch (e) {
       if (cipher?.stopped) return;
       const error = problemOf(e);
-      if (!signal.aborted && isQuarantined(error)) this.#hold(lane, entry, error);
+      if (!signal.aborted && (cipher ? isQuarantined(error) : error.retryable)) this.#hold(lane, entry, error);
       else if (!signal.aborted) this.#refuse(entry, error);
     }
     lane.sealing = undefined;
@@ -283,6 +280,7 @@ export class Outbox {
     lane.sealing?.abort();
     if (outdated) {
       this.#context.cipher?.tell({ op: "mismatch", id, conversation: peerOf(conversationOf(entry.send.to)) });
+      this.#context.guard?.forget(conversationOf(entry.send.to));
       lane.heldUntil ??= 0;
     } else if (lane.heldUntil === undefined) {
       this.#hold(lane, entry, error);

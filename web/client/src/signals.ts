@@ -6,7 +6,7 @@ import type { Context } from "./inbox.js";
 import type { Session } from "./socket.js";
 import type { Device } from "./types.js";
 
-/** Further signals are dropped while this many wait for the cipher. */
+/** Further signals are dropped while this many wait for the cipher or the guard. */
 const mostWaiting = 256;
 
 /** Sends and receives signals, in order, through the cipher if there is one. */
@@ -20,12 +20,12 @@ export class Signals {
   }
 
   send(user: string, bytes: Uint8Array, wake: boolean): void {
-    const { session, cipher } = this.#context;
+    const { session, cipher, guard } = this.#context;
     if (!session) return;
-    if (!cipher) return this.#transmit(session, user, bytes, wake);
     this.#inTurn(async () => {
-      const sealed = await cipher.run({ op: "encryptSignal", user, payload: base64Encode(bytes) });
-      if (session === this.#context.session) this.#transmit(session, user, sealed.encrypted ? bytesOf(sealed.payload) : bytes, wake);
+      if (!cipher) await guard?.check(user);
+      const sealed = await cipher?.run({ op: "encryptSignal", user, payload: base64Encode(bytes) });
+      if (session === this.#context.session) this.#transmit(session, user, sealed?.encrypted ? bytesOf(sealed.payload) : bytes, wake);
     });
   }
 

@@ -120,6 +120,8 @@ export interface SendOptions {
    * `safety_number_changed` before this one is queued, this one fails too. An app that sends such messages again sets it to keep their order.
    */
   after?: string;
+  /** Is the client's option of this name, for one message. */
+  allowPlaintext?: boolean;
 }
 
 /** A message in the outbox. */

@@ -135,7 +135,7 @@ test("onError gets an edit that is too large", async (t) => {
   assert.match(String(errors), /the edit for the message .* was not sent/);
 });
 
-test("a client without encryption writes nothing into a new encrypted group, and client.send still does", async (t) => {
+test("a client without encryption writes nothing into a new encrypted group, unless it says allowPlaintext", async (t) => {
   const [ida, phone] = [await signUp(t, keeping, "ida", true), await signUp(t, keeping, "jon")];
   const stopFollowing = followAppState(phone.client, {
     currentState: "background",
@@ -157,7 +157,7 @@ test("a client without encryption writes nothing into a new encrypted group, and
     await until("the reason", () => device.first()?.cannotSend?.reason === "encrypted");
   }
 
-  await phone.client.send(group, "by the client");
+  await phone.client.send(group, "by the client", { allowPlaintext: true });
   await until("the warning", () => phone.first()?.last?.protection === "downgraded");
   assert.deepEqual(JSON.stringify(await phone.client.history.page(group)).match(/by the \w+/g), ["by the client"]);
 });

@@ -274,7 +274,7 @@ test("signals and status posts are encrypted, and plaintext in an encrypted conv
   assert.deepEqual(post.content, { type: "text", text: "on holiday" });
   assert.equal((await old.statuses.list())[0].content.type, "raw");
 
-  await old.send(alice.user, "from an old client");
+  await old.send(alice.user, "from an old client", { allowPlaintext: true });
   assert.deepEqual(await shown(alice, 1), ["downgraded from an old client"]);
   assert.equal(await old.encryption.isEncrypted(alice.user), false);
   await assert.rejects(old.encryption.status(), refused("encryption_off"));

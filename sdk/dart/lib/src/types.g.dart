@@ -279,7 +279,7 @@ enum VaultChange {
 
 /// Where and as whom to connect.
 final class RookeryConfig extends Value {
-  const RookeryConfig(this.url, {this.user = '', this.password = '', this.store = '', this.encrypt = false, this.deviceName = '', this.clientName = '', this.backlog = false, this.replaceOldest = false, this.invite = '', this.caFile = '', this.heartbeat, this.queueLimit = 0, this.ackDelay, this.backoff, this.maxBackoff});
+  const RookeryConfig(this.url, {this.user = '', this.password = '', this.store = '', this.encrypt = false, this.deviceName = '', this.clientName = '', this.backlog = false, this.replaceOldest = false, this.invite = '', this.caFile = '', this.heartbeat, this.queueLimit = 0, this.ackDelay, this.backoff, this.maxBackoff, this.allowPlaintext = false});
 
   factory RookeryConfig.fromJson(Object? json) => RookeryConfig(
     asString(asObject(json)['url']),
@@ -298,6 +298,7 @@ final class RookeryConfig extends Value {
     ackDelay: optional(asObject(json)['ackDelay'], asDuration),
     backoff: optional(asObject(json)['backoff'], asDuration),
     maxBackoff: optional(asObject(json)['maxBackoff'], asDuration),
+    allowPlaintext: optional(asObject(json)['allowPlaintext'], asBool) ?? false,
   );
 
   /// The server, such as https://chat.example.org.
@@ -326,6 +327,8 @@ final class RookeryConfig extends Value {
   final Duration? ackDelay;
   final Duration? backoff;
   final Duration? maxBackoff;
+  /// Lets a client without encryption write into conversations that others encrypt. The server can read those messages.
+  final bool allowPlaintext;
 
   @override
   Map<String, Object?> toJson() => {
@@ -345,6 +348,7 @@ final class RookeryConfig extends Value {
     if (ackDelay case final ackDelay?) 'ackDelay': ackDelay.inMilliseconds,
     if (backoff case final backoff?) 'backoff': backoff.inMilliseconds,
     if (maxBackoff case final maxBackoff?) 'maxBackoff': maxBackoff.inMilliseconds,
+    'allowPlaintext': allowPlaintext,
   };
 
   @override

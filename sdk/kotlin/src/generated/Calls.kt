@@ -204,7 +204,7 @@ public sealed class Calls {
      * @param data The file's bytes, in place of a path. At most 32 MiB.
      * @param kind By default, the file's content decides. A document is sent as it is.
      * @param thumbnail A JPEG file of at most 16 KiB.
-     * @param refuseLocation Refuses a photo or recording whose metadata cannot be removed.
+     * @param refuseLocation Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
      * @param plain Does not encrypt, as profile pictures and group icons need.
      * @param onProgress Gets the bytes so far, in the caller's coroutine.
      */

@@ -158,8 +158,10 @@ public data class Config(
     val ackDelay: Duration? = null,
     val backoff: Duration? = null,
     val maxBackoff: Duration? = null,
+    /** Lets a client without encryption write into conversations that others encrypt. The server can read those messages. */
+    val allowPlaintext: Boolean = false,
 ) {
-    override fun toString(): String = "Config(url=$url, user=$user, store=$store, encrypt=$encrypt, deviceName=$deviceName, clientName=$clientName, backlog=$backlog, replaceOldest=$replaceOldest, caFile=$caFile, heartbeat=$heartbeat, queueLimit=$queueLimit, ackDelay=$ackDelay, backoff=$backoff, maxBackoff=$maxBackoff)"
+    override fun toString(): String = "Config(url=$url, user=$user, store=$store, encrypt=$encrypt, deviceName=$deviceName, clientName=$clientName, backlog=$backlog, replaceOldest=$replaceOldest, caFile=$caFile, heartbeat=$heartbeat, queueLimit=$queueLimit, ackDelay=$ackDelay, backoff=$backoff, maxBackoff=$maxBackoff, allowPlaintext=$allowPlaintext)"
 }
 
 /** An error. */

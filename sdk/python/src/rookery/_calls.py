@@ -41,6 +41,7 @@ class Calls(ABC):
         ack_delay: float | timedelta | None = None,
         backoff: float | timedelta | None = None,
         max_backoff: float | timedelta | None = None,
+        allow_plaintext: bool = False,
     ) -> None:
         """Where and as whom to connect.
 
@@ -57,6 +58,7 @@ class Calls(ABC):
             invite: The invitation that registering may need.
             ca_file: A PEM file of the certificate authorities to trust in place of the system's.
             queue_limit: How many messages may wait for a result. The default is 1,024.
+            allow_plaintext: Lets a client without encryption write into conversations that others encrypt. The server can read those messages.
         """
         self._open({
             "url": url,
@@ -77,6 +79,7 @@ class Calls(ABC):
             "ackDelay": v.encode_duration("ack_delay", ack_delay),
             "backoff": v.encode_duration("backoff", backoff),
             "maxBackoff": v.encode_duration("max_backoff", max_backoff),
+            "allowPlaintext": allow_plaintext or None,
         })
 
     def status(self, *, timeout: v.Timeout = None) -> m.Status:
@@ -392,7 +395,7 @@ class Calls(ABC):
             data: The file's bytes, in place of a path. At most 32 MiB.
             kind: By default, the file's content decides. A document is sent as it is.
             thumbnail: A JPEG file of at most 16 KiB.
-            refuse_location: Refuses a photo or recording whose metadata cannot be removed.
+            refuse_location: Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
             plain: Does not encrypt, as profile pictures and group icons need.
         """
         answer = self._call("upload", {
@@ -1099,6 +1102,7 @@ class AsyncCalls(ABC):
         ack_delay: float | timedelta | None = None,
         backoff: float | timedelta | None = None,
         max_backoff: float | timedelta | None = None,
+        allow_plaintext: bool = False,
     ) -> None:
         """Where and as whom to connect.
 
@@ -1115,6 +1119,7 @@ class AsyncCalls(ABC):
             invite: The invitation that registering may need.
             ca_file: A PEM file of the certificate authorities to trust in place of the system's.
             queue_limit: How many messages may wait for a result. The default is 1,024.
+            allow_plaintext: Lets a client without encryption write into conversations that others encrypt. The server can read those messages.
         """
         self._open({
             "url": url,
@@ -1135,6 +1140,7 @@ class AsyncCalls(ABC):
             "ackDelay": v.encode_duration("ack_delay", ack_delay),
             "backoff": v.encode_duration("backoff", backoff),
             "maxBackoff": v.encode_duration("max_backoff", max_backoff),
+            "allowPlaintext": allow_plaintext or None,
         })
 
     async def status(self, *, timeout: v.Timeout = None) -> m.Status:
@@ -1450,7 +1456,7 @@ class AsyncCalls(ABC):
             data: The file's bytes, in place of a path. At most 32 MiB.
             kind: By default, the file's content decides. A document is sent as it is.
             thumbnail: A JPEG file of at most 16 KiB.
-            refuse_location: Refuses a photo or recording whose metadata cannot be removed.
+            refuse_location: Is ignored. A photo or recording whose metadata cannot be removed is always refused, unless its kind is document.
             plain: Does not encrypt, as profile pictures and group icons need.
         """
         answer = await self._call("upload", {

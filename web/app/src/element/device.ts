@@ -6,7 +6,6 @@ import { draftPrefix } from "../state/drafts";
 import { lostDevice } from "../state/lostDevice";
 import { accountPrefix, deletionsKey, eraseAccount, followClient, isUnlinked, store } from "../state/session";
 import type { Host } from "./contract";
-import { checkPlaintext } from "./plaintext";
 
 const tokenTimeoutMs = 30_000;
 
@@ -66,7 +65,7 @@ export function eraseIfUnlinked(): Promise<void> {
 
 /** Opens the stored device or links a new one, and says which. */
 export async function openDevice(host: Host): Promise<"stored" | "new"> {
-  const open = (credentials?: Credentials, replaceDevice?: number) => Client.open({ url: host.url, store, failover: false, encrypt: host.encrypt, checkPlaintext, reportLost: true, logger: false, credentials, replaceDevice });
+  const open = (credentials?: Credentials, replaceDevice?: number) => Client.open({ url: host.url, store, failover: false, encrypt: host.encrypt, reportLost: true, logger: false, credentials, replaceDevice });
   const linked = await withDevice(async (device) => {
     if (device && device !== lostDevice()) return undefined;
     if (!device && !lostDevice()) await eraseDelivered();

@@ -10,7 +10,7 @@ export function forwardEvents({ emit }: Host): void {
     if (event.type === "group") {
       emit("group", { conversation: event.group, change: event.change });
     } else if (event.type === "failed" && !waitsForRecipient(event.message, event.error)) {
-      emit("failed", { id: event.message.id, conversation: event.message.conversation, code: event.error.code, message: event.error.message });
+      emit("failed", { id: event.message.id, conversation: event.message.conversation, code: event.error.reason === "encrypted" ? "encrypted" : event.error.code, message: event.error.message });
     } else if (event.type === "message" || event.type === "sent") {
       const { id, conversation, from, content, protection } = event.message;
       if (content.type !== "raw" && !isAmendment(content) && !isSuspect(protection)) emit(event.type, { id, conversation, from: from.user, content });

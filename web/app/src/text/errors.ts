@@ -15,6 +15,7 @@ const explanations = new Map([
   ["may_hold_location", t("This file may reveal where it was taken. You can save it and send it as a document.")],
   ["media_damaged", t("The file is damaged.")],
   ["mailbox_full", t("The recipient's mailbox is full.")],
+  ["encrypted", t("This chat is encrypted, and this page cannot read it or write to it.")],
   ["device_not_approved", t("This chat is encrypted, and this device is not approved yet.")],
   ["safety_number_changed", t("The safety number that you verified has changed.")],
   ["no_readable_device", t("The recipient is not logged in on any device that could read it. Try again when they are back.")],

@@ -23,7 +23,6 @@ export type AppOptions = ChatsOptions & { [appSetup]?: AppSetup };
  * With this, the model leaves three things to the app, which asks the user or has the lists at hand: the changes
  * that have failed, the pages that have failed, and the requests of users whom the account knows.
  * The chats also outlast the client, so that the user can read and delete them after a suspension or on a full disk.
- * A client without encryption must have the option `checkPlaintext`.
  * And a timeline is bounded: paging to one side drops messages on the other.
  */
 export interface AppSetup {

@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { ChatsOptions } from "../../src/chats/index.js";
-import type { Group, MessagePage, RookeryError } from "../../src/index.js";
-import { holders } from "../../src/sleep.js";
+import type { Group } from "../../src/index.js";
 import { FakeClient, settled } from "./fake-client.js";
 import { ownStore } from "./stores.js";
 import { from, sealed, text } from "./testing.js";
@@ -58,94 +57,18 @@ test("texts and files are refused, also a file that has waited, but an app's own
   assert.equal(client.outbox.length, 1);
 });
 
-for (const status of ["online", "offline"] as const) {
-  for (const encrypted of [true, false]) {
-    test(`a text waits until a new group is described: ${status}, encrypted ${encrypted}`, async (t) => {
-      t.mock.timers.enable({ apis: ["setTimeout"] });
-      const { client, chats } = await open(t);
-      const timeline = chats.timeline("g_1");
-      const outcome = () => timeline.getSnapshot().messages.map(({ tick, error }) => error?.reason ?? tick);
-      client.groups.get = () => Promise.reject(new Error("no answer"));
-      await client.setState({ status });
-      await timeline.send("hello").then(settled);
-      assert.deepEqual([outcome(), client.outbox.length], [["waiting"], 0]);
-
-      Object.assign(client.groups, { get: async () => ({ group: "g_1", type: "GROUP", memberCount: 2, encrypted }) });
-      if (status === "online") t.mock.timers.tick(5000);
-      else await client.setState({ status: "online" });
-      await settled();
-      assert.deepEqual([outcome(), client.outbox.length], encrypted ? [["encrypted"], 0] : [["waiting"], 1]);
-    });
-  }
-}
-
-/** Opens a plain group in which the user has written. Its `encrypted` is then set, which causes no event. */
-async function openGroupThatBecomesEncrypted(t: TestContext) {
-  t.mock.timers.enable({ apis: ["Date"] });
-  const errors: unknown[] = [];
-  const { client, chats, summary } = await open(t, { onError: (error) => errors.push(error) });
+test("a reconnect shows that a group has become encrypted", async (t) => {
+  const { client, summary } = await open(t);
   const group = { group: "g_1", type: "GROUP", memberCount: 2, order: 1 } as Group;
   client.server.groups = [group];
   await client.setState({ synced: true });
   await client.deliver(from("me", 1, text("mine"), undefined, "g_1"));
-  const timeline = chats.timeline("g_1");
-  await timeline.edit("m1", "still plain").then(settled);
-  assert.equal(client.outbox.splice(0).length, 1);
+  assert.equal(summary().canSend, true);
 
   client.server.groups = [{ ...group, encrypted: true }];
-  t.mock.timers.tick(10_000);
-  return { client, timeline, summary, errors };
-}
-
-test("a text fails in a group that has become encrypted", async (t) => {
-  const { client, timeline, summary } = await openGroupThatBecomesEncrypted(t);
-  await assert.rejects(timeline.send("hello", { replyTo: "no id" }), { code: "invalid_argument" });
-  await timeline.send("hello").then(settled);
-  assert.deepEqual(client.outbox, []);
-  const failed = timeline.getSnapshot().messages.find(({ text }) => text === "hello");
-  assert.deepEqual([failed?.error?.reason, summary().canSend], ["encrypted", false]);
-});
-
-test("an edit fails in a group that has become encrypted", async (t) => {
-  const { client, timeline, errors } = await openGroupThatBecomesEncrypted(t);
-  await timeline.edit("m1", "secret").then(settled);
-  assert.deepEqual(client.outbox, []);
-  assert.deepEqual(
-    errors.map((error) => (error as RookeryError).reason),
-    ["encrypted"],
-  );
-  assert.equal(timeline.getSnapshot().messages[0].text, "mine");
-});
-
-test("a reconnect shows that a group has become encrypted", async (t) => {
-  const { client, summary } = await openGroupThatBecomesEncrypted(t);
   await client.setState({ status: "offline", synced: false });
   await client.setState({ status: "online", synced: true });
   assert.equal(summary().canSend, false);
-});
-
-test("a new device's text waits for the history of a direct chat", async (t) => {
-  const { client, chats } = await open(t);
-  await settled();
-  let answer!: (page: MessagePage) => void;
-  const page = new Promise<MessagePage>((resolve) => (answer = resolve));
-  client.history.page = () => page;
-  const timeline = chats.timeline("bob");
-  await timeline.send("hello");
-  answer({ events: [from("bob", 1, sealed, undefined, "bob")] });
-  await settled();
-  assert.deepEqual(client.outbox, []);
-  assert.equal(timeline.getSnapshot().messages.at(-1)?.error?.reason, "encrypted");
-});
-
-test("a held text keeps the client awake for a connection, but not for a server that does not answer", async (t) => {
-  const { client, chats } = await open(t);
-  client.groups.get = () => Promise.reject(new Error("no answer"));
-  await client.setState({ status: "offline" });
-  await chats.timeline("g_1").send("hello").then(settled);
-  assert.equal(holders.has(client), true);
-  await client.setState({ status: "online" });
-  assert.equal(holders.has(client), false);
 });
 
 test("allowed plaintext has a warning, and what came before the encryption has none", async (t) => {

@@ -1,7 +1,8 @@
 // What the user may do.
+import { encryptedProblem } from "../../errors.js";
 import type { ChatSummary } from "../api.js";
 import { isFile, isNotice, isOnlyHere } from "./kinds.js";
-import { encryptedProblem, lacksKeys, refusesPlaintext, type Author } from "./plaintext.js";
+import { lacksKeys, refusesPlaintext, type Author } from "./plaintext.js";
 import { pollOf } from "./polls.js";
 import type { Chat, Listing, Message } from "./rows.js";
 

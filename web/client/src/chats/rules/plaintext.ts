@@ -1,5 +1,4 @@
-// A device without encryption, in a chat that others encrypt. The server would accept its plaintext there.
-import { isGroup } from "../../ids.js";
+// A device without encryption, in a chat that others encrypt. The client refuses its plaintext there; these rules show that beforehand.
 import type { Content, Protection } from "../../types.js";
 import { changesOthers, isChannel, isContent, isNotice, isOnlyHere } from "./kinds.js";
 import { chatEnd } from "./positions.js";
@@ -11,12 +10,6 @@ export interface Author {
   /** What happens to its plaintext in an encrypted chat. With `checked`, the client encrypts or refuses it. */
   readonly plaintext: "checked" | "allowed" | "refused";
 }
-
-export const encryptedProblem = {
-  code: "failed_precondition",
-  reason: "encrypted",
-  message: "this chat is end-to-end encrypted, and this device cannot encrypt",
-} as const;
 
 export function isCiphertext(body: Body | Content): boolean {
   return body.type === "raw" && body.kind === "ENCRYPTED";
@@ -34,11 +27,6 @@ export function lacksKeys(chat: Chat, { plaintext }: Author): boolean {
 
 export function refusesPlaintext(chat: Chat, author: Author): boolean {
   return author.plaintext === "refused" && lacksKeys(chat, author);
-}
-
-/** Only the server's description says whether a group is encrypted. The event that brings the group does not. */
-export function needsDescription({ id, group, left }: Chat, { plaintext }: Author): boolean {
-  return plaintext === "refused" && isGroup(id) && !left && !group?.memberCount;
 }
 
 /** Devices that encrypt ignore a change or a timer in plaintext, so the app cannot allow those. */

@@ -3,6 +3,7 @@
 import { isGroup, timeOfId } from "../../ids.js";
 import type { Outgoing } from "../../types.js";
 import { isAmendment, isUnknownControl } from "./kinds.js";
+import { noteEncryptedSince } from "./plaintext.js";
 import { localPosition, waitingPosition, waitingStart } from "./positions.js";
 import type { Absence, Chat, Message, Records } from "./rows.js";
 
@@ -96,6 +97,10 @@ export function isWaiting(chat: Absence | undefined): boolean {
 }
 
 export async function recordRefusal(records: Records, outgoing: Outgoing, error: { reason: string }): Promise<void> {
+  if (error.reason === "encrypted") {
+    const chat = await records.chat(outgoing.conversation);
+    noteEncryptedSince(chat, localPosition(chat.time));
+  }
   const stored = await records.get(outgoing.conversation, outgoing.id);
   if (stored?.order) return; // the server has accepted an earlier attempt
   const message = stored ?? waitingMessage(records, outgoing);

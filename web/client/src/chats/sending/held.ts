@@ -11,13 +11,12 @@ import { endAbsence, failHeld, isWaiting, noteKeyless, waitsForRecipient } from 
 import { coalesce, isFinal, Listeners, patiently } from "../tasks.js";
 import { checkCopy } from "./copies.js";
 import { reportFailedChange } from "./failures.js";
-import { askServer, checkPlaintext, mustAskServer } from "./plaintext.js";
+import { checkPlaintext } from "./plaintext.js";
 import type { Queue, Unsent } from "./queue.js";
 import { renew, upload, type FitVideo } from "./uploads.js";
 
 /** How often the client is asked about a user who is logged out. No event reports a login. */
 const absenceRecheckMs = 5000;
-const askRetryMs = 5000;
 
 export class Held {
   /** Reports the fraction of a message's upload that is done, and none at its end. */
@@ -27,8 +26,6 @@ export class Held {
   readonly #model: Model;
   readonly #queue: Queue;
   readonly #releasers = new Map<string, () => Promise<void>>();
-  /** The chats of which the server has failed to say, while the client was online, whether they are encrypted. */
-  readonly #unanswered = new Set<string>();
   #holding = false;
 
   constructor(model: Model, queue: Queue) {
@@ -75,7 +72,7 @@ export class Held {
   readonly #reportHolding = coalesce(async () => {
     const model = this.#model;
     const held = await model.storage.read((tables) => tables.held());
-    this.#holding = held.some(({ chat }) => !model.chats.get(chat)?.absence && !this.#unanswered.has(chat));
+    this.#holding = held.some(({ chat }) => !model.chats.get(chat)?.absence);
     setHolding(model.client, this.#holding);
   });
 
@@ -126,7 +123,6 @@ export class Held {
     const { absence, heldChanges = [] } = await model.storedChat(id);
     if (absence) return;
     for (const change of heldChanges.filter((change) => waitingPosition(change) < before)) {
-      if (!(await this.#learnEncryption(id))) return;
       try {
         if (!(await this.#queueUnlessAbsent(change, await model.message(id, change.replyTo ?? "")))) return;
       } catch (error) {
@@ -148,7 +144,6 @@ export class Held {
     const mustWait = () => isFile(body) && !model.online && !model.storage.endsEarly;
     if (mustWait()) return false;
     try {
-      if (!(await this.#learnEncryption(conversation))) return false;
       await checkPlaintext(model, conversation, body); // before a file is uploaded
       const content = isFile(body) ? await this.#withFileOnServer(message, body) : body;
       const stillHeld = (await model.message(conversation, id))?.state === "held";
@@ -166,22 +161,6 @@ export class Held {
     if ((await this.#model.storedChat(unsent.conversation)).absence) return false;
     await this.#queue.add({ ...unsent, after }, target);
     return true;
-  }
-
-  /** Learns whether a chat is encrypted, also while the client sleeps. It returns false if that must be tried again. */
-  async #learnEncryption(id: string): Promise<boolean> {
-    const model = this.#model;
-    try {
-      if (mustAskServer(model, await model.storedChat(id))) await askServer(model, id);
-      this.#unanswered.delete(id);
-      return true;
-    } catch (error) {
-      if (isFinal(error) || model.storage.endsEarly) throw error;
-      if (!model.online) return false;
-      this.#unanswered.add(id);
-      model.later(`encryption ${id}`, askRetryMs, () => this.release(id));
-      return false;
-    }
   }
 
   /** A file that was uploaded may have expired while its message waited. Its renewal outlasts an outage as an upload does. */

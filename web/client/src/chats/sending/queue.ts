@@ -63,6 +63,7 @@ export class Queue {
       mentions: mentions ?? mentionsIn(conversation, content),
       ttlSeconds: lasts || seconds === 0 ? undefined : seconds,
       push: changesOthers(content) ? "NONE" : undefined,
+      allowPlaintext: model.plaintext === "allowed" && !changesOthers(content),
     });
 
     // The message will be sent whether or not its row can be stored.

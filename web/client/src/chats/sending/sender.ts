@@ -11,7 +11,7 @@ import { byPosition } from "../rules/positions.js";
 import type { Amendment, Message } from "../rules/rows.js";
 import { holdChange, isWaiting, recordHeld, waitingMessage } from "../rules/unsent.js";
 import { Held } from "./held.js";
-import { checkPlaintext, mustAskServer } from "./plaintext.js";
+import { checkPlaintext } from "./plaintext.js";
 import { mentionsIn, Queue, type Unsent } from "./queue.js";
 
 interface ToHold extends Omit<Unsent, "conversation"> {
@@ -46,7 +46,7 @@ export class Sender {
       const after = this.queue.last(conversation);
       const behindOthers = (await this.held.messages(conversation)).length > 0;
       const chat = await this.#model.storedChat(conversation);
-      const mustWait = behindOthers || isWaiting(chat) || mustAskServer(this.#model, chat);
+      const mustWait = behindOthers || isWaiting(chat);
       if (!mustWait) return this.queue.add({ ...unsent, after });
       newRecord(conversation, content, { replyTo }, false); // refuses what the outbox would
       await this.#hold(conversation, [unsent]);
@@ -107,13 +107,12 @@ export class Sender {
     if (message.state === "held") this.held.release(message.chat);
   }
 
-  /** A change waits for its recipient. An edit has a text, so it also waits to learn whether the chat is encrypted. */
+  /** A change waits for its recipient. */
   async amend(target: Message, content: Amendment): Promise<void> {
     const change = { conversation: target.chat, id: newId(), content, replyTo: target.id };
     const after = this.queue.last(target.chat);
     const chat = await this.#model.storedChat(target.chat);
-    const mustWait = isWaiting(chat) || (content.type === "edit" && mustAskServer(this.#model, chat));
-    if (!mustWait) return this.queue.add({ ...change, after }, target);
+    if (!isWaiting(chat)) return this.queue.add({ ...change, after }, target);
     await checkPlaintext(this.#model, target.chat, content);
     await this.#model.write((writer) => holdChange(writer, { ...change, queuedAt: Date.now() }));
     this.held.release(target.chat);

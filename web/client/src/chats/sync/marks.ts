@@ -26,7 +26,8 @@ async function shareMarks(model: Model): Promise<void> {
 
   // A device that is linked later asks for all marks.
   if ((await client.account.devices()).length > 1) {
-    for (const content of encodeMarks(entries)) await client.send(me, content, { replyTo: marksId });
+    const options = { replyTo: marksId, allowPlaintext: model.plaintext === "allowed" };
+    for (const content of encodeMarks(entries)) await client.send(me, content, options);
   }
   await model.update(me, async (own, writer) => {
     await noteShared(writer, entries);
