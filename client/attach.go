@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -87,7 +88,8 @@ type Attachment struct {
 //
 //   - TIFF, raw photos, JPEG XL, JPEG 2000, Photoshop, AVI, AVCHD, MPEG-TS, MPEG-PS and MXF;
 //   - WebM, Matroska, MP3, Ogg, FLAC, WAV, AIFF, CAF, Windows Media and FLV, if the first or last MiB
-//     has a location's tag.
+//     has a location's tag;
+//   - a photo or video of an unknown format.
 //
 // # Transfers
 //
@@ -245,12 +247,19 @@ func (a *Attachment) convertImage() error {
 	return nil
 }
 
+// drawing matches the types of images that no camera writes.
+var drawing = regexp.MustCompile(`svg|bmp|icon`)
+
 // removeLocation replaces the file of a photo or recording with one that lacks its metadata.
 func (a *Attachment) removeLocation() error {
 	stripped, err := geotag.Strip(a.Data, a.Size)
 	switch {
 	case err == nil:
 		a.Data = stripped
+	case errors.Is(err, geotag.ErrUnknownFormat):
+		if a.Kind == KindVideo || strings.HasPrefix(a.ContentType, "image/") && !drawing.MatchString(a.ContentType) {
+			return ErrMayHoldLocation
+		}
 	case !errors.Is(err, geotag.ErrCannotStrip):
 		return fmt.Errorf("read the file: %w", err)
 	case errors.Is(err, geotag.ErrUnreadable):

@@ -165,6 +165,13 @@ func TestMedia(t *testing.T) {
 		if _, _, err := alice.Upload(ctx, client.Attachment{Path: "internal/geotag/testdata/camera.avi"}); !errors.Is(err, client.ErrMayHoldLocation) {
 			t.Errorf("a format that is never cleaned: %v", err)
 		}
+		for contentType, want := range map[string]error{"video/x-new": client.ErrMayHoldLocation, "image/x-new": client.ErrMayHoldLocation, "image/svg+xml": nil} {
+			unknown := attachmentOf("file", []byte("a format of the future"))
+			unknown.ContentType = contentType
+			if _, _, err := alice.Upload(ctx, unknown); !errors.Is(err, want) {
+				t.Errorf("an unknown format as %s: %v", contentType, err)
+			}
+		}
 	})
 
 	t.Run("a program's thumbnail loses its location", func(t *testing.T) {

@@ -21,6 +21,9 @@ var ErrCannotStrip = errors.New("the file's metadata cannot be removed")
 // ErrUnreadable is the ErrCannotStrip of a file of boxes, which is damaged or uses a rare part of its format.
 var ErrUnreadable = fmt.Errorf("%w: its boxes cannot be parsed", ErrCannotStrip)
 
+// ErrUnknownFormat means that a file is of no format of photos or recordings that Strip knows.
+var ErrUnknownFormat = errors.New("the file's format is unknown")
+
 // uncleanable begin the files that may record a place, and that Strip neither rewrites nor searches.
 var uncleanable = []string{
 	"II*\x00", "MM\x00*", "II+\x00", "MM\x00+", // TIFF, and the raw photos based on it
@@ -35,8 +38,7 @@ var taggedRecordings = []string{"\x1a\x45\xdf\xa3", "ID3", "OggS", "fLaC", "RIFF
 // barelyTagged begin CAF, Windows Media and Flash video, where nothing marks a string as the name of a tag.
 var barelyTagged = []string{"caff", "\x30\x26\xb2\x75", "FLV\x01"}
 
-// Strip returns a file of the same size without its metadata. A file of an unknown format stays as it is,
-// and so does an image that package picture converts.
+// Strip returns a file of the same size without its metadata. It is not for the images that package picture converts.
 func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 	f := &file{data: data, size: size}
 	head := f.read(0, min(size, 12))
@@ -57,6 +59,8 @@ func Strip(data io.ReaderAt, size int64) (io.ReaderAt, error) {
 		if errors.Is(f.err, ErrCannotStrip) {
 			return f, ErrUnreadable
 		}
+	default:
+		return f, cmp.Or(f.err, ErrUnknownFormat)
 	}
 	return f, f.err
 }

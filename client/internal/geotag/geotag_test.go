@@ -29,7 +29,7 @@ func stripped(t *testing.T, data []byte) ([]byte, error) {
 	t.Helper()
 	size := int64(len(data))
 	r, err := Strip(bytes.NewReader(data), size)
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrUnknownFormat) {
 		return nil, err
 	}
 	whole, err := io.ReadAll(io.NewSectionReader(r, 0, size))

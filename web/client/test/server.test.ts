@@ -77,7 +77,7 @@ test("bad input is refused by name, and holds up nothing", async (t) => {
   await assert.rejects(alice.send(bob.user, "x".repeat(600_000)), { code: "payload_too_large" });
   await assert.rejects(alice.groups.revokeInvite("g_1", ".."), /code: must not be/);
   await assert.rejects(alice.request("GET", "v1/devices"), /path: must start/);
-  await assert.rejects(alice.media.upload(new Blob([new Uint8Array(1 << 20)], { type: "video/mp4" })), { code: "payload_too_large" });
+  await assert.rejects(alice.media.upload(new Blob([new Uint8Array(1 << 20)], { type: "audio/mpeg" })), { code: "payload_too_large" });
   const { id } = await alice.queue("nobody", "hi");
   assert.equal((await alice.next("failed", (e) => e.message.id === id)).error.code, "not_found");
   assert.equal((await alice.send(bob.user, "hi")).order, 1);
