@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/limits"
 )
@@ -27,14 +29,19 @@ type Addresses struct {
 // Standalone reports whether no address is set.
 func (a Addresses) Standalone() bool { return a.Gossip == "" && a.Peer == "" && len(a.Join) == 0 }
 
-// resolve returns both listen addresses and the IP address to advertise.
-func (a Addresses) resolve() (gossip, peer, host string, err error) {
+// listeners returns both listen addresses.
+func (a Addresses) listeners() (gossip, peer string) {
 	freePortAt := func(address string) string {
 		ip, _ := SplitHost(address)
 		return net.JoinHostPort(cmp.Or(ip, "127.0.0.1"), "0")
 	}
 	gossip = cmp.Or(a.Gossip, freePortAt(a.Peer))
-	peer = cmp.Or(a.Peer, freePortAt(gossip))
+	return gossip, cmp.Or(a.Peer, freePortAt(gossip))
+}
+
+// resolve returns both listen addresses and the IP address to advertise.
+func (a Addresses) resolve() (gossip, peer, host string, err error) {
+	gossip, peer = a.listeners()
 	host, _ = SplitHost(gossip)
 	if a.Advertise != "" {
 		host, err = resolveAdvertised(a.Advertise, host)
@@ -127,6 +134,32 @@ func listenForPeers(listen func(network, address string) (net.Listener, error), 
 func (a Addresses) CheckAdvertise() error {
 	_, _, _, err := a.resolve()
 	return err
+}
+
+// CheckReachable fails if a member that had the last addresses would lose the members on other machines with these.
+// It leaves a name that does not resolve to CheckAdvertise.
+func (a Addresses) CheckReachable(last Addresses, self control.Member, others []control.Member) error {
+	ownHost, _ := SplitHost(self.Gossip)
+	isOnAnotherMachine := func(m control.Member) bool {
+		host, _ := SplitHost(m.Gossip)
+		return host != "" && host != ownHost && !IsLoopback(host)
+	}
+	if a.Standalone() || IsLoopback(self.Gossip) || !slices.ContainsFunc(others, isOnAnotherMachine) {
+		return nil
+	}
+
+	gossip, peer, host, _ := a.resolve()
+	lastGossip, lastPeer := last.listeners()
+	for _, at := range []struct{ setting, next, last string }{{"gossip", gossip, lastGossip}, {"peer", peer, lastPeer}} {
+		hasTunnel := a.Advertise != "" && IsLoopback(at.last)
+		if IsLoopback(at.next) && !hasTunnel {
+			return fmt.Errorf("%s: the members on other machines cannot reach %s; give an address of this machine that they can reach", at.setting, at.next)
+		}
+	}
+	if IsLoopback(host) {
+		return fmt.Errorf("advertise: the members on other machines cannot reach %s; give a host that they can reach", host)
+	}
+	return nil
 }
 
 // AdvertiseWarning reports that the node has started without DNS. Call it after Connect.
