@@ -5,6 +5,7 @@
 package callout
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -127,4 +128,42 @@ func withoutURL(err error) error {
 		return of.Err
 	}
 	return err
+}
+
+// Try sends a receiver of signed requests an empty one without a signature, through the code that will call
+// it. The receiver should refuse that request, with 401 or with the 500 of an uncaught exception.
+// Try fails if the status shows that the request has reached no receiver.
+func Try(ctx context.Context, address string, send func(*http.Request) (*http.Response, error)) error {
+	request, err := NewPost(ctx, address, nil)
+	if err != nil {
+		return err
+	}
+	response, err := send(request)
+	if err != nil {
+		return withoutURL(err)
+	}
+	defer response.Body.Close()
+
+	switch status := response.StatusCode; {
+	case status/100 == 3:
+		return fmt.Errorf("it answers with status %d, and the node follows no redirect", status)
+	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed, status > http.StatusInternalServerError:
+		return fmt.Errorf("it answers with status %d", status)
+	}
+	return nil
+}
+
+// NewPost returns a request with JSON. The URL's user and password become Basic authentication.
+func NewPost(ctx context.Context, address string, body []byte) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	if err != nil {
+		return nil, errors.New("cannot build the request") // the parser's error would quote the URL
+	}
+	if user := request.URL.User; user != nil {
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("User-Agent", "rookery")
+	return request, nil
 }

@@ -4,7 +4,6 @@
 package webhooks
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/callout"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/signing"
@@ -79,6 +79,13 @@ func newTransport(connections int) *http.Transport {
 	}
 }
 
+// Try checks that events, or the requests of the before-send hook, would reach a receiver at the address.
+func Try(ctx context.Context, address string) error {
+	transport := newTransport(1)
+	defer transport.CloseIdleConnections()
+	return callout.Try(ctx, address, transport.RoundTrip)
+}
+
 // httpsProxy obeys HTTPS_PROXY. A plain request holds payloads, so it is never given to a proxy.
 func httpsProxy(r *http.Request) (*url.URL, error) {
 	if r.URL.Scheme != "https" {
@@ -120,16 +127,10 @@ func (s *Sender) SendTo(ctx context.Context, address string, j job.Job) job.Resu
 
 // request returns a signed POST.
 func (s *Sender) request(ctx context.Context, address, id string, body []byte) (*http.Request, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	request, err := callout.NewPost(ctx, address, body)
 	if err != nil {
-		return nil, errors.New("cannot build the request")
+		return nil, err
 	}
-	if user := request.URL.User; user != nil {
-		password, _ := user.Password()
-		request.SetBasicAuth(user.Username(), password)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("User-Agent", "rookery")
 	request.Header["Idempotency-Key"] = nil // not sent; it lets net/http repeat the request if an idle connection has closed
 	s.currentSecrets().Sign(request.Header, id, time.Now(), body)
 	return request, nil

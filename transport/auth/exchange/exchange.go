@@ -101,6 +101,14 @@ func (c *Client) Redeem(ctx context.Context, code Code) (Tokens, error) {
 	return readTokens(response.StatusCode, body)
 }
 
+// Try reads the issuer's discovery document, as each login does.
+func (c *Client) Try(ctx context.Context) error {
+	if _, err := c.discover(ctx); err != nil {
+		return fmt.Errorf("read its /.well-known/openid-configuration: %w", err)
+	}
+	return nil
+}
+
 // endpoint is the provider's token endpoint.
 type endpoint struct {
 	url          *url.URL

@@ -8,7 +8,6 @@
 package webhook
 
 import (
-	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -19,6 +18,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 	"unicode"
@@ -130,8 +130,21 @@ func New(cfg Config) (*Webhook, error) {
 	}
 	return &Webhook{
 		cfg: cfg, url: u.String(), places: make(chan struct{}, cfg.AtOnce),
-		client: callout.Client(u, cfg.Timeout, callout.RefuseRedirects),
+		client: newClient(u, cfg.Timeout),
 	}, nil
+}
+
+func newClient(u *url.URL, timeout time.Duration) *http.Client {
+	return callout.Client(u, timeout, callout.RefuseRedirects)
+}
+
+// Try checks that requests would reach a service at the address.
+func Try(ctx context.Context, address string) error {
+	u, err := callout.Parse(address)
+	if err != nil {
+		return err
+	}
+	return callout.Try(ctx, address, newClient(u, DefaultTimeout).Do)
 }
 
 // Ask sends one request. The error wraps ErrUnavailable; its text is meant for the log and holds no
@@ -183,15 +196,12 @@ func (w *Webhook) request(ctx context.Context, r Registration) (*http.Request, e
 	if err != nil {
 		return nil, errors.New("cannot encode the request")
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(body))
+	request, err := callout.NewPost(ctx, w.url, body)
 	if err != nil {
-		return nil, errors.New("cannot build the request")
+		return nil, err
 	}
-	h := request.Header
-	h.Set("Content-Type", "application/json")
-	h.Set("Accept", "application/json")
-	h.Set("User-Agent", "rookery")
-	keys.Sign(h, id(keys[0], r), w.cfg.Now(), body)
+	request.Header.Set("Accept", "application/json")
+	keys.Sign(request.Header, id(keys[0], r), w.cfg.Now(), body)
 	return request, nil
 }
 
