@@ -59,6 +59,10 @@ func (r *eventReceiver) ServeHTTP(w http.ResponseWriter, request *http.Request) 
 	if err != nil {
 		return // the node was killed
 	}
+	if len(body) == 0 { // the node tries a changed URL
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
 	got := eventRequest{Headers: map[string]string{}, Body: string(body)}
 	for _, name := range []string{"webhook-id", "webhook-timestamp", "webhook-signature"} {
 		got.Headers[name] = request.Header.Get(name)

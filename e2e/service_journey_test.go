@@ -195,7 +195,12 @@ func TestEverySettingOfTheServiceCanBeSet(t *testing.T) {
 	s.ctlFails("give a URL", "setting", "set", "issuer-keys", fileWith(t, "{}"))
 	s.stop()
 
+	discovery := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `{"issuer":"http://%s","token_endpoint":"http://%[1]s/token"}`, r.Host)
+	}))
+	defer discovery.Close()
 	issuer := newIssuer(t, newKey(t, "k")).flags()
+	issuer[1] = discovery.URL // the node tries a changed issuer
 	s.args = slices.Concat(s.args, serviceFiles(t, backend))
 	s.restart()
 	expectConnected := s.stayConnected(token)

@@ -156,7 +156,9 @@ func TestSettingsMoveTheWebhook(t *testing.T) {
 	}
 
 	// A typo in the URL fills the queue beyond its size, and loses no event.
-	s.set("webhook-url", "http://"+freeAddress(t))
+	typo := "http://" + freeAddress(t)
+	s.ctlFails("connection refused", "setting", "set", "webhook-url", typo)
+	s.ctl("setting", "set", "webhook-url", typo, "--yes")
 	s.ctl("setting", "set", "webhook-queue-size", "4KiB", "--yes")
 	const users = 100
 	for i := range users {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -110,7 +111,20 @@ func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 		s.awaitLogged(fault)
 		s.waitReady()
 		offline(t, 2, fault, append([]string{"config"}, s.args[1:]...)...)
+		offline(t, 2, fault, append([]string{"config", "--reload"}, s.args[1:]...)...)
 	}
+
+	// The node judges another file too, and a reload only by its own.
+	offline(t, 2, "address already in use", slices.Concat([]string{"config"}, s.args[1:], []string{"--config", fileWith(t, "metrics-listen: "+notFound.Listener.Addr().String())})...)
+	offline(t, 2, "was not started with", slices.Concat([]string{"config", "--reload"}, s.args[1:], []string{"--config", fileWith(t, "zone: a")})...)
+	used := startServer(t, "--shards=1")
+	used.stop()
+	offline(t, 2, "no node runs in", "config", "--reload", "--data", used.dataDir())
+
+	if err := os.WriteFile(file, []byte("registration: closed"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	offline(t, 0, "registration: closed", append([]string{"config", "--reload"}, s.args[1:]...)...)
 
 	reloadWith("registration: closed")
 	(&director{t: t}).awaitEnd(s, 0, "shutting down")

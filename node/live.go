@@ -30,6 +30,8 @@ type live struct {
 	confirmed chan struct{}  // closed once no change from before this start can be missing
 	holdUntil time.Time
 	level     atomic.Pointer[slog.Level] // nil unless the cluster sets one
+
+	clusterSecret []byte // as it was at the start
 }
 
 // HasIssuer reports whether an identity provider manages the accounts, by the node's settings or the cluster's.

@@ -1,13 +1,11 @@
 package node
 
 import (
+	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -21,94 +19,54 @@ import (
 )
 
 // CheckStart finds what would end a start or a feature although Validate and Look pass. It parses the files,
-// except pipes. If a node has used the data directory, it compares the settings with that node's cluster, and
-// tries the addresses and services that have changed since it started. That node may be running.
-func (c Config) CheckStart() error {
-	return c.checkStart(os.Getenv("MAINPID") != "") // systemd sets it for the commands of a reload
-}
+// except pipes. If a node has used the data directory, it compares the settings with that node's cluster.
+func (c Config) CheckStart() error { return c.checkStart(nil) }
 
-// CheckRestart is CheckStart for the configuration that is to replace the node's.
-func (n *Node) CheckRestart(next Config) error {
-	if filepath.Clean(next.Data) != filepath.Clean(n.cfg.Data) {
-		return errOtherData(next.Data)
+// CheckRestart is CheckStart for the configuration that is to replace the node's. It also tries the
+// addresses and services that have changed.
+func (n *Node) CheckRestart(next Config) error { return n.live.checkRestart(next) }
+
+func (v *live) checkRestart(next Config) error {
+	now, _ := os.Stat(v.own.Data) // SameFile refuses nil
+	then, _ := os.Stat(next.Data)
+	if !os.SameFile(now, then) {
+		return fmt.Errorf("data: the running node does not use %s; stop the node to move its data", next.Data)
 	}
-	return next.checkStart(true)
+	return next.checkStart(v)
 }
 
-func errOtherData(data string) error {
-	return fmt.Errorf("data: the running node does not use %s; stop the node to move its data", data)
-}
-
-// run describes a running node. It is in the data directory, so that every process checks alike.
-type run struct {
-	// Addresses are where it listens, and Digests stand for the other settings that a check tries.
-	Addresses map[string]string `json:"addresses"`
-	Digests   map[string]string `json:"digests"`
-}
-
-func (c *Config) run() run {
-	var secret []byte
+// clusterSecret returns what the nodes must have in common, unless the data directory or a pipe holds that.
+func (c *Config) clusterSecret() (secret []byte) {
 	if c.files.isRegular(c.Place.SecretFile) {
 		read, _ := certs.ReadSecret(c.Place.SecretFile) // Look reports the error
 		secret = cmp.Or(read, &certs.Secret{}).GossipKey
 	} else if c.files.isRegular(c.Place.Key) {
 		secret, _ = readKey(c.Place.Key)
 	}
-
-	r := run{Addresses: c.listenAddresses(), Digests: map[string]string{}}
-	for name, value := range map[string]any{
-		"advertise": c.Place.Advertise, "disk-reserve": c.DiskReserve, "cluster-key": secret,
-		"issuer-keys": c.Issuer.Keys, "issuer": c.Issuer.Name + c.Web.ClientID,
-		"before-send-url": c.BeforeSend.URL, "webhook-url": c.Events.URL, "registration-webhook": c.Webhook.URL,
-		"media-store": c.Media.S3.describe(), "backup-to": absoluteLocation(c.Backup.To) + c.Backup.S3.Endpoint,
-	} {
-		r.Digests[name] = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, value)))
-	}
-	return r
+	return secret
 }
 
-func (c *Config) describeRun(dir *datadir.Dir) {
-	description, _ := json.Marshal(c.run()) // strings always marshal
-	if err := dir.SetRunning(description); err != nil {
-		c.Log.Warn("cannot describe this run, so the check before a reload does not know what has changed", "err", err)
-	}
-}
-
-// startCheck compares a configuration with what the data directory tells of its node.
+// startCheck compares a configuration with what is known of its node.
 type startCheck struct {
-	own       *Config
-	inForce   *liveConfig
-	last      run // zero if the node does not run
-	next      run
-	isService bool // this process has the node's rights
+	own     *Config
+	inForce *liveConfig
+	running *live // nil unless the running node makes the check
 
 	view *control.View // may be nil
 	self control.Member
 }
 
-// changed reports whether a setting differs from that of the running node.
-func (s startCheck) changed(setting string) bool {
-	return s.last.Digests[setting] != "" && s.last.Digests[setting] != s.next.Digests[setting]
-}
-
-// checkStart is CheckStart. isService tells that the check is part of a running node's reload.
-func (c Config) checkStart(isService bool) error {
+func (c Config) checkStart(running *live) error {
 	if err := errors.Join(c.checkServiceFiles(), c.checkClientCertificate()); err != nil {
 		return err
 	}
-
-	c.Place = c.Place.resolved(c.Data)
-	s := startCheck{own: &c, next: c.run(), isService: isService}
 	at, _ := datadir.ReadIdentity(c.Data) // Start reports the error with more detail
-	dir := datadir.ReadOutside(c.Data)
-	isDescribed := json.Unmarshal(dir.Running, &s.last) == nil // an older version describes no run
-	if isService && !isDescribed && !at.Begun {
-		return errOtherData(c.Data)
-	}
 	if !at.Begun {
 		return nil // the configuration may be for another machine
 	}
 
+	c.Place = c.Place.resolved(c.Data)
+	s, dir := startCheck{own: &c, running: running}, datadir.ReadOutside(c.Data)
 	if view, err := control.Decode(dir.View); err == nil && dir.View != nil {
 		s.view = view
 	}
@@ -116,6 +74,14 @@ func (c Config) checkStart(isService bool) error {
 	settings := &live{own: &c, self: control.Member{Node: at.Node, Roles: c.Place.Roles, Limits: c.ownLimits(), Stated: c.statements()}}
 	s.inForce = settings.configuration(s.view, s.view.Settings())
 	return errors.Join(s.checkMembership(), s.checkDisk(dir.Stores), s.tryAddresses(), s.tryServices())
+}
+
+// last returns the running node's configuration. Without that node, nothing counts as changed.
+func (s startCheck) last() *Config {
+	if s.running == nil {
+		return s.own
+	}
+	return s.running.own
 }
 
 func (c Config) checkClientCertificate() error {
@@ -144,7 +110,8 @@ func (s startCheck) checkMembership() error {
 	if len(others) > 0 && !agent.IsLoopback(s.self.Gossip) && p.addresses().Standalone() {
 		errs = append(errs, settingError("gossip", agent.ErrNoGossipAddress))
 	}
-	if len(others) > 0 && s.changed("cluster-key") {
+	errs = append(errs, p.addresses().CheckReachable(s.last().Place.addresses(), s.self, others))
+	if len(others) > 0 && s.running != nil && !bytes.Equal(s.running.clusterSecret, s.own.clusterSecret()) {
 		errs = append(errs, errors.New("cluster-secret-file, cluster-key: the running node has another secret, so it would lose the other nodes; stop all nodes to change it"))
 	}
 	for _, role := range s.self.Roles {
@@ -157,7 +124,7 @@ func (s startCheck) checkMembership() error {
 }
 
 func (s startCheck) checkDisk(stores []string) error {
-	if free, err := store.FreeBytes(s.own.Data); err == nil && s.changed("disk-reserve") && free < s.own.DiskReserve {
+	if free, err := store.FreeBytes(s.own.Data); err == nil && s.own.DiskReserve > s.last().DiskReserve && free < s.own.DiskReserve {
 		return fmt.Errorf("disk-reserve: only %d MiB are free, so checkpoints would stop", free>>20)
 	}
 	for _, dir := range stores {

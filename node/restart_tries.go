@@ -1,31 +1,22 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net"
-	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
-	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/internal/callout"
 	"github.com/rookery-im/rookery/transport/admin"
-	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
 
-// This file tries addresses and other services for Config.CheckStart.
-
-// serviceWait is how long another service may take to answer a check.
-const serviceWait = 5 * time.Second
+// This file tries the addresses on which a node would listen.
 
 // listenAddresses needs a resolved configuration.
 func (c *Config) listenAddresses() map[string]string {
@@ -34,20 +25,21 @@ func (c *Config) listenAddresses() map[string]string {
 
 func (s startCheck) tryAddresses() error {
 	var errs []error
-	settings := slices.Sorted(maps.Keys(s.next.Addresses))
+	addresses := s.own.listenAddresses()
+	settings := slices.Sorted(maps.Keys(addresses))
 	for i, setting := range settings {
-		address := s.next.Addresses[setting]
+		address := addresses[setting]
 		for _, other := range settings[:i] {
-			if overlap(address, s.next.Addresses[other]) {
+			if overlap(address, addresses[other]) {
 				errs = append(errs, fmt.Errorf("%s, %s: both need %s", other, setting, address))
 			}
 		}
 		// An operator's shell may lack the service's right to low ports.
-		if err := s.tryListening(setting, address); s.isService || !errors.Is(err, os.ErrPermission) {
+		if err := s.tryListening(setting, address); s.running != nil || !errors.Is(err, os.ErrPermission) {
 			errs = append(errs, settingError(setting, err))
 		}
 	}
-	if s.changed("advertise") {
+	if s.own.Place.Advertise != s.last().Place.Advertise {
 		errs = append(errs, s.own.Place.addresses().CheckAdvertise())
 	}
 	return errors.Join(errs...)
@@ -67,8 +59,8 @@ func overlap(a, b string) bool {
 
 // tryListening listens on an address. If the running node may hold its port, it tries only the host.
 func (s startCheck) tryListening(setting, address string) error {
-	held := slices.Collect(maps.Values(s.last.Addresses))
-	mayBeHeld := len(held) == 0 || slices.ContainsFunc(held, func(own string) bool { return own == address || overlap(own, address) })
+	held := slices.Collect(maps.Values(s.last().listenAddresses()))
+	mayBeHeld := slices.ContainsFunc(held, func(own string) bool { return absolute(own) == absolute(address) || overlap(own, address) })
 	switch isSocketFile := strings.Contains(address, "/"); {
 	case address == "":
 		return nil
@@ -88,89 +80,16 @@ func (s startCheck) tryListening(setting, address string) error {
 	return closed(net.ListenPacket("udp", address))
 }
 
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil && path != "" {
+		return abs
+	}
+	return path
+}
+
 func closed(c io.Closer, err error) error {
 	if err != nil {
 		return err
 	}
 	return c.Close()
-}
-
-// tryServices calls the services whose settings have changed. One that is only down, with the same
-// settings, stops no reload, because the next start does not need it.
-func (s startCheck) tryServices() error {
-	used := s.inForce.inUse()
-	var errs []error
-	try := func(setting, url string, call func(url string) error) {
-		if s.changed(setting) && keyset.IsURL(url) {
-			errs = append(errs, settingError(setting, call(url)))
-		}
-	}
-
-	try("issuer-keys", used.Issuer.Keys, func(url string) error { return keyset.Try(context.Background(), url) })
-	if used.Web.ClientID != "" { // the web app finds the login page there
-		try("issuer", strings.TrimSuffix(used.Issuer.Name, "/")+"/.well-known/openid-configuration", answers(http.MethodGet, http.StatusNotFound))
-	}
-	// A receiver refuses a request without a signature. Only the hook gets a POST, because no message passes without it.
-	try("before-send-url", used.BeforeSend.URL, answers(http.MethodPost, http.StatusNotFound, http.StatusMethodNotAllowed))
-	try("registration-webhook", used.Webhook.URL, answers(http.MethodHead))
-	try("webhook-url", used.Events.URL, answers(http.MethodHead))
-
-	if s.own.hasPipe() {
-		return errors.Join(errs...)
-	}
-	if used.Media.S3.URL != "" && !s.inForce.lacks.Stops("media-store") {
-		errs = append(errs, s.tryBucket())
-	}
-	if used.Backup.To != "" && !s.inForce.lacks.Stops("backup-to") {
-		errs = append(errs, s.tryBackups())
-	}
-	return errors.Join(errs...)
-}
-
-// answers returns a call that sends an empty request, and fails without a response or with one of these statuses.
-func answers(method string, wrong ...int) func(url string) error {
-	return func(url string) error {
-		u, err := callout.Parse(url)
-		if err != nil {
-			return err
-		}
-		request := &http.Request{Method: method, URL: u, Header: http.Header{"User-Agent": {"rookery"}}}
-		response, _, err := callout.Do(callout.Client(u, serviceWait, callout.SameHost), request, 1<<20) //nolint:bodyclose // Do has closed it
-		if err == nil && slices.Contains(wrong, response.StatusCode) {
-			return fmt.Errorf("it answers with status %d", response.StatusCode)
-		}
-		return err
-	}
-}
-
-// tryBucket always asks, because the files with the credentials may have changed.
-func (s startCheck) tryBucket() error {
-	bucket, err := s.inForce.Media.S3.bucket()
-	if err != nil {
-		return err
-	}
-	defer bucket.Close()
-	return s.judgeDestination("media-store", s.inForce.probeBucket(bucket))
-}
-
-func (s startCheck) tryBackups() error {
-	plan, err := s.inForce.backupPlan()
-	if err != nil {
-		return err
-	}
-	// The running node may be stuck on that mount, and a process that looks it up too could not even exit.
-	if _, isDir := plan.Folder.(backup.Directory); isDir && s.last.Digests != nil && !s.changed("backup-to") {
-		return nil
-	}
-	if err := s.own.checkBackupPlace(plan); err != nil {
-		return err
-	}
-	return s.judgeDestination("backup-to", probeBackups(plan))
-}
-
-func (s startCheck) judgeDestination(setting string, err error) error {
-	if s.changed(setting) {
-		return err
-	}
-	return ifRefused(err)
 }

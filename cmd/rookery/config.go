@@ -14,7 +14,7 @@ import (
 
 const configHelp = `Check the configuration and print it as YAML, with the source of each value.
 It takes the flags of rookery serve and starts nothing. If a node runs in the data
-directory, it also tries the addresses and services that have changed since its start.
+directory, that node makes the check, and tries the addresses and services that have changed.
 
 Usage:
   rookery config [flags]
@@ -24,19 +24,20 @@ Usage:
 func config(ctx context.Context, args []string, std streams) error {
 	defaults := settings.Switch{Name: "defaults", Doc: "Print a starter file with every setting at its default, commented out."}
 	secrets := settings.Switch{Name: "show-secrets", Doc: "Print whole URLs, with their secrets, in a terminal too."}
+	reload := settings.Switch{Name: "reload", Doc: "Fail unless a node runs in the data directory, and would accept SIGHUP."}
 	environ := os.Environ()
 	if slices.Contains(args, "--"+defaults.Name) {
 		environ = nil // the environment must not affect the defaults
 	}
 	e, err := unlessInterrupted(ctx, 0, func() (*settings.Effective, error) {
-		e, err := settings.Load(args, environ, defaults, secrets)
+		e, err := settings.Load(args, environ, defaults, secrets, reload)
 		if err == nil && !e.Switch(defaults.Name) {
-			err = nodeConfig(e).CheckStart()
+			err = e.Check(e.Switch(reload.Name))
 		}
 		return e, err
 	})
 	if errors.Is(err, flag.ErrHelp) {
-		settings.WriteHelp(std.out, configHelp, defaults, secrets)
+		settings.WriteHelp(std.out, configHelp, defaults, secrets, reload)
 		return nil
 	}
 	if err != nil {

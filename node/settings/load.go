@@ -16,6 +16,8 @@ type Effective struct {
 	// Warnings describes input that may not do what the operator meant.
 	Warnings []string
 
+	args     []string
+	texts    map[string][]string // of the given settings
 	from     map[string]where
 	switches map[string]bool
 	fitted   map[string]bool // the defaults that FitMemory has lowered
@@ -40,7 +42,7 @@ func LoadPartly(args, environ []string, switches ...Switch) (*Effective, error) 
 	}
 	env := readEnvironment(environ, settings)
 	l := loader{bad: map[string]bool{}, Effective: Effective{
-		Config: Default(), Warnings: env.doubts, from: map[string]where{}, switches: cli.switches,
+		Config: Default(), Warnings: env.doubts, args: args, texts: map[string][]string{}, from: map[string]where{}, switches: cli.switches,
 	}}
 	// Apply the file first and the flags last, so that each overrides the previous source. Report
 	// errors in the opposite order.
@@ -112,7 +114,7 @@ func (l *loader) take(values []given) Faults {
 			text := fmt.Sprintf("%s: %s conflicts with %s for %s, another name of the same setting; remove one of them", g.where, now, before, other.spelling)
 			faults = append(faults, Fault{[]string{name}, text, g.where.line})
 		}
-		l.from[name], seen[name] = g.where, true
+		l.from[name], l.texts[name], seen[name] = g.where, texts, true
 	}
 	return faults
 }

@@ -42,7 +42,6 @@ const (
 type Dir struct {
 	path     string
 	lock     *os.File
-	running  *os.File // see SetRunning
 	readOnly bool
 	id       atomic.Pointer[identity] // the identity itself is immutable
 
@@ -215,7 +214,6 @@ func (d *Dir) Close() error {
 	if d.lock == nil {
 		return nil
 	}
-	d.clearRunning()
 	err := release(d.lock)
 	d.lock = nil
 	if err != nil {

@@ -8,7 +8,7 @@
 //	lease-*    the names of the node's leases on media/, its bucket and its backups (package lease)
 //	ballot     the vote for the cluster's creator, with bootstrap-expect
 //	clock      the last known time of day
-//	running    locked while the node runs; its settings, for the check before a reload
+//	running    locked while the node runs; says how `rookery config` can ask that node
 //	log/       the Raft log
 //	store/     Badger
 //	media/     uploaded files, once there are any (package files)

@@ -6,42 +6,45 @@ import (
 	"path/filepath"
 )
 
-// runningName describes the node while it runs, for a check in another process. No start reads it.
+// runningName tells other processes how to ask the running node. No start reads it.
 const runningName = "running"
 
-// SetRunning stores that description, and locks it. So it counts only until Close or a crash.
-func (d *Dir) SetRunning(description []byte) (err error) {
-	if d.running, err = acquire(d.part(runningName)); err != nil {
-		return err
+// Announce stores such a text in a directory that this process has open, and locks the file.
+// So the text counts only until withdraw or a crash.
+func Announce(path string, text []byte) (withdraw func(), err error) {
+	file, err := acquire(filepath.Join(path, runningName))
+	if err != nil {
+		return nil, err
 	}
-	if err := d.running.Truncate(0); err != nil {
-		return err
+	withdraw = func() { _, _ = os.Remove(file.Name()), release(file) } // a crash leaves the file too
+
+	if err = file.Truncate(0); err == nil {
+		_, err = file.WriteAt(text, 0)
 	}
-	_, err = d.running.WriteAt(description, 0)
-	return err
+	if err != nil {
+		withdraw()
+		return nil, err
+	}
+	return withdraw, nil
 }
 
-func (d *Dir) clearRunning() {
-	if d.running != nil {
-		_, _ = os.Remove(d.part(runningName)), release(d.running) // a crash leaves it too
-	}
-}
-
-func (d *Dir) readRunning() []byte {
-	stale, err := acquireShared(d.part(runningName))
+// Announcement returns the text of the node that runs in a directory. It keeps no node from starting, and creates nothing.
+func Announcement(path string) (text []byte, isRunning bool) {
+	file := filepath.Join(path, runningName)
+	stale, err := acquireShared(file)
 	if stale != nil {
 		_ = release(stale) // nothing was written
 	}
 	if !errors.Is(err, ErrInUse) {
-		return nil
+		return nil, false
 	}
-	description, _ := os.ReadFile(d.part(runningName)) // the node may just have stopped
-	return description
+	text, err = os.ReadFile(file)
+	return text, err == nil // the node may just have stopped
 }
 
 // Outside is what another process may read of a directory in use. A field is empty if its file cannot be read.
 type Outside struct {
-	Running, View []byte
+	View []byte
 	// Stores are the directories of the stores.
 	Stores []string
 }
@@ -49,7 +52,6 @@ type Outside struct {
 // ReadOutside keeps no node from starting, and creates nothing.
 func ReadOutside(path string) (o Outside) {
 	d := &Dir{path: path}
-	o.Running = d.readRunning()
 	o.View, _ = d.View()
 	if id, err := readIdentity(path); err == nil {
 		for loop := range max(1, id.ShardLoops) {

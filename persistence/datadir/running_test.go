@@ -18,14 +18,16 @@ func TestOnlyARunningNodeIsDescribed(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(path, runningName), []byte("a run that has crashed"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := ReadOutside(path).Running; got != nil {
+	if got, isRunning := Announcement(path); isRunning {
 		t.Errorf("after a crash, the description is %q", got)
 	}
 
-	if err := d.SetRunning([]byte("this run")); err != nil {
+	withdraw, err := Announce(path, []byte("this run"))
+	if err != nil {
 		t.Fatal(err)
 	}
-	if got := ReadOutside(path).Running; string(got) != "this run" {
+	defer withdraw()
+	if got, _ := Announcement(path); string(got) != "this run" {
 		t.Errorf("while the node runs, the description is %q", got)
 	}
 }

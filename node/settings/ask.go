@@ -1,0 +1,168 @@
+package settings
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/callout"
+	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/persistence/datadir"
+)
+
+// This file lets `rookery config` ask the running node, which alone knows what has changed and has the service's rights.
+// The node has a socket for that, because a reload may change the admin address and its token.
+
+// askWait bounds a question. systemd gives a reload 90 seconds.
+const askWait = time.Minute
+
+// contact is in the data directory, so only a user who can read all data can ask.
+type contact struct{ Socket, Token string }
+
+// question is about the node's own reload, or else about other settings.
+type question struct {
+	IsReload bool
+	File     string   // that a reload is meant to read
+	Flags    []string // the other settings
+}
+
+// Answer lets `rookery config` ask the node that was started with e, until stop is called.
+func (e *Effective) Answer(check func(next node.Config) error) (stop func(), err error) {
+	// An abstract socket has no file that a crash leaves behind, and the data directory's path may be too long for a socket.
+	at := contact{Socket: "@rookery-" + rand.Text(), Token: rand.Text()}
+	if runtime.GOOS != "linux" {
+		at.Socket = filepath.Join(os.TempDir(), at.Socket)
+	}
+	listener, err := net.Listen("unix", at.Socket)
+	if err != nil {
+		return nil, err
+	}
+	text, _ := json.Marshal(at) // strings always marshal
+	withdraw, err := datadir.Announce(e.Config.Node.Data, text)
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+
+	server := &http.Server{ReadTimeout: 5 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte(at.Token)) != 1 {
+			http.Error(w, "the token is wrong", http.StatusForbidden)
+		} else if err := e.answer(r.Body, check); err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+		}
+	})}
+	go func() { _ = server.Serve(listener) }() // Close ends it
+	return func() {
+		withdraw()
+		_ = server.Close()
+	}, nil
+}
+
+func (e *Effective) answer(body io.Reader, check func(node.Config) error) error {
+	var q question
+	switch err := json.NewDecoder(io.LimitReader(body, 4*maxFile)).Decode(&q); {
+	case err != nil:
+		return err
+	case !q.IsReload:
+		return checkLoaded(q.Flags, nil, check)
+	case q.File != absolute(e.Config.File):
+		return fmt.Errorf("data: the node that runs in %s was not started with the file %q", e.Config.Node.Data, q.File)
+	}
+	return e.CheckReload(check)
+}
+
+// CheckReload reads the settings anew, and returns why the node that was started with e could not start with them.
+func (e *Effective) CheckReload(check func(next node.Config) error) error {
+	return checkLoaded(e.args, os.Environ(), check)
+}
+
+func checkLoaded(args, environ []string, check func(node.Config) error) error {
+	next, err := Load(args, environ)
+	if err != nil {
+		return err
+	}
+	return check(next.NodeConfig())
+}
+
+// NodeConfig returns the node's configuration, which knows the source of each value.
+func (e *Effective) NodeConfig() node.Config {
+	c := e.Config.Node
+	c.Settings = e
+	return c
+}
+
+// Check returns why a node could not start with the settings. If one runs in the data directory, that node
+// decides. For a reload it must run, and checks the flags, variables and file that it would read at SIGHUP.
+func (e *Effective) Check(isReload bool) error {
+	text, isRunning := datadir.Announcement(e.Config.Node.Data)
+	if isReload && !isRunning {
+		return fmt.Errorf("data: no node runs in %s; if you have changed data, stop the node to move its data", e.Config.Node.Data)
+	}
+	var at contact
+	flags, hasOwnPipe := e.asFlags()
+	if json.Unmarshal(text, &at) != nil || at.Socket == "" || hasOwnPipe && !isReload { // a node of release 0.8 has no socket
+		return e.NodeConfig().CheckStart()
+	}
+
+	conn, err := net.Dial("unix", at.Socket)
+	if err != nil { // as from another container
+		e.Warnings = append(e.Warnings, fmt.Sprintf("cannot ask the running node, so changed addresses are not tried: %v", err))
+		return e.NodeConfig().CheckStart()
+	}
+	defer conn.Close()
+	return question{isReload, absolute(e.Config.File), flags}.ask(conn, at.Token)
+}
+
+// asFlags returns the stated settings for a process with another working directory. That process lacks this one's pipes.
+func (e *Effective) asFlags() (flags []string, hasOwnPipe bool) {
+	for _, s := range Settings() {
+		texts, isGiven := e.texts[s.Name]
+		if !isGiven || s.notInFile || e.repeatsDefault(s) {
+			continue
+		}
+		text := strings.Join(texts, ",")
+		if s.kind.path && !strings.Contains(text, "://") && (s.Name != "admin" || isPath(text)) {
+			text, hasOwnPipe = absolute(text), hasOwnPipe || strings.HasPrefix(text, "/dev/")
+		}
+		flags = append(flags, "--"+s.Name+"="+text)
+	}
+	return append(flags, "--data="+absolute(e.Config.Node.Data)), hasOwnPipe
+}
+
+func (q question) ask(conn net.Conn, token string) error {
+	body, _ := json.Marshal(q) // strings always marshal
+	request, err := http.NewRequest(http.MethodPost, "http://node/", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Authorization", token)
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
+
+	response, answer, err := callout.Do(&http.Client{Timeout: askWait, Transport: transport}, request, maxFile) //nolint:bodyclose // Do has closed it
+	if err != nil {
+		return fmt.Errorf("ask the running node: %w", err)
+	}
+	if response.StatusCode != http.StatusOK {
+		return errors.New(strings.TrimSpace(string(answer)))
+	}
+	return nil
+}
+
+// absolute leaves an empty path empty.
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil && path != "" {
+		return abs
+	}
+	return path
+}
