@@ -127,10 +127,8 @@ func (s startCheck) checkDisk(stores []string) error {
 	if free, err := store.FreeBytes(s.own.Data); err == nil && s.own.DiskReserve > s.last().DiskReserve && free < s.own.DiskReserve {
 		return fmt.Errorf("disk-reserve: only %d MiB are free, so checkpoints would stop", free>>20)
 	}
-	for _, dir := range stores {
-		if err := store.CheckSpaceToOpen(dir); errors.Is(err, store.ErrNoSpace) {
-			return settingError("data", err)
-		}
+	if err := store.CheckSpaceToOpen(stores...); errors.Is(err, store.ErrNoSpace) {
+		return settingError("data", err)
 	}
 	return nil
 }

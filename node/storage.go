@@ -29,6 +29,13 @@ func (n *Node) openStorage() error {
 	if !n.dir.New() {
 		missing, presence = raftlog.Refuse, store.MustExist
 	}
+	var stores []string
+	for i := range n.shardLoops {
+		stores = append(stores, n.dir.StoreOf(i))
+	}
+	if err := store.CheckSpaceToOpen(stores...); errors.Is(err, store.ErrNoSpace) { // each store checks only its own need
+		return err
+	}
 	// Open them in parallel, because each reads and checks all its files.
 	errs := make([]error, 2*len(n.shardLoops))
 	var opening sync.WaitGroup

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"math"
 	"sync"
 	"time"
 
@@ -262,60 +260,6 @@ func (c *chunk) sync() error {
 	}
 	c.unsynced = 0
 	return c.s.syncLogs()
-}
-
-// ensureSpace refuses a write that would leave less than the reserve. Badger writes through
-// mapped sparse files, and the process dies with SIGBUS if a page has no block.
-func (s *Store) ensureSpace(need int64) error { return s.ensureReserve(s.cfg.Reserve, need) }
-
-func (s *Store) ensureReserve(reserve, need int64) error {
-	err := s.checkFree(reserve, need)
-	if errors.Is(err, ErrNoSpace) && s.cfg.ReleaseSpace != nil {
-		if shed := s.cfg.ReleaseSpace(); shed != nil {
-			return errors.Join(err, shed)
-		}
-		return s.checkFree(reserve, need)
-	}
-	return err
-}
-
-func (s *Store) checkFree(reserve, need int64) error {
-	free, err := freeBytes(s.cfg.Dir)
-	if err != nil {
-		return fmt.Errorf("store: free space: %w", err)
-	}
-	if free-need < reserve {
-		return fmt.Errorf("%w: %d MiB free in %s, %d MiB needed, %d MiB kept in reserve. Grow the volume, or delete files outside the data directory",
-			ErrNoSpace, free/mib, s.cfg.Dir, need/mib, reserve/mib)
-	}
-	return nil
-}
-
-// openMargin is for the small files that Open writes, and the index of a table.
-const openMargin = 4 * mib
-
-// CheckSpaceToOpen fails on a disk so full that Badger would die with SIGBUS while it turns its memtable
-// logs into tables. Open needs no more, so that a node which has used up its reserve can restart.
-func CheckSpaceToOpen(dir string) error {
-	free, err := freeBytes(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	logs, listErr := logPaths(dir)
-	if err = errors.Join(err, listErr); err != nil {
-		return fmt.Errorf("store: open: free space: %w", err)
-	}
-
-	need := int64(openMargin)
-	for _, path := range logs {
-		length, _, _ := measure(path, math.MaxInt64) // Open reports a log that cannot be read
-		need += length
-	}
-	if free < need {
-		return fmt.Errorf("%w: %d MiB free in %s, %d MiB are needed to open it. Nothing is lost; free some space and start again",
-			ErrNoSpace, free/mib, dir, (need+mib-1)/mib)
-	}
-	return nil
 }
 
 // Thaw ends a checkpoint with the result of its Write. After an error, the frozen rows are

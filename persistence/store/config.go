@@ -58,7 +58,8 @@ type Config struct {
 	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
 	CacheBytes    int   // of the Cache; DefaultCacheBytes
 
-	checkBadger func() error // unofficial.Check, but in tests
+	checkBadger func() error                    // unofficial.Check, but in tests
+	freeBytes   func(dir string) (int64, error) // the function of that name, but in tests
 }
 
 // DefaultReserve is the default of Config.Reserve.
@@ -99,6 +100,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.checkBadger == nil {
 		c.checkBadger = unofficial.Check
+	}
+	if c.freeBytes == nil {
+		c.freeBytes = freeBytes
 	}
 	if c.CacheBytes == 0 {
 		c.CacheBytes = DefaultCacheBytes

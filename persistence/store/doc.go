@@ -111,6 +111,9 @@
 // closed. So the store turns that off, and Open shortens the manifest instead. Until then it
 // grows by about 30 bytes for each table.
 //
+// Badger also dies with SIGBUS if the disk fills up during a compaction. So its compactors run only
+// while there is room for one (room.go).
+//
 // # Other versions of Badger
 //
 // The guard, Purge and the pager need more than Badger's public API, and get it from the package

@@ -25,7 +25,10 @@ func (s *Store) ensureWritable(ctx context.Context) error {
 	if s.broken != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
 	}
-	if err := s.guard.check(); err != nil || !s.needsRepair {
+	if err := s.guard.check(); err != nil {
+		return err
+	}
+	if err := s.followRoom(); err != nil || !s.needsRepair {
 		return err
 	}
 	if err := s.repair(ctx); err != nil {

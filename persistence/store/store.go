@@ -148,7 +148,7 @@ func openBadger(cfg Config, queue int) (*Store, error) {
 		err  error
 	)
 	if unknown := cfg.checkBadger(); unknown == nil {
-		db, tree, err = unofficial.Open(options, guard)
+		db, tree, err = unofficial.Open(options.WithNumCompactors(cfg.compactorsAtOpen()), guard)
 	} else {
 		cfg.Logger.Warn(withLosses(unknown).Error(), "build_with", KnownBadger)
 		db, err = badger.OpenManaged(options)

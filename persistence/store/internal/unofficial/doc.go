@@ -33,6 +33,10 @@
 // the garbage collector. Replacement: an option to read tables without mapping them. Without the trick,
 // reads from a cold disk delay the whole node.
 //
+// 6. [Tree.SetCompactors] changes opt.NumCompactors during the pause of trick 3. A compaction on a full
+// disk ends the process with SIGBUS, and so does the one that begins after the next start. Replacement:
+// that of trick 3. Without the trick, a node on a nearly full disk may not start.
+//
 // # Upgrading Badger
 //
 // Compare each trick with the new source, change Version, and run the tests of persistence/store.

@@ -19,6 +19,7 @@ type layout struct {
 	manifestFile     field[*os.File]
 	manifestLock     field[sync.Mutex]
 	rewriteThreshold field[int]
+	compactors       field[int]
 	levels           []int // leads to a slice of a private type
 
 	// in a level
@@ -46,6 +47,7 @@ func findLayout(db, oneTable reflect.Type) (*layout, error) {
 		manifestFile:     find[*os.File](db, "manifest.fp", &missing),
 		manifestLock:     find[sync.Mutex](db, "manifest.appendLock", &missing),
 		rewriteThreshold: find[int](db, "manifest.deletionsRewriteThreshold", &missing),
+		compactors:       find[int](db, "opt.NumCompactors", &missing),
 		levels:           levels,
 		lock:             find[sync.RWMutex](level, "RWMutex", &missing),
 		tables:           find[[]*table.Table](level, "tables", &missing),

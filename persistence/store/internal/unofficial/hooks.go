@@ -84,8 +84,30 @@ func argument[T any](args []any, i int) (value T) {
 }
 
 // WithoutCompactions calls work while Badger's compactors are stopped. Badger then changes its
-// levels only by adding tables to level 0. Make one call at a time.
+// levels only by adding tables to level 0.
 func (t *Tree) WithoutCompactions(work func() error) error {
+	t.pausing.Lock()
+	defer t.pausing.Unlock()
+	return t.pause(work)
+}
+
+// SetCompactors changes the number of compactors, once the running compactions have ended.
+// During WithoutCompactions it does nothing, because the work may be waiting for the caller.
+func (t *Tree) SetCompactors(n int) error {
+	if !t.pausing.TryLock() {
+		return nil
+	}
+	defer t.pausing.Unlock()
+	if *t.compactors == n {
+		return nil
+	}
+	return t.pause(func() error {
+		*t.compactors = n
+		return nil
+	})
+}
+
+func (t *Tree) pause(work func() error) error {
 	err := errors.New("the compactors of Badger could not be paused") // unless work is called
 	paused := func() { err = work() }
 	t.hooks.whilePaused.Store(&paused)

@@ -23,6 +23,9 @@ type Tree struct {
 	manifestFile **os.File
 	manifestLock *sync.Mutex
 	references   field[atomic.Int32]
+
+	pausing    sync.Mutex // held while the compactors are paused
+	compactors *int       // how many start after a pause
 }
 
 // Open is badger.OpenManaged for a database on disk that tells a watcher what it does, and only
@@ -45,6 +48,7 @@ func Open(options badger.Options, watcher Watcher) (*badger.DB, *Tree, error) {
 		manifestFile: fields.manifestFile.in(private),
 		manifestLock: fields.manifestLock.in(private),
 		references:   fields.references,
+		compactors:   fields.compactors.in(private),
 	}
 	for _, level := range private.Elem().FieldByIndex(fields.levels).Seq2() {
 		t.Levels = append(t.Levels, Level{
