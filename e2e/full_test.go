@@ -74,12 +74,16 @@ func TestFullDisk(t *testing.T) {
 	d.judgeAtRest()
 }
 
-// checkDiskErrors checks that the metrics report a disk fault.
+// checkDiskErrors checks that the metrics and the status report a disk fault.
 func (d *director) checkDiskErrors() {
 	d.t.Helper()
 	if d.server.diskErrors() == 0 {
 		d.t.Error("no metric reports the disk fault")
 	}
+	d.talkUntil("the status names the disk fault", func() bool {
+		_, text, _ := d.server.status()
+		return strings.Contains(text, "cannot write its log") || strings.Contains(text, "its checkpoints fail")
+	})
 }
 
 // diskErrors sums two metrics: whether the log is broken now, and the failed checkpoints.

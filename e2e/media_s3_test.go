@@ -72,6 +72,7 @@ func TestMediaInS3(t *testing.T) {
 	// Without S3 the node starts and takes messages.
 	s3.kill()
 	alice.refused(503, "try again", "GET", url, "")
+	s.awaitStatus("cannot use its bucket")
 	s.stop()
 	s.restart()
 	alice = s.mediaClient(token)

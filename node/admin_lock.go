@@ -6,7 +6,6 @@ import (
 	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/transport/admin"
-	"github.com/rookery-im/rookery/transport/conns"
 )
 
 // AdminLock names the files that protect the admin address. The token and TLS are independent.
@@ -49,7 +48,7 @@ func (s *servers) openAdmin(api http.Handler) error {
 	if lock.TLSCert == "" {
 		return nil
 	}
-	if server.TLSConfig, err = conns.TLS(lock.TLSCert, lock.TLSKey, s.cfg.Log.With("part", "admin")); err != nil {
+	if server.TLSConfig, err = s.watcher.watchCertificate("admin-tls-cert and admin-tls-key", lock.TLSCert, lock.TLSKey); err != nil {
 		return &Fault{[]string{"admin-tls-cert", "admin-tls-key"}, err.Error()}
 	}
 	server.Protocols = new(http.Protocols) // refusals and streams rely on one request per connection

@@ -56,9 +56,12 @@ func (n *Node) openCluster() error {
 		return nil
 	}
 	n.checks.Add(n.agent.NameProblem)
-	n.cfg.addClusterWarnings(&n.warnings, n.agent.View)
+	n.cfg.addClusterWarnings(&n.warnings, n.agent.View, n.watcher)
 	if err := n.credentials.connect(&n.cfg, n.dir, n.agent); err != nil {
 		return err
+	}
+	if cert := n.credentials.cert; cert != nil {
+		n.watcher.watch("its certificate for other nodes", cert.Reload)
 	}
 	n.warn(n.agent.AdvertiseWarning())
 	return nil

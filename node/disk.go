@@ -1,13 +1,16 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/store"
 )
@@ -18,23 +21,46 @@ type diskSpace struct {
 	dir   *datadir.Dir
 	light bool           // the node has no log and no store
 	media *media.Service // set by openMedia
+
+	poller *reread.Poller
+	free   atomic.Int64 // negative if it is not known
+}
+
+var errDataGone = errors.New("its data directory has been deleted or moved")
+
+// watch looks at the disk in the background, because the status and the metrics must not wait for it.
+func (d *diskSpace) watch(watcher fileWatcher) {
+	look := func() error {
+		free, err := store.FreeBytes(d.cfg.Data)
+		if err != nil {
+			free = -1 // not every system can tell, and a failing disk also fails the log
+		}
+		if d.free.Store(free); d.dir.Gone() {
+			return errDataGone
+		}
+		return nil
+	}
+	_ = look() // for the first status; the poller has the error
+	d.poller = watcher.poll(look)
 }
 
 func (d *diskSpace) problem() *status.Problem {
-	if d.dir.Gone() {
+	switch err := d.poller.Err(); {
+	case errors.Is(err, errDataGone):
 		return &status.Problem{
-			Kind: "disk", Cause: "its data directory has been deleted or moved",
+			Kind: "disk", Cause: err.Error(),
 			Next: "If it was moved, move it back. Otherwise stop the node, and replace it or restore a backup.",
 		}
-	}
-	if d.light {
+	case err != nil:
+		return stalledDisk("the file system of its data directory gives no answer")
+	case d.light || d.free.Load() < 0:
 		return nil
 	}
-	free, err := store.FreeBytes(d.cfg.Data)
-	if err != nil {
-		return nil // not every system can tell, and a failing disk also fails the log
-	}
-	return diskProblem(free, d.cfg.DiskReserve, d.mediaReserve())
+	return diskProblem(d.free.Load(), d.cfg.DiskReserve, d.mediaReserve())
+}
+
+func stalledDisk(cause string) *status.Problem {
+	return &status.Problem{Kind: "disk", Cause: cause, Next: "Check that disk and its mount. The node goes on by itself once the disk answers."}
 }
 
 // mediaReserve is 0 while the node has no media files.
@@ -77,10 +103,9 @@ func (d *diskSpace) registerMetrics(r prometheus.Registerer) {
 		return float64(d.cfg.DiskReserve)
 	})
 	gauge("free_bytes", "Free space on the file system of the data directory; NaN if it cannot be read.", func() float64 {
-		free, err := store.FreeBytes(d.cfg.Data)
-		if err != nil {
-			return math.NaN()
+		if free := d.free.Load(); free >= 0 {
+			return float64(free)
 		}
-		return float64(free)
+		return math.NaN()
 	})
 }

@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/internal/signing"
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
 
 // This file looks at the files that the settings name, any of which may be a pipe or on a mount that hangs.
-
-// fileWait is how long a file system may take to answer.
-const fileWait = 3 * time.Second
 
 var (
 	errHangs = errors.New("gives no answer; its mount may hang")
@@ -59,7 +57,7 @@ func (p *fileProbe) unlessHung(path string, wait time.Duration, call func() erro
 
 // tryOpen opens a regular file. It leaves a pipe or a device alone, and returns errPipe.
 func (p *fileProbe) tryOpen(file string) error {
-	return p.unlessHung(file, fileWait, func() error {
+	return p.unlessHung(file, reread.Patience, func() error {
 		info, err := os.Stat(file)
 		switch {
 		case err != nil:

@@ -65,7 +65,7 @@ func mediaKinds(settings *live) actor.Kinds {
 func (n *Node) openMedia() error {
 	n.places.open(n)
 	c := n.cfg.Media.withDefaults()
-	dir, err := files.Open(files.Config{Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes, Mounted: n.places.checkMediaDisk})
+	dir, err := files.Open(files.Config{Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes, Mounted: n.dir.CheckMedia})
 	if err != nil {
 		return wrap("open media", err)
 	}

@@ -46,7 +46,7 @@ func (c S3Config) check(check func(ok bool, settings, problem string, args ...an
 // mediaBucket holds the bucket of media-store, or nil.
 type mediaBucket struct {
 	atomic.Pointer[media.Bucket]
-	failure atomic.Pointer[status.Problem] // until the bucket has first answered
+	failure atomic.Pointer[status.Problem] // while the bucket does not answer
 }
 
 // build replaces the bucket. Without one, files go to the data nodes, which move them there when they can.
@@ -77,14 +77,14 @@ func (c *Config) probeBucket(bucket *media.Bucket) error {
 
 func (c S3Config) describe() string { return fmt.Sprintf("media-store: %s at %s", c.URL, c.Endpoint) }
 
-// watch tries each new bucket until it answers, and reports it meanwhile.
+// watch tries a bucket that is new or has failed until it answers, and reports it meanwhile.
 func (b *mediaBucket) watch(ctx context.Context, settings *live) {
 	var working *media.Bucket
 	for wait := time.Duration(0); pause(ctx, wait); wait = retryMissingEvery {
 		c := settings.Load()
 		bucket := b.inForce(c)
 		var err error
-		if bucket != nil && bucket != working {
+		if bucket != nil && (bucket != working || bucket.Doubted()) {
 			err = settingError(c.Media.S3.describe(), bucket.Check(ctx))
 		}
 		if err == nil || ctx.Err() != nil {

@@ -11,7 +11,7 @@ import (
 
 // overview is what the operator's page polls.
 func (n *Node) overview(r *http.Request) (any, error) {
-	s, err := n.cluster.Status(r.Context())
+	s, err := clusterStatus(r.Context(), n.cluster, n.loops, &n.stuck)
 	if err != nil {
 		return nil, err
 	}

@@ -30,9 +30,7 @@ func TestMissingDataDirectoryIsAProblem(t *testing.T) {
 	if err := os.Rename(identity, away); err != nil {
 		t.Fatal(err)
 	}
-	if p := n.disk.problem(); p == nil || !strings.Contains(p.Cause, "deleted or moved") {
-		t.Errorf("%+v", p)
-	}
+	awaitNamed(t, n, "problem disk", "deleted or moved")
 }
 
 // A certificate that lives for a day must not keep its cluster from ever being OK.

@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"path"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/lease"
+	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -26,7 +26,6 @@ type places struct {
 	warnings *status.Checks
 
 	media, bucket, backups *lease.Lease
-	unmounted              atomic.Pointer[status.Problem] // of media/
 }
 
 func (p *places) leases() []*lease.Lease { return []*lease.Lease{p.media, p.bucket, p.backups} }
@@ -34,10 +33,14 @@ func (p *places) leases() []*lease.Lease { return []*lease.Lease{p.media, p.buck
 func (p *places) open(n *Node) {
 	p.dir, p.log, p.warnings = n.dir, n.cfg.Log, &n.warnings
 	folder := lease.FolderOf(n.dir.Node())
-	n.checks.Add(p.unmounted.Load)
+	n.checks.Add(p.watchMediaDisk(n.watcher))
 
-	p.media = p.newLease("media", "media/", func() time.Duration { return directoryPoll }, func(context.Context) (lease.Folder, error) {
-		if err := p.checkMediaDisk(); err != nil || !n.dir.MediaHasDisk() {
+	p.media = p.newLease("media", "media/", func() time.Duration { return directoryPoll }, func(ctx context.Context) (lease.Folder, error) {
+		hasDisk, err := reread.Await(ctx, func() (bool, error) {
+			err := n.dir.CheckMedia()
+			return n.dir.MediaHasDisk(), err
+		})
+		if err != nil || !hasDisk {
 			return nil, err
 		}
 		return backup.Directory(filepath.Join(n.dir.Media(), folder)), nil
@@ -89,19 +92,25 @@ func (p *places) newLease(place, name string, poll func() time.Duration, folder 
 	return l
 }
 
-// checkMediaDisk keeps its result for the status, which must not wait for a disk.
-func (p *places) checkMediaDisk() error {
-	err := p.dir.CheckMedia()
-	if err == nil {
-		p.unmounted.Store(nil)
-		return nil
+// watchMediaDisk returns the check of the disk of media/.
+func (p *places) watchMediaDisk(watcher fileWatcher) func() *status.Problem {
+	var failing bool
+	poller := watcher.poll(func() error {
+		err := p.dir.CheckMedia()
+		if err != nil && !failing {
+			p.log.Error("cannot use the disk of media files", "err", err)
+		}
+		failing = err != nil
+		return err
+	})
+	return func() *status.Problem {
+		err := poller.Err()
+		if err == nil {
+			return nil
+		}
+		return &status.Problem{
+			Kind: "media-disk", Cause: fmt.Sprintf("it stores no media files (%v)", err),
+			Next: "Mount the disk. If you have replaced or emptied it, create the empty file .rookery-media in media/.",
+		}
 	}
-	problem := &status.Problem{
-		Kind: "media-disk", Cause: fmt.Sprintf("it stores no media files (%v)", err),
-		Next: "Mount the disk. If you have replaced or emptied it, create the empty file .rookery-media in media/.",
-	}
-	if p.unmounted.Swap(problem) == nil {
-		p.log.Error("cannot use the disk of media files", "err", err)
-	}
-	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/internal/atomicfile"
+	"github.com/rookery-im/rookery/internal/reread"
 )
 
 // Folder holds the files of one backup, or the folders of several. Every call has a time limit.
@@ -45,24 +46,9 @@ const diskTimeout = time.Minute
 // onDisk gives up on a call that hangs, as on a lost network mount. Nothing can interrupt the
 // call, so its goroutine lasts until the file system responds.
 func onDisk[T any](ctx context.Context, d Directory, call func() (T, error)) (T, error) {
-	var result, zero T
-	if ctx.Err() != nil {
-		return zero, context.Cause(ctx)
-	}
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		result, err = call()
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return result, err
-	case <-ctx.Done():
-		return zero, context.Cause(ctx)
-	case <-time.After(diskTimeout):
-		return zero, fmt.Errorf("the file system of %s has not responded for %v", d, diskTimeout)
-	}
+	ctx, cancel := context.WithTimeoutCause(ctx, diskTimeout, fmt.Errorf("the file system of %s has not responded for %v", d, diskTimeout))
+	defer cancel()
+	return reread.Await(ctx, call)
 }
 
 func (d Directory) path(name string) string { return filepath.Join(string(d), name) }

@@ -16,14 +16,13 @@ import (
 	"fmt"
 	"math/big"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/internal/reread"
 )
 
 // host is the DNS name in every node certificate, because TLS requires one. The URI holds the real
@@ -175,17 +174,13 @@ func names(cert *x509.Certificate) (cluster, node string, err error) {
 	return "", "", fmt.Errorf("%w: it has no cluster and node URI", ErrCert)
 }
 
-// Pair is a node's certificate and key. It reloads the files when they change, so that renewal
-// needs no restart.
+// Pair is a node's certificate and key.
 type Pair struct {
 	Cluster, Node string // from the certificate's URI
 
-	cert, key string
-	pool      *x509.CertPool
-
-	mu      sync.Mutex
-	current *tls.Certificate
-	changed [2]time.Time
+	key   string
+	pool  *x509.CertPool
+	files *reread.Files[*tls.Certificate]
 }
 
 // Load reads a node's certificate and key, and verifies them against the CA. Intermediate
@@ -200,14 +195,18 @@ func loadAt(cert, key, authority string, at func(*x509.Certificate) time.Time) (
 	if err != nil {
 		return nil, fmt.Errorf("node-ca: %w", err)
 	}
-	p := &Pair{cert: cert, key: key, pool: x509.NewCertPool()}
+	p := &Pair{key: key, pool: x509.NewCertPool()}
 	if !p.pool.AppendCertsFromPEM(ca) {
 		return nil, fmt.Errorf("node-ca: %w: %s contains no certificate", ErrCert, authority)
 	}
-	if err := p.reload(); err != nil {
+	p.files, err = reread.Open(func() (*tls.Certificate, error) {
+		pair, err := plaintext.KeyPair(cert, key)
+		return &pair, err
+	}, cert, key)
+	if err != nil {
 		return nil, fmt.Errorf("node-cert: %w", err)
 	}
-	leaf := p.current.Leaf
+	leaf := p.files.Get().Leaf
 	if p.Cluster, p.Node, err = names(leaf); err != nil || p.Node == "" {
 		return nil, fmt.Errorf("node-cert: %s: %w", cert, errors.Join(err, ErrCert))
 	}
@@ -215,7 +214,7 @@ func loadAt(cert, key, authority string, at func(*x509.Certificate) time.Time) (
 	if at(leaf).After(leaf.NotAfter) {
 		return nil, fmt.Errorf("node-cert: %w: %s expired on %s; renew it with `rookery tls node`", ErrCert, cert, leaf.NotAfter.Format(time.DateOnly))
 	}
-	issuers, err := intermediates(p.current)
+	issuers, err := intermediates(p.files.Get())
 	if err != nil {
 		return nil, fmt.Errorf("node-cert: %s: %w", cert, err)
 	}
@@ -238,43 +237,14 @@ func intermediates(pair *tls.Certificate) ([]*x509.Certificate, error) {
 	return x509.ParseCertificates(slices.Concat(pair.Certificate[1:]...))
 }
 
-// reload reads the files again if they have changed.
-func (p *Pair) reload() error {
-	var changed [2]time.Time
-	for i, file := range []string{p.cert, p.key} {
-		info, err := os.Stat(file)
-		if err != nil {
-			return err
-		}
-		changed[i] = info.ModTime()
-	}
-	if p.current != nil && changed == p.changed {
-		return nil
-	}
-	pair, err := plaintext.KeyPair(p.cert, p.key)
-	if err != nil {
-		return err
-	}
-	p.current, p.changed = &pair, changed
-	return nil
-}
+// Reload takes a renewed certificate from the files. After an error, the old one stays in use.
+func (p *Pair) Reload() (changed bool, err error) { return p.files.Reload() }
 
-// latest returns the current certificate, or the last good one if the files cannot be read.
-func (p *Pair) latest() (*tls.Certificate, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.reload(); err != nil && p.current == nil {
-		return nil, err
-	}
-	return p.current, nil
-}
+func (p *Pair) latest() (*tls.Certificate, error) { return p.files.Get(), nil }
 
 // Expires returns when the current certificate, or the first of its intermediates, expires.
 func (p *Pair) Expires() time.Time {
-	pair, err := p.latest()
-	if err != nil {
-		return time.Time{}
-	}
+	pair := p.files.Get()
 	expires := pair.Leaf.NotAfter
 	issuers, _ := intermediates(pair) // peers refuse a malformed chain, and both ends log that
 	for _, c := range issuers {

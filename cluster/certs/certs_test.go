@@ -129,17 +129,20 @@ func TestRenewed(t *testing.T) {
 	done(t, err)
 	cert, key, err := here.Node("n1", time.Now())
 	done(t, err)
-	later := time.Now().Add(time.Hour)
 	for file, data := range map[string][]byte{f.cert: cert, f.key: key} {
 		done(t, os.WriteFile(file, data, 0o600))
-		done(t, os.Chtimes(file, later, later))
 	}
+	_, err = p.Reload()
+	done(t, err)
 	second, err := p.latest()
 	done(t, err)
 	if string(first.Certificate[0]) == string(second.Certificate[0]) {
 		t.Error("the old one is used")
 	}
 	done(t, os.WriteFile(f.cert, []byte("nonsense"), 0o600))
+	if _, err := p.Reload(); err == nil {
+		t.Error("a broken file is reloaded")
+	}
 	third, err := p.latest()
 	if err != nil || third != second {
 		t.Errorf("with a broken file: %v", err)

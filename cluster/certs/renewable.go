@@ -53,14 +53,12 @@ func LoadRenewable(cert, key, authority string) (*Pair, error) {
 
 // PublicKey returns the node's public key, in PKIX form.
 func (p *Pair) PublicKey() []byte {
-	own, _ := p.latest() // a loaded Pair always has one
-	return own.Leaf.RawSubjectPublicKeyInfo
+	return p.files.Get().Leaf.RawSubjectPublicKeyInfo
 }
 
 // Sign signs a statement with the node's key.
 func (p *Pair) Sign(statement []byte) ([]byte, error) {
-	own, _ := p.latest() // a loaded Pair always has one
-	key, ok := own.PrivateKey.(*ecdsa.PrivateKey)
+	key, ok := p.files.Get().PrivateKey.(*ecdsa.PrivateKey)
 	if !ok {
 		return nil, fmt.Errorf("%w: %s is not an ECDSA key", ErrCert, p.key)
 	}

@@ -45,6 +45,9 @@ func (s *Service) renew(ctx context.Context) error {
 		if err := dir.Write(map[string][]byte{CertFile: resp.Cert}); err != nil {
 			return err
 		}
+		if _, err := s.Cert.Reload(); err != nil {
+			return err
+		}
 		s.cfg.Log.Info("renewed this node's certificate", "expires", s.Cert.Expires())
 	}
 	if s.cfg.Data && s.authority.Load() != nil || !s.cfg.Data && !dir.Has(CAKeyFile) {

@@ -170,6 +170,8 @@ func TestTokenIsNotShownToAnotherHolderOfTheCA(t *testing.T) {
 		KeyFile:  pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}),
 		CertFile: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: impostor.Leaf.Raw}),
 	})))
+	_, err = c.Cert.Reload()
+	must(t, err)
 	if err := In(t.TempDir()).Join(t.Context(), token, uuid.NewString(), true, Addresses{}); !errors.Is(err, errOtherNode) {
 		t.Error(err)
 	}

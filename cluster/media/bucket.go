@@ -67,6 +67,7 @@ type Bucket struct {
 	name, prefix string
 	bulk         bool
 	answered     atomic.Bool // a request has succeeded
+	doubted      atomic.Bool // the last attempt has failed
 }
 
 // ParseBucketURL splits s3://bucket/prefix. The prefix may be empty.
@@ -124,6 +125,9 @@ func NewBucket(cfg BucketConfig) (*Bucket, error) {
 
 // Close closes the idle connections.
 func (b *Bucket) Close() { b.transport.CloseIdleConnections() }
+
+// Doubted reports whether the last request has failed. Check tells whether the bucket is at fault.
+func (b *Bucket) Doubted() bool { return b.doubted.Load() }
 
 // Check makes one request with the settings. Any error but ErrRefused may be an outage.
 func (b *Bucket) Check(ctx context.Context) error {

@@ -30,6 +30,7 @@ func (b *Bucket) retry(ctx context.Context, request func() error) error {
 	var since time.Time
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := request()
+		b.doubted.Store(err != nil && minio.ToErrorResponse(err).Code != "NoSuchKey")
 		if err == nil {
 			b.answered.Store(true)
 			return nil

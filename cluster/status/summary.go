@@ -71,7 +71,7 @@ func (s Cluster) Summary() string {
 			if lost, successor := s.replaced(); lost != 0 {
 				return fmt.Sprintf("%s is unreachable (node %d), and node %d has its address now. Run `rookery ctl node remove %[2]d`.", down, lost, successor)
 			}
-			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it.", down, unreachable[0])
+			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it. If it runs, ask it for its own status.", down, unreachable[0])
 		}
 		start := fmt.Sprintf("%s are unreachable (%s). Start at least one of them.", down, strings.Join(unreachable, ", "))
 		if s.lacksMajority(MajorityUnreachable) {

@@ -204,7 +204,7 @@ func accounts() []Setting {
 		Name: "registration-webhook", Scope: Service, Doc: "Service that approves registrations (see docs/reference/accounts.md). http only on loopback",
 		kind: receiver(func(c *Config) *string { return &c.Node.Webhook.URL }),
 	}, {
-		Name: "registration-webhook-secret-file", Scope: ServiceFile, Doc: "Secret that signs webhook requests: whsec_ and base64. Read for each request",
+		Name: "registration-webhook-secret-file", Scope: ServiceFile, Doc: "Secret that signs webhook requests: whsec_ and base64. A change applies within a second",
 		kind: file(func(c *Config) *string { return &c.Node.Webhook.SecretFile }),
 	}, {
 		Name: "issuer", Scope: Service, Doc: "The iss claim of an external identity provider (see docs/operators/identity-providers.md). Its tokens replace registration and passwords",

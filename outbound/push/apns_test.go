@@ -199,6 +199,13 @@ func TestAPNsErrors(t *testing.T) {
 		a.locked(func() { a.status, a.reason = c.status, c.reason })
 		expect(t, c.reason, sender.Send(t.Context(), appleTarget(appleDevice), message()), c.want, 0)
 	}
+	if err := sender.Outage(); !strings.Contains(fmt.Sprint(err), "Shutdown") {
+		t.Errorf("after failures in a row, the outage is %v", err)
+	}
+	a.locked(func() { a.status, a.reason = http.StatusGone, "Unregistered" })
+	if sender.Send(t.Context(), appleTarget(appleDevice), message()); sender.Outage() != nil {
+		t.Error("a dead target counts as an outage")
+	}
 	expect(t, "not configured", a.sender(Config{}).Send(t.Context(), appleTarget(appleDevice), message()), Refused, 0)
 	if _, err := ParseAPNsKey(pkcs8(must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader)))); err == nil {
 		t.Error("a key on another curve was accepted")

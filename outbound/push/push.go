@@ -6,6 +6,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/streak"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -136,6 +138,8 @@ type Sender struct {
 	apns     *apns // nil if it is off
 	fcm      *fcm  // nil if it is off
 	attempts *prometheus.CounterVec
+
+	apnsFailures, fcmFailures streak.Failures
 }
 
 // New returns a Sender. It opens no connection before the first notification.
@@ -193,14 +197,27 @@ func (s *Sender) Send(ctx context.Context, target *storepb.PushTarget, n Notific
 		if r = s.apns.send(ctx, target, n); r.renewed {
 			r = s.apns.send(ctx, target, n)
 		}
+		s.apnsFailures.Note(r.serviceErr(service))
 	default:
 		if r = s.fcm.send(ctx, target.GetFcm(), n); r.renewed {
 			r = s.fcm.send(ctx, target.GetFcm(), n)
 		}
+		s.fcmFailures.Note(r.serviceErr(service))
 	}
 	s.attempts.WithLabelValues(service, string(r.Outcome)).Inc()
 	return r
 }
+
+// serviceErr is nil if the service has worked, even by finding the target dead.
+func (r Result) serviceErr(service string) error {
+	if r.Err == nil || r.Outcome == Gone {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", service, r.Err)
+}
+
+// Outage returns the last error while APNs or FCM takes no notifications. Web Push has no single service.
+func (s *Sender) Outage() error { return cmp.Or(s.apnsFailures.Err(), s.fcmFailures.Err()) }
 
 // Close closes the connections that no call of Send is using.
 func (s *Sender) Close() {

@@ -21,6 +21,7 @@ import (
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/internal/streak"
 	"github.com/rookery-im/rookery/moderation/review"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -42,6 +43,7 @@ type BeforeSend struct {
 	ctx       context.Context
 	stop      context.CancelFunc
 	calls     sync.WaitGroup
+	failures  streak.Failures
 
 	mu       sync.Mutex
 	bytes    int // of the open calls
@@ -63,7 +65,13 @@ func (s *Sender) BeforeSend(cfg BeforeSendConfig, reg prometheus.Registerer) *Be
 }
 
 // Update replaces the configuration of later calls.
-func (h *BeforeSend) Update(cfg BeforeSendConfig) { h.cfg.Store(&cfg) }
+func (h *BeforeSend) Update(cfg BeforeSendConfig) {
+	h.cfg.Store(&cfg)
+	h.failures.Note(nil)
+}
+
+// Outage returns the last error while the hook keeps giving no verdict.
+func (h *BeforeSend) Outage() error { return h.failures.Err() }
 
 // Timeout implements review.Hook.
 func (h *BeforeSend) Timeout() time.Duration {
@@ -136,6 +144,7 @@ func (h *BeforeSend) judge(user string, device uint32, m *nodepb.Send) (v review
 		result, v.Payload = "rewritten", a.Payload
 	}
 	h.results.WithLabelValues(result).Inc()
+	h.failures.Note(nil)
 	return v
 }
 
@@ -175,6 +184,7 @@ func (h *BeforeSend) call(e envelope) (a answer, err error) {
 // failed returns the verdict of OnFailure.
 func (h *BeforeSend) failed(result string, err error) review.Verdict {
 	h.results.WithLabelValues(result).Inc()
+	h.failures.Note(err)
 	h.mu.Lock()
 	warn := time.Since(h.warnedAt) > time.Minute
 	if warn {

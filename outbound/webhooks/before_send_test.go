@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/signing"
 	"github.com/rookery-im/rookery/moderation/review"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -32,14 +31,7 @@ func newHook(t *testing.T, onFailure string, status int, body string) *BeforeSen
 		fmt.Fprint(w, body)
 	}))
 	t.Cleanup(backend.Close)
-	file := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(file, []byte("whsec_"+strings.Repeat("abcd", 8)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s, err := New(Config{SecretFile: file, Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := New(Config{Secrets: func() signing.Secrets { return secretOf("a") }, Log: slog.New(slog.DiscardHandler)})
 	h := s.BeforeSend(BeforeSendConfig{backend.URL, time.Minute, onFailure}, prometheus.NewRegistry())
 	t.Cleanup(h.Close)
 	return h

@@ -12,27 +12,23 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
-	"sync"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/callout"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/signing"
+	"github.com/rookery-im/rookery/internal/streak"
 )
-
-// reloadEvery is how old the secrets may be before their file is read again.
-const reloadEvery = time.Second
 
 // Config configures a Sender.
 type Config struct {
 	// URL is the receiver's for Send. The operator chose it, so it may be in a private network.
 	// It may be empty if only SendTo is used.
 	URL string
-	// SecretFile holds the signing secrets, see signing.Read.
-	SecretFile string
-	Log        *slog.Logger
+	// Secrets returns the current signing secrets. It must not wait.
+	Secrets func() signing.Secrets
+	Log     *slog.Logger
 }
 
 // CheckURL returns why a receiver's URL cannot be used. The error does not quote it.
@@ -50,23 +46,12 @@ func CheckURL(address string) error {
 type Sender struct {
 	cfg       Config
 	transport *http.Transport
-
-	mu      sync.Mutex
-	secrets signing.Secrets
-	readAt  time.Time
-	stale   bool // the last reload failed
+	failures  streak.Failures
 }
 
-// New reads the secrets and returns a Sender.
-func New(cfg Config) (*Sender, error) {
-	secrets, err := signing.Read(cfg.SecretFile)
-	if cfg.URL != "" {
-		err = errors.Join(CheckURL(cfg.URL), err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &Sender{cfg: cfg, secrets: secrets, readAt: time.Now(), transport: newTransport(limits.WebhookWorkers)}, nil
+// New returns a Sender.
+func New(cfg Config) *Sender {
+	return &Sender{cfg: cfg, transport: newTransport(limits.WebhookWorkers)}
 }
 
 func newTransport(connections int) *http.Transport {
@@ -100,6 +85,17 @@ func (s *Sender) Send(ctx context.Context, j job.Job) job.Result { return s.Send
 
 // SendTo is Send to a given URL, which has passed CheckURL.
 func (s *Sender) SendTo(ctx context.Context, address string, j job.Job) job.Result {
+	result := s.post(ctx, address, j)
+	if result.Outcome == job.Done || result.Outcome == job.Retry && j.Queue != job.Failed && !errors.Is(ctx.Err(), context.Canceled) {
+		s.failures.Note(result.Err)
+	}
+	return result
+}
+
+// Outage returns the last error while the receiver takes no events. Events that were set aside do not count.
+func (s *Sender) Outage() error { return s.failures.Err() }
+
+func (s *Sender) post(ctx context.Context, address string, j job.Job) job.Result {
 	body, err := encode(j)
 	if err != nil {
 		return job.Result{Outcome: job.Drop, Err: err}
@@ -132,29 +128,8 @@ func (s *Sender) request(ctx context.Context, address, id string, body []byte) (
 		return nil, err
 	}
 	request.Header["Idempotency-Key"] = nil // not sent; it lets net/http repeat the request if an idle connection has closed
-	s.currentSecrets().Sign(request.Header, id, time.Now(), body)
+	s.cfg.Secrets().Sign(request.Header, id, time.Now(), body)
 	return request, nil
-}
-
-// currentSecrets keeps the last secrets while their file is unreadable, or is a pipe.
-func (s *Sender) currentSecrets() signing.Secrets {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Since(s.readAt) < reloadEvery {
-		return s.secrets
-	}
-	s.readAt = time.Now()
-	if info, err := os.Stat(s.cfg.SecretFile); err == nil && !info.Mode().IsRegular() {
-		return s.secrets
-	}
-	secrets, err := signing.Read(s.cfg.SecretFile)
-	if err == nil {
-		s.secrets = secrets
-	} else if !s.stale {
-		s.cfg.Log.Warn("cannot reload webhook-secret-file; signing with the last secrets", "err", err)
-	}
-	s.stale = err != nil
-	return s.secrets
 }
 
 // Close closes the idle connections.

@@ -1,13 +1,9 @@
 package webhooks
 
 import (
-	"encoding/base64"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -28,21 +24,14 @@ func jobOf(t *testing.T, typ hook.Type, e *storepb.WebhookEvent) job.Job {
 	return job.Job{Ref: job.Ref{Shard: 7, Number: 9}, Job: &storepb.Job{Body: body, Created: 1_767_323_045_006}}
 }
 
-func writeSecret(t *testing.T, path, letter string) {
-	if err := os.WriteFile(path, []byte("whsec_"+base64.StdEncoding.EncodeToString([]byte(strings.Repeat(letter, 32)))), 0o600); err != nil {
-		t.Fatal(err)
-	}
+func secretOf(letter string) signing.Secrets {
+	return signing.Secrets{[]byte(strings.Repeat(letter, 32))}
 }
 
 func newSender(t *testing.T, receive http.HandlerFunc) (*Sender, *httptest.Server) {
 	server := httptest.NewServer(receive)
 	t.Cleanup(server.Close)
-	cfg := Config{URL: server.URL + "/?key=hush", SecretFile: filepath.Join(t.TempDir(), "secret"), Log: slog.New(slog.DiscardHandler)}
-	writeSecret(t, cfg.SecretFile, "a")
-	s, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := New(Config{URL: server.URL + "/?key=hush", Secrets: func() signing.Secrets { return secretOf("a") }, Log: slog.New(slog.DiscardHandler)})
 	t.Cleanup(s.Close)
 	return s, server
 }
@@ -102,28 +91,4 @@ func TestResponses(t *testing.T) {
 	if got := s.Send(t.Context(), j); got.Outcome != job.Retry || got.Blame != job.BlameNone || strings.Contains(got.Err.Error(), "hush") {
 		t.Errorf("without a receiver: %+v", got)
 	}
-}
-
-func TestSecretIsReloaded(t *testing.T) {
-	letters := make(chan string, 1)
-	s, _ := newSender(t, func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		secrets := signing.Secrets{[]byte(strings.Repeat(<-letters, 32))}
-		if r.Header.Get("Webhook-Signature") != secrets.Signatures(r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body) {
-			w.WriteHeader(http.StatusUnauthorized)
-		}
-	})
-	expect := func(letter string) {
-		t.Helper()
-		letters <- letter
-		s.readAt = time.Time{}
-		if got := s.Send(t.Context(), jobOf(t, hook.UserDeleted, &storepb.WebhookEvent{User: "bob"})); got.Outcome != job.Done {
-			t.Errorf("secret %s: %+v", letter, got)
-		}
-	}
-	expect("a")
-	writeSecret(t, s.cfg.SecretFile, "b")
-	expect("b")
-	os.Remove(s.cfg.SecretFile)
-	expect("b")
 }

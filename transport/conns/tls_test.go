@@ -50,11 +50,6 @@ func writePair(t *testing.T, dir string, serial int64) (certFile, keyFile string
 			t.Fatal(err)
 		}
 	}
-	// Two writes within the file system's resolution of time must differ.
-	stamp := time.Unix(1_700_000_000+serial, 0)
-	if err := os.Chtimes(certFile, stamp, stamp); err != nil {
-		t.Fatal(err)
-	}
 	return certFile, keyFile
 }
 
@@ -64,7 +59,7 @@ func quietLog() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, n
 func TestExchangeOverTLS(t *testing.T) {
 	n := start(t, Config{}, &recorder{})
 	certFile, keyFile := writePair(t, t.TempDir(), 1)
-	cfg, err := TLS(certFile, keyFile, quietLog())
+	cfg, _, err := TLS(certFile, keyFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,54 +104,37 @@ func TestExchangeOverTLS(t *testing.T) {
 func TestCertificateIsReloaded(t *testing.T) {
 	dir := t.TempDir()
 	certFile, keyFile := writePair(t, dir, 1)
-	p := &pair{certFile: certFile, keyFile: keyFile, log: quietLog()}
-	if err := p.load(); err != nil {
+	cfg, reload, err := TLS(certFile, keyFile)
+	if err != nil {
 		t.Fatal(err)
 	}
-	now := time.Unix(1_800_000_000, 0)
-	serial := func() int64 {
+	expect := func(when string, serial int64, fails bool) {
 		t.Helper()
-		leaf, err := x509.ParseCertificate(p.certificate(now).Certificate[0])
-		if err != nil {
+		_, err := reload()
+		if cert, _ := cfg.GetCertificate(nil); cert.Leaf.SerialNumber.Int64() != serial || (err != nil) != fails {
+			t.Errorf("%s: certificate %v, want %d; error %v", when, cert.Leaf.SerialNumber, serial, err)
+		}
+	}
+	move := func(from, to string) {
+		if err := os.Rename(from, to); err != nil {
 			t.Fatal(err)
 		}
-		return leaf.SerialNumber.Int64()
 	}
-	serial() // the files are looked at
+
+	expect("unchanged", 1, false)
 	writePair(t, dir, 2)
-	if got := serial(); got != 1 {
-		t.Errorf("%d: the files were checked again within a second", got)
-	}
-	now = now.Add(time.Second)
-	if got := serial(); got != 2 {
-		t.Errorf("%d: not reloaded", got)
-	}
-	// With only half of a new pair, the old pair stays in use until the other half arrives.
-	other := t.TempDir()
-	newCert, newKey := writePair(t, other, 3)
-	for _, move := range []struct {
-		from, to string
-		want     int64
-	}{{newCert, certFile, 2}, {newKey, keyFile, 3}} {
-		if err := os.Rename(move.from, move.to); err != nil {
-			t.Fatal(err)
-		}
-		now = now.Add(time.Second)
-		if got := serial(); got != move.want {
-			t.Errorf("%d, want %d", got, move.want)
-		}
-	}
-	if err := os.Remove(certFile); err != nil {
-		t.Fatal(err)
-	}
-	now = now.Add(time.Second)
-	if got := serial(); got != 3 {
-		t.Errorf("%d: the file is gone, the certificate need not be", got)
-	}
+	expect("overwritten", 2, false)
+	newCert, newKey := writePair(t, t.TempDir(), 3)
+	move(newCert, certFile)
+	expect("with half of a new pair", 2, true)
+	move(newKey, keyFile)
+	expect("with both halves", 3, false)
+	move(certFile, newCert)
+	expect("without a file", 3, true)
 }
 
 func TestTLSWithoutFiles(t *testing.T) {
-	if _, err := TLS("/nowhere/cert.pem", "/nowhere/key.pem", quietLog()); err == nil {
+	if _, _, err := TLS("/nowhere/cert.pem", "/nowhere/key.pem"); err == nil {
 		t.Error("a TLS config was created without files")
 	}
 }

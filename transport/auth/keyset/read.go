@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/callout"
+	"github.com/rookery-im/rookery/internal/reread"
 )
 
 // fetchTimeout bounds one fetch, redirects and body included.
@@ -38,13 +39,15 @@ func newReader(from string) (reader, error) {
 
 type file string
 
-func (f file) read(context.Context) ([]byte, time.Duration, error) {
-	at, err := os.Open(string(f))
-	if err != nil {
-		return nil, 0, err
-	}
-	defer at.Close()
-	data, err := io.ReadAll(io.LimitReader(at, maxBytes+1))
+func (f file) read(ctx context.Context) ([]byte, time.Duration, error) {
+	data, err := reread.Await(ctx, func() ([]byte, error) {
+		at, err := os.Open(string(f))
+		if err != nil {
+			return nil, err
+		}
+		defer at.Close()
+		return io.ReadAll(io.LimitReader(at, maxBytes+1))
+	})
 	return data, noMaxAge, err
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/rookery-im/rookery/internal/callout"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/signing"
+	"github.com/rookery-im/rookery/internal/streak"
 	"github.com/rookery-im/rookery/internal/strictjson"
 )
 
@@ -48,9 +49,8 @@ var ErrBusy = fmt.Errorf("%w: too many registrations at once", ErrUnavailable)
 type Config struct {
 	// URL that is asked: https, or http to a loopback address.
 	URL string
-	// SecretFile holds the signing secret: whsec_ and the base64 of 24 to 64 bytes. For rotation it
-	// may hold several, one per line. It is read for each request.
-	SecretFile string
+	// Secrets returns the current signing secrets. It must not wait.
+	Secrets func() signing.Secrets
 	// Timeout of a request; DefaultTimeout if zero.
 	Timeout time.Duration
 	// AtOnce bounds concurrent requests; 32 if zero.
@@ -80,8 +80,8 @@ func (c Config) Validate() error {
 	if _, err := callout.Parse(c.URL); err != nil {
 		faults = append(faults, fmt.Errorf("webhook: URL: %w", err))
 	}
-	if _, err := signing.Read(c.SecretFile); err != nil {
-		faults = append(faults, fmt.Errorf("webhook: SecretFile: %w", err))
+	if c.Secrets == nil {
+		faults = append(faults, errors.New("webhook: Secrets is nil"))
 	}
 	if c.Timeout < 0 || c.AtOnce < 0 {
 		faults = append(faults, fmt.Errorf("webhook: Timeout %v or AtOnce %d is negative", c.Timeout, c.AtOnce))
@@ -116,6 +116,8 @@ type Webhook struct {
 	url    string
 	client *http.Client
 	places chan struct{}
+
+	failures streak.Failures
 }
 
 // New makes a Webhook.
@@ -160,6 +162,9 @@ func (w *Webhook) Ask(ctx context.Context, r Registration) (Verdict, error) {
 	begin := time.Now()
 	verdict, err := w.ask(ctx, r)
 	w.cfg.Metrics.seconds.Observe(time.Since(begin).Seconds())
+	if ctx.Err() == nil { // or else the client has left
+		w.failures.Note(err)
+	}
 	switch {
 	case err != nil:
 		w.cfg.Metrics.asked.WithLabelValues("unavailable").Inc()
@@ -171,6 +176,9 @@ func (w *Webhook) Ask(ctx context.Context, r Registration) (Verdict, error) {
 	}
 	return verdict, nil
 }
+
+// Outage returns the last error while the service keeps giving no verdict.
+func (w *Webhook) Outage() error { return w.failures.Err() }
 
 func (w *Webhook) ask(ctx context.Context, r Registration) (Verdict, error) {
 	request, err := w.request(ctx, r)
@@ -188,10 +196,7 @@ func (w *Webhook) ask(ctx context.Context, r Registration) (Verdict, error) {
 }
 
 func (w *Webhook) request(ctx context.Context, r Registration) (*http.Request, error) {
-	keys, err := signing.Read(w.cfg.SecretFile)
-	if err != nil {
-		return nil, err
-	}
+	keys := w.cfg.Secrets()
 	body, err := json.Marshal(r)
 	if err != nil {
 		return nil, errors.New("cannot encode the request")

@@ -39,12 +39,21 @@ func secretFile(t testing.TB, text string) string {
 	return path
 }
 
+func secrets(t testing.TB, text string) func() signing.Secrets {
+	t.Helper()
+	keys, err := signing.Read(secretFile(t, text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func() signing.Secrets { return keys }
+}
+
 // newWebhook returns a Webhook that calls the test's handler.
 func newWebhook(t testing.TB, serve http.HandlerFunc, change func(*Config)) *Webhook {
 	t.Helper()
 	server := httptest.NewServer(serve)
 	t.Cleanup(server.Close)
-	cfg := Config{URL: server.URL + "/may?key=hush", SecretFile: secretFile(t, secretText+"\n")}
+	cfg := Config{URL: server.URL + "/may?key=hush", Secrets: secrets(t, secretText+"\n")}
 	if change != nil {
 		change(&cfg)
 	}
@@ -117,7 +126,7 @@ func TestRequest(t *testing.T) {
 		_, _ = io.WriteString(w, `{"allow":true}`)
 	}, func(c *Config) {
 		c.Now = func() time.Time { return now }
-		c.SecretFile = secretFile(t, secretText+"\n"+second+"\n")
+		c.Secrets = secrets(t, secretText+"\n"+second+"\n")
 	})
 	for _, address := range []string{"192.0.2.1", "192.0.2.1", "192.0.2.2"} {
 		if v, err := w.Ask(t.Context(), Registration{User: "alice", Name: "Al", Proof: "123456", Address: address}); err != nil || !v.Allow {
@@ -127,10 +136,7 @@ func TestRequest(t *testing.T) {
 	if ids[0] != ids[1] || ids[0] != ids[2] || len(ids[0]) < 20 {
 		t.Errorf("the same registration has the ids %q", ids)
 	}
-	keys, err := signing.Read(w.cfg.SecretFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	keys := w.cfg.Secrets()
 	for _, other := range []Registration{{User: "alice", Name: "Al", Proof: "123457"}, {User: "alic", Name: "eAl", Proof: "123456"}, {User: "bob", Name: "Al", Proof: "123456"}} {
 		if id(keys[0], other) == ids[0] {
 			t.Errorf("%v has the id of another", other)
@@ -269,42 +275,17 @@ func TestSecretFile(t *testing.T) {
 		"long": "whsec_" + base64.StdEncoding.EncodeToString(make([]byte, 65)), "five": strings.Repeat(secretText+"\n", 5),
 		"huge": secretText + strings.Repeat(" ", 5000), "one bad": secretText + "\nMfKQ9r8G",
 	} {
-		_, err := New(Config{URL: "https://x/", SecretFile: secretFile(t, text)})
+		_, err := signing.Read(secretFile(t, text))
 		if !errors.Is(err, signing.ErrSecret) || strings.Contains(err.Error(), "KQ9r8G") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := New(Config{URL: "http://x/", SecretFile: "/nonexistent", Timeout: -1}); !errors.Is(err, os.ErrNotExist) ||
+	if _, err := New(Config{URL: "http://x/", Timeout: -1}); err == nil || !strings.Contains(err.Error(), "Secrets") ||
 		!strings.Contains(err.Error(), "loopback") || !strings.Contains(err.Error(), "negative") {
 		t.Errorf("every fault: %v", err)
 	}
-	second := "whsec_" + base64.StdEncoding.EncodeToString(make([]byte, 24))
-	want := secretText
-	w := newWebhook(t, func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		if err := genuine(r, body, want, time.Now()); err != nil {
-			t.Error(err)
-		}
-		_, _ = io.WriteString(w, `{"allow":true}`)
-	}, nil)
-	for range 2 {
-		if _, err := w.Ask(t.Context(), Registration{User: "alice"}); err != nil {
-			t.Fatal(err)
-		}
-		want = second
-		if err := os.WriteFile(w.cfg.SecretFile, []byte(second), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := os.Remove(w.cfg.SecretFile); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := w.Ask(t.Context(), Registration{User: "alice"}); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("without a secret: %v", err)
-	}
 }
 
-// A service behind Basic authentication gets the URL's password, and no error does.
 func TestPasswordInURL(t *testing.T) {
 	for password, allowed := range map[string]bool{"hush%2F1": true, "hush": false} {
 		w := newWebhook(t, func(w http.ResponseWriter, r *http.Request) {
