@@ -142,7 +142,7 @@ test("a reply streams its pieces as drafts, and a stream that fails ends the typ
 
 test("a handler that answers a backlog beyond the outbox's limit is slowed down, and does not fail", async (t) => {
   const { open, log } = setUp(t);
-  const client = await open();
+  const client = await open(memoryStore());
   await socket().welcome();
   await Promise.all(Array.from({ length: 9998 }, () => client.queue("carol", "earlier")));
   let handled = 0;
