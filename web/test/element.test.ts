@@ -415,6 +415,20 @@ scenario("a device that the server has replaced keeps its history, but not for t
   assert.equal(await chat.getByText("hello", { exact: true }).count(), 0);
 });
 
+scenario("the name's next owner inherits neither a draft nor an unsent message", "uma", async (page, chat) => {
+  await holdSends(page);
+  await open(page, { user: "uma", conversation: "bob" });
+  await say(chat, "unsent");
+  await composer(chat).fill("draft");
+  await api("DELETE", "/users/uma");
+  await holds(page, `codes.includes("unauthenticated")`);
+  await api("PUT", "/users/uma", {});
+  await bobSays("uma", "who are you?");
+  await open(page, { user: "uma", conversation: "bob" });
+  await shows(chat, "who are you?");
+  assert.deepEqual([await composer(chat).inputValue(), await chat.getByText("unsent", { exact: true }).count()], ["", 0]);
+});
+
 scenario("a device that a restore has lost is replaced, and its history stays", "lee", async (page, chat) => {
   const restore = await site.node.backUp();
   await open(page, { user: "lee", conversation: "bob" });

@@ -1,12 +1,17 @@
 // What a store keeps of a device that has ended, and which later device may inherit that.
 
-import { jsonRequest, type Http } from "./http.js";
+import { Http, jsonRequest } from "./http.js";
 import { emptyDatabase } from "./indexeddb.js";
 import { clear, get, isForSuccessor, keys, listKeys, type Store } from "./store.js";
 
 export interface DeviceName {
   device: number;
   serverId?: string;
+}
+
+interface NewDevice extends DeviceName {
+  user: string;
+  token: string;
 }
 
 /** The record `former`. `reason` is that of the refusal which has ended the login. */
@@ -27,7 +32,7 @@ export function isSameServer(a: { serverId?: string }, b: { serverId?: string })
 export type Relation = "same" | "linked" | "ended" | "foreign";
 
 /** Asks the server what the store's last device is to a new one. */
-export async function relationOf(http: Http, store: Store, last: Former | undefined, next: DeviceName & { user: string; token: string }): Promise<Relation> {
+export async function relationOf(http: Http, store: Store, last: Former | undefined, next: NewDevice): Promise<Relation> {
   if ((await get(store, keys.owner)) !== next.user || (last && !isSameServer(last, next))) return "foreign";
   // The device may have lacked only a token. But a server that has gone back in time can give a number out again.
   if (last?.device === next.device) return [undefined, "device_lost", "device_unlinked"].includes(last.reason) ? "ended" : "same";
@@ -37,6 +42,11 @@ export async function relationOf(http: Http, store: Store, last: Former | undefi
   // The numbers go on rising for a name's next owner. Release 0.8 did not note the last one, which is then only known to be lower.
   if ((last?.device ?? next.device - 1) < firstDevice) return "foreign";
   return devices.some(({ device }) => device === last?.device) ? "linked" : "ended";
+}
+
+/** For an app that keeps data beside a store which has no device. */
+export async function mayInherit(url: string, store: Store, next: NewDevice): Promise<boolean> {
+  return (await relationOf(new Http(url, false), store, await formerOf(store), next)) !== "foreign";
 }
 
 /** An unlinked device may be a stolen one, so its chats and keys go. Its outbox has no other copy, and waits for the account's next device. */

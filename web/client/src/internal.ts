@@ -30,6 +30,7 @@ export { readMessage, type StoredMessage } from "./chats/storage/format.js";
 export { IndexedDBStorage, readMessages, storeNames, tablesOf, within, type StoreName } from "./chats/storage/indexeddb.js";
 export type { Notes, Written } from "./chats/storage/storage.js";
 export { saveChat, type Writer } from "./chats/storage/writer.js";
+export { mayInherit } from "./former.js";
 export { resultOf } from "./indexeddb.js";
 export { get, keys } from "./store.js";
 

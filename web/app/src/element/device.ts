@@ -1,6 +1,6 @@
 // The element's device. All elements and tabs of one site share one for each user.
 import { Client, RookeryError, type Credentials } from "@rookery/client";
-import { newChat, readMessages, saveChat, storeNames, tablesOf } from "../../../client/src/internal";
+import { mayInherit, newChat, readMessages, saveChat, storeNames, tablesOf } from "../../../client/src/internal";
 import { storage } from "../history/database";
 import { draftPrefix } from "../state/drafts";
 import { lostDevice } from "../state/lostDevice";
@@ -68,9 +68,12 @@ export async function openDevice(host: Host): Promise<"stored" | "new"> {
   const open = (credentials?: Credentials, replaceDevice?: number) => Client.open({ url: host.url, store, failover: false, encrypt: host.encrypt, reportLost: true, logger: false, credentials, replaceDevice });
   const linked = await withDevice(async (device) => {
     if (device && device !== lostDevice()) return undefined;
-    if (!device && !lostDevice()) await eraseDelivered();
-    localStorage.setItem(deletionsKey, "yes");
+    const wasUnlinked = !device && !lostDevice();
+    if (wasUnlinked) await eraseDelivered();
     const credentials = await fetchCredentials(host);
+    // The drafts and unsent messages may be those of a deleted account of the same name.
+    if (wasUnlinked && !(await mayInherit(host.url, store, credentials))) await eraseAccount();
+    localStorage.setItem(deletionsKey, "yes");
     if (credentials.device === device) throw new RookeryError("token", "the function getToken returned a device that the server has lost; link a new one");
     return open(credentials, device).catch(async (error: unknown) => {
       if (!isUnlinked(error)) throw error;
