@@ -5,7 +5,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { fromBinary, fromJson, toJson, type JsonObject } from "@bufbuild/protobuf";
 import { BinaryReader, sizeDelimitedEncode } from "@bufbuild/protobuf/wire";
 import { ClientFrameSchema, ServerFrameSchema } from "../src/gen/rookery/client/v1/client_pb.js";
-import { Client, newId, type Store, type StoredEvent } from "../src/index.js";
+import { Client, memoryStore, newId, type Store, type StoredEvent } from "../src/index.js";
 
 type Frame = Record<string, JsonObject>;
 
@@ -65,7 +65,7 @@ export function setUp(t: TestContext): { open(store?: Store): Promise<Client>; p
   const logger = { warn: (line: string) => log.push(line), error: (line: string) => log.push(line) };
   return {
     log,
-    async open(store) {
+    async open(store = memoryStore()) {
       const client = await Client.open({ url: "http://127.0.0.1:1", store, logger, credentials: { user: "alice", device: 1, token: "token" } });
       await turn();
       return client;
