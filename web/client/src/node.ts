@@ -41,9 +41,10 @@ export function fileStore(path: string): Store {
     cache = memoryStore();
     uncached = new SortedKeys();
     if ((await readdir(directory)).includes("journal")) await complete(JSON.parse(await readFile(journal, "utf8")) as Entry[]);
-    for (const name of await readdir(directory)) {
+    for (const entry of await readdir(directory, { withFileTypes: true })) {
+      const { name } = entry;
       // A crash has left this part of a write, whose text no deletion would find.
-      if (/^(journal|[\da-f]+\.(record|long))\.new$/.test(name)) await rm(join(directory, name));
+      if (entry.isFile() && /^(journal|[\da-f]+\.(record|long))\.new$/.test(name)) await rm(join(directory, name));
       const [, hex, type] = /^([\da-f]+)\.(record|long)$/.exec(name) ?? [];
       if (!hex) continue;
       const read = (): Promise<string> => readFile(join(directory, name), "utf8");

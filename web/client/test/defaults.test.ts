@@ -170,7 +170,7 @@ test("a logout refuses while the vault lacks a message, and an unlinking erases 
 test("a text that is deleted for everyone leaves every file, also one that a crash has left", async (t) => {
   const store = fileStore(join(root, "kim"));
   await (await signUp(t, "kim", { store })).close();
-  await writeFile(join(root, "kim", "journal.new"), "a regret");
+  await writeFile(join(root, "kim", `${Buffer.from("outbox/1").toString("hex")}.record.new`), "a regret");
   const kim = await open(t, { store });
   const timeline = (await openChats(kim)).timeline("kim");
   const id = await timeline.send("a regret");
