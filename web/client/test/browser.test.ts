@@ -55,14 +55,14 @@ after(async () => {
   await rm(root, { recursive: true, force: true });
 });
 
-async function openTab(context: BrowserContext, host: string, user: string, encrypt = false): Promise<Page> {
+async function openTab(context: BrowserContext, host: string, user: string, encrypt = false, login: { password?: string } = { password }): Promise<Page> {
   const page = await context.newPage();
   await page.goto(`http://${host}:${port}/`);
   await page.evaluate(async (options) => {
     Object.assign(window, { handled: [], heard: [], client: await sdk.Client.open({ ...options, store: sdk.indexedDBStore("test") }) });
     client.receive((e) => e.type === "message" && e.message.content.type === "text" && handled.push(e.message.content.text));
     client.on("message", (e) => e.message.content.type === "text" && heard.push(e.message.content.text));
-  }, { url: node.url, user, password, encrypt });
+  }, { url: node.url, user, encrypt, ...login });
   return page;
 }
 
@@ -99,7 +99,7 @@ for (const host of ["127.0.0.1", "plain.test"]) {
     await node.kill();
     await tabs[0].evaluate((to) => client.queue(to, "offline"), peer);
     await tabs[0].close();
-    const [first, second] = [await openTab(context, host, user), await openTab(context, host, user)];
+    const [first, second] = [await openTab(context, host, user, false, {}), await openTab(context, host, user, false, {})];
     assert.equal(await second.evaluate(() => client.outbox.length), 1);
     await node.start();
     await until("all messages", () => received.length >= 7);

@@ -167,6 +167,16 @@ test("a logout refuses while the vault lacks a message, and an unlinking erases 
   assert.deepEqual(left, ["encrypt", "former", "owner"]);
 });
 
+// These records are a fixture. Never write them again.
+test("the next open finishes the erasure of an unlinked device, and spares a lost one's chats", async (t) => {
+  for (const [reason, left] of [["device_unlinked", 0], ["device_lost", 1]] as const) {
+    const store = memoryStore();
+    await store.write({ owner: "ned", former: `{"device":1,"serverId":"a","reason":"${reason}"}`, "chats/note/device": "1" }, true);
+    await assert.rejects(open(t, { store }), { reason: "no_device" });
+    assert.equal((await store.list("chats/")).length, left);
+  }
+});
+
 test("a text that is deleted for everyone leaves every file, also one that a crash has left", async (t) => {
   const store = fileStore(join(root, "kim"));
   await (await signUp(t, "kim", { store })).close();
