@@ -63,6 +63,7 @@ func TestOwnLateHello(t *testing.T) {
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
+	cfg.Password = ""
 	p := newProxy(t, n.address, 1)
 	t.Cleanup(p.close)
 	p.only(fault{name: "shadow", up: -1, down: -1, hellos: 1, late: time.Second})
@@ -208,7 +209,7 @@ func (p *phone) link() {
 	if err := c.Close(); err != nil {
 		p.w.t.Fatal(err)
 	}
-	p.cfg.URL = p.proxy.url()
+	p.cfg.URL, p.cfg.Password = p.proxy.url(), "" // later runs start offline too
 }
 
 // run restarts the device repeatedly until the test ends.

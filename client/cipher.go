@@ -35,6 +35,7 @@ type cipher struct {
 	err        error        // why there is no machine
 	settled    bool         // in this round, one of its own messages got its result or a wait ended
 	offline    bool         // the last connection has failed
+	purge      bool         // the application has taken a deletion since the last Flush
 }
 
 // cipherCall remembers its machine, which may have been replaced when the answer comes.
@@ -86,6 +87,22 @@ func (c *cipher) Bind(user string, device uint32) {
 	c.err = errors.Join(err, c.open(inherited))
 }
 
+// Erase keeps what the user's next device inherits.
+func (c *cipher) Erase() (writes []core.Record) {
+	kept := map[string]bool{}
+	if c.machine != nil {
+		for _, r := range c.machine.ForSuccessor() {
+			kept[cipherPrefix+r.Key] = true
+		}
+	}
+	for key := range c.keys {
+		if !kept[key] {
+			writes = append(writes, core.Record{Key: key})
+		}
+	}
+	return writes
+}
+
 func (c *cipher) SetForbidden(forbidden bool) {
 	if c.machine != nil {
 		c.machine.SetForbidden(forbidden)
@@ -94,6 +111,7 @@ func (c *cipher) SetForbidden(forbidden bool) {
 
 func (c *cipher) Flush() (w core.Flushed) {
 	w.Records, c.writes = c.writes, nil
+	w.Purge, c.purge = c.purge, false
 	if c.machine == nil {
 		return w
 	}
@@ -301,7 +319,11 @@ func (c *cipher) Peek(i int) core.Event {
 }
 
 func (c *cipher) Take(i int) {
-	if c.machine != nil {
-		c.machine.TakeAt(i)
+	if c.machine == nil {
+		return
 	}
+	if item := c.machine.ItemAt(i); item != nil && item.Entry != nil {
+		c.purge = c.purge || core.MayDelete(clientpb.Kind(item.Entry.Kind), item.Entry.Payload)
+	}
+	c.machine.TakeAt(i)
 }

@@ -175,7 +175,7 @@ func statusOf(s core.Status) Status {
 	}
 	return Status{
 		State: State(s.Phase), Err: err, RetryAt: s.RetryAt, Self: Device{User: s.User, Device: s.Device}, Node: s.Node, Unsent: s.Unsent, History: s.History,
-		Cannot: Rules(s.Cannot),
+		Cannot: Rules(s.Cannot), Erasures: s.Erasures,
 		Limits: Limits{
 			Payload: int(s.Limits.GetPayload()), DevicePayloads: int(s.Limits.GetDevicePayloads()), Signal: int(s.Limits.GetSignal()),
 			InFlightPerConversation: int(s.Limits.GetInFlightPerConversation()), InFlight: int(s.Limits.GetInFlight()), Watched: int(s.Limits.GetWatched()),

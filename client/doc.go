@@ -23,8 +23,8 @@
 // # A device and its store
 //
 // The first Open logs in with the password, which links a device, and saves its
-// token in Config.Store. Later calls find the token there and need neither the
-// password nor the server. With the default memory store, every run of a program is
+// token in Config.Store. Later calls find the token there. Without a password,
+// they do not need the server. With the default memory store, every run of a program is
 // a new device, and a user may have ten. A program that runs more than once
 // therefore needs a file store:
 //
@@ -34,6 +34,9 @@
 // program has not fetched. The client renews tokens before they expire, and
 // afterwards with the refresh token in its store.
 // With an external identity provider, Config.IssuerToken replaces the password.
+//
+// Logout sends what is queued, unlinks the device and empties the store. Status.Erasures
+// tells a program when else to erase the chats that it keeps.
 //
 // # Sending
 //
@@ -140,7 +143,7 @@
 //
 // With Config.Encrypt, the client encrypts messages, signals and status posts wherever the
 // other side has keys, and IsEncrypted tells where that is. Message.Protection says how each
-// received message was protected. The keys are in the store, so use a file store.
+// received message was protected. The keys are in Config.Store, which must be set.
 //
 // A user's first device is approved by itself. Each further one shows EncryptionStatus.Code,
 // and can neither read nor send in encrypted conversations until Approve is called with that
@@ -160,7 +163,7 @@
 //
 // CreateRecoveryKey makes a vault on the server, which the user's devices then keep current by
 // themselves. With that key, Recover brings the account key and the history to a new device.
-// Call FlushVault before a logout. docs/reference/recovery.md has the details.
+// docs/reference/recovery.md has the details.
 //
 // # Connections
 //

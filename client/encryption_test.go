@@ -47,7 +47,11 @@ func (s *secure) reopen() {
 	var err error
 	s.cfg.Store, err = client.OpenFileStore(s.path)
 	s.check(err)
-	s.Client, err = client.Open(s.t.Context(), s.cfg)
+	cfg := s.cfg
+	if s.Client != nil {
+		cfg.Password = "" // the server may be down
+	}
+	s.Client, err = client.Open(s.t.Context(), cfg)
 	s.check(err)
 
 	c, done := s.Client, make(chan struct{})

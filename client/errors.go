@@ -36,6 +36,7 @@ const (
 	ReasonTooManyDevices     = "too_many_devices"
 	ReasonTokenExpired       = "token_expired"
 	ReasonDeviceUnlinked     = "device_unlinked"
+	ReasonDeviceLost         = "device_lost"  // with ErrUnlinked: after a restore, a long absence or ReplaceOldest
 	ReasonOtherServer        = "other_server" // the URL is wrong, or the server lacks its data; the store keeps its device
 	ReasonBanned             = "banned"
 	ReasonWrongPassword      = "wrong_password"
@@ -46,6 +47,14 @@ const (
 	ReasonTooManyGroups      = "too_many_groups"
 	ReasonOutcomeUnknown     = "outcome_unknown"
 	ReasonQuarantined        = "quarantined" // one user or group is out of service; its messages wait
+)
+
+// The reasons of ErrFailedPrecondition that concern the store.
+const (
+	// ReasonUnsent: Logout would lose a message, or Close has lost one for want of a store.
+	ReasonUnsent = "unsent"
+	// ReasonHasDevice: a TokenSource names another device, and the store has the keys of one that is still linked.
+	ReasonHasDevice = "has_device"
 )
 
 // Error is an error that the server sent. Use errors.As to get it.
@@ -85,7 +94,7 @@ var (
 	// ErrDisplaced: a newer connection of this device replaced this one (4102).
 	ErrDisplaced = errors.New("this device connected elsewhere")
 	// ErrUnlinked: the device was unlinked (4103). Opening the same store again with
-	// a password links a new device, which sends the unsent messages.
+	// a password links a new device. If the account is the same, that device sends the unsent messages.
 	ErrUnlinked = errors.New("this device was unlinked")
 	// ErrProtocol: the server rejected a frame as malformed (4100, or an unknown
 	// 41xx), or its response cannot be decoded.

@@ -190,6 +190,10 @@ type Status struct {
 	History bool
 	// Cannot is what the server refuses its users; zero before the first welcome.
 	Cannot Rules
+	// Erasures grows when the device is unlinked, and when another account takes over the store, but not
+	// when the server has only lost the device. A program that keeps chats saves the number with them.
+	// It erases them if the number has grown, which it checks after Open and after ErrUnlinked.
+	Erasures uint32
 }
 
 // Limits are what the server allows on a connection; sizes are bytes.

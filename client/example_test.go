@@ -105,21 +105,21 @@ func ExampleOpenFileStore() {
 	}
 	defer os.RemoveAll(dir)
 
-	start := func() *client.Client {
+	start := func(password string) *client.Client {
 		store, err := client.OpenFileStore(filepath.Join(dir, "alice"))
 		if err != nil {
 			log.Fatal(err)
 		}
 		// The password links a device in the first run. Later ones find it, and
-		// its token, in the store, and start without the server.
-		c, err := client.Open(ctx, client.Config{URL: url, User: "alice", Password: "correct horse", Store: store})
+		// its token, in the store. Without a password, they start without the server.
+		c, err := client.Open(ctx, client.Config{URL: url, User: "alice", Password: password, Store: store})
 		if err != nil {
 			log.Fatal(err)
 		}
 		return c
 	}
 	register(ctx, url, "alice")
-	c := start()
+	c := start("correct horse")
 	stopServer(ctx)
 	if _, err := c.Queue(ctx, client.Text("bob", "see you on Friday")); err != nil {
 		log.Fatal(err)
@@ -129,7 +129,7 @@ func ExampleOpenFileStore() {
 		log.Fatal(err)
 	}
 
-	c = start()
+	c = start("")
 	defer c.Close()
 	for _, d := range c.Unsent() {
 		fmt.Printf("still to be sent: %s\n", d.Payload)

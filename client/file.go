@@ -244,6 +244,17 @@ func (s *FileStore) syncLocked() error {
 	return nil
 }
 
+// Compact rewrites the file, so that deleted records and earlier values leave it.
+func (s *FileStore) Compact(context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.usableLocked(); err != nil || !s.inPlaceLocked() {
+		return err
+	}
+	atomicfile.RemoveCopies(s.path)
+	return s.compactLocked()
+}
+
 // compactLocked replaces the journal with one that holds only the live records.
 func (s *FileStore) compactLocked() error {
 	var all journal.Batch

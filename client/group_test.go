@@ -18,9 +18,9 @@ import (
 	"github.com/rookery-im/rookery/internal/waittest"
 )
 
-func must(t testing.TB, err error) {
+func must(t testing.TB, errs ...error) {
 	t.Helper()
-	if err != nil {
+	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -172,6 +172,7 @@ func (c *Client) RemoveMessage(ctx context.Context, conv Conversation, id string
 		return err
 	}
 	err = c.call(ctx, "remove message", http.MethodDelete, messagesPath(conv)+"/"+segment(id), nil, nil)
+	_, _ = c.request(c.ctx, request{onLoop: (*loop).requestPurge}) // it fails only after Close
 	// Devices may have a message that the server no longer has.
 	if !encrypted || err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrFailedPrecondition) {
 		return err

@@ -19,6 +19,7 @@ const round = 256
 type request struct {
 	in      core.Input
 	inspect func(*core.Machine) // instead of in: reads the machine
+	onLoop  func(*loop)         // instead of in
 	before  func()              // runs on the loop before in, and may use the cipher
 	result  chan core.Result    // of a Queue that waits for its result
 	reply   chan core.Effect
@@ -48,6 +49,9 @@ type loop struct {
 	answers   []answer
 	abandoned []uint64 // calls whose callers stopped waiting
 
+	purging purging
+
+	leaving    bool // Logout is running, so no message is queued
 	broken     bool // the store failed
 	closed     bool
 	identified bool
@@ -78,7 +82,7 @@ func (l *loop) run(start []core.Effect) {
 // await waits for one input.
 func (l *loop) await() {
 	l.timer.Stop()
-	if next := l.machine.Next(); !next.IsZero() {
+	if next := l.purging.sooner(l.machine.Next()); !next.IsZero() {
 		l.timer.Reset(time.Until(next))
 	}
 	net := l.c.net
@@ -138,7 +142,10 @@ func (l *loop) step(in core.Input) {
 // serve handles a request from the application.
 func (l *loop) serve(r request) {
 	if r.inspect != nil {
-		r.inspect(l.machine)
+		r.onLoop = func(l *loop) { r.inspect(l.machine) }
+	}
+	if r.onLoop != nil {
+		r.onLoop(l)
 		l.answers = append(l.answers, answer{to: r.reply, effect: core.Done{}})
 		return
 	}
@@ -147,6 +154,10 @@ func (l *loop) serve(r request) {
 	}
 	switch in := r.in.(type) {
 	case core.Queue:
+		if l.leaving {
+			l.gather([]core.Effect{core.Queued{Err: errLeaving}}, r.reply)
+			return
+		}
 		if r.result != nil {
 			l.call++
 			in.Call = l.call
@@ -196,6 +207,9 @@ func (l *loop) gather(effects []core.Effect, reply chan core.Effect) {
 				l.records = append(l.records, Record{Key: r.Key, Value: r.Value})
 			}
 			l.sync = l.sync || e.Sync
+			if e.Purge {
+				l.requestPurge()
+			}
 		case core.Queued, core.Done:
 			l.answers = append(l.answers, answer{to: reply, effect: e})
 		case core.Deliver:
@@ -235,7 +249,7 @@ func (l *loop) perform() {
 func (l *loop) store() error {
 	records, sync := l.records, l.sync
 	l.records, l.sync = nil, false
-	if l.broken {
+	if l.broken || l.c.loggedOut.Load() {
 		return nil
 	}
 	ctx := context.WithoutCancel(l.c.ctx)
@@ -249,12 +263,12 @@ func (l *loop) store() error {
 			return fmt.Errorf("sync: %w", err)
 		}
 	}
-	return nil
+	return l.purgeIfDue(ctx)
 }
 
 // failStore cancels the frames and replies that depend on a failed write.
 func (l *loop) failStore(err error) {
-	l.broken = true
+	l.broken, l.purging.wanted = true, false
 	l.c.storeErr = fmt.Errorf("%w: %w", ErrStore, err)
 	kept := l.todo[:0]
 	for _, e := range l.todo {

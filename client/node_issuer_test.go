@@ -39,7 +39,15 @@ func TestIssuerToken(t *testing.T) {
 		return client.Config{URL: n.url(), Store: store, IssuerToken: func(context.Context) (string, error) { return token, nil }}
 	}
 	check(open(t, config(token("bob"))).Close(), nil)
-	bob := open(t, config("expired"))
+	_, err = client.Open(t.Context(), config("an error page"))
+	check(err, client.ErrUnauthenticated)
+	failing := config("")
+	failing.IssuerToken = func(context.Context) (string, error) { return "", os.ErrDeadlineExceeded }
+	_, err = client.Open(t.Context(), failing)
+	check(err, os.ErrDeadlineExceeded)
+	named := config("expired")
+	named.User = "bob"
+	bob := open(t, named)
 	check(bob.DeleteAccountWithIssuerToken(t.Context(), token("alice")), client.ErrPermissionDenied)
 	check(bob.DeleteAccountWithIssuerToken(t.Context(), token("bob")), nil)
 	check(bob.Receive(t.Context(), func(context.Context, client.Event) error { return nil }), client.ErrUnlinked)

@@ -22,7 +22,7 @@ func TestAnotherServerCannotUnlink(t *testing.T) {
 	stopsAt := func(at string, want error) {
 		t.Helper()
 		moved := cfg
-		moved.URL = at
+		moved.URL, moved.Password = at, ""
 		c := open(t, moved)
 		defer c.Close()
 		stopsWith(t, c, want)
@@ -55,7 +55,7 @@ func TestEmptyNodeCannotUnlink(t *testing.T) {
 	home, empty := newNode(t), newNode(t)
 	empty.person("alice")
 	cfg, bobs := home.person("alice"), home.person("bob")
-	cfg.Store, cfg.Encrypt, bobs.Encrypt = client.NewMemoryStore(), true, true
+	cfg.Store, bobs.Store, cfg.Encrypt, bobs.Encrypt = client.NewMemoryStore(), client.NewMemoryStore(), true, true
 	alice, bob := open(t, cfg), open(t, bobs)
 	next[*client.Drained](t, alice)
 	next[*client.Drained](t, bob)

@@ -12,7 +12,7 @@ func TestNextDeviceKeepsPinnedKeys(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	cfg, bobs := n.person("alice"), n.person("bob")
-	cfg.Store, cfg.Encrypt, bobs.Encrypt = client.NewMemoryStore(), true, true
+	cfg.Store, bobs.Store, cfg.Encrypt, bobs.Encrypt = client.NewMemoryStore(), client.NewMemoryStore(), true, true
 	alice, bob := open(t, cfg), open(t, bobs)
 	next[*client.Drained](t, alice)
 	next[*client.Drained](t, bob)
@@ -24,7 +24,7 @@ func TestNextDeviceKeepsPinnedKeys(t *testing.T) {
 	}
 	// A client may stop before it has the answer to the call that ends it.
 	_ = bob.DeleteAccount(t.Context(), bobs.Password)
-	_ = alice.Unlink(t.Context(), alice.Status().Self.Device)
+	unlink(t, cfg, alice.Status().Self.Device)
 	stopsWith(t, bob, client.ErrUnlinked)
 	stopsWith(t, alice, client.ErrUnlinked)
 	next[*client.Drained](t, open(t, n.person("bob"))) // a stranger without keys

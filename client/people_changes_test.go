@@ -89,6 +89,11 @@ func (m *simMessage) isMoot() bool {
 	return m.group != nil && (m.deleted || m.change == "edit" && m.target.deleted)
 }
 
+// isEmptied reports whether a payload is what a repair brings of a deleted message, or of its edit.
+func (m *simMessage) isEmptied(payload []byte) bool {
+	return m.deleted && len(payload) == 0 || m.change == "edit" && m.target.deleted && string(payload) == `{"edit":{}}`
+}
+
 // isFormersDeletion reports whether an event is the copy of a deletion that a former member gets.
 func (s *simulation) isFormersDeletion(e *client.Message) bool {
 	target := s.byID[e.ReplyTo]

@@ -106,6 +106,9 @@ func (d *simDevice) open() {
 	cfg.Store, cfg.HTTPClient = watchedStore{d.store, d}, &http.Client{Transport: d.tap}
 	cfg.Encrypt = d.user != d.s.bot
 	cfg.AckDelay, cfg.Backoff, cfg.MaxBackoff = 2*time.Millisecond, 20*time.Millisecond, 500*time.Millisecond
+	if d.number != 0 {
+		cfg.Password = "" // the device may be offline
+	}
 	d.stop = func() {} // a fault of another device can end the run before this one receives
 	d.s.must("open", func(ctx context.Context) (err error) {
 		d.Client, err = client.Open(ctx, cfg)
@@ -244,7 +247,7 @@ func (d *simDevice) showMessage(e *client.Message) {
 	switch c := m.copyOn(d); {
 	case e.Protection == client.Unreadable:
 		c.placeholder = s.now()
-	case string(e.Payload) != m.payload || e.From.String() != m.from.String():
+	case string(e.Payload) != m.payload && !m.isEmptied(e.Payload) || e.From.String() != m.from.String():
 		s.fault("promise 1: %s shows %s as %q from %s", d, m, e.Payload, e.From)
 	case c.shown:
 		s.fault("promise 1: %s shows %s twice", d, m)

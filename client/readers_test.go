@@ -10,7 +10,7 @@ import (
 
 func openEncrypting(t *testing.T, cfg client.Config) *client.Client {
 	t.Helper()
-	cfg.Encrypt = true
+	cfg.Store, cfg.Encrypt = client.NewMemoryStore(), true
 	c := open(t, cfg)
 	if _, err := c.EncryptionStatus(t.Context()); err != nil {
 		t.Fatal(err)

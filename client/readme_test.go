@@ -26,7 +26,7 @@ func TestReadmeExample(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	register(ctx, n.url(), "alice")
-	alice, err := client.Open(ctx, client.Config{URL: n.url(), User: "alice", Password: "correct horse", Encrypt: true})
+	alice, err := client.Open(ctx, client.Config{URL: n.url(), User: "alice", Password: "correct horse", Store: client.NewMemoryStore(), Encrypt: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -106,8 +106,7 @@ func (c *Client) VaultStatus(ctx context.Context) (VaultStatus, error) {
 	return status, nil
 }
 
-// FlushVault saves what is pending now. Call it before a logout. It does nothing on a device that
-// does not keep a vault.
+// FlushVault saves what is pending now. It does nothing on a device that does not keep a vault.
 func (c *Client) FlushVault(ctx context.Context) error {
 	if c.cipher == nil {
 		return nil

@@ -50,8 +50,7 @@ func (s *secure) refused(err error, reason string) {
 
 func (s *secure) logOut() {
 	s.t.Helper()
-	s.check(s.FlushVault(s.context()))
-	s.check(s.Unlink(s.context(), s.Status().Self.Device))
+	s.check(s.Logout(s.context(), client.LogoutOptions{}))
 	s.check(s.Close())
 }
 

@@ -276,11 +276,15 @@ func (c *Client) Devices(ctx context.Context) ([]DeviceInfo, error) {
 }
 
 // Unlink removes one of the user's devices, and ends its tokens and sessions at
-// once. Unlinking the client's own device logs out: the client stops with
-// ErrUnlinked.
+// once. For the client's own device, it calls Logout.
 func (c *Client) Unlink(ctx context.Context, device uint32) error {
-	return c.call(ctx, "unlink", http.MethodDelete, "/v1/devices/"+strconv.FormatUint(uint64(device), 10), nil, nil)
+	if device != 0 && device == c.Status().Self.Device {
+		return c.Logout(ctx, LogoutOptions{})
+	}
+	return c.call(ctx, "unlink", http.MethodDelete, devicePath(device), nil, nil)
 }
+
+func devicePath(device uint32) string { return "/v1/devices/" + strconv.FormatUint(uint64(device), 10) }
 
 // Privacy says who may see or do something, such as see when a user was last online.
 type Privacy string

@@ -8,6 +8,9 @@ import "context"
 //
 // Use NewMemoryStore, OpenFileStore, or your own; package storetest has the
 // tests that each must pass. A client calls one method at a time.
+//
+// A store that keeps earlier values on disk should also have FileStore's method Compact. The
+// client calls it after a message was deleted, and after a logout or an unlinking.
 type Store interface {
 	// Load gives all records, in ascending order of key.
 	Load(ctx context.Context) ([]Record, error)

@@ -47,6 +47,7 @@ func (c *Client) getToken(e core.GetToken) {
 func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 	var t tokenAnswer
 	var err error
+	query := url.Values{"serverId": {e.ServerID}}
 	switch e.Method {
 	case core.BySource:
 		t.Token, err = c.cfg.TokenSource(ctx)
@@ -57,29 +58,37 @@ func (c *Client) requestToken(ctx context.Context, e core.GetToken) core.Input {
 		if owner := c.Status().Self.User; err == nil && namesOtherUser(t.Token, owner) {
 			err = fmt.Errorf("%w: %w", ErrUnauthenticated, otherUser(owner))
 		}
+		if err == nil {
+			return c.checkSource(ctx, e, t.Token)
+		}
 	case core.ByLogin:
 		var token core.Token
 		if token, err = c.rest.login(ctx, c.cfg); err == nil {
 			return token
 		}
 	case core.ByPassword:
-		err = c.rest.postAsUser(ctx, c.cfg, pathTokens, map[string]any{"device": e.Device}, &t)
-	case core.ByRefresh:
-		path := pathTokens
-		if e.ServerID != "" {
-			path += "?serverId=" + url.QueryEscape(e.ServerID)
+		err = c.rest.postAsUser(ctx, c.cfg, pathTokens+"?"+query.Encode(), map[string]any{"device": e.Device}, &t)
+		if err == nil && isOtherServer(e.ServerID, t.ServerID) {
+			err = errOtherServer
 		}
-		err = c.rest.do(ctx, http.MethodPost, path, "", map[string]any{"refreshToken": e.Refresh}, &t)
+	case core.ByRefresh:
+		query.Set("reportLost", "true")
+		err = c.rest.do(ctx, http.MethodPost, pathTokens+"?"+query.Encode(), e.Token, map[string]any{"refreshToken": e.Refresh}, &t)
 	case core.ByToken:
 		err = c.rest.do(ctx, http.MethodPost, pathTokens, e.Token, nil, &t)
 	}
 	if err == nil {
 		return t.core()
 	}
-	no := core.NoToken{Method: e.Method, Refused: errors.Is(err, ErrUnauthenticated), Err: fmt.Errorf("get a token: %w", err)}
+	return noToken(e.Method, err)
+}
+
+func noToken(method core.AuthMethod, err error) core.NoToken {
+	no := core.NoToken{Method: method, Refused: errors.Is(err, ErrUnauthenticated), Err: fmt.Errorf("get a token: %w", err)}
 	var said *Error
 	if errors.As(err, &said) {
-		no.Gone = said.Reason == ReasonDeviceUnlinked
+		no.Gone = said.Reason == ReasonDeviceUnlinked || said.Reason == ReasonDeviceLost
+		no.Lost = said.Reason == ReasonDeviceLost || method != core.ByRefresh // only a refresh token gets that reason
 		no.Foreign = said.Reason == ReasonOtherServer
 		no.After = said.RetryAfter
 	}

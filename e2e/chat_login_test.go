@@ -93,12 +93,7 @@ func TestChatLogin(t *testing.T) {
 	if resp, err := http.DefaultClient.Do(req); err != nil || resp.StatusCode != http.StatusNoContent {
 		t.Fatalf("unlink: %v, %v", resp, err)
 	}
-	a.shows(`refused: this device was unlinked`, `start rookery chat again`)
-	a.typed("not lost")
-	a.key("Enter")
-	a.shows(`no recipient`)
-	a.key("C-c")
-	a.shows(`left with 0`)
+	a.shows(`This device was unlinked, so its history is erased`, `left with 0`)
 	a.again(chatCommand(t, s, state))
 	a.shows(`this device was unlinked`)
 	a.answers(`Password of alice`, "wrong horse!")
@@ -109,8 +104,7 @@ func TestChatLogin(t *testing.T) {
 	a.key("Enter")
 
 	// The terminal goes away: ssh, or a window that was closed. The draft stays.
-	a.shows(`> not lost$`)
-	a.typed(" at all")
+	a.typed("not lost at all")
 	a.shows(`> not lost at all$`)
 	kill(t, a, syscall.SIGHUP)
 	a.shows(`left with 0`)

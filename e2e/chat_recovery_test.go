@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -65,4 +66,27 @@ func TestChatRefusesALineThatNoDeviceCanDecrypt(t *testing.T) {
 
 	s.expectLogin("ben", "correct horse", "ben")
 	anna.run("@ben and buy milk\n", 1, "ben has no device that can read encrypted messages")
+}
+
+// The history ends with its device, and the name's next owner sees nothing of it.
+func TestChatErasesHistoryOfUnlinkedDevice(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "4")
+	anna, ben := newScriptedChat(t, s, "anna"), newScriptedChat(t, s, "ben")
+	ben.run("", 0)
+	anna.run("@ben good morning\n", 0)
+	ben.gets("anna: good morning\n")
+
+	for user, call := range map[string][2]string{"anna": {"DELETE /v1/devices/1", ""}, "ben": {"DELETE /v1/users/ben", `{"password":"correct horse"}`}} {
+		if status, answer := s.rest(call[0], linkDevice(t, s, user, "correct horse"), call[1]); status != http.StatusNoContent {
+			t.Fatalf("%s: %d %v", call[0], status, answer)
+		}
+	}
+	newScriptedChat(t, s, "ben").run("", 0) // registers the name again
+	for _, c := range []scriptedChat{anna, ben} {
+		c.run("", 0)
+		if fileHolds(t, c.state, "good morning") == nil {
+			t.Errorf("the files of %s still have the text", c.user)
+		}
+	}
 }

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/rookery-im/rookery/apps/chat/history"
+	"github.com/rookery-im/rookery/client"
 	"github.com/rookery-im/rookery/internal/atomicfile"
 )
 
@@ -18,6 +20,8 @@ import (
 type account struct {
 	Server string `json:"server"`
 	User   string `json:"user"`
+	// Erasures is the SDK's Status.Erasures when the history was last opened.
+	Erasures uint32 `json:"erasures,omitempty"`
 
 	dir string
 }
@@ -32,6 +36,22 @@ func (a account) history() string { return filepath.Join(a.dir, "history") }
 func (a account) known() bool {
 	_, err := os.Stat(filepath.Join(a.dir, "account"))
 	return err == nil
+}
+
+// historyEnded reports whether the device was unlinked, or the store has become another account's,
+// since the history was last opened.
+func (a account) historyEnded(s client.Status) bool {
+	var saved account
+	b, err := os.ReadFile(filepath.Join(a.dir, "account"))
+	return err == nil && json.Unmarshal(b, &saved) == nil && s.Erasures > saved.Erasures
+}
+
+// eraseEndedHistory needs the store's lock, and a closed history.
+func (a account) eraseEndedHistory(s client.Status) error {
+	if !a.historyEnded(s) {
+		return nil
+	}
+	return history.Remove(a.history())
 }
 
 // state is the directory of all accounts.

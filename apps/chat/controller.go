@@ -38,6 +38,7 @@ type update struct {
 type controller struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
+	account  account
 	sdk      *client.Client
 	model    *talk.Model
 	history  *history.File
@@ -87,7 +88,7 @@ func (d *controller) spawn(f func()) {
 // openController reads the history and reconciles it with the SDK's queue.
 func openController(ctx context.Context, a account, sdk *client.Client) (*controller, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, profiled: map[string]bool{}, postsDrained: make(chan struct{}), model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
+	d := &controller{ctx: ctx, cancel: cancel, account: a, sdk: sdk, profiled: map[string]bool{}, postsDrained: make(chan struct{}), model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
 	d.absences.checking = map[string]bool{}
 	deleted := false
 	h, damaged, err := history.Open(a.history(), func(e talk.Event) {
@@ -196,6 +197,7 @@ func (d *controller) receiving(names *groupNames, timers *lateTimers) {
 		return d.apply(ctx, translate(e, time.Now()))
 	})
 	if ctx.Err() == nil && !d.logout.begun.Load() {
+		d.logout.unlinked.Store(d.account.historyEnded(d.sdk.Status()))
 		d.deliver(ctx, update{event: over(err)})
 	}
 }
@@ -474,7 +476,7 @@ func (d *controller) close() error {
 	_, err := d.perform(d.model.Leave())
 	d.cancel()
 	d.running.Wait()
-	return errors.Join(err, d.sdk.Close(), d.history.Close())
+	return errors.Join(err, d.history.Close(), d.account.eraseEndedHistory(d.sdk.Status()), d.sdk.Close())
 }
 
 // conversation is the SDK's name for a peer.

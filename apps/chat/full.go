@@ -114,7 +114,7 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		if msg.result != nil {
 			f.showResult(msg.result)
 		}
-		if f.logout.done.Load() {
+		if f.logout.done.Load() || f.logout.unlinked.Load() {
 			cmd = tea.Quit
 		}
 		if n, ok := msg.event.(talk.Noted); ok && n.Conversation != f.model.Open {

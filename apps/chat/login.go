@@ -60,6 +60,11 @@ func (d *loginFlow) openKnown(ctx context.Context, a account) (*client.Client, e
 	if err != nil {
 		return nil, err
 	}
+	status := sdk.Status()
+	if err := a.eraseEndedHistory(status); err != nil {
+		return nil, errors.Join(err, sdk.Close())
+	}
+	a.Erasures = status.Erasures
 	if err := d.state.remember(a); err != nil {
 		return nil, errors.Join(err, sdk.Close())
 	}
@@ -259,7 +264,7 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 			if err == nil {
 				return sdk, nil
 			}
-			if closing := sdk.Close(); closing != nil {
+			if closing := errors.Join(a.eraseEndedHistory(sdk.Status()), sdk.Close()); closing != nil {
 				return nil, errors.Join(err, closing)
 			}
 		}
@@ -354,7 +359,23 @@ func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, er
 			return token, nil
 		}
 	}
-	return d.openReplacing(ctx, a, cfg)
+	sdk, err := d.openReplacing(ctx, a, cfg)
+	if isOutage(err) && a.known() && cfg.Password != "" && cfg.Password == d.given.password {
+		// The server cannot check a script's password now. A known account needs none, and starts offline.
+		cfg.Password = ""
+		if offline, again := d.openReplacing(ctx, a, cfg); again == nil {
+			return offline, nil
+		}
+	}
+	return sdk, err
+}
+
+// isOutage reports whether a call has failed without a final answer of the server.
+func isOutage(err error) bool {
+	if server, ok := errors.AsType[*client.Error](err); ok {
+		return server.Retryable
+	}
+	return err != nil
 }
 
 // loginTimeout is short, unless the user has just typed a password that may be wrong.

@@ -19,6 +19,8 @@ type logout struct {
 	warned atomic.Value // the string of losses that the user was shown last
 	begun  atomic.Bool  // the client is expected to stop
 	done   atomic.Bool  // the account's files are to be removed
+
+	unlinked atomic.Bool // from elsewhere; the chat ends, and erases its history
 }
 
 // unsentWork names what only this device has, because it was never sent. It may be empty.
@@ -70,7 +72,7 @@ func (o *logout) run(ctx context.Context, sdk *client.Client, confirmed bool, un
 		return r
 	}
 	o.begun.Store(true)
-	if err := sdk.Unlink(ctx, self.Device); err != nil && !errors.Is(sdk.Status().Err, client.ErrUnlinked) {
+	if err := sdk.Logout(ctx, client.LogoutOptions{Discard: losses != "" || sdk.Status().Unsent == 0}); err != nil {
 		o.begun.Store(false)
 		return groupResult{err: err}
 	}

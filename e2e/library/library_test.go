@@ -15,7 +15,7 @@ import (
 func TestNothingIsLost(t *testing.T) {
 	url := startNode(t)
 	alice, bob := signUp(t, url, "alice"), signUp(t, url, "bob")
-	alice.restart("http://"+nettest.FreeAddress(t), "")
+	alice.restart("http://"+nettest.FreeAddress(t), `,"password":""`)
 	alice.field(alice.request(`{"call":"send","timeout":1,"args":{"to":"bob","content":"0"}}`), "error", "queuedId")
 	for i := 1; i < 20; i++ {
 		alice.request(`{"call":"send","id":%d,"args":{"to":"bob","content":"%[1]d"}}`, i)

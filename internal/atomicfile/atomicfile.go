@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // Write replaces the file at path with data, or creates it. The file gets mode
@@ -24,6 +25,17 @@ func Write(path string, data []byte) error {
 		_ = os.Remove(f.Name()) // the first error is the one to report
 	}
 	return err
+}
+
+// RemoveCopies removes the temporary files that a crash during Write has left beside path, as far as it can.
+func RemoveCopies(path string) {
+	dir := filepath.Dir(path)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if random, ok := strings.CutPrefix(e.Name(), "."+filepath.Base(path)+"."); ok && strings.Trim(random, "0123456789") == "" {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
 }
 
 func fill(f *os.File, data []byte) error {

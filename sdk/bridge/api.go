@@ -90,6 +90,10 @@ func (a api) Report(ctx context.Context, user, reason string, conv client.Conver
 	return a.Client.Report(ctx, r)
 }
 
+func (a api) Logout(ctx context.Context, discard bool) error {
+	return a.Client.Logout(ctx, client.LogoutOptions{Discard: discard})
+}
+
 type createdGroup struct {
 	Group    client.Group
 	NotAdded []client.NotAdded

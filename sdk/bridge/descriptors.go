@@ -22,11 +22,14 @@ func (mark marker) add(descriptor uintptr) (remove func()) {
 }
 
 type markedStore struct {
-	client.Store
+	*client.FileStore
 	unmark func()
 }
 
 func (mark marker) openStore(path string) (client.Store, error) {
+	if path == ":memory:" {
+		return client.NewMemoryStore(), nil
+	}
 	store, err := client.OpenFileStore(path)
 	if err != nil {
 		return nil, err
@@ -36,7 +39,7 @@ func (mark marker) openStore(path string) (client.Store, error) {
 
 func (s markedStore) Close() error {
 	s.unmark()
-	return s.Store.Close()
+	return s.FileStore.Close()
 }
 
 type markedConn struct {

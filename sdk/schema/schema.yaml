@@ -52,9 +52,9 @@ types:
     fields:
       url: string; The server, such as https://chat.example.org.
       user: string=
-      password: string=; Links a device if the store has none. It is not stored.
-      store: string=; The file that holds the device, its keys and its unsent messages. Without one, each run is a new device.
-      encrypt: bool=; Encrypts end to end wherever the other side has keys.
+      password: string=; Links a device if the store has none, and is checked otherwise. Leave it out to start offline.
+      store: "string=; The file that holds the device, its keys and its unsent messages. Without one, or with :memory:, each run is a new device."
+      encrypt: bool=; Encrypts end to end wherever the other side has keys. It needs a store.
       tokenSource: bool=; The application supplies the tokens of a device that is already linked.
       issuerToken: bool=; The application supplies an identity provider's token in place of the password.
       deviceName: string=
@@ -95,6 +95,7 @@ types:
       limits: Limits
       history: bool; Whether the server keeps delivered messages.
       cannot: Rules
+      erasures: int=; Grows when the device is unlinked, or another account takes over the store. The application then erases its chats.
   Limits:
     doc: What the server allows on a connection. Sizes are bytes.
     fields: {payload: int, devicePayloads: int, signal: int, inFlightPerConversation: int, inFlight: int, watched: int}
@@ -408,6 +409,10 @@ calls:
     returns: Profile
   devices: {doc: Returns the user's devices., returns: "DeviceInfo[]"}
   unlink: {doc: Removes one of the user's devices. Removing this one logs out., args: {device: int}}
+  logout:
+    doc: Sends what is queued, saves the vault, unlinks this device and empties the store. It fails with the reason unsent if something would be lost.
+    args:
+      discard: bool=; Logs out even if that loses messages.
   changePassword: {doc: Replaces the password., args: {old: string, replacement: string}}
   changePasswordAndLogoutOthers: {doc: Replaces the password and unlinks the other devices., args: {old: string, replacement: string}}
   deleteAccount: {doc: Deletes the account., args: {password: string}}
@@ -461,7 +466,7 @@ calls:
     returns: string
   recover: {doc: Restores the account key and the history from the vault., args: {key: string}, returns: Recovered}
   vaultStatus: {doc: Returns the state of the vault., returns: VaultStatus}
-  flushVault: {doc: Saves what is pending. Call it before a logout.}
+  flushVault: {doc: Saves what is pending.}
   deleteVault: {doc: Deletes the vault and ends its recovery key.}
   forgetMessages: {doc: Removes messages from the vault., args: {conversation: string, ids: "string[]"}}
   forgetConversation: {doc: Removes a conversation from the vault., args: {conversation: string}}

@@ -14,8 +14,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/rookery-im/rookery/apps/chat/talk"
 	"github.com/rookery-im/rookery/internal/atomicfile"
@@ -177,20 +175,17 @@ func (h *File) Rewrite(events []talk.Event) (err error) {
 		return fmt.Errorf("rewrite the history: %w", err)
 	}
 	h.compact = h.size
-	h.removeCopies()
+	atomicfile.RemoveCopies(h.path) // they may hold a deleted message
 	return nil
 }
 
-// removeCopies removes the temporary files of rewrites that a crash interrupted. They may
-// hold a deleted message. The next rewrite tries again after a failure.
-func (h *File) removeCopies() {
-	dir := filepath.Dir(h.path)
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "."+filepath.Base(h.path)+".") {
-			_ = os.Remove(filepath.Join(dir, e.Name()))
-		}
+// Remove erases a history that is not open. The file need not exist.
+func Remove(path string) error {
+	atomicfile.RemoveCopies(path)
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("erase the history: %w", err)
 	}
+	return nil
 }
 
 // reopen opens the file again, at its end.

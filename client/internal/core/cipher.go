@@ -13,6 +13,8 @@ type Cipher interface {
 	Sealer
 	// Bind names the device. It discards the keys of any other.
 	Bind(user string, device uint32)
+	// Erase returns the writes that remove an unlinked device's keys and messages from the store.
+	Erase() []Record
 	// SetForbidden says whether the server forbids encryption.
 	SetForbidden(bool)
 	// Settle reports a message's result.
@@ -79,6 +81,10 @@ func (m *Machine) flushCipher() bool {
 	if m.env.cfg.Cipher == nil || m.conn.why == StoreBroken {
 		return false
 	}
+	if m.auth.device.Former != 0 { // the cipher has a device that is gone, until the next Bind
+		m.cipherAt = time.Time{}
+		return false
+	}
 	w := m.env.cfg.Cipher.Flush()
 	m.cipherAt = w.Wake
 	if w.Resume {
@@ -93,6 +99,9 @@ func (m *Machine) flushCipher() bool {
 	}
 	if len(w.Records) > 0 || w.Sync {
 		m.env.write(w.Sync, w.Records...)
+	}
+	if w.Purge {
+		m.env.do(Write{Purge: true})
 	}
 	return len(w.Sends) > 0 || w.Resume
 }

@@ -256,9 +256,11 @@ func (c *connection) lost(code int, err error) {
 	case code == codeDisplaced:
 		c.state = backoff
 		c.stop(Displaced, err)
+	case code == codeUnlinked && !lived && c.auth.methodWithoutToken() == ByRefresh:
+		c.auth.unauthenticated(err, lived) // the answer to the refresh token says whether the server has only lost the device
 	case code == codeUnlinked:
 		c.state = backoff
-		c.auth.unlinked(err)
+		c.auth.unlinked(NoToken{Lost: !lived, Err: err})
 	case code == codeUnauthenticated:
 		c.auth.unauthenticated(err, lived)
 	case code >= codeMalformed && code < codeMalformed+100: // including unknown ones: 41xx is permanent
@@ -354,6 +356,7 @@ func (m *Machine) Status() Status { return m.conn.status() }
 
 func (c *connection) status() Status {
 	s := Status{Phase: c.phaseNow(), Reason: c.why, User: c.auth.device.User, Device: c.auth.device.Device, Node: c.node, Unsent: c.outbox.undecided, Limits: c.limits, History: c.history, Cannot: c.cannot}
+	s.Erasures = c.auth.device.Erasures
 	if s.User == "" {
 		s.User = c.env.cfg.User
 	}

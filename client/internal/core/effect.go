@@ -20,6 +20,7 @@ type Record struct {
 type Write struct {
 	Records []Record
 	Sync    bool
+	Purge   bool // the records' earlier values hold deleted text, so they must leave the disk
 }
 
 // AuthMethod is a way to get a token.
@@ -41,7 +42,9 @@ type GetToken struct {
 	Device uint32
 	Token  string
 
-	Refresh, ServerID string // with ByRefresh
+	Refresh  string // with ByRefresh
+	ServerID string
+	Former   uint32 // the store's last device, if Device is 0
 }
 
 // Dial opens a connection. Alternate is a URL that the server named; empty
@@ -200,4 +203,6 @@ type Status struct {
 	Limits  *clientpb.Limits
 	History bool
 	Cannot  Rules
+
+	Erasures uint32
 }

@@ -1,6 +1,11 @@
 package core
 
-import "time"
+import (
+	"bytes"
+	"time"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+)
 
 // env is what every part uses: the configuration, and the time, randomness and effects of this step.
 type env struct {
@@ -28,4 +33,21 @@ func (en *env) write(sync bool, records ...Record) {
 		en.unsynced = 0
 	}
 	en.do(Write{Records: records, Sync: sync})
+}
+
+// message is a send, a delivery or a post.
+type message interface {
+	GetKind() clientpb.Kind
+	GetPayload() []byte
+}
+
+func (en *env) purgeIfDeletion(m message) {
+	if MayDelete(m.GetKind(), m.GetPayload()) {
+		en.do(Write{Purge: true})
+	}
+}
+
+// MayDelete reports whether a message may be a deletion. A wrong yes only costs a Purge.
+func MayDelete(kind clientpb.Kind, payload []byte) bool {
+	return kind == clientpb.Kind_CONTROL && bytes.Contains(payload, []byte(`"delete"`))
 }

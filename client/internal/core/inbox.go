@@ -235,6 +235,9 @@ func (in *inbox) take() {
 
 // record stores that an item is taken.
 func (in *inbox) record(it item) {
+	if m, ok := it.event.(message); ok {
+		in.env.purgeIfDeletion(m)
+	}
 	switch {
 	case it.decrypted:
 		in.env.cfg.Cipher.Take(0)

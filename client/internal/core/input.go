@@ -80,6 +80,8 @@ type NoToken struct {
 	Method  AuthMethod
 	Refused bool // the issuer refused permanently
 	Gone    bool // the device is not linked any more
+	Lost    bool // with Gone: nobody may have unlinked the device, so the chats stay
+	Taken   bool // with Gone: another account has the user's name
 	Foreign bool // the device seems to belong to another server
 	After   time.Duration
 	Err     error
@@ -112,6 +114,9 @@ type Lost struct {
 	Refused bool // the upgrade got 503, as from a node that is full or drains
 }
 
+// Gone reports that the device is no longer linked. See NoToken for Lost.
+type Gone struct{ Lost bool }
+
 // Close stops the machine gracefully.
 type Close struct{}
 
@@ -138,5 +143,6 @@ func (Dialled) input() {}
 func (Frames) input()  {}
 func (Pinged) input()  {}
 func (Lost) input()    {}
+func (Gone) input()    {}
 func (Close) input()   {}
 func (Broken) input()  {}

@@ -208,6 +208,8 @@ func (m *Machine) network(in Input) {
 				m.conn.listNodesIfUnknown()
 			}
 		}
+	case Gone:
+		m.auth.unlinked(NoToken{Lost: in.Lost})
 	case Close:
 		m.close()
 	case Broken:

@@ -454,6 +454,7 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	if o.env.cfg.Cipher != nil {
 		o.env.cfg.Cipher.Settle(cmp.Or(result.Rewritten, e.send), result)
 	}
+	o.env.purgeIfDeletion(e.send)
 	if e.own {
 		delete(o.byID, result.ID)
 		o.env.write(sync, Record{Key: outKey(e.pos)})
@@ -520,6 +521,16 @@ func (o *outbox) release(err error) {
 			e.call = 0
 		}
 	}
+}
+
+// Refusals counts the refused messages whose result the application has not taken.
+func (m *Machine) Refusals() (n int) {
+	for _, e := range m.outbox.byID {
+		if e.refusal != nil {
+			n++
+		}
+	}
+	return n
 }
 
 // Unsent are the messages without a result, in the order they were queued.

@@ -358,6 +358,9 @@ func render(e Effect) string {
 		if e.Sync {
 			text += " sync"
 		}
+		if e.Purge {
+			text += " purge"
+		}
 		return text
 	case GetToken:
 		return "get token by " + [...]string{"", "login", "password", "token", "source"}[e.Method]

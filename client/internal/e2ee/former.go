@@ -69,6 +69,7 @@ func (ib *inbox) takeFormerDeletion(e *entry, m groupMessage) {
 
 	if protection == Encrypted {
 		ib.env.noteDeleted(deletedKey(m.Group, m.ID, author))
+		ib.emptyDeleted(in.Conversation, in)
 	}
 	if ib.groups.record(m.Group).Encrypted {
 		e.In.Conversation = in.Conversation // so that it waits behind the group's entries

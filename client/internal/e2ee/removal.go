@@ -43,6 +43,7 @@ func messagePath(c Conversation, id string) string {
 
 // deletionSent does what the server cannot do for a deletion that it has accepted.
 func (m *Machine) deletionSent(id string, r sentRecord, target string) {
+	m.sent.empty(r.To, target)
 	if r.To.Group != "" {
 		m.env.store.put(prefixFormer+id, formerRecord{groupMessage{r.To.Group, target}, r.SealedAt})
 		m.groups.tellFormer(prefixFormer + id)
@@ -54,6 +55,14 @@ func (m *Machine) deletionSent(id string, r sentRecord, target string) {
 		m.env.store.delete(key)
 		m.env.store.put(prefixRemoval+key, edit.Path)
 		m.env.remove(prefixRemoval + key)
+	}
+}
+
+// emptyDeleted is for a message of another device. Only this user and admins can delete what this device has sent.
+func (ib *inbox) emptyDeleted(to Conversation, in Incoming) {
+	target := sentRecord{Kind: in.Kind, ReplyTo: in.ReplyTo, Payload: in.Payload}.targetOf("delete")
+	if target != "" && (in.From.User == ib.env.self.User || in.RemovedBy != "") {
+		ib.resender.sent.empty(to, target)
 	}
 }
 

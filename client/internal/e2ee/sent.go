@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -103,6 +104,26 @@ func (sl *sentLog) keep(ref sentRef) {
 func (sl *sentLog) forget(ref sentRef) {
 	sl.env.store.delete(prefixSent + ref.id)
 	sl.size -= ref.size
+}
+
+// empty removes the content of a deleted message and of its edits. Their records stay, so that a device
+// which could not decrypt them still gets an answer, and can replace its placeholders.
+func (sl *sentLog) empty(to Conversation, target string) {
+	id := canonicalID(target)
+	for _, ref := range slices.Clone(sl.refs) {
+		var r sentRecord
+		concerned := ref.id == id || bytes.Contains(sl.env.store.records[prefixSent+ref.id], []byte(target))
+		if !concerned || !sl.env.store.get(prefixSent+ref.id, &r) || r.To != to {
+			continue
+		}
+		switch {
+		case ref.id == id && r.Kind != KindControl:
+			r.Kind, r.ReplyTo, r.Payload, r.Mentions = kindText, "", nil, nil
+		case r.targetOf("edit") == target:
+			r.Payload, r.Mentions = []byte(`{"edit":{}}`), nil
+		}
+		sl.save(ref.id, r)
+	}
 }
 
 func (sl *sentLog) prune() {

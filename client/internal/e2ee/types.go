@@ -8,6 +8,7 @@ import (
 // The values of rookery.client.v1.Kind that the machine uses. It does not import the schema,
 // because the protobuf runtime would double the size of the WebAssembly module.
 const (
+	kindText      int32 = 1
 	KindEncrypted int32 = 9
 	KindControl   int32 = 10
 )

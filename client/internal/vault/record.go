@@ -90,6 +90,7 @@ func withReadability(all []*line) []*line {
 }
 
 func (m *Machine) add(all ...*line) {
+	m.mustPrune = m.mustPrune || slices.ContainsFunc(all, func(l *line) bool { return l != nil && l.role == deletion && !m.pending.known[l.identity()] })
 	if dropped := m.pending.add(all); dropped > 0 {
 		m.state.Dropped, m.changed = m.state.Dropped+dropped, true
 	}

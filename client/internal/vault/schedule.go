@@ -35,6 +35,8 @@ type schedule struct {
 	repair  bool // the server's header is older than this device's
 	evicted bool // the pending list has evictions
 
+	mustPrune bool // the pending list may hold what was deleted
+
 	secretsSaved   bool
 	secretsVersion uint64
 
@@ -130,13 +132,17 @@ func (m *Machine) saved(problem *e2ee.Refusal) {
 }
 
 // sweep runs once an hour, and returns when it must run again, or 0. It gives damaged files another
-// chance, and prunes the pending list.
+// chance, and prunes the pending list. A deletion has the list pruned at once.
 func (m *Machine) sweep() int64 {
 	if m.now().Sub(m.sweptAt).Abs() >= sweepEvery {
 		m.sweptAt = m.now()
 		if !slices.ContainsFunc(m.jobs, func(j *job) bool { return j.running }) {
 			clear(m.files.failed)
 		}
+		m.mustPrune = true
+	}
+	if m.mustPrune {
+		m.mustPrune = false
 		m.pending.prune(m.rules())
 	}
 	if len(m.pending.entries) == 0 || !m.state.Exists {

@@ -29,7 +29,7 @@ func play(ctx context.Context, args []string) (err error) {
 	if len(args) != 6 {
 		return errors.New("want the arguments URL USER PEER MODE WARM_UP COUNT")
 	}
-	cfg := client.Config{URL: args[0], User: args[1], Password: "correct horse", Encrypt: args[3] == "encrypted"}
+	cfg := client.Config{URL: args[0], User: args[1], Password: "correct horse", Store: client.NewMemoryStore(), Encrypt: args[3] == "encrypted"}
 	if err := client.Register(ctx, cfg, ""); err != nil {
 		return err
 	}

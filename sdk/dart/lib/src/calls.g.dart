@@ -292,6 +292,11 @@ abstract class RookeryCalls {
   Future<void> unlink(int device, {Duration? timeout, Cancellation? cancellation}) =>
       _session.call('unlink', {'device': device}, ignore, timeout: timeout, cancellation: cancellation);
 
+  /// Sends what is queued, saves the vault, unlinks this device and empties the store. It fails with the reason unsent if something would be lost.
+  /// * [discard]: Logs out even if that loses messages.
+  Future<void> logout({bool discard = false, Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('logout', {'discard': discard}, ignore, timeout: timeout, cancellation: cancellation);
+
   /// Replaces the password.
   Future<void> changePassword(String old, String replacement, {Duration? timeout, Cancellation? cancellation}) =>
       _session.call('changePassword', {'old': old, 'replacement': replacement}, ignore, timeout: timeout, cancellation: cancellation);
@@ -440,7 +445,7 @@ abstract class RookeryCalls {
   Future<VaultStatus> vaultStatus({Duration? timeout, Cancellation? cancellation}) =>
       _session.call('vaultStatus', {}, (json) => VaultStatus.fromJson(json), timeout: timeout, cancellation: cancellation);
 
-  /// Saves what is pending. Call it before a logout.
+  /// Saves what is pending.
   Future<void> flushVault({Duration? timeout, Cancellation? cancellation}) =>
       _session.call('flushVault', {}, ignore, timeout: timeout, cancellation: cancellation);
 

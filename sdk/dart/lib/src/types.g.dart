@@ -304,11 +304,11 @@ final class RookeryConfig extends Value {
   /// The server, such as https://chat.example.org.
   final String url;
   final String user;
-  /// Links a device if the store has none. It is not stored.
+  /// Links a device if the store has none, and is checked otherwise. Leave it out to start offline.
   final String password;
-  /// The file that holds the device, its keys and its unsent messages. Without one, each run is a new device.
+  /// The file that holds the device, its keys and its unsent messages. Without one, or with :memory:, each run is a new device.
   final String store;
-  /// Encrypts end to end wherever the other side has keys.
+  /// Encrypts end to end wherever the other side has keys. It needs a store.
   final bool encrypt;
   final String deviceName;
   /// The program's name and version, in at most 64 bytes.
@@ -472,7 +472,7 @@ final class DevicePayload extends Value {
 
 /// The state of a client.
 final class Status extends Value {
-  const Status({required this.state, this.error, this.retryAt, required this.me, required this.node, required this.unsent, required this.limits, required this.history, required this.cannot});
+  const Status({required this.state, this.error, this.retryAt, required this.me, required this.node, required this.unsent, required this.limits, required this.history, required this.cannot, this.erasures = 0});
 
   factory Status.fromJson(Object? json) => Status(
     state: ClientState.fromJson(asObject(json)['state']),
@@ -484,6 +484,7 @@ final class Status extends Value {
     limits: Limits.fromJson(asObject(json)['limits']),
     history: asBool(asObject(json)['history']),
     cannot: Rules.fromJson(asObject(json)['cannot']),
+    erasures: optional(asObject(json)['erasures'], asInt) ?? 0,
   );
 
   final ClientState state;
@@ -497,6 +498,8 @@ final class Status extends Value {
   /// Whether the server keeps delivered messages.
   final bool history;
   final Rules cannot;
+  /// Grows when the device is unlinked, or another account takes over the store. The application then erases its chats.
+  final int erasures;
 
   @override
   Map<String, Object?> toJson() => {
@@ -509,6 +512,7 @@ final class Status extends Value {
     'limits': limits.toJson(),
     'history': history,
     'cannot': cannot.toJson(),
+    'erasures': erasures,
   };
 
   @override

@@ -414,6 +414,13 @@ public sealed class Calls {
         session.call("unlink", Fields().with("device", device)) {}
 
     /**
+     * Sends what is queued, saves the vault, unlinks this device and empties the store. It fails with the reason unsent if something would be lost.
+     * @param discard Logs out even if that loses messages.
+     */
+    public suspend fun logout(discard: Boolean = false): Unit =
+        session.call("logout", Fields().unlessEmpty("discard", discard)) {}
+
+    /**
      * Replaces the password.
      */
     public suspend fun changePassword(old: String, replacement: String): Unit =
@@ -640,7 +647,7 @@ public sealed class Calls {
         session.call("vaultStatus", Fields()) { v -> asVaultStatus(v) }
 
     /**
-     * Saves what is pending. Call it before a logout.
+     * Saves what is pending.
      */
     public suspend fun flushVault(): Unit =
         session.call("flushVault", Fields()) {}

@@ -99,6 +99,7 @@ internal fun asStatus(v: Any?): Status {
         asRules(o["cannot"]),
         o["error"]?.let { asFailure(it) },
         o["retryAt"]?.let { asTime(it) },
+        asInt(o["erasures"]),
     )
 }
 
@@ -798,7 +799,7 @@ internal fun encode(v: Any): Any = when (v) {
     is Device -> Fields().with("user", v.user).with("device", v.device)
     is DeviceInfo -> Fields().with("device", v.device).with("name", v.name).with("current", v.current).with("linkedAt", v.linkedAt)
     is DevicePayload -> Fields().with("device", v.device).with("payload", v.payload)
-    is Status -> Fields().with("state", v.state).with("me", v.me).with("node", v.node).with("unsent", v.unsent).with("limits", v.limits).with("history", v.history).with("cannot", v.cannot).with("error", v.error).with("retryAt", v.retryAt)
+    is Status -> Fields().with("state", v.state).with("me", v.me).with("node", v.node).with("unsent", v.unsent).with("limits", v.limits).with("history", v.history).with("cannot", v.cannot).with("error", v.error).with("retryAt", v.retryAt).unlessEmpty("erasures", v.erasures)
     is Limits -> Fields().with("payload", v.payload).with("devicePayloads", v.devicePayloads).with("signal", v.signal).with("inFlightPerConversation", v.inFlightPerConversation).with("inFlight", v.inFlight).with("watched", v.watched)
     is Rules -> Fields().with("startChats", v.startChats).with("createGroups", v.createGroups).with("editProfile", v.editProfile).with("lookUp", v.lookUp).with("encrypt", v.encrypt)
     is Sent -> Fields().with("id", v.id).with("to", v.to).with("order", v.order).with("time", v.time).with("clock", v.clock).unlessEmpty("duplicate", v.duplicate).unlessEmpty("encrypted", v.encrypted).with("rewritten", v.rewritten)

@@ -135,11 +135,11 @@ public data class Config(
     /** The server, such as https://chat.example.org. */
     val url: String,
     val user: String = "",
-    /** Links a device if the store has none. It is not stored. */
+    /** Links a device if the store has none, and is checked otherwise. Leave it out to start offline. */
     val password: String = "",
-    /** The file that holds the device, its keys and its unsent messages. Without one, each run is a new device. */
+    /** The file that holds the device, its keys and its unsent messages. Without one, or with :memory:, each run is a new device. */
     val store: String = "",
-    /** Encrypts end to end wherever the other side has keys. */
+    /** Encrypts end to end wherever the other side has keys. It needs a store. */
     val encrypt: Boolean = false,
     val deviceName: String = "",
     /** The program's name and version, in at most 64 bytes. */
@@ -217,6 +217,8 @@ public data class Status(
     /** Why there is no connection. */
     val error: Failure? = null,
     val retryAt: Instant? = null,
+    /** Grows when the device is unlinked, or another account takes over the store. The application then erases its chats. */
+    val erasures: Long = 0,
 )
 
 /** What the server allows on a connection. Sizes are bytes. */

@@ -47,9 +47,9 @@ class Calls(ABC):
 
         Args:
             url: The server, such as https://chat.example.org.
-            password: Links a device if the store has none. It is not stored.
-            store: The file that holds the device, its keys and its unsent messages. Without one, each run is a new device.
-            encrypt: Encrypts end to end wherever the other side has keys.
+            password: Links a device if the store has none, and is checked otherwise. Leave it out to start offline.
+            store: The file that holds the device, its keys and its unsent messages. Without one, or with :memory:, each run is a new device.
+            encrypt: Encrypts end to end wherever the other side has keys. It needs a store.
             token_source: The application supplies the tokens of a device that is already linked.
             issuer_token: The application supplies an identity provider's token in place of the password.
             client_name: The program's name and version, in at most 64 bytes.
@@ -748,6 +748,16 @@ class Calls(ABC):
             "device": device,
         }, timeout)
 
+    def logout(self, *, discard: bool = False, timeout: v.Timeout = None) -> None:
+        """Sends what is queued, saves the vault, unlinks this device and empties the store. It fails with the reason unsent if something would be lost.
+
+        Args:
+            discard: Logs out even if that loses messages.
+        """
+        self._call("logout", {
+            "discard": discard or None,
+        }, timeout)
+
     def change_password(self, old: str, replacement: str, *, timeout: v.Timeout = None) -> None:
         """Replaces the password."""
         self._call("changePassword", {
@@ -1034,7 +1044,7 @@ class Calls(ABC):
         return c.decode_vault_status(answer["result"])
 
     def flush_vault(self, *, timeout: v.Timeout = None) -> None:
-        """Saves what is pending. Call it before a logout."""
+        """Saves what is pending."""
         self._call("flushVault", {}, timeout)
 
     def delete_vault(self, *, timeout: v.Timeout = None) -> None:
@@ -1108,9 +1118,9 @@ class AsyncCalls(ABC):
 
         Args:
             url: The server, such as https://chat.example.org.
-            password: Links a device if the store has none. It is not stored.
-            store: The file that holds the device, its keys and its unsent messages. Without one, each run is a new device.
-            encrypt: Encrypts end to end wherever the other side has keys.
+            password: Links a device if the store has none, and is checked otherwise. Leave it out to start offline.
+            store: The file that holds the device, its keys and its unsent messages. Without one, or with :memory:, each run is a new device.
+            encrypt: Encrypts end to end wherever the other side has keys. It needs a store.
             token_source: The application supplies the tokens of a device that is already linked.
             issuer_token: The application supplies an identity provider's token in place of the password.
             client_name: The program's name and version, in at most 64 bytes.
@@ -1809,6 +1819,16 @@ class AsyncCalls(ABC):
             "device": device,
         }, timeout)
 
+    async def logout(self, *, discard: bool = False, timeout: v.Timeout = None) -> None:
+        """Sends what is queued, saves the vault, unlinks this device and empties the store. It fails with the reason unsent if something would be lost.
+
+        Args:
+            discard: Logs out even if that loses messages.
+        """
+        await self._call("logout", {
+            "discard": discard or None,
+        }, timeout)
+
     async def change_password(self, old: str, replacement: str, *, timeout: v.Timeout = None) -> None:
         """Replaces the password."""
         await self._call("changePassword", {
@@ -2095,7 +2115,7 @@ class AsyncCalls(ABC):
         return c.decode_vault_status(answer["result"])
 
     async def flush_vault(self, *, timeout: v.Timeout = None) -> None:
-        """Saves what is pending. Call it before a logout."""
+        """Saves what is pending."""
         await self._call("flushVault", {}, timeout)
 
     async def delete_vault(self, *, timeout: v.Timeout = None) -> None:

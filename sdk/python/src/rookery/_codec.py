@@ -50,6 +50,7 @@ def decode_status(j: Any) -> m.Status:
         limits=decode_limits(j["limits"]),
         history=j["history"],
         cannot=decode_rules(j["cannot"]),
+        erasures=j.get("erasures", 0),
     )
 
 

@@ -162,6 +162,8 @@ class Status:
     error: RookeryError | None = None
     """Why there is no connection."""
     retry_at: datetime | None = None
+    erasures: int = 0
+    """Grows when the device is unlinked, or another account takes over the store. The application then erases its chats."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ import (
 
 func main() {
 	ctx := context.Background()
-	c := must(client.Open(ctx, client.Config{URL: os.Args[1], User: os.Args[2], Password: os.Args[3], Encrypt: true}))
+	c := must(client.Open(ctx, client.Config{URL: os.Args[1], User: os.Args[2], Password: os.Args[3], Store: client.NewMemoryStore(), Encrypt: true}))
 	defer c.Close()
 	recovered := must(c.Recover(ctx, os.Args[4]))
 	must(c.Send(ctx, client.Text(os.Args[5], "from Go")))

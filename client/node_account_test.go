@@ -1,0 +1,258 @@
+package client_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/nettest"
+	"github.com/rookery-im/rookery/internal/waittest"
+)
+
+func hasReason(t *testing.T, err error, reason string) {
+	t.Helper()
+	if said, ok := errors.AsType[*client.Error](err); !ok || said.Reason != reason {
+		t.Fatalf("got %v, want the reason %s", err, reason)
+	}
+}
+
+// unlink removes a device from another device of its user.
+func unlink(t *testing.T, cfg client.Config, device uint32) {
+	t.Helper()
+	cfg.Store, cfg.Encrypt = nil, false
+	other := open(t, cfg)
+	must(t, other.Unlink(t.Context(), device), other.Logout(t.Context(), client.LogoutOptions{}))
+}
+
+// leaveUnsent links a device, and returns its store with a message to bob that was queued offline.
+func leaveUnsent(t *testing.T, cfg client.Config) client.Store {
+	t.Helper()
+	cfg.Store = client.NewMemoryStore()
+	must(t, open(t, cfg).Close())
+	c := open(t, offline(t, cfg))
+	_, err := c.Queue(t.Context(), client.Text("bob", "of the former owner"))
+	must(t, err, c.Close())
+	return cfg.Store
+}
+
+func offline(t *testing.T, cfg client.Config) client.Config {
+	cfg.URL, cfg.Password = "http://"+nettest.FreeAddress(t), ""
+	return cfg
+}
+
+func withToken(cfg client.Config, token string) client.Config {
+	cfg.Password, cfg.TokenSource = "", func(context.Context) (string, error) { return token, nil }
+	return cfg
+}
+
+// onDisk reports whether a file in the store's folder has the text, as it is or in base64.
+func onDisk(t *testing.T, store, text string) bool {
+	t.Helper()
+	files, err := os.ReadDir(filepath.Dir(store))
+	must(t, err)
+	for _, f := range files {
+		data, _ := os.ReadFile(filepath.Join(filepath.Dir(store), f.Name())) // a temporary file may be gone
+		for shift := range 3 {
+			if bytes.Contains(data, []byte(text)) || bytes.Contains(data, []byte(base64.StdEncoding.EncodeToString([]byte(text[shift:shift+15])))) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func TestStoreBelongsToOneAccount(t *testing.T) {
+	t.Parallel()
+	n, elsewhere := newNode(t), newNode(t)
+	n.person("bob")
+	isEmptied := func(t *testing.T, c *client.Client) {
+		t.Helper()
+		if s := c.Status(); s.Unsent != 0 || s.Erasures == 0 {
+			t.Fatalf("the store has %d unsent messages and %d erasures", s.Unsent, s.Erasures)
+		}
+		next[*client.Drained](t, c)
+	}
+	// renamed returns a store of a deleted account, and the login of the name's next owner.
+	renamed := func(t *testing.T, user string) client.Config {
+		cfg := n.person(user)
+		store := leaveUnsent(t, cfg)
+		_ = open(t, cfg).DeleteAccount(t.Context(), cfg.Password) // the client may stop before it has the answer
+		cfg = n.person(user)
+		cfg.Store = store
+		return cfg
+	}
+
+	t.Run("the next owner of a name inherits nothing", func(t *testing.T) {
+		isEmptied(t, open(t, renamed(t, "ann")))
+	})
+	t.Run("nor does one with a TokenSource", func(t *testing.T) {
+		cfg := withToken(renamed(t, "ben"), n.token(t, "ben"))
+		c := open(t, cfg)
+		stopsWith(t, c, client.ErrUnlinked)
+		must(t, c.Close())
+		isEmptied(t, open(t, cfg))
+	})
+	t.Run("the same account keeps its outbox", func(t *testing.T) {
+		cfg := n.person("cat")
+		cfg.Store = leaveUnsent(t, cfg)
+		unlink(t, cfg, 1)
+		c := open(t, cfg)
+		must(t, next[*client.Settled](t, c).Err)
+		if s := c.Status(); s.Erasures != 1 {
+			t.Errorf("an unlinking has left %d erasures", s.Erasures)
+		}
+	})
+	t.Run("another server gets no outbox", func(t *testing.T) {
+		cfg, moved := n.person("dan"), elsewhere.person("dan")
+		cfg.Store = leaveUnsent(t, cfg)
+		moved.Store = cfg.Store
+		elsewhere.token(t, "dan") // a device of the same number
+		_, err := client.Open(t.Context(), moved)
+		hasReason(t, err, client.ReasonOtherServer)
+
+		unlink(t, cfg, 1)
+		cfg.Password = ""
+		c := open(t, cfg)
+		stopsWith(t, c, client.ErrUnlinked)
+		must(t, c.Close())
+		isEmptied(t, open(t, moved))
+	})
+	t.Run("a password is checked, except for a bot", func(t *testing.T) {
+		cfg := n.person("eve")
+		cfg.Store = leaveUnsent(t, cfg)
+		cfg.Password = "wrong horse"
+		if _, err := client.Open(t.Context(), cfg); !errors.Is(err, client.ErrUnauthenticated) {
+			t.Fatalf("a wrong password: %v", err)
+		}
+		bot, err := client.OpenOrRegister(t.Context(), cfg)
+		must(t, err)
+		must(t, bot.Close())
+	})
+	t.Run("another device's token does not wipe linked keys", func(t *testing.T) {
+		cfg := n.person("fay")
+		cfg.Store, cfg.Encrypt = client.NewMemoryStore(), true
+		first, second := withToken(cfg, n.token(t, "fay")), withToken(cfg, n.token(t, "fay"))
+		c := open(t, first)
+		next[*client.Drained](t, c)
+		must(t, c.Close())
+
+		c = open(t, second)
+		stopsWith(t, c, client.ErrUnauthenticated)
+		hasReason(t, c.Status().Err, client.ReasonHasDevice)
+		must(t, c.Close())
+		elsewhere.person("fay")
+		moved := withToken(cfg, elsewhere.token(t, "fay"))
+		moved.URL = elsewhere.url()
+		c = open(t, moved)
+		stopsWith(t, c, client.ErrUnauthenticated)
+		hasReason(t, c.Status().Err, client.ReasonOtherServer)
+		must(t, c.Close())
+
+		unlink(t, cfg, 1)
+		next[*client.Drained](t, open(t, second))
+	})
+	t.Run("a device that the server has replaced keeps its chats", func(t *testing.T) {
+		cfg := n.person("gus")
+		store := leaveUnsent(t, cfg)
+		cfg.ReplaceOldest = true
+		for range 10 {
+			must(t, open(t, cfg).Close())
+		}
+		cfg.Store, cfg.Password = store, ""
+		c := open(t, cfg)
+		stopsWith(t, c, client.ErrUnlinked)
+		hasReason(t, c.Status().Err, client.ReasonDeviceLost)
+		if s := c.Status(); s.Erasures != 0 {
+			t.Errorf("%d erasures", s.Erasures)
+		}
+	})
+}
+
+func TestNothingStaysBehind(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	const secret, edited = "the combination is 40-12-33", "no, it is 40-12-34 after all"
+	leaves := func(t *testing.T, text string, devices ...*secure) {
+		t.Helper()
+		for _, d := range devices {
+			waittest.Until(t, "the text has left the disk", func() bool { return !onDisk(t, d.path, text) })
+		}
+	}
+	// talk returns two devices whose stores hold the secret, and the message's id.
+	talk := func(t *testing.T, a, b string) (from, to *secure, id string) {
+		from, to = openSecure(t, n.person(a)), openSecure(t, n.person(b))
+		sent, err := from.Send(t.Context(), client.Text(b, secret))
+		must(t, err)
+		to.awaitText("encrypted " + secret)
+		if !onDisk(t, from.path, secret) || !onDisk(t, to.path, secret) {
+			t.Fatal("the test cannot see the text in the stores")
+		}
+		return from, to, sent.ID
+	}
+
+	t.Run("a deletion", func(t *testing.T) {
+		ann, ben, id := talk(t, "ann", "ben")
+		edit, err := client.EditDraft(client.With("ben"), id, edited)
+		must(t, err)
+		deletion, err := client.DeleteDraft(client.With("ben"), id)
+		must(t, err)
+		for _, d := range []client.Draft{edit, deletion} {
+			_, err = ann.Send(t.Context(), d)
+			must(t, err)
+		}
+		leaves(t, secret, ann, ben)
+		leaves(t, edited, ann, ben)
+	})
+	t.Run("an unlinking", func(t *testing.T) {
+		cat, _, _ := talk(t, "cat", "dan")
+		unlink(t, cat.cfg, 1)
+		leaves(t, secret, cat)
+	})
+	t.Run("a logout sends first", func(t *testing.T) {
+		eve, fay, _ := talk(t, "eve", "fay")
+		_, err := eve.Queue(t.Context(), client.Text("fay", "good bye"))
+		must(t, err, eve.Logout(t.Context(), client.LogoutOptions{}), eve.Close())
+		fay.awaitText("encrypted good bye")
+		if data, err := os.ReadFile(eve.path); err != nil || len(data) > 64 {
+			t.Errorf("the store has %d bytes: %v", len(data), err)
+		}
+	})
+	t.Run("a logout refuses to lose a message", func(t *testing.T) {
+		c := open(t, n.person("gus"))
+		_, err := c.Queue(t.Context(), client.Text("nobody", "hello"))
+		must(t, err)
+		hasReason(t, c.Unlink(t.Context(), 1), client.ReasonUnsent)
+		_, err = c.Send(t.Context(), client.Text("gus", "the device is still linked"))
+		must(t, err, c.Logout(t.Context(), client.LogoutOptions{Discard: true}))
+		stopsWith(t, c, client.ErrUnlinked)
+	})
+}
+
+func TestNothingIsLostForWantOfAStore(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	cfg, bob := n.person("alice"), open(t, n.person("bob"))
+	c := open(t, cfg)
+	_, err := c.Queue(t.Context(), client.Text("bob", "just before the end"))
+	must(t, err, c.Close())
+	next[*client.Message](t, bob)
+
+	encrypting := cfg
+	encrypting.Encrypt = true
+	if _, err := client.Open(t.Context(), encrypting); !errors.Is(err, client.ErrInvalidArgument) || !strings.Contains(err.Error(), "Store") {
+		t.Errorf("Encrypt without a store: %v", err)
+	}
+
+	c, err = client.Open(t.Context(), cfg)
+	must(t, err)
+	n.kill()
+	_, err = c.Queue(t.Context(), client.Text("bob", "too late"))
+	must(t, err)
+	hasReason(t, c.Close(), client.ReasonUnsent)
+}
