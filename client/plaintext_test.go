@@ -40,7 +40,7 @@ func TestPlaintextStaysOutOfEncryptedChats(t *testing.T) {
 	n := newNode(t, "--rate-login", "1000/1000")
 	withKeys := func(t *testing.T, cfg client.Config) *client.Client {
 		t.Helper()
-		cfg.Encrypt = true
+		cfg.Store, cfg.Encrypt = client.NewMemoryStore(), true
 		c := open(t, cfg)
 		_, err := c.EncryptionStatus(t.Context())
 		must(t, err)

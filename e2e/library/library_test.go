@@ -109,7 +109,7 @@ func TestTokenSource(t *testing.T) {
 
 // Calls from many threads that meet a close either work or get closed.
 func TestCloseAmongCalls(t *testing.T) {
-	h := &host{t: t}
+	h := &host{t: t, store: ":memory:"}
 	h.open("http://"+nettest.FreeAddress(t), `,"password":"","tokenSource":true`)
 	h.call("connect", "")
 	var started, threads sync.WaitGroup
