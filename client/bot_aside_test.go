@@ -1,11 +1,14 @@
 package client
 
 import (
+	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -209,6 +212,28 @@ func TestBotForgetsDeletedAndDisappearedMessages(t *testing.T) {
 			t.Errorf("in the end, the store has %s", got)
 		}
 	})
+}
+
+// The file is a journal, which keeps a deleted record until it is rewritten.
+func TestTextThatWasSetAsideLeavesTheFile(t *testing.T) {
+	for _, isUnlinked := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s, store := newFakeServer(t), openFixture(t, "aside.store")
+			c := connectTo(t, s, Config{Store: store})
+			conn := s.greet()
+			a, _ := loadAside(c)
+			if isUnlinked {
+				conn.closeBy(4103, "unlinked")
+			} else {
+				a.apply(&Message{From: Device{User: "bob"}, Conversation: With("bob"), Kind: KindControl, Payload: []byte(`{"delete":{}}`), ReplyTo: "kept"})
+			}
+			<-time.After(10 * time.Second)
+			file, err := os.ReadFile(store.path)
+			if err := errors.Join(err, c.Close()); err != nil || bytes.Contains(file, []byte(base64.StdEncoding.EncodeToString([]byte("kept")))) {
+				t.Errorf("unlinked: %v; the file still has the text, or %v", isUnlinked, err)
+			}
+		})
+	}
 }
 
 // The server cannot see an encrypted chat's timer, and can forge only what is not encrypted.

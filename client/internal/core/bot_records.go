@@ -1,6 +1,9 @@
 package core
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // KeyBot begins the keys of the records that a bot keeps. The machine does not interpret them.
 const KeyBot = "bot/"
@@ -17,7 +20,15 @@ func (in *inbox) keepForBot(records []Record) {
 	for _, r := range records {
 		if in.botRecords[r.Key] = r.Value; r.Value == nil {
 			delete(in.botRecords, r.Key)
+			in.env.do(Write{Purge: true}) // the message may have been deleted, or have disappeared
 		}
 	}
 	in.env.write(true, records...)
+}
+
+func (in *inbox) eraseBotRecords() {
+	for _, key := range slices.Sorted(maps.Keys(in.botRecords)) {
+		in.env.write(false, Record{Key: key})
+	}
+	clear(in.botRecords)
 }
