@@ -4,53 +4,9 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/netip"
 	"strings"
 	"testing"
-
-	"github.com/rookery-im/rookery/internal/service"
 )
-
-// Only a node that nobody else can reach is open by default.
-func TestDefaultRegistration(t *testing.T) {
-	proxy := []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
-	for name, row := range map[string]struct {
-		change func(*Config)
-		want   string
-	}{
-		"loopback":            {func(*Config) {}, "open"},
-		"localhost":           {func(c *Config) { c.Listen = "localhost:8080" }, "open"},
-		"every address":       {func(c *Config) { c.Listen = ":8080" }, "invite"},
-		"a private network":   {func(c *Config) { c.Listen = "10.0.0.1:8080" }, "invite"},
-		"a certificate":       {func(c *Config) { c.TLSCert = "cert.pem" }, "invite"},
-		"ACME":                {func(c *Config) { c.ACME.Domains = []string{"chat.example.org"} }, "invite"},
-		"a public URL":        {func(c *Config) { c.PublicURL = "wss://chat.example.org" }, "invite"},
-		"an HTTP proxy":       {func(c *Config) { c.Conns.TrustedProxies = proxy }, "invite"},
-		"a TCP proxy":         {func(c *Config) { c.Conns.Proxies = proxy }, "invite"},
-		"public, and opened":  {func(c *Config) { c.Listen, c.Registration = ":8080", "open" }, "open"},
-		"public, with issuer": {func(c *Config) { c.Listen, c.Issuer.Name = ":8080", "acme" }, "open"},
-	} {
-		c := DefaultConfig()
-		c.Listen = "127.0.0.1:8080"
-		row.change(&c)
-		if got := c.RegistrationMode(); got != row.want {
-			t.Errorf("%s: registration is %s, want %s", name, got, row.want)
-		}
-		if stated := c.statements()["registration"]; (stated != "") != (c.Registration != "") {
-			t.Errorf("%s: new nodes inherit %q", name, stated)
-		}
-	}
-}
-
-// The default must not hide what the operator has chosen on another node.
-func TestAPublicNodeInheritsOpenRegistration(t *testing.T) {
-	own := DefaultConfig()
-	own.Listen = ":8080"
-	got := overlay(own, sources{inherited: service.Inheritance{"registration": {Value: `"open"`, Node: 1}}})
-	if mode := got.RegistrationMode(); mode != "open" {
-		t.Errorf("registration is %s", mode)
-	}
-}
 
 // askOperator posts to the admin address, and returns one field of the answer.
 func askOperator(t *testing.T, n *Node, path, field string) string {

@@ -4,30 +4,8 @@ import (
 	"net/http"
 
 	"github.com/rookery-im/rookery/internal/adminkey"
-	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/transport/admin"
 )
-
-// AdminLock names the files that protect the admin address. The token and TLS are independent.
-type AdminLock struct {
-	TokenFile       string
-	TLSCert, TLSKey string
-}
-
-// look checks the contents of the files, except those of a pipe, which can be read only once.
-func (l AdminLock) look(files *fileProbe) error {
-	if files.isRegular(l.TokenFile) {
-		if _, err := adminkey.ReadToken(l.TokenFile); err != nil {
-			return &Fault{[]string{"admin-token-file"}, err.Error()}
-		}
-	}
-	if files.isRegular(l.TLSCert) && files.isRegular(l.TLSKey) {
-		if _, err := plaintext.KeyPair(l.TLSCert, l.TLSKey); err != nil {
-			return &Fault{[]string{"admin-tls-cert", "admin-tls-key"}, err.Error()}
-		}
-	}
-	return nil
-}
 
 // openAdmin puts the token in front of the API, and the page's files in front of both.
 func (s *servers) openAdmin(api http.Handler) error {

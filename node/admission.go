@@ -1,15 +1,12 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/overload"
-	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/admission"
 )
 
@@ -26,19 +23,8 @@ func hasSpareCapacity(utilization float64, signal overload.Signal) bool {
 // paceAccepts lets the accept rate rise while the loop has spare capacity, unless the operator has stated it.
 func (l *loop) paceAccepts(signal overload.Signal) {
 	signal.Delay = max(signal.Delay, l.worked) // the signal leaves out the wait of short queues
-	mayRise := !l.settings.Load().acceptRateStated && hasSpareCapacity(l.utilization, signal)
+	mayRise := !l.settings.Load().AcceptRateStated && hasSpareCapacity(l.utilization, signal)
 	l.conns.Gate.WithholdRefunds(l.index, !mayRise)
-}
-
-// statesAcceptRate reports whether the node or its cluster was given accept-rate, even with its default value.
-func (c *liveConfig) statesAcceptRate() bool {
-	const name = "accept-rate"
-	if c.applied[name] != "" || c.Conns.AcceptRate != 0 && c.Conns.AcceptRate != limits.AcceptRate {
-		return true
-	}
-	return c.Settings != nil && slices.ContainsFunc(c.Settings.List(nil), func(s admin.Setting) bool {
-		return s.Name == name && s.Source != "default"
-	})
 }
 
 // admissionProblem reports a node that refuses new clients. Only a full one fails its probe: see yieldsClients. A backlog

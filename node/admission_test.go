@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/overload"
-	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	"github.com/rookery-im/rookery/transport/admission"
 )
 
@@ -26,20 +25,6 @@ func TestSpareCapacity(t *testing.T) {
 		if got := hasSpareCapacity(c.utilization, c.signal); got != c.want {
 			t.Errorf("%s: spare capacity is %v", c.name, got)
 		}
-	}
-}
-
-// A rate that a program or the cluster has chosen does not follow the load.
-func TestAcceptRateIsStated(t *testing.T) {
-	own := DefaultConfig()
-	if overlay(own, sources{}).acceptRateStated {
-		t.Error("the default counts as stated")
-	}
-	if !overlay(own, sources{stored: &controlpb.Settings{Values: map[string]string{"newcomers": "200"}}}).acceptRateStated {
-		t.Error("the cluster's value does not count")
-	}
-	if own.Conns.AcceptRate = 5; !overlay(own, sources{}).acceptRateStated {
-		t.Error("the program's value does not count")
 	}
 }
 

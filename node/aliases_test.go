@@ -23,6 +23,20 @@ func TestForeignTypesHaveAliases(t *testing.T) {
 		reflect.TypeFor[node.HashResult]():       true,
 		reflect.TypeFor[node.Identity]():         true,
 		reflect.TypeFor[node.Setting]():          true,
+		reflect.TypeFor[node.Config]():           true,
+		reflect.TypeFor[node.ACMEConfig]():       true,
+		reflect.TypeFor[node.AdminLock]():        true,
+		reflect.TypeFor[node.BackupConfig]():     true,
+		reflect.TypeFor[node.BootstrapConfig]():  true,
+		reflect.TypeFor[node.ClusterConfig]():    true,
+		reflect.TypeFor[node.EventsConfig]():     true,
+		reflect.TypeFor[node.Issuer]():           true,
+		reflect.TypeFor[node.MediaConfig]():      true,
+		reflect.TypeFor[node.PushConfig]():       true,
+		reflect.TypeFor[node.S3Config]():         true,
+		reflect.TypeFor[node.SettingTable]():     true,
+		reflect.TypeFor[node.WebConfig]():        true,
+		reflect.TypeFor[node.Webhook]():          true,
 	}
 	overwrittenByStart := reflect.TypeOf(node.ConnsConfig{}.Metrics).Elem()
 
@@ -31,7 +45,7 @@ func TestForeignTypesHaveAliases(t *testing.T) {
 	for typ := range shown {
 		isForeign := strings.HasPrefix(typ.PkgPath(), module) && typ.PkgPath() != module+"node"
 		if isForeign && !aliases[typ] && typ != overwrittenByStart {
-			t.Errorf("%v needs an alias in aliases.go, and a line in this test", typ)
+			t.Errorf("%v needs an alias in config.go, and a line in this test", typ)
 		}
 	}
 	for typ := range aliases {

@@ -24,7 +24,7 @@ func (n *Node) openBackups() {
 		},
 		NewLister: func() backup.FileLister { return &records.FileLister{} }, Log: n.cfg.Log.With("part", "backup"), Registry: n.registry,
 	})
-	n.schedule = scheduledBackups{service: n.backups, disk: &n.disk, keyName: &n.live.backupKey}
+	n.schedule = scheduledBackups{service: n.backups, disk: &n.disk, keyName: &n.live.BackupKey}
 	n.warnings.Add(n.schedule.diskWarning)
 	n.checks.Add(func() *status.Problem {
 		cause := n.backups.Report().GetError()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
@@ -56,7 +57,7 @@ func (s *scheduledBackups) guardDisk(plan *backup.Schedule) {
 		Room:     func(bytes int) error { return DataDisk{s.disk.cfg.Data, s.disk.keepFree()}.Room(plan.To, bytes) },
 		Present: func() {
 			if _, shared := (DataDisk{Data: s.disk.cfg.Data}).sharedWith(plan.To); shared {
-				logWarning(s.disk.cfg.Log, sameDiskWarning)
+				settings.LogWarning(s.disk.cfg.Log, sameDiskWarning)
 				s.onDataDisk.Store(plan)
 			}
 		},

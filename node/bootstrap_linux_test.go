@@ -14,6 +14,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -71,7 +72,8 @@ func (p *pods) startPod(subnet, i int, name string) *Node {
 	p.t.Cleanup(func() { log.Close() })
 	return p.start(data, func(c *Config) {
 		c.Place.Gossip = net.JoinHostPort(podIP(subnet, i), p.port)
-		c.Bootstrap = BootstrapConfig{Expect: 3, NodeName: name, lookup: p.lookup}
+		c.Bootstrap = BootstrapConfig{Expect: 3, NodeName: name}
+		settings.ReplaceDNS(c, p.lookup)
 		c.Log = slog.New(slog.NewTextHandler(log, nil))
 	})
 }

@@ -22,10 +22,10 @@ func (n *Node) openCluster() error {
 	c := n.cfg.Place
 	var err error
 	n.agent, err = agent.New(agent.Config{
-		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(),
-		Name: n.cfg.nodeName(n.dir.Path()), Limits: n.cfg.ownLimits(), Light: n.light(),
-		Stated: n.cfg.statements(),
-		Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
+		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: n.cfg.Addresses(),
+		Name: n.cfg.NodeName(n.dir.Path()), Limits: n.cfg.OwnLimits(), Light: n.light(),
+		Stated: n.cfg.Statements(),
+		Expect: n.cfg.ExpectedNodes(), Create: n.createCluster, Lookup: n.cfg.Lookup(),
 		ReplaceAfter: c.ReplaceAfter, RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter,
 		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, UnexpectedTLS: n.calledWithTLS,
 		OnView: n.followView, OnLeave: n.drain.disconnectClients, Stopping: n.drain.stopping.Load,
@@ -56,7 +56,7 @@ func (n *Node) openCluster() error {
 		return nil
 	}
 	n.checks.Add(n.agent.NameProblem)
-	n.cfg.addClusterWarnings(&n.warnings, n.agent.View, n.watcher)
+	addClusterWarnings(&n.cfg, &n.warnings, n.agent.View, n.watcher)
 	if err := n.credentials.connect(&n.cfg, n.dir, n.agent); err != nil {
 		return err
 	}
@@ -85,11 +85,11 @@ func (s *servers) clientURL(host string) string {
 	if s.cfg.PublicURL != "" {
 		return s.cfg.PublicURL
 	}
-	if s.cfg.ACME.enabled() { // the certificate is not valid for the node's own address
+	if s.cfg.HasACME() { // the certificate is not valid for the node's own address
 		return "wss://" + s.cfg.ACME.Domains[0] + "/v1/ws"
 	}
 	scheme := "ws"
-	if s.cfg.clientTLS() {
+	if s.cfg.ClientTLS() {
 		scheme = "wss"
 	}
 	at, err := netip.ParseAddrPort(s.clientListener.Addr().String())
@@ -110,7 +110,7 @@ func (n *Node) Removed() <-chan struct{} { return n.agent.Removed() }
 func (n *Node) tickCluster(now time.Time, beats bool) {
 	n.agent.Tick(now)
 	n.routing.start()
-	if n.live.known() {
+	if n.live.Known() {
 		n.time.LogChange()
 	}
 	n.routing.hub.With(func(x *route.Router) {

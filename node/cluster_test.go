@@ -20,6 +20,7 @@ import (
 	"github.com/rookery-im/rookery/internal/cheaphash"
 	"github.com/rookery-im/rookery/internal/nettest"
 	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -371,7 +372,7 @@ func TestClusterKeyIsRead(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if key, err := readKey(file); (err == nil) != good || good && len(key) != 32 {
+		if key, err := settings.ReadKey(file); (err == nil) != good || good && len(key) != 32 {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

@@ -31,9 +31,9 @@ func TestClusterWarnings(t *testing.T) {
 		"half are expected":           {expectWarning(dataNodes(6), 3), "3 of 6"},
 		"one of six is leaving":       {expectWarning(dataNodes(5, leaving), 3), ""},
 		"none are expected":           {expectWarning(dataNodes(6), 0), ""},
-		"a member without a key":      {missingKeysWarning(dataNodes(2, keyless), ClusterConfig{ownCA: true}), "node 7"},
-		"all members with keys":       {missingKeysWarning(dataNodes(2), ClusterConfig{ownCA: true}), ""},
-		"no keys without join tokens": {missingKeysWarning(dataNodes(0, keyless), ClusterConfig{}), ""},
+		"a member without a key":      {missingKeysWarning(dataNodes(2, keyless), true), "node 7"},
+		"all members with keys":       {missingKeysWarning(dataNodes(2), true), ""},
+		"no keys without join tokens": {missingKeysWarning(dataNodes(0, keyless), false), ""},
 		"the CA's key on a node":      {offlineCAWarning(ClusterConfig{Cert: "c", CA: withKey.Path(enroll.CAFile)}), enroll.CAKeyFile},
 		"the CA's key elsewhere":      {offlineCAWarning(ClusterConfig{Cert: "c", CA: without.Path(enroll.CAFile)}), ""},
 	} {

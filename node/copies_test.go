@@ -43,7 +43,7 @@ func TestOlderCopyStaysRefused(t *testing.T) {
 			older := w.start(copied, nil)
 			w.until(one, "the copy keeps running", func(*control.View) bool { return older.Err() != nil })
 			w.end(older)
-			if _, err := Start(older.cfg); !errors.Is(err, datadir.ErrCopy) || !strings.Contains(err.Error(), "an older copy") {
+			if _, err := Start(older.cfg.Node); !errors.Is(err, datadir.ErrCopy) || !strings.Contains(err.Error(), "an older copy") {
 				t.Fatalf("the copy's second start: %v; its first: %v", err, older.Err())
 			}
 			runMember()

@@ -4,6 +4,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/certs"
 	"github.com/rookery-im/rookery/cluster/enroll"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -14,21 +15,21 @@ type credentials struct {
 }
 
 // connect loads the node's credentials and starts listening for other nodes.
-func (c *credentials) connect(cfg *Config, data *datadir.Dir, a *agent.Agent) (err error) {
+func (c *credentials) connect(cfg *settings.Config, data *datadir.Dir, a *agent.Agent) (err error) {
 	if cfg.Place.SecretFile != "" {
 		return connectWithSecret(cfg.Place.SecretFile, data.Node(), a)
 	}
-	if cfg.Place.ownCA {
+	if cfg.HasOwnCA() {
 		return c.connectWithOwnCA(cfg, data, a)
 	}
 	var key []byte
-	if key, c.cert, err = cfg.Place.credentials(); err != nil {
+	if key, c.cert, err = cfg.Credentials(); err != nil {
 		return err
 	}
 	if c.cert == nil {
 		return a.Connect(key, nil)
 	}
-	if err := checkCertificate(c.cert, data.Path(), data.Node(), data.Cluster()); err != nil {
+	if err := settings.CheckCertificate(c.cert, data.Path(), data.Node(), data.Cluster()); err != nil {
 		return err
 	}
 	return a.Connect(key, &agent.TLS{Cluster: c.cert.Cluster, Config: c.cert.Config()})

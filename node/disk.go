@@ -11,13 +11,14 @@ import (
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/reread"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
 // diskSpace judges the free space on the disk of the data directory.
 type diskSpace struct {
-	cfg   *Config
+	cfg   *settings.Config
 	dir   *datadir.Dir
 	light bool           // the node has no log and no store
 	media *media.Service // set by openMedia
@@ -68,7 +69,7 @@ func (d *diskSpace) mediaReserve() int64 {
 	if d.media.Report() == nil {
 		return 0
 	}
-	return d.cfg.Media.withDefaults().Reserve
+	return d.cfg.Media.Reserve
 }
 
 // diskProblem compares bytes, because a large disk that is 99% full may have space for months.

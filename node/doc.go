@@ -23,6 +23,16 @@
 // The rest is for contributors. This package wires the parts of a node together and runs its event loops. It is
 // the only package that knows all of them; they know each other by interfaces.
 //
+// Start in node.go names the steps of a start. Package settings checks the configuration first. Then the node opens:
+//
+//	data        storage.go, loops.go, disk.go
+//	transport   sockets.go, admission.go
+//	cluster     cluster.go, credentials.go, routing.go; live_parts.go applies the cluster's settings
+//	jobs        jobs.go, webhooks.go
+//	shards      replicas.go, raft.go, erasure.go
+//	services    observe.go, media.go, backup.go, push.go
+//	servers     http.go, accounts.go, web.go, admin.go; service_parts.go rebuilds what a setting changes
+//
 // ARCHITECTURE.md lists the goroutines, with what each owns. Other goroutines reach a loop through conns.Post,
 // other loops through route.Hub, and other nodes through cluster/mux.
 //

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -68,12 +67,12 @@ func TestStartWithoutALogger(t *testing.T) {
 // A Config that is written as a literal has dozens of faults, which have one cause.
 func TestStartAsksForTheDefaults(t *testing.T) {
 	literal := Config{Data: t.TempDir(), Listen: "127.0.0.1:0", Admin: "127.0.0.1:0"}
-	if _, err := Start(literal); !errors.Is(err, errNoDefaults) {
+	if _, err := Start(literal); err == nil || !strings.Contains(err.Error(), "lacks the defaults") {
 		t.Errorf("a literal: %v", err)
 	}
 	faulty := DefaultConfig()
 	faulty.Shards = 0
-	if _, err := Start(faulty); err == nil || errors.Is(err, errNoDefaults) {
+	if _, err := Start(faulty); err == nil || strings.Contains(err.Error(), "lacks the defaults") {
 		t.Errorf("the defaults with a fault: %v", err)
 	}
 }

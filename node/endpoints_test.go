@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/internal/overload"
 	"github.com/rookery-im/rookery/node/internal/redirect"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/transport/api"
 )
 
@@ -81,7 +82,7 @@ func TestAddressesThatTheCertificateLacksAreLeftOut(t *testing.T) {
 		"addresses in public-url":   {naming(), other, own, own, true},
 		"a proxy has a certificate": {nil, other, own, "", true},
 	} {
-		s := servers{cfg: &Config{PublicURL: c.publicURL}}
+		s := servers{cfg: &settings.Config{Node: Config{PublicURL: c.publicURL}}}
 		s.certificate.Store(c.certificate)
 		if got := s.clientsCanVerify(c.other, c.own); got != c.usable {
 			t.Errorf("%s: usable is %v", name, got)

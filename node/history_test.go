@@ -7,8 +7,6 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/retention"
-	"github.com/rookery-im/rookery/internal/service"
-	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // A start with a smaller quota deletes no history until an operator confirms it.
@@ -26,20 +24,8 @@ func TestARestartDeletesNoHistory(t *testing.T) {
 		if _, err := n.history.SetQuota(t.Context(), "2147483648", confirmed); errors.Is(err, retention.ErrUnconfirmed) == confirmed {
 			t.Fatalf("confirmed %v: %v", confirmed, err)
 		}
-		if quota := n.live.Load().users.HistoryBytes; (quota < 8<<30) != confirmed {
+		if quota := n.live.Load().Users.HistoryBytes; (quota < 8<<30) != confirmed {
 			t.Errorf("confirmed %v: quota %d", confirmed, quota)
-		}
-	}
-}
-
-// An inherited history is no surprise while a member states it.
-func TestStatusWarnsOfAHistoryThatNoNodeStates(t *testing.T) {
-	own, stored := DefaultConfig(), &controlpb.Settings{History: int64(time.Hour), HistoryOfferedBy: 1}
-	for _, from := range []service.Inherited{{Node: 1}, {Unstated: true}} {
-		from.Value = "3600000000000"
-		c := overlay(own, sources{inherited: service.Inheritance{"history": from}, stored: stored, number: 2})
-		if warnings := c.offeredHistory(&own); (len(warnings) > 0) != from.Unstated {
-			t.Errorf("%+v gives the warnings %v", from, warnings)
 		}
 	}
 }

@@ -12,7 +12,7 @@ func (n *Node) light() bool { return n.first.store == nil }
 // needsStorage is false for a gateway that never had a replica. A former data node must
 // hand over its replicas, and remember their ids.
 func (n *Node) needsStorage() (bool, error) {
-	if n.cfg.Place.isDataNode() || n.dir.Origin() == datadir.Creates || n.dir.ShardLoops() > 1 {
+	if n.cfg.IsDataNode() || n.dir.Origin() == datadir.Creates || n.dir.ShardLoops() > 1 {
 		return true, nil
 	}
 	if n.dir.New() {

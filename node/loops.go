@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/node/settings"
 )
 
 var errLoopBusy = errors.New("the event loop is not accepting work")
@@ -20,7 +21,7 @@ const defaultLoopsMax = 8
 
 // loopCount returns the setting loops. Its default leaves half of the cores to the
 // collector, checkpoints, links and REST.
-func (c Config) loopCount() int {
+func loopCount(c *settings.Config) int {
 	if c.Loops > 0 {
 		return c.Loops
 	}
@@ -29,8 +30,8 @@ func (c Config) loopCount() int {
 
 // makeLoops creates the loops, without their parts.
 func (n *Node) makeLoops() {
-	wanted, shardLoops := n.cfg.loopCount(), n.dir.ShardLoops()
-	if wanted != shardLoops && n.cfg.Place.isDataNode() {
+	wanted, shardLoops := loopCount(&n.cfg), n.dir.ShardLoops()
+	if wanted != shardLoops && n.cfg.IsDataNode() {
 		n.cfg.Log.Info("the number of loops that own shards was fixed when the data directory was created; see docs/operators/capacity.md", "loops", max(wanted, shardLoops), "shardLoops", shardLoops)
 	}
 	busy := prometheus.NewCounterVec(prometheus.CounterOpts{

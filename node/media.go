@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -13,49 +12,13 @@ import (
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/files"
 	"github.com/rookery-im/rookery/persistence/store"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// MediaConfig configures media. A zero field means its default.
-type MediaConfig struct {
-	// MaxBytes limits an image, a video or a recording, and DocumentMaxBytes a document.
-	MaxBytes, DocumentMaxBytes int64
-	// Quota is how many bytes a user may upload on one day.
-	Quota int64
-	// VaultBytes limits the files that one vault lists, together.
-	VaultBytes int64
-	// Reserve is how many bytes media leaves free on the disk, besides Config.DiskReserve.
-	Reserve int64
-	// PublicURL begins every signed link.
-	PublicURL string
-	// SweepEvery is the time between two sweeps of the node's files.
-	SweepEvery time.Duration
-	// S3, if its URL is set, keeps the files instead of the data directory.
-	S3 S3Config
-}
-
-func (c MediaConfig) withDefaults() MediaConfig {
-	c.MaxBytes, c.DocumentMaxBytes = cmp.Or(c.MaxBytes, limits.MediaBytes), cmp.Or(c.DocumentMaxBytes, limits.MediaDocumentBytes)
-	c.Quota, c.Reserve = cmp.Or(c.Quota, limits.MediaQuota), cmp.Or(c.Reserve, limits.MediaReserve)
-	c.VaultBytes = cmp.Or(c.VaultBytes, limits.VaultBytes)
-	c.SweepEvery = cmp.Or(c.SweepEvery, limits.MediaSweepEvery)
-	c.S3.Region, c.S3.Style = cmp.Or(c.S3.Region, defaultS3Region), cmp.Or(c.S3.Style, "auto")
-	return c
-}
-
-func (c MediaConfig) check(check func(ok bool, settings, problem string, args ...any)) {
-	check(c.MaxBytes >= 0 && c.MaxBytes <= limits.MediaBytesMax, "media-size", "%d is not from 1 to %d", c.MaxBytes, limits.MediaBytesMax)
-	check(c.DocumentMaxBytes >= 0 && c.DocumentMaxBytes <= limits.MediaBytesMax, "media-document-size", "%d is not from 1 to %d", c.DocumentMaxBytes, limits.MediaBytesMax)
-	check(c.Quota >= 0, "media-quota", "%d is negative", c.Quota)
-	check(c.VaultBytes >= 0, "vault-size", "%d is negative", c.VaultBytes)
-	check(c.Reserve >= 0, "media-reserve", "%d is negative", c.Reserve)
-	check(c.SweepEvery >= 0, "media-sweep-every", "%v is negative", c.SweepEvery)
-	c.S3.check(check)
-}
-
-func mediaKinds(settings *live) actor.Kinds {
+func mediaKinds(settings *settings.Live) actor.Kinds {
 	return records.Kinds(records.Settings{Current: func() records.Settings {
 		c := settings.Load()
 		return records.Settings{TimeToLive: c.TimeToLive, Quota: c.Media.Quota}
@@ -64,7 +27,7 @@ func mediaKinds(settings *live) actor.Kinds {
 
 func (n *Node) openMedia() error {
 	n.places.open(n)
-	c := n.cfg.Media.withDefaults()
+	c := n.cfg.Media
 	dir, err := files.Open(files.Config{Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes, Mounted: n.dir.CheckMedia})
 	if err != nil {
 		return wrap("open media", err)

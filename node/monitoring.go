@@ -13,7 +13,7 @@ import (
 // monitoring is what the admin address and the metrics address both serve.
 func (n *Node) monitoring() admin.Config {
 	serving := n.servingClients
-	if !n.cfg.Place.isGateway() {
+	if !n.cfg.IsGateway() {
 		serving = func() error { return n.drain.balancer.answer(n.serving) }
 	}
 	return admin.Config{Metrics: n.registry, Healthy: n.stuck.err, Ready: n.Ready, Serving: serving, Warning: n.time.WhyPaused}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/outbound/push"
 	"github.com/rookery-im/rookery/outbound/webhooks"
 	"github.com/rookery-im/rookery/transport/auth/webhook"
@@ -22,7 +23,7 @@ func outage(kind, effect, setting string, err error) *status.Problem {
 
 // outages has the parts that call outside services. The first loop runs its checks, and also replaces the parts.
 type outages struct {
-	live     *live
+	live     *settings.Live
 	hook     *beforeSend
 	auth     *authenticator
 	webhooks *webhooks.Sender // may be nil

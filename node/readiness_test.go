@@ -9,11 +9,12 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/internal/nettest"
 	"github.com/rookery-im/rookery/internal/waittest"
+	"github.com/rookery-im/rookery/node/settings"
 )
 
 // A load balancer must keep a node that lacks only some leaders, and drop one that is drained.
 func TestServingIgnoresPartialOutages(t *testing.T) {
-	n := &Node{cfg: DefaultConfig()}
+	n := &Node{cfg: settings.DefaultConfig()}
 	n.room.loads = n.routing.loads.Load
 	n.readiness.Store(&readiness{errNotLeading, true, time.Now()})
 	if ready, serving := n.Ready(), n.servingClients(); !errors.Is(ready, errNotLeading) || serving != nil {

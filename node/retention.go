@@ -2,26 +2,22 @@ package node
 
 import (
 	"strconv"
-	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/cluster/retention"
 )
 
-// HistoryForever is the Config.History that keeps messages until they are removed.
-const HistoryForever time.Duration = retention.Forever
-
 func (n *Node) openHistory() {
 	n.history = retention.NewHistory(retention.HistoryConfig{
-		OwnQuota: func() int64 { return n.live.Load().ownQuota },
-		DataNode: n.cfg.Place.isDataNode(), Number: n.dir.Number,
-		Cluster: n.cluster, Clock: n.clock, Confirmed: n.live.confirmed, Raised: n.auditRaised, Log: n.cfg.Log,
+		OwnQuota: func() int64 { return n.live.Load().OwnQuota },
+		DataNode: n.cfg.IsDataNode(), Number: n.dir.Number,
+		Cluster: n.cluster, Clock: n.clock, Confirmed: n.live.Confirmed, Raised: n.auditRaised, Log: n.cfg.Log,
 	})
 }
 
 func (n *Node) openTime() {
 	n.time = retention.NewTime(retention.TimeConfig{
-		Node: n.dir.Node(), DataNode: n.cfg.Place.isDataNode(),
+		Node: n.dir.Node(), DataNode: n.cfg.IsDataNode(),
 		Cluster: n.cluster, Clock: n.clock, Log: n.cfg.Log,
 	})
 	n.checks.Add(n.time.Problem)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/transport/admission"
 )
 
@@ -26,7 +27,7 @@ type room struct {
 	self  string
 	gate  *admission.Gate
 	loops loopSet
-	live  *live
+	live  *settings.Live
 	loads func() *route.Loads // nil before the first report
 	view  func() *control.View
 }
@@ -34,7 +35,7 @@ type room struct {
 // occupancy returns how many connections the node has, and how many it takes. A limit of 0 means any number.
 func (r *room) occupancy() (used, limit uint32) {
 	used = uint32(r.gate.Slots())
-	cannotServe := r.loops.health().err != nil || r.live.Load().refusesClients() != nil
+	cannotServe := r.loops.health().err != nil || r.live.Load().RefusesClients() != nil
 	if cannotServe || r.gate.Verdict().Full {
 		return used, max(used, 1)
 	}
@@ -53,7 +54,7 @@ func (r *room) yieldsClients() error {
 	if loads == nil || hasRoom(r.occupancy()) || !anotherHasRoom(*loads, r.view(), r.self) {
 		return nil
 	}
-	return cmp.Or(r.live.Load().refusesClients(), errFull)
+	return cmp.Or(r.live.Load().RefusesClients(), errFull)
 }
 
 // anotherHasRoom reports whether this node's balancer has a better gateway. If other gateways

@@ -11,32 +11,15 @@ import (
 	"github.com/rookery-im/rookery/cluster/enroll"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/persistence/datadir"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/transport/directory"
 )
-
-// checkVacant keeps a member that has lost its data directory from creating a second cluster. It
-// runs before the directory records a start. A restored directory is not new, and a cluster
-// without TLS is on one machine, where gossip or calledWithTLS finds the mistake within seconds.
-func (c *Config) checkVacant(data *datadir.Dir) error {
-	if err := enroll.In(c.Data).CheckNotSecond(); err != nil {
-		return err
-	}
-	p := c.Place
-	_, port := agent.SplitHost(p.Peer)
-	creates := data.New() && data.Number() == 0 && len(p.Join) == 0
-	if hasTLS := p.ownCA || p.SecretFile != "" || p.Cert != ""; !creates || !hasTLS || port == "" || port == "0" {
-		return nil
-	}
-	c.Log.Info("checking that no cluster has a member at this address before creating one", "peer", p.Peer)
-	return enroll.In(c.Data).CheckVacant(p.Peer)
-}
 
 // callWatcher notices a second cluster that checkVacant has missed, because the old members were
 // down or cut off. Their calls cannot be verified, so they stop only a cluster that has nothing:
 // one node and no account, and only while it has the setting init-cluster.
 type callWatcher struct {
-	cfg   *Config
+	cfg   *settings.Config
 	agent *agent.Agent
 	users *directory.Directory
 	calls <-chan net.Addr

@@ -5,15 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 
-	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/node/settings"
 )
 
 // A node learns the service's settings only when it joins, and they can change while it runs.
@@ -24,7 +22,7 @@ type servicePart struct {
 	// settings are the names of its settings, or their beginnings.
 	settings []string
 	// build replaces the part. It calls no other service. If it fails, the part must not work less safely.
-	build func(*liveConfig) error
+	build func(*settings.InForce) error
 
 	builtFrom service.Values
 	err       atomic.Pointer[error]
@@ -50,7 +48,7 @@ func (n *Node) openServiceParts() error {
 
 	c := n.live.Load()
 	for _, p := range n.parts {
-		if err := p.follow(c); err != nil && !p.inherits(c) && len(c.unusable) == 0 {
+		if err := p.follow(c); err != nil && !p.inherits(c) && !c.LacksOwnFile() {
 			return err
 		}
 	}
@@ -59,45 +57,37 @@ func (n *Node) openServiceParts() error {
 
 // probeDestinations refuses a wrong bucket or directory in the node's own settings. A restart does not
 // try them, because messages do not need them. The status reports those that fail.
-func (n *Node) probeDestinations(c *liveConfig) error {
+func (n *Node) probeDestinations(c *settings.InForce) error {
 	var errs []error
-	if bucket := n.bucket.Load(); !n.isRestart && bucket != nil && n.cfg.Media.S3.URL != "" && c.applied["media-store"] == "" {
-		errs = append(errs, ifRefused(c.probeBucket(bucket)))
+	if bucket := n.bucket.Load(); !n.isRestart && bucket != nil && n.cfg.Media.S3.URL != "" && c.Applied["media-store"] == "" {
+		errs = append(errs, settings.IfRefused(c.ProbeBucket(bucket)))
 	}
-	if plan := n.schedule.plan; plan != nil && n.cfg.Backup.To != "" && c.applied["backup-to"] == "" {
-		if errs = append(errs, c.checkBackupPlace(plan)); !n.isRestart {
-			errs = append(errs, ifRefused(probeBackups(plan)))
+	if plan := n.schedule.plan; plan != nil && n.cfg.Backup.To != "" && c.Applied["backup-to"] == "" {
+		if errs = append(errs, c.CheckBackupPlace(plan)); !n.isRestart {
+			errs = append(errs, settings.IfRefused(settings.ProbeBackups(plan)))
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// ifRefused returns the error of a destination that refuses the settings, and nil for one that is down or full.
-func ifRefused(err error) error {
-	if errors.Is(err, media.ErrRefused) || errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
-		return err
-	}
-	return nil
 }
 
 func (p *servicePart) uses(name string) bool {
 	return slices.ContainsFunc(p.settings, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-func (p *servicePart) inherits(c *liveConfig) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(c.fromCluster())), p.uses)
+func (p *servicePart) inherits(c *settings.InForce) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(c.FromCluster())), p.uses)
 }
 
 // follow builds the part if its settings have changed.
-func (p *servicePart) follow(c *liveConfig) error {
-	values := maps.Clone(c.inForce)
+func (p *servicePart) follow(c *settings.InForce) error {
+	values := maps.Clone(c.Values)
 	maps.DeleteFunc(values, func(name, _ string) bool { return !p.uses(name) })
 	if p.builtFrom != nil && maps.Equal(values, p.builtFrom) {
 		return nil
 	}
 
 	if p.builtFrom != nil {
-		c = c.withoutPipes()
+		c = c.WithoutPipes()
 	}
 	err := p.build(c)
 	p.builtFrom = values
@@ -105,21 +95,7 @@ func (p *servicePart) follow(c *liveConfig) error {
 	return err
 }
 
-// withoutPipes makes the files that are pipes, or that hang, read as empty. Opening one could stop the loop for good.
-func (c *liveConfig) withoutPipes() *liveConfig {
-	safe := *c
-	for _, path := range safe.serviceFiles() {
-		if *path == "" {
-			continue
-		}
-		if err := c.files.tryOpen(*path); errors.Is(err, errPipe) || errors.Is(err, errHangs) {
-			*path = os.DevNull
-		}
-	}
-	return &safe
-}
-
-func (all serviceParts) follow(c *liveConfig) {
+func (all serviceParts) follow(c *settings.InForce) {
 	for _, p := range all {
 		if err := p.follow(c); err != nil {
 			c.Log.Error("cannot apply a setting of the cluster", "why", err)

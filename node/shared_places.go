@@ -13,6 +13,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/lease"
 	"github.com/rookery-im/rookery/internal/reread"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -46,10 +47,10 @@ func (p *places) open(n *Node) {
 		return backup.Directory(filepath.Join(n.dir.Media(), folder)), nil
 	})
 
-	sweepEvery := n.cfg.Media.withDefaults().SweepEvery
+	sweepEvery := n.cfg.Media.SweepEvery
 	p.bucket = p.newLease("bucket", "the cluster's folder in media-store", func() time.Duration { return min(bucketPoll, sweepEvery) }, func(context.Context) (lease.Folder, error) {
 		bucket := n.bucket.inForce(n.live.Load())
-		if bucket == nil || !n.cfg.Place.isDataNode() { // only data nodes delete
+		if bucket == nil || !n.cfg.IsDataNode() { // only data nodes delete
 			return nil, nil
 		}
 		return media.Objects{Bucket: bucket, Folder: path.Join(n.dir.Cluster(), folder)}, nil
@@ -81,7 +82,7 @@ func (p *places) newLease(place, name string, poll func() time.Duration, folder 
 	l := lease.New(lease.Config{
 		Folder: folder, Poll: poll, Saved: saved,
 		Save:      func(memory []byte) error { return p.dir.SetLease(place, memory) },
-		FoundCopy: func() { logWarning(p.log, warning) },
+		FoundCopy: func() { settings.LogWarning(p.log, warning) },
 	})
 	p.warnings.Add(func() *status.Problem {
 		if !l.Shared() {

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/rookery-im/rookery/actors/history"
+	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	"github.com/rookery-im/rookery/persistence/raftlog"
@@ -16,7 +17,7 @@ func (n *Node) openStorage() error {
 	logMetrics, storeMetrics := raftlog.NewMetrics(n.registry), store.NewMetrics(n.registry) // every node exports them
 	needed, err := n.needsStorage()
 	if err == nil && needed {
-		err = n.dir.ChooseShardLoops(n.cfg.loopCount())
+		err = n.dir.ChooseShardLoops(loopCount(&n.cfg))
 	}
 	n.makeLoops()
 	if err != nil || !needed {
@@ -91,3 +92,7 @@ func (l *loop) close() error {
 	}
 	return errors.Join(errs...)
 }
+
+// overlayFactor times CheckpointBytes is the most data that may wait for a
+// checkpoint.
+const overlayFactor = shard.DefaultOverlayBound / shard.DefaultCheckpointBytes

@@ -9,6 +9,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/internal/signing"
+	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/transport/conns"
 )
 
@@ -27,13 +28,13 @@ func newFileWatcher(log *slog.Logger, warnings *status.Checks) fileWatcher {
 }
 
 // watch calls reload every second. The status has a warning while that fails or hangs.
-func (w fileWatcher) watch(settings string, reload func() (changed bool, err error)) {
+func (w fileWatcher) watch(names string, reload func() (changed bool, err error)) {
 	warning := func(err error) *status.Problem {
 		if err == nil {
 			return nil
 		}
 		return &status.Problem{
-			Kind: "file", Cause: fmt.Sprintf("it cannot read %s again (%v)", settings, err),
+			Kind: "file", Cause: fmt.Sprintf("it cannot read %s again (%v)", names, err),
 			Next: "Fix that before the node's next start. Until then, the node uses what it last read.",
 		}
 	}
@@ -42,10 +43,10 @@ func (w fileWatcher) watch(settings string, reload func() (changed bool, err err
 	poller := w.poll(func() error {
 		changed, err := reload()
 		if changed {
-			w.log.Info("reloaded a changed file", "settings", settings)
+			w.log.Info("reloaded a changed file", "settings", names)
 		}
 		if err != nil && !failing {
-			logWarning(w.log, *warning(err))
+			settings.LogWarning(w.log, *warning(err))
 		}
 		failing = err != nil
 		return err
@@ -54,10 +55,10 @@ func (w fileWatcher) watch(settings string, reload func() (changed bool, err err
 }
 
 // watchCertificate returns the configuration of a server that shows the current certificate of these files.
-func (w fileWatcher) watchCertificate(settings, cert, key string) (*tls.Config, error) {
+func (w fileWatcher) watchCertificate(names, cert, key string) (*tls.Config, error) {
 	config, reload, err := conns.TLS(cert, key)
 	if err == nil {
-		w.watch(settings, reload)
+		w.watch(names, reload)
 	}
 	return config, err
 }
@@ -66,7 +67,7 @@ func (w fileWatcher) watchCertificate(settings, cert, key string) (*tls.Config, 
 func (w fileWatcher) watchSecrets(setting, path string) (func() signing.Secrets, error) {
 	file, err := reread.Open(func() (signing.Secrets, error) { return signing.Read(path) }, path)
 	if err != nil {
-		return nil, settingError(setting, err)
+		return nil, settings.Blame(setting, err)
 	}
 	w.watch(setting, file.Reload)
 	return file.Get, nil
@@ -74,15 +75,15 @@ func (w fileWatcher) watchSecrets(setting, path string) (func() signing.Secrets,
 
 // watchServiceFiles tries the files that the first loop reads when a setting changes. The fileProbe then
 // knows of a mount that hangs, and does not let the loop wait for it.
-func (w fileWatcher) watchServiceFiles(c *Config) {
-	for setting := range c.serviceFiles() {
-		if c.filePath(setting) == "" {
+func (w fileWatcher) watchServiceFiles(c *settings.Config) {
+	for setting := range c.ServiceFiles() {
+		if c.FilePath(setting) == "" {
 			continue
 		}
 		if setting == "webhook-secret-file" || setting == "registration-webhook-secret-file" {
-			w.poll(func() error { return c.checkServiceFile(setting) }) // watchSecrets gives the warning
+			w.poll(func() error { return c.CheckServiceFile(setting) }) // watchSecrets gives the warning
 		} else {
-			w.watch(setting, func() (bool, error) { return false, c.checkServiceFile(setting) })
+			w.watch(setting, func() (bool, error) { return false, c.CheckServiceFile(setting) })
 		}
 	}
 }

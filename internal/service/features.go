@@ -9,19 +9,6 @@ type feature struct {
 	details []string // those that matter most come first
 }
 
-var features = []feature{
-	{"webhook-url", []string{"webhook-users", "webhook-events"}},
-	{"before-send-url", []string{"before-send-on-failure", "before-send-timeout"}},
-	{"registration", []string{"registration-webhook"}},
-	{"issuer", []string{
-		"issuer-audience", "issuer-keys", "issuer-keys-max-age", "issuer-user-claim", "issuer-user-id", "issuer-device-claim",
-		"issuer-client-id", "issuer-client-secret-file", "issuer-login-parameters",
-	}},
-	{"media-store", []string{"media-s3-endpoint", "media-s3-region", "media-s3-style"}},
-	{"backup-to", []string{"backup-s3-endpoint", "backup-s3-region", "backup-s3-style"}},
-	{"push-apns-key-id", []string{"push-apns-team-id", "push-apns-topic", "push-apns-url"}},
-}
-
 // model returns the one member, or none, from which a new node with this value of the main setting takes
 // the details. Members with the same value come first, then the safest, then the oldest.
 func (c Cluster) model(f feature, main string) []Node {

@@ -4,20 +4,11 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
-
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // Any data node may lead any shard, so a limit that deletes is the same on all: the highest that one
 // of them has. It falls only by a confirmed command, or when each of them has been restarted and states a
 // lower one. Until then, the nodes hold it in their records.
-
-// DefaultLimits has the default of each limit that deletes.
-var DefaultLimits = Values{
-	"time-to-live": number(int64(limits.TimeToLive)), "mailbox-entries": number(limits.MailboxEntries), "mailbox-size": number(limits.MailboxBytes),
-	"history-quota": number(limits.NoHistoryQuota), "webhook-queue-size": number(limits.WebhookQueue),
-	"backup-every": number(int64(limits.BackupEvery)), "backup-keep": number(limits.BackupKeep),
-}
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }
 

@@ -39,32 +39,35 @@ func (all Needs) Stops(setting string) bool {
 	return slices.ContainsFunc(all, func(n Need) bool { return n.For == setting })
 }
 
+// Use says when nodes need a file: while the setting For is on, and the conditions hold.
+type Use struct {
+	Need
+	By Roles
+	If []Condition
+}
+
+// Condition compares the JSON of a setting with one text. Without a text, the setting must be on.
+type Condition struct{ Setting, Is, IsNot, Has string }
+
+func (c Condition) holds(inForce Values) bool {
+	switch value := inForce[c.Setting]; {
+	case c.Is != "":
+		return value == c.Is
+	case c.IsNot != "":
+		return value != c.IsNot
+	default:
+		return !IsZero(value) && strings.Contains(value, c.Has)
+	}
+}
+
 // Lacks returns the files that a node needs for the values in force, and does not state.
 func Lacks(roles Roles, own, inForce Values) (lacking Needs) {
-	on := func(name string) bool { return !IsZero(inForce[name]) }
-	need := func(by Roles, needed bool, setting string, files ...string) {
-		for _, file := range files {
-			if roles&by != 0 && needed && own[file] != File {
-				lacking = append(lacking, Need{file, setting})
-			}
+	fails := func(c Condition) bool { return !c.holds(inForce) }
+	for _, use := range uses {
+		if roles&use.By != 0 && own[use.File] != File && !IsZero(inForce[use.For]) && !slices.ContainsFunc(use.If, fails) {
+			lacking = append(lacking, use.Need)
 		}
 	}
-
-	webApp := inForce["web-app"] != "false"
-	need(Gateway, inForce["registration"] == `"webhook"`, "registration", "registration-webhook-secret-file")
-	need(Gateway, on("issuer") && inForce["issuer-keys"] == File, "issuer", "issuer-keys")
-	need(Gateway, webApp && on("issuer") && on("issuer-client-secret-file"), "issuer-client-secret-file", "issuer-client-secret-file")
-	need(Gateway, webApp && on("web-app-icon"), "web-app-icon", "web-app-icon")
-	need(Gateway, strings.Contains(inForce["ice-servers"], `"turn`), "ice-servers", "turn-secret-file")
-	need(Gateway, on("before-send-url"), "before-send-url", "webhook-secret-file")
-	need(Data|Gateway, on("media-store"), "media-store", "media-s3-access-key-file", "media-s3-secret-file")
-
-	toBucket := strings.HasPrefix(inForce["backup-to"], `"s3://`)
-	need(Data, on("webhook-url"), "webhook-url", "webhook-secret-file")
-	need(Data, on("push-apns-key-id"), "push-apns-key-id", "push-apns-key-file")
-	need(Data, on("push-fcm-credentials-file"), "push-fcm-credentials-file", "push-fcm-credentials-file")
-	need(Data, on("backup-to") && on("backup-key-file"), "backup-to", "backup-key-file")
-	need(Data, toBucket && on("backup-s3-endpoint"), "backup-to", "backup-s3-access-key-file", "backup-s3-secret-file")
 	return lacking
 }
 
@@ -72,7 +75,7 @@ func Lacks(roles Roles, own, inForce Values) (lacking Needs) {
 // It may still fetch an issuer's public keys, without which nobody could log in.
 func Drill(inForce Values) Values {
 	off := Values{}
-	for _, name := range []string{"webhook-url", "before-send-url", "backup-to", "media-store", "push-apns-key-id", "push-fcm-credentials-file"} {
+	for _, name := range offInDrill {
 		if !IsZero(inForce[name]) {
 			off[name] = `""`
 		}

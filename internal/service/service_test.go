@@ -86,7 +86,7 @@ func TestLacks(t *testing.T) {
 		want  string
 	}{
 		{Gateway, nil, "issuer-keys (for issuer)"},
-		{Data, nil, "webhook-secret-file (for webhook-url), backup-key-file (for backup-to)"},
+		{Data, nil, "backup-key-file (for backup-to), webhook-secret-file (for webhook-url)"},
 		{Data, Values{"webhook-secret-file": File, "backup-key-file": `""`}, "backup-key-file (for backup-to)"},
 	} {
 		if got := Lacks(c.roles, c.own, inForce).String(); got != c.want {

@@ -1,7 +1,7 @@
 // Package service has the rules for the service's settings: those that say who may register, what is
 // kept and whom to call. A node states the ones that it was started with. It inherits others when it
 // joins, as copies that no other node changes. The limits that delete are the exception (limits.go).
-// The package does no I/O.
+// The package does no I/O. It is the part of node/settings that the meta group needs, and table.gen.go has its columns of the table.
 //
 // A value can be stored in these places. A node uses the first of the upper three that has one, or else the default.
 //
@@ -25,7 +25,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // Values are settings as JSON, by name.
@@ -52,65 +51,35 @@ type Setting struct {
 	// Deletes marks a limit beyond which data is deleted. The highest one holds on every node.
 	Deletes bool
 
-	safety func(value string) float64 // ranks the values of members that disagree; "" stands for the default
+	safety Safety
 	isFile bool
 }
 
-// Settings has the service's settings. Their fields are in node.Config.ServiceField.
-var Settings = func() map[string]Setting {
-	all := map[string]Setting{}
-	add := func(s Setting, names ...string) {
-		for _, name := range names {
-			all[name] = s
-		}
-	}
+// Safety says which value is safer if members disagree.
+type Safety string
 
-	add(Setting{UsedBy: Data, Deletes: true, safety: size},
-		"time-to-live", "mailbox-entries", "mailbox-size", "history-quota", "webhook-queue-size", "backup-every", "backup-keep")
-	add(Setting{UsedBy: Data, safety: size}, "replace-after", "remove-gateways-after")
-	add(Setting{UsedBy: Data, safety: smaller}, "history", "erase-within", "group-deliveries", "media-quota", "push-delay")
-	add(Setting{UsedBy: Data, safety: narrower}, "webhook-events", "webhook-users")
-	add(Setting{UsedBy: Data, safety: given, isFile: true}, "push-apns-key-file", "push-fcm-credentials-file", backupKey)
-	add(Setting{UsedBy: Data, safety: given},
-		"webhook-url", "push-contact", "push-apns-url", "push-fcm-url", "push-apns-key-id", "push-apns-team-id", "push-apns-topic",
-		"backup-to", "backup-s3-endpoint", "backup-s3-region", "backup-s3-style")
+// The safer value is the one that is:
+const (
+	Larger            Safety = "larger"
+	Smaller           Safety = "smaller"
+	SmallerUnlessZero Safety = "smaller unless zero"
+	Given             Safety = "given"
+	Narrower          Safety = "narrower"
+	FewerOrigins      Safety = "fewer origins"
+	MoreClosed        Safety = "more closed"
+	Refusing          Safety = "refusing"
+)
 
-	add(Setting{UsedBy: Data | Gateway, safety: smaller},
-		"group-members", "media-size", "media-document-size", "push-allow-networks", "invite-life")
-	add(Setting{UsedBy: Data | Gateway, safety: given}, "media-store", "media-s3-endpoint", "media-s3-region", "media-s3-style")
-
-	add(Setting{UsedBy: Gateway, safety: rising(`"webhook"`, `"invite"`, `"closed"`)}, "registration")
-	add(Setting{UsedBy: Gateway, safety: rising(`"allow"`, "", `"refuse"`)}, "before-send-on-failure")
-	add(Setting{UsedBy: Gateway, safety: fewerOrigins}, "cors-origin")
-	add(Setting{UsedBy: Gateway, safety: size}, "users-cannot", "before-send-timeout")
-	add(Setting{UsedBy: Gateway, safety: smallerUnlessZero}, "strangers-per-day", "strangers-per-day-new")
-	add(Setting{UsedBy: Gateway, safety: smaller},
-		"directory", "web-app", "token-life", "issuer-keys-max-age", "turn-credential-life", "vault-size",
-		"rate-login", "rate-sends", "rate-frames", "rate-hello", "rate-typing", "rate-watch", "rate-signals", "rate-requests", "rate-server")
-	add(Setting{UsedBy: Gateway, safety: given, isFile: true}, "web-app-icon", "issuer-keys", "issuer-client-secret-file")
-	add(Setting{UsedBy: Gateway, safety: given},
-		"registration-webhook", "before-send-url", "media-public-url", "web-app-name", "ice-servers",
-		"issuer", "issuer-audience", "issuer-user-claim", "issuer-user-id", "issuer-device-claim",
-		"issuer-client-id", "issuer-login-parameters")
-	return all
-}()
+// ranks has the rank of a value, in which "" stands for the default.
+var ranks = map[Safety]func(value string) float64{
+	Larger: size, Smaller: smaller, SmallerUnlessZero: smallerUnlessZero, Given: given, Narrower: narrower, FewerOrigins: fewerOrigins,
+	MoreClosed: rising(`"webhook"`, `"invite"`, `"closed"`), Refusing: rising(`"allow"`, "", `"refuse"`),
+}
 
 // Safer reports whether value a of a setting is safer than b. Of a limit that deletes, that is the higher.
 func Safer(name, a, b string) bool {
 	s, known := Settings[name]
-	return known && a != b && s.safety(a) > s.safety(b)
-}
-
-// Defaults has the defaults that rank differently from an absent value, with a rate as its number per second.
-// It lacks web-app, so that an internal gateway does not take the web app from new nodes.
-var Defaults = map[string]int64{
-	"replace-after": int64(10 * time.Minute), "remove-gateways-after": int64(10 * time.Minute), "erase-within": int64(time.Hour),
-	"token-life": int64(24 * time.Hour), "invite-life": int64(7 * 24 * time.Hour), "turn-credential-life": int64(time.Hour),
-	"issuer-keys-max-age": int64(24 * time.Hour), "push-delay": int64(5 * time.Second), "before-send-timeout": int64(1500 * time.Millisecond),
-	"group-members": 1024, "group-deliveries": 100_000,
-	"media-size": 16 << 20, "media-document-size": 100 << 20, "media-quota": 1 << 30, "vault-size": 10 << 30,
-	"rate-login": 5, "rate-sends": 128, "rate-frames": 2048, "rate-hello": 10, "rate-typing": 8, "rate-watch": 8,
-	"rate-signals": 64, "rate-requests": 64, "rate-server": 5000,
+	return known && a != b && ranks[s.safety](a) > ranks[s.safety](b)
 }
 
 func saferThanDefault(name, value string) bool { return Safer(name, value, orDefault(name, "")) }

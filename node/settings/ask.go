@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/callout"
-	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -39,7 +38,7 @@ type question struct {
 }
 
 // Answer lets `rookery config` ask the node that was started with e, until stop is called.
-func (e *Effective) Answer(check func(next node.Config) error) (stop func(), err error) {
+func (e *Effective) Answer(check func(next Node) error) (stop func(), err error) {
 	// An abstract socket has no file that a crash leaves behind, and the data directory's path may be too long for a socket.
 	at := contact{Socket: "@rookery-" + rand.Text(), Token: rand.Text()}
 	if runtime.GOOS != "linux" {
@@ -69,7 +68,7 @@ func (e *Effective) Answer(check func(next node.Config) error) (stop func(), err
 	}, nil
 }
 
-func (e *Effective) answer(body io.Reader, check func(node.Config) error) error {
+func (e *Effective) answer(body io.Reader, check func(Node) error) error {
 	var q question
 	switch err := json.NewDecoder(io.LimitReader(body, 4*maxFile)).Decode(&q); {
 	case err != nil:
@@ -83,11 +82,11 @@ func (e *Effective) answer(body io.Reader, check func(node.Config) error) error 
 }
 
 // CheckReload reads the settings anew, and returns why the node that was started with e could not start with them.
-func (e *Effective) CheckReload(check func(next node.Config) error) error {
+func (e *Effective) CheckReload(check func(next Node) error) error {
 	return checkLoaded(e.args, os.Environ(), check)
 }
 
-func checkLoaded(args, environ []string, check func(node.Config) error) error {
+func checkLoaded(args, environ []string, check func(Node) error) error {
 	next, err := Load(args, environ)
 	if err != nil {
 		return err
@@ -96,7 +95,7 @@ func checkLoaded(args, environ []string, check func(node.Config) error) error {
 }
 
 // NodeConfig returns the node's configuration, which knows the source of each value.
-func (e *Effective) NodeConfig() node.Config {
+func (e *Effective) NodeConfig() Node {
 	c := e.Config.Node
 	c.Settings = e
 	return c

@@ -1,28 +1,26 @@
-// Package settings defines everything that an operator can configure. The flags,
-// environment variables, YAML keys, help, `rookery config` and
-// docs/reference/configuration.md all come from the table that Topics returns.
+// Package settings has everything that an operator can configure, and the rules for starts and reloads.
+// A program that embeds a node needs only [Of], and [Node] for the fields of node.Config. The rest is for Rookery's own packages.
+//
+// Each setting is one row of the table that [Topics] returns. The flags, variables and YAML keys, the help, `rookery config`,
+// `rookery ctl setting`, docs/reference/configuration.md and the rules in internal/service all come from that table.
 //
 // To add a setting:
 //
-//  1. Add a field to the Config of the package that uses it, with a default and a
-//     check in Validate, and pass it through node.Config.
-//  2. Add a Setting to its topic in table.go. Its kind (see kinds.go) locates the
-//     field and sets the bounds. Errors then use the spelling that the operator used.
-//  3. Check rules that involve several settings in node.Config.Validate, and
-//     return a *node.Fault that names them.
-//  4. To let the cluster change it while nodes run, list it in node.Config.LiveField.
-//  5. Give it a Scope. One of the service also needs a rule in internal/service, and must be
-//     live unless it names a file. Read it from the configuration in force, or build a servicePart from it.
-//  6. Run make docs.
+//  1. Add a field to [Node], and a row to the file of its topic. [Setting] describes the columns.
+//  2. Check a rule that involves several settings in that file too, with a [Fault] that names them.
+//  3. Use the field. Read a setting of the service from the configuration in force, or build a servicePart of package node from it.
+//  4. Run make docs.
 //
 // Settings are printed and logged, so a value must never be a secret. Let the
 // setting name a file that holds the secret, or give it the kind hidden.
 //
-// A node inside a Go program obeys the cluster's settings too. To list and change
-// them through that node, set cfg.Settings = settings.Of(cfg) before node.Start.
+// The files, in the order in which a value passes them:
 //
-// Loading has three stages. readFlags, readEnvironment and readFile collect texts
-// with their source. loader.take parses them into the Config, lowest precedence
-// first. loader.validate checks the combination. Each stage continues after an
-// error, so that the operator sees all errors at once.
+//	table, row, kinds           the table, its columns, and the types of values; each topic has a file, such as backup.go
+//	flags, environment, file    collect texts with their source
+//	load, config                parse the texts, lowest precedence first, and check the combination; all errors are reported at once
+//	start, files, join          check the configuration against this machine, and complete it
+//	live_*                      put the cluster's values over the node's own, and change them
+//	start_*, trials, ask        check a reload, in the running node
+//	print, list, help, docs     show the settings
 package settings

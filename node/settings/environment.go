@@ -68,7 +68,7 @@ func readEnvironment(environ []string, settings []Setting) (env environment) {
 			if strings.HasSuffix(name, "_HOST") {
 				text = "unknown variable " + printed(name) + addressHint(name, table)
 			}
-			env.unknown = append(env.unknown, Fault{text: text})
+			env.unknown = append(env.unknown, LoadFault{text: text})
 		case table[strings.ToUpper(plaintext.Trim(name))].Name != "": // in lower case, or behind a byte order mark
 			env.doubts = append(env.doubts, unknown("unknown variable", name, names))
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/agnivade/levenshtein"
 )
 
-// Fault is one configuration error.
-type Fault struct {
+// LoadFault is one configuration error.
+type LoadFault struct {
 	// Settings holds the Name of each setting involved. It is empty for an unknown name or a syntax
 	// error.
 	Settings []string
@@ -18,10 +18,10 @@ type Fault struct {
 	line     int // of the file, or 0
 }
 
-func (f Fault) Error() string { return f.text }
+func (f LoadFault) Error() string { return f.text }
 
 // Faults lists errors in this order: flags, environment, file, invalid combinations.
-type Faults []Fault
+type Faults []LoadFault
 
 func (f Faults) Error() string {
 	if len(f) == 1 {
@@ -81,4 +81,12 @@ func printed(s string) string {
 		return s
 	}
 	return show(s)
+}
+
+// Blame names the setting in an error, which may be nil.
+func Blame(setting string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", setting, err)
 }

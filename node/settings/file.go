@@ -71,7 +71,7 @@ func parseFile(path string, data []byte, settings []Setting) ([]given, Faults) {
 
 // fault records an error at a line; line 0 means the whole file.
 func (r *fileReader) fault(line int, setting, format string, args ...any) {
-	f := Fault{line: line, text: r.at(line) + ": " + fmt.Sprintf(format, args...)}
+	f := LoadFault{line: line, text: r.at(line) + ": " + fmt.Sprintf(format, args...)}
 	if setting != "" {
 		f.Settings = []string{setting}
 	}

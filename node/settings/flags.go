@@ -85,7 +85,7 @@ func dashed(arg string) (string, bool) {
 }
 
 func (r *flagReader) fault(settings []string, text string) {
-	r.out.faults = append(r.out.faults, Fault{Settings: settings, text: text})
+	r.out.faults = append(r.out.faults, LoadFault{Settings: settings, text: text})
 }
 
 // flag consumes one flag and returns the remaining arguments.

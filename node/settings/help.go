@@ -12,7 +12,7 @@ var common = []string{
 	"data", "listen", "admin", "config", "tls-cert", "tls-key", "public-url", "cors-origin", "registration", "gossip", "join", "log-level",
 }
 
-const sources = `Every flag is also an environment variable and a key in the --config file:
+const sourcesHelp = `Every flag is also an environment variable and a key in the --config file:
 --drain-timeout 30s, ROOKERY_DRAIN_TIMEOUT=30s, drain-timeout: 30s.
 Flags override variables, and variables override the file. For a list, repeat
 the flag or use commas. A rate is per second/burst. Limits per IP address treat
@@ -38,7 +38,7 @@ func WriteHelp(w io.Writer, intro string, switches ...Switch) {
 		flag := fmt.Sprintf("  --%-14s", name)
 		fmt.Fprint(w, flag, comment(summary, strings.Repeat(" ", len(flag)))[len(flag):])
 	}
-	fmt.Fprint(w, "\n", sources, "\nAll settings, by topic:\n")
+	fmt.Fprint(w, "\n", sourcesHelp, "\nAll settings, by topic:\n")
 	for _, t := range Topics() {
 		fmt.Fprintf(w, "\n%s\n", t.Title)
 		for _, s := range t.Settings {

@@ -23,11 +23,13 @@ import (
 
 // kind reads a setting into a Config and prints it. read accepts everything that show returns.
 type kind struct {
-	values string // the allowed values, for help: "a duration, above 0"
-	list   bool   // takes several texts; a scalar takes one
-	bare   bool   // a flag without a value means true
-	quoted bool   // its texts are strings in YAML, whatever they look like
-	path   bool   // it may name a file or directory
+	values string              // the allowed values, for help: "a duration, above 0"
+	list   bool                // takes several texts; a scalar takes one
+	bare   bool                // a flag without a value means true
+	quoted bool                // its texts are strings in YAML, whatever they look like
+	path   bool                // it may name a file or directory
+	isFile bool                // it names a file
+	field  func(c *Config) any // a pointer
 	read   func(c *Config, texts []string) error
 	show   func(c *Config) []string
 }
@@ -44,7 +46,7 @@ type field[T any] func(*Config) *T
 
 func scalar[T any](at field[T], f form[T]) kind {
 	return kind{
-		values: f.values,
+		values: f.values, field: func(c *Config) any { return at(c) },
 		read: func(c *Config, texts []string) error {
 			v, err := f.parse(texts[0])
 			if err == nil {
@@ -58,7 +60,7 @@ func scalar[T any](at field[T], f form[T]) kind {
 
 func list[T any](at field[[]T], f form[T]) kind {
 	return kind{
-		values: f.values, list: true, quoted: true,
+		values: f.values, list: true, quoted: true, field: func(c *Config) any { return at(c) },
 		read: func(c *Config, texts []string) error {
 			var all []T
 			var errs []error
@@ -142,7 +144,11 @@ func path(k kind) kind {
 }
 
 // file is the name of a file, which may be empty.
-func file(at field[string]) kind { return path(text(at, "a file")) }
+func file(at field[string]) kind {
+	k := path(text(at, "a file"))
+	k.isFile = true
+	return k
+}
 
 // respelled passes a scalar through spell before it is read.
 func respelled(k kind, spell func(string) (string, error)) kind {

@@ -2,149 +2,170 @@ package settings
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
-	"path/filepath"
+	"context"
+	"log/slog"
+	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
-	"github.com/rookery-im/rookery/internal/redact"
-	"github.com/rookery-im/rookery/node"
-	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/status"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// Of describes the configuration of a node inside another program, for its Config.Settings.
-func Of(c node.Config) *Effective {
-	e := &Effective{Config: Default()}
-	e.Config.Node = c
-	return e
+// settingsHold is how long after its start a node holds requests until it has the cluster's current
+// settings. Shards work without the meta group, so it then serves with the settings that it saved.
+// Only registration waits for longer.
+const settingsHold = 5 * time.Second
+
+// Live is the configuration in force: the node's own, with the cluster's settings over it. Any goroutine
+// may call Load and Hold. The first loop calls the rest, or Start before that runs.
+type Live struct {
+	atomic.Pointer[InForce]
+	own       *Config
+	self      control.Member // as it describes itself
+	BackupKey string         // names the key of scheduled backups; empty without a schedule
+	Confirmed chan struct{}  // closed once no change from before this start can be missing
+	holdUntil time.Time
+	level     atomic.Pointer[slog.Level] // nil unless the cluster sets one
+
+	clusterSecret []byte // as it was at the start
 }
 
-func (c *Config) liveField(name string) any {
-	if name == "log-level" { // a node gets a logger, not a level
-		return &c.LogLevel
-	}
-	return c.Node.LiveField(name)
+// Open takes the node's own configuration, and its description of itself. Replace must follow.
+func (v *Live) Open(own *Config, self control.Member) {
+	v.own, v.self, v.Confirmed, v.clusterSecret = own, self, make(chan struct{}), own.clusterSecret()
 }
 
-// Live reports whether the cluster can change the setting while its nodes run.
-func (s Setting) Live() bool { return new(Config).liveField(s.Name) != nil }
+// StartHold begins the time of settingsHold.
+func (v *Live) StartHold() { v.holdUntil = time.Now().Add(settingsHold) }
 
-func find(typed string) (Setting, error) {
-	settings := Settings()
-	if s, known := byName(settings)[typed]; known {
-		return s, nil
-	}
-	var names []string
-	for _, s := range settings {
-		names = append(names, s.Name)
-	}
-	return Setting{}, errors.New(unknown("unknown setting", redact.URL(typed), names))
+// Confirm notes that no change from before this start can be missing. Call it once.
+func (v *Live) Confirm() { close(v.Confirmed) }
+
+// Logger returns a logger that obeys the cluster's log-level.
+func (v *Live) Logger(log *slog.Logger) *slog.Logger {
+	return slog.New(leveled{log.Handler(), &v.level})
 }
 
-// Name implements node.SettingTable.
-func (*Effective) Name(typed string) (string, error) {
-	s, err := find(typed)
-	return s.Name, err
+// Outdated reports whether a view has other settings or statements than those in force.
+func (v *Live) Outdated(view *control.View) bool {
+	c := v.Load()
+	return !c.HasView || view.Settings().GetVersion() != c.Stored.GetVersion() ||
+		!maps.Equal(view.Inheritance(v.self, view.Settings()), c.inherited) || view.AgreedHistory(v.self, v.own.History) != c.AgreedHistory
 }
 
-// Encode implements node.SettingTable.
-func (*Effective) Encode(name, text string) (string, error) {
-	s, err := find(name)
-	if err != nil {
-		return "", err
-	}
-	g, c := given{setting: s, texts: []string{text}}, Default()
-	if s.kind.list {
-		g.texts = split(text)
-	}
-	texts, _, err := g.tidy()
-	if err == nil {
-		err = s.readWhole(&c, texts)
-	}
-	if err == nil {
-		err = checkShared(s, &c)
-	}
-	if err != nil {
-		problem := err.Error()
-		for _, t := range texts {
-			problem = strings.ReplaceAll(problem, show(t), show(redact.URL(t)))
-		}
-		return "", errors.New(problem)
-	}
-	value, err := json.Marshal(c.liveField(s.Name))
-	return string(value), err
+// configuration returns the one that a view with these settings gives. The view may be nil.
+func (v *Live) configuration(view *control.View, stored *controlpb.Settings) *InForce {
+	row, _ := view.Node(v.self.Node)
+	return overlay(*v.own, sources{
+		Stated: v.self.Stated, inherited: view.Inheritance(v.self, stored), Stored: stored, HasView: view != nil, number: row.Number,
+		AgreedHistory: view.AgreedHistory(v.self, v.own.History),
+	})
 }
 
-// checkShared refuses a path that would mean something else on another node.
-func checkShared(s Setting, c *Config) error {
-	switch keys, to := c.Node.Issuer.Keys, c.Node.Backup.To; {
-	case s.Name == "issuer-keys" && keys != "" && !strings.Contains(keys, "://"):
-		return errors.New("a file stays on each machine; give a URL, or restart each node with its file")
-	case s.Name == "backup-to" && to != "" && !strings.Contains(to, "://") && !filepath.IsAbs(to):
-		return errors.New("each node has its own working directory; give an absolute path")
+// Replace makes a view's settings and statements the configuration in force. The view may be nil.
+func (v *Live) Replace(view *control.View) (was, c *InForce) {
+	c = v.configuration(view, view.Settings())
+	values := c.FromCluster()
+	if c.Settings != nil {
+		c.shared = c.Settings.SharedWith(values)
+	} else {
+		c.shared = maps.Clone(c.Place.SharedSettings)
+		maps.DeleteFunc(c.shared, func(name, _ string) bool { return values[name] != "" })
 	}
-	return nil
+	c.warnings = c.settingWarnings(v.own)
+	was = cmp.Or(v.Swap(c), &InForce{Config: *v.own})
+
+	log := v.own.Log
+	if !maps.Equal(values, was.FromCluster()) { // the stored times change each hour
+		log.Info("using the cluster's settings", "version", c.Stored.GetVersion(), "settings", c.describeApplied())
+	}
+	v.logNewWarnings(was, c)
+	if c.Applied["log-level"] != "" {
+		v.level.Store(&c.LogLevel)
+	} else {
+		v.level.Store(nil)
+	}
+	if len(c.Lacks) > 0 && !slices.Equal(c.Lacks, was.Lacks) {
+		log.Error("this node lacks files that the service needs; restart it with them", "settings", c.Lacks.String())
+	}
+	for name, problem := range c.problems {
+		log.Error("cannot apply a setting of the cluster", "setting", name, "why", problem)
+	}
+	return was, c
 }
 
-// with returns the configuration with values of the cluster that the node has applied.
-func (e *Effective) with(cluster map[string]string) *Effective {
-	with := *e
-	for name, value := range cluster {
-		_ = node.SetLiveField(cmp.Or(with.Config.liveField(name), with.Config.Node.ServiceField(name)), value) // the node has done the same
+func (v *Live) IsConfirmed() bool {
+	select {
+	case <-v.Confirmed:
+		return true
+	default:
+		return false
 	}
-	return &with
 }
 
-// SharedWith implements node.SettingTable.
-func (e *Effective) SharedWith(cluster map[string]string) map[string]string {
-	return e.with(cluster).Shared()
+// Hold waits until the node may serve: see settingsHold.
+func (v *Live) Hold(ctx context.Context) {
+	if v.IsConfirmed() {
+		return
+	}
+	select {
+	case <-v.Confirmed:
+	case <-time.After(time.Until(v.holdUntil)):
+	case <-ctx.Done():
+	}
 }
 
-// List implements node.SettingTable.
-func (e *Effective) List(cluster map[string]string) (all []admin.Setting) {
-	c := &e.with(cluster).Config
-	for _, s := range Settings() {
-		source := "default"
-		switch w, given := e.from[s.Name]; {
-		case cluster[s.Name] != "":
-			source = "cluster"
-		case e.repeatsDefault(s):
-		case w.place != "":
-			source = "file"
-		case strings.HasPrefix(w.spelling, prefix):
-			source = "variable"
-		case given:
-			source = "flag"
-		case lines(s, c) != s.Default() && !e.fitted[s.Name]:
-			source = "program"
-		}
-		all = append(all, admin.Setting{Name: s.Name, Value: forDisplay(s, c), Source: source, Scope: string(s.Scope), Live: s.Live()})
-	}
-	return all
+// Known reports whether shards may run actors. With the saved settings alone, they could accept
+// messages without the history that was turned on meanwhile.
+func (v *Live) Known() bool {
+	return v.IsConfirmed() || v.Load().HasView && !time.Now().Before(v.holdUntil)
 }
 
-// inForce returns the value that the node obeys. The default of registration depends on other settings.
-func (s Setting) inForce(c *Config) []string {
-	if s.Name == "registration" {
-		return []string{c.Node.RegistrationMode()}
+// Shared implements agent.Settings.
+func (v *Live) Shared() map[string]string {
+	shared := map[string]string{}
+	maps.Copy(shared, v.Load().shared)
+	if key := v.BackupKey; key != "" {
+		shared["backup-key-file"] = key // whichever node makes a backup, the operator's copy must open it
 	}
-	return s.kind.show(c)
+	if c := v.Load(); c.Place.isDataNode() { // a node without it cannot take over the schedule
+		shared["backup-to"] = map[bool]string{true: "set"}[c.Backup.To != ""]
+	}
+	return shared
 }
 
-// forDisplay returns a value as it may be listed or logged.
-func forDisplay(s Setting, c *Config) string {
-	texts := s.inForce(c)
-	for i, text := range texts {
-		texts[i] = redact.IfURL(text)
+func (v *Live) Problem() *status.Problem {
+	byName := v.Load().problems
+	problems := slices.Compact(slices.Sorted(maps.Values(byName)))
+	if len(problems) == 0 {
+		return nil
 	}
-	return strings.Join(texts, ",")
+	return &status.Problem{
+		Kind: "setting", Cause: "it cannot apply a setting of the cluster (" + strings.Join(problems, "; ") + ")",
+		Next: "Restart it with what the setting needs, or run `rookery ctl setting unset " + slices.Min(slices.Collect(maps.Keys(byName))) + "`.",
+	}
 }
 
-// readWhole refuses a URL that was copied from a display. It may be valid, and every call to it would fail.
-func (s Setting) readWhole(c *Config, texts []string) error {
-	if slices.ContainsFunc(texts, redact.IsHidden) {
-		return errors.New("a part of the URL is hidden; give the whole URL, which rookery config --show-secrets prints")
+// leveled is a log handler whose minimum level the cluster can replace.
+type leveled struct {
+	slog.Handler
+	level *atomic.Pointer[slog.Level]
+}
+
+func (h leveled) Enabled(ctx context.Context, l slog.Level) bool {
+	if least := h.level.Load(); least != nil {
+		return l >= *least
 	}
-	return s.kind.read(c, texts)
+	return h.Handler.Enabled(ctx, l)
+}
+
+func (h leveled) WithAttrs(a []slog.Attr) slog.Handler {
+	return leveled{h.Handler.WithAttrs(a), h.level}
+}
+func (h leveled) WithGroup(name string) slog.Handler {
+	return leveled{h.Handler.WithGroup(name), h.level}
 }

@@ -1,96 +1,95 @@
 package settings
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// The list names each source, and neither it, the log nor an error shows a secret.
-func TestListAndEncode(t *testing.T) {
-	dir := t.TempDir()
-	config := filepath.Join(dir, "rookery.yaml")
-	if err := os.WriteFile(config, []byte("rate-hello: 1/2\nrate-login: 3/4\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	e, err := Load([]string{"--data", dir, "--config", config, "--webhook-url", "https://example.org/a?key=hush", "--webhook-secret-file", config},
-		[]string{"ROOKERY_REGISTRATION=invite"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cluster := map[string]string{}
-	for name, text := range map[string]string{"rate-login": " “5 / 6” ", "log-level": "Warning", "webhook-events": "[user.created, user.deleted]", "invite-life": "2 days"} {
-		if cluster[name], err = e.Encode(name, text); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got := map[string]string{}
-	for _, s := range e.List(cluster) {
-		got[s.Name] = s.Value + " " + s.Source
-	}
-	for name, want := range map[string]string{
-		"rate-login": "5/6 cluster", "log-level": "warn cluster", "webhook-events": "user.created,user.deleted cluster", "invite-life": "2d cluster",
-		"rate-hello": "1/2 file", "registration": "invite variable", "webhook-url": "https://example.org/a?(hidden) flag", "shards": "64 default",
+// A stored value that does not suit a node must neither stop it nor open registration.
+func TestOverlay(t *testing.T) {
+	asking := func(c *Config) { c.Registration, c.Webhook = "webhook", Webhook{"https://example.org", "secret"} }
+	for name, c := range map[string]struct {
+		own            func(*Config)
+		setting, value string
+		problem, mode  string
+	}{
+		"closing a node that asks a webhook": {asking, "registration", `"closed"`, "", "closed"},
+		"no webhook to ask":                  {func(*Config) {}, "registration", `"webhook"`, "a URL to ask", "closed"},
+		"a data node asks nobody":            {func(c *Config) { c.Place.Roles = []string{"data"} }, "registration", `"webhook"`, "", "webhook"},
+		"a newer mode":                       {func(*Config) {}, "registration", `"email"`, "none of", "closed"},
+		"a newer setting":                    {func(*Config) {}, "colour", `"red"`, "cannot change it", "open"},
+		"another type":                       {func(*Config) {}, "rate-sends", `5`, "cannot read", "open"},
+		"no secret":                          {func(*Config) {}, "webhook-url", `"https://example.org"`, "secret", "open"},
 	} {
-		if got[name] != want {
-			t.Errorf("%s is %q, want %q", name, got[name], want)
+		own := DefaultConfig()
+		own.Registration = "open"
+		c.own(&own)
+		got := overlay(own, sources{Stored: &controlpb.Settings{Values: map[string]string{c.setting: c.value, "mailbox-entries": "8"}}})
+		if problem := got.problems[c.setting]; !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
+			t.Errorf("%s: the problem is %q, want %q", name, problem, c.problem)
 		}
-	}
-	if logged := strings.Join(e.Changed(), " "); strings.Contains(logged, "hush") {
-		t.Errorf("the log would have %s", logged)
-	}
-	for _, url := range []string{"ftp://example.org/?key=hush", "me:hush@example.org", "ftp://example.org/?a=b@hush", "https://me:hush%zz@example.org", "https://me:hush?@example.org"} {
-		if _, err := e.Encode("webhook-url", url); err == nil || strings.Contains(err.Error(), "hush") {
-			t.Errorf("%s: %v", url, err)
+		if got.Registration != c.mode || got.Users.MailboxEntries != 8 || got.Events.URL != "" {
+			t.Errorf("%s: registration %s, %d entries, URL %q", name, got.Registration, got.Users.MailboxEntries, got.Events.URL)
 		}
-	}
-}
-
-// Whichever setting gets a URL, valid or not, no log line and no error may show its secret.
-func TestURLSecretsAreHidden(t *testing.T) {
-	for _, url := range []string{"https://me:hush@example.org", "https://example.org/?code=hush", "https://example.org/hooks/hush456789abcdefgh", "ftp://me:hush/@example.org"} {
-		for _, s := range Settings() {
-			if !strings.Contains(s.kind.values, "URL") {
-				continue
-			}
-			c := Default()
-			if err := s.kind.read(&c, []string{url}); strings.Contains(fmt.Sprint(err, forDisplay(s, &c), c.Node.Validate()), "hush") {
-				t.Errorf("%s: %v; %s; %v", s.Name, err, forDisplay(s, &c), c.Node.Validate())
-			}
+		if (got.Filter != nil) != (c.setting == "webhook-url") {
+			t.Errorf("%s: events are raised: %v", name, got.Filter != nil)
 		}
 	}
 }
 
-// The node's list of live settings must name the fields that the table does.
-func TestLiveFieldsMatchTheTable(t *testing.T) {
-	texts := map[string]string{"registration": "closed", "log-level": "debug", "webhook-url": "https://example.org", "webhook-events": "user.created", "users-cannot": "encrypt"}
-	for _, pair := range strings.Fields(`directory=true web-app=false issuer-user-id=hash before-send-on-failure=allow backup-to=/backups
-		media-store=s3://media media-s3-style=path backup-s3-style=path push-allow-networks=10.0.0.0/8 ice-servers=stun:example.org
-		push-contact=mailto:ops@example.org issuer-login-parameters=scope=chat`) {
-		name, text, _ := strings.Cut(pair, "=")
-		texts[name] = text
+// Each node says what a change lacks. The details of a feature may come before the setting that turns it on.
+func TestCheckNamesWhatIsMissing(t *testing.T) {
+	const idp, bucket = `"https://id.example.org"`, `"s3://media"`
+	for _, c := range []struct {
+		role   string
+		values map[string]string
+		want   string
+	}{
+		{"gateway", map[string]string{"before-send-url": idp}, "webhook-secret-file"},
+		{"data", map[string]string{"before-send-url": idp}, ""},
+		{"gateway", map[string]string{"issuer-keys": idp, "issuer-audience": `"chat"`}, ""},
+		{"gateway", map[string]string{"issuer": idp}, "issuer-keys"},
+		{"gateway", map[string]string{"issuer": idp, "issuer-keys": idp}, ""},
+		{"gateway", map[string]string{"ice-servers": `["turn:example.org"]`}, "turn-secret-file"},
+		{"data", map[string]string{"media-s3-endpoint": idp, "backup-keep": "9", "push-apns-topic": `"a.b"`}, ""},
+		{"data", map[string]string{"media-s3-endpoint": idp, "media-store": bucket}, "media-s3-secret-file"},
+		{"data", map[string]string{"push-apns-key-id": `"AAAAAAAAAA"`}, "push-apns-key-file"},
+		{"data", map[string]string{"backup-to": bucket}, "backup-s3-endpoint"},
+		{"data", map[string]string{"webhook-users": `["bot"]`, "webhook-events": `["message.read"]`}, ""},
+		{"data", map[string]string{"webhook-users": `["no one"]`}, "webhook-users"},
+		{"gateway", map[string]string{"token-life": "1000000"}, "whole number of seconds"},
+		{"gateway", map[string]string{"backup-to": bucket}, ""},
+	} {
+		own := DefaultConfig()
+		own.Data, own.Place.Roles = t.TempDir(), []string{c.role}
+		v := &Live{own: &own}
+		v.Replace(nil)
+		if got := v.Check(c.values); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("a %s node says %q of %v", c.role, got, c.values)
+		}
 	}
-	e := Of(Default().Node)
-	for _, s := range Settings() {
-		if strings.HasPrefix(s.Name, "rate-") && !s.Live() {
-			t.Errorf("%s is not live", s.Name)
-		}
-		if !s.Live() {
-			continue
-		}
-		for _, text := range []string{texts[s.Name], "7/7", "7MiB", "77", "7m", "7s", "https://example.org"} {
-			if value, err := e.Encode(s.Name, text); err == nil && text != "" {
-				texts[s.Name] = text
-				if got := e.with(map[string]string{s.Name: value}).Changed(); len(got) != 1 || got[0] != s.Name+"="+text {
-					t.Errorf("%s %s changes %v", s.Name, text, got)
-				}
-				break
-			}
-		}
-		if texts[s.Name] == "" {
-			t.Errorf("%s takes none of the test's values", s.Name)
-		}
+}
+
+// A member that returns without the secret must not let messages pass unchecked.
+func TestAHookOfTheClusterStaysWithoutItsSecret(t *testing.T) {
+	c := overlay(DefaultConfig(), sources{Stored: &controlpb.Settings{Values: map[string]string{"before-send-url": `"https://example.org"`}}})
+	if c.BeforeSend.URL == "" || c.RefusesClients() == nil || !strings.Contains(c.problems["before-send-url"], "webhook-secret-file") {
+		t.Errorf("the URL is %q, and the problems are %v", c.BeforeSend.URL, c.problems)
+	}
+}
+
+// A rate that a program or the cluster has chosen does not follow the load.
+func TestAcceptRateIsStated(t *testing.T) {
+	own := DefaultConfig()
+	if overlay(own, sources{}).AcceptRateStated {
+		t.Error("the default counts as stated")
+	}
+	if !overlay(own, sources{Stored: &controlpb.Settings{Values: map[string]string{"newcomers": "200"}}}).AcceptRateStated {
+		t.Error("the cluster's value does not count")
+	}
+	if own.Conns.AcceptRate = 5; !overlay(own, sources{}).AcceptRateStated {
+		t.Error("the program's value does not count")
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/rookery-im/rookery/node"
 )
 
 // Effective is a configuration and the source of each value.
@@ -54,7 +52,7 @@ func LoadPartly(args, environ []string, switches ...Switch) (*Effective, error) 
 		}
 	}
 	fileFaults = append(fileFaults, l.take(file)...)
-	slices.SortStableFunc(fileFaults, func(a, b Fault) int { return a.line - b.line })
+	slices.SortStableFunc(fileFaults, func(a, b LoadFault) int { return a.line - b.line })
 	faults := l.take(env.given)
 	cliFaults := append(cli.faults, l.take(cli.given)...)
 	all := slices.Concat(cliFaults, env.unknown, faults, fileFaults)
@@ -105,14 +103,14 @@ func (l *loader) take(values []given) Faults {
 			err = g.setting.readWhole(&l.Config, texts)
 		}
 		for _, one := range each(err) {
-			faults = append(faults, Fault{[]string{name}, g.where.String() + ": " + one.Error(), g.where.line})
+			faults = append(faults, LoadFault{[]string{name}, g.where.String() + ": " + one.Error(), g.where.line})
 		}
 		if err != nil {
 			continue
 		}
 		if other, now := l.from[name], lines(g.setting, &l.Config); seen[name] && other.spelling != g.where.spelling && now != before {
 			text := fmt.Sprintf("%s: %s conflicts with %s for %s, another name of the same setting; remove one of them", g.where, now, before, other.spelling)
-			faults = append(faults, Fault{[]string{name}, text, g.where.line})
+			faults = append(faults, LoadFault{[]string{name}, text, g.where.line})
 		}
 		l.from[name], l.texts[name], seen[name] = g.where, texts, true
 	}
@@ -124,15 +122,15 @@ func (l *loader) take(values []given) Faults {
 func (l *loader) validate() Faults {
 	faults := l.checkEmptyToken()
 	for _, err := range each(errors.Join(l.Config.Node.Validate(), l.Config.Node.Look())) {
-		var f *node.Fault
+		var f *Fault
 		if !errors.As(err, &f) {
 			if len(l.bad) == 0 {
-				faults = append(faults, Fault{text: err.Error()})
+				faults = append(faults, LoadFault{text: err.Error()})
 			}
 			continue
 		}
 		if names, ok := l.spelled(f.Settings); ok {
-			faults = append(faults, Fault{Settings: f.Settings, text: names + ": " + f.Problem})
+			faults = append(faults, LoadFault{Settings: f.Settings, text: names + ": " + f.Problem})
 		}
 	}
 	return faults

@@ -7,29 +7,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/internal/service"
 )
-
-// A setting that nobody has marked would silently differ on a node that joins.
-func TestEverySettingHasAScope(t *testing.T) {
-	for _, s := range Settings() {
-		_, hasRule := service.Settings[s.Name]
-		hasField := new(Config).Node.ServiceField(s.Name) != nil
-		fits := map[Scope]bool{
-			Machine:     !hasRule,
-			Service:     hasField && (hasRule && s.Live() || s.Name == "shards"), // the view has the shards
-			ServiceFile: hasField && s.kind.path,
-		}
-		if !fits[s.Scope] {
-			t.Errorf("%s has the scope %q, a rule: %v, a field: %v; see the package comment", s.Name, s.Scope, hasRule, hasField)
-		}
-	}
-	for name := range service.Settings {
-		if _, err := find(name); err != nil {
-			t.Error(err)
-		}
-	}
-}
 
 // A node whose file came from `rookery config` must not bring `registration: open` into a closed service.
 func TestPrintedDefaultsAreNoStatements(t *testing.T) {

@@ -5,23 +5,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/internal/service"
 )
-
-// comparedElsewhere lists the service's settings that the node reports in its own way.
-var comparedElsewhere = []string{"backup-to", "backup-key-file", "history"}
 
 // maxSharedValue is the longest value that is sent to other nodes as it is.
 const maxSharedValue = 200
 
 // Shared returns this node's values of the settings that `rookery ctl status` compares.
 func (e *Effective) Shared() map[string]string {
-	roles := control.Member{Roles: e.Config.Node.Place.Roles}.ServiceRoles()
+	roles := e.Config.Place.serviceRoles()
 	values := map[string]string{}
 	for _, s := range Settings() {
-		if service.Settings[s.Name].UsedBy&roles == 0 || slices.Contains(comparedElsewhere, s.Name) {
+		if s.usedBy&roles == 0 || s.isComparedApart {
 			continue
 		}
 		value := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.inForce(&e.Config)))), ",")

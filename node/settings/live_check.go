@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"errors"
@@ -12,43 +12,23 @@ import (
 // inUse clears what the node's roles do not use, and the details of each feature that is off. Unlike at a
 // start, those are no faults, because an operator sets them one at a time and turns the feature on last.
 func (c Config) inUse() Config {
-	gateway, data := c.Place.isGateway(), c.Place.isDataNode()
-	if !gateway {
-		c.Registration, c.BeforeSend.URL, c.Web.ICEServers, c.Web.TURNSecretFile = "open", "", nil, ""
+	used := c
+	for _, s := range rows() {
+		if !s.isInUse(&c) {
+			s.reset(&used)
+		}
 	}
-	if c.Registration != "webhook" {
-		c.Webhook = Webhook{}
-	}
-	if !gateway || c.Issuer.Name == "" {
-		c.Issuer, c.Web.ClientID, c.Web.ClientSecretFile, c.Web.LoginParameters = defaultIssuer(), "", "", ""
-	}
-	if c.Media.S3.URL == "" {
-		c.Media.S3 = S3Config{}
-	}
-
-	if !data {
-		c.Events, c.Push.FCMURL = EventsConfig{SecretFile: c.Events.SecretFile}, ""
-	}
-	if !data || c.Backup.To == "" {
-		c.Backup = BackupConfig{}
-	}
-	if c.Backup.S3.Endpoint == "" {
-		c.Backup.S3 = S3Config{}
-	}
-	if p := &c.Push; !data || p.APNsKeyID == "" {
-		p.APNsKeyFile, p.APNsKeyID, p.APNsTeamID, p.APNsTopic, p.APNsURL = "", "", "", "", ""
-	}
-	return c
+	return used
 }
 
-// dropFaulty drops the cluster's values that the first fault names, and reports whether it has. Those of
-// failSafeField stay in force, and only get their problems.
-func (c *liveConfig) dropFaulty() (dropped bool) {
+// dropFaulty drops the cluster's values that the first fault names, and reports whether it has. Those that
+// fail safely stay in force, and only get their problems.
+func (c *InForce) dropFaulty() (dropped bool) {
 	c.faults = faultsOf(c.inUse().validate())
 
 	for _, f := range c.faults {
 		for _, name := range f.Settings {
-			if c.applied[name] != "" && c.failSafeField(name) == nil {
+			if c.Applied[name] != "" && !row(name).failsSafely {
 				c.drop(name, f.Error())
 				dropped = true
 			}
@@ -59,7 +39,7 @@ func (c *liveConfig) dropFaulty() (dropped bool) {
 	}
 	for _, f := range c.faults {
 		for _, name := range f.Settings {
-			if c.applied[name] != "" {
+			if c.Applied[name] != "" {
 				c.problems[name] = f.Error()
 			}
 		}
@@ -79,22 +59,22 @@ func faultsOf(err error) (faults []*Fault) {
 }
 
 // Check implements agent.Settings. It refuses only what the change itself breaks.
-func (v *live) Check(values map[string]string) string {
+func (v *Live) Check(values map[string]string) string {
 	was := v.Load()
-	if maps.Equal(values, was.stored.GetValues()) {
+	if maps.Equal(values, was.Stored.GetValues()) {
 		return ""
 	}
 	from := was.sources
-	from.stored = &controlpb.Settings{Values: values, Drill: from.stored.GetDrill()}
+	from.Stored = &controlpb.Settings{Values: values, Drill: from.Stored.GetDrill()}
 	c := overlay(*v.own, from)
 
 	for _, name := range slices.Sorted(maps.Keys(c.problems)) {
-		if key := keyOfSetting(name); was.problems[name] == "" || was.stored.GetValues()[key] != values[key] {
+		if key := keyOfSetting(name); was.problems[name] == "" || was.Stored.GetValues()[key] != values[key] {
 			return c.problems[name]
 		}
 	}
-	for _, need := range c.lacks {
-		if !slices.Contains(was.lacks, need) {
+	for _, need := range c.Lacks {
+		if !slices.Contains(was.Lacks, need) {
 			return fmt.Sprintf("%v is missing; restart the node with that file first", need)
 		}
 	}
@@ -118,29 +98,29 @@ func (v *live) Check(values map[string]string) string {
 	return ""
 }
 
-func (c *liveConfig) tryBackupPlace() error {
+func (c *InForce) tryBackupPlace() error {
 	if c.inUse().Backup.To == "" {
 		return nil
 	}
-	plan, err := c.withoutPipes().backupPlan()
+	plan, err := c.WithoutPipes().BackupPlan()
 	if err != nil {
 		return nil //nolint:nilerr // tryFiles has judged that
 	}
-	return c.checkBackupPlace(plan)
+	return c.CheckBackupPlace(plan)
 }
 
 // tryFiles reads the files of the features that are on. It calls no other service.
-func (c *liveConfig) tryFiles() error {
-	used := c.withoutPipes().inUse()
+func (c *InForce) tryFiles() error {
+	used := c.WithoutPipes().inUse()
 	var errs []error
-	if used.Media.S3.URL != "" && !c.lacks.Stops("media-store") {
+	if used.Media.S3.URL != "" && !c.Lacks.Stops("media-store") {
 		bucket, err := used.Media.S3.bucket()
 		if errs = append(errs, err); err == nil {
 			bucket.Close()
 		}
 	}
-	if used.Backup.To != "" && !c.lacks.Stops("backup-to") {
-		_, err := c.withoutPipes().backupPlan()
+	if used.Backup.To != "" && !c.Lacks.Stops("backup-to") {
+		_, err := c.WithoutPipes().BackupPlan()
 		errs = append(errs, err)
 	}
 	_, err := used.Push.senders()

@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"encoding/json"
@@ -81,9 +81,9 @@ func TestAChangedServiceIsTried(t *testing.T) {
 			own := DefaultConfig()
 			own.Data, own.Listen, own.Admin, own.Place.Roles = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", []string{role}
 			row.own(&own)
-			v := &live{own: &own}
-			v.self.Stated = own.statements()
-			v.replace(nil)
+			v := &Live{own: &own}
+			v.self.Stated = own.Statements()
+			v.Replace(nil)
 
 			value, _ := json.Marshal(row.value)
 			err := v.trySetting(t.Context(), row.setting, string(value))

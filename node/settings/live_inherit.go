@@ -1,7 +1,6 @@
-package node
+package settings
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,13 +10,12 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/retention"
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/service"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
-// ownLimits returns the settings by which this node would delete. A gateway deletes nothing.
-func (c *Config) ownLimits() control.Limits {
+// OwnLimits returns the settings by which this node would delete. A gateway deletes nothing.
+func (c *Config) OwnLimits() control.Limits {
 	if !c.Place.isDataNode() {
 		return control.Limits{}
 	}
@@ -25,18 +23,18 @@ func (c *Config) ownLimits() control.Limits {
 		TimeToLive:        c.TimeToLive,
 		MailboxEntries:    c.MailboxEntries,
 		MailboxBytes:      c.MailboxBytes,
-		WebhookQueueBytes: cmp.Or(c.Events.QueueBytes, limits.WebhookQueue),
+		WebhookQueueBytes: c.Events.QueueBytes,
 	}
-	if b := c.Backup.withDefaults(); b.To != "" {
+	if b := c.Backup; b.To != "" {
 		own.BackupEvery, own.BackupKeep = b.Every, b.Keep
 	}
 	return own
 }
 
 // inherit puts the inherited values into the configuration.
-func (c *liveConfig) inherit() {
+func (c *InForce) inherit() {
 	for name, from := range c.inherited {
-		isFile := from.Value == service.File && c.serviceFiles()[name] != nil
+		isFile := from.Value == service.File && c.ServiceFiles()[name] != nil
 		if isFile || name == retention.HistorySetting || from.Value == c.serviceValue(name) { // package retention keeps history
 			continue
 		}
@@ -50,58 +48,58 @@ func (c *liveConfig) inherit() {
 }
 
 // turnOffCalls keeps a drill from calling other services, whatever the node or the cluster says.
-func (c *liveConfig) turnOffCalls() {
-	wanted := c.inherited.Over(c.stated)
-	maps.Copy(wanted, c.applied)
+func (c *InForce) turnOffCalls() {
+	wanted := c.inherited.Over(c.Stated)
+	maps.Copy(wanted, c.Applied)
 	for name, off := range service.Drill(wanted) {
-		if c.take(name, off, admin.OriginDrill); c.LiveField(name) != nil {
-			c.applied[name] = off
+		if c.take(name, off, admin.OriginDrill); c.liveField(name) != nil {
+			c.Applied[name] = off
 		}
 	}
 }
 
-func (c *liveConfig) take(name, value, origin string) {
-	if err := SetLiveField(c.ServiceField(name), value); err != nil {
+func (c *InForce) take(name, value, origin string) {
+	if err := setField(c.serviceField(name), value); err != nil {
 		c.problems[name] = name + ": " + err.Error()
 		return
 	}
 	c.taken[name], c.origins[name] = value, origin
 }
 
-// fromCluster returns every value in force that is not the node's own.
-func (c *liveConfig) fromCluster() map[string]string {
+// FromCluster returns every value in force that is not the node's own.
+func (c *InForce) FromCluster() map[string]string {
 	values := map[string]string{}
 	maps.Copy(values, c.taken)
-	maps.Copy(values, c.applied)
+	maps.Copy(values, c.Applied)
 	return values
 }
 
 // origin returns admin.Setting.Origin.
-func (c *liveConfig) origin(name string) string {
-	if c.applied[name] != "" && c.origins[name] != admin.OriginDrill {
+func (c *InForce) origin(name string) string {
+	if c.Applied[name] != "" && c.origins[name] != admin.OriginDrill {
 		return ""
 	}
 	return c.origins[name]
 }
 
-// holdsUpJobs reports whether events or notifications would wait in the shards that the node leads.
-func (c *liveConfig) holdsUpJobs() bool {
-	return slices.ContainsFunc([]string{"webhook-url", "push-apns-key-id", "push-fcm-credentials-file"}, c.lacks.Stops)
+// HoldsUpJobs reports whether events or notifications would wait in the shards that the node leads.
+func (c *InForce) HoldsUpJobs() bool {
+	return slices.ContainsFunc([]string{"webhook-url", "push-apns-key-id", "push-fcm-credentials-file"}, c.Lacks.Stops)
 }
 
 func stopsClients(lacking service.Needs) bool {
 	return lacking.Stops("issuer") || lacking.Stops("before-send-url")
 }
 
-// refusesClients returns why clients can log in or send only at other nodes, or nil.
-func (c *liveConfig) refusesClients() error {
-	if stopsClients(c.lacks) {
-		return fmt.Errorf("this node lacks %v", c.lacks)
+// RefusesClients returns why clients can log in or send only at other nodes, or nil.
+func (c *InForce) RefusesClients() error {
+	if stopsClients(c.Lacks) {
+		return fmt.Errorf("this node lacks %v", c.Lacks)
 	}
 	return nil
 }
 
-func (v *live) lackProblems() (found []status.Problem) {
+func (v *Live) LackProblems() (found []status.Problem) {
 	c := v.Load()
 	for _, name := range slices.Sorted(maps.Keys(c.unusable)) {
 		found = append(found, status.Problem{
@@ -110,7 +108,7 @@ func (v *live) lackProblems() (found []status.Problem) {
 			Next:  "Repair the file, and restart the node.",
 		})
 	}
-	for _, need := range c.lacks {
+	for _, need := range c.Lacks {
 		if c.problems[need.For] == "" && c.unusable[need.File] == nil {
 			found = append(found, status.Problem{
 				Kind:  "missing-file",
@@ -123,25 +121,25 @@ func (v *live) lackProblems() (found []status.Problem) {
 }
 
 // serviceWarnings finds a drill, backups without a key, and what the node was given in vain.
-func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
+func (c *InForce) serviceWarnings(own *Config) (found []settingWarning) {
 	warn := func(kind, cause, next string) {
 		found = append(found, settingWarning{Problem: status.Problem{Kind: kind, Cause: cause, Next: next}})
 	}
 
-	if c.stored.GetDrill() {
+	if c.Stored.GetDrill() {
 		warn("drill", "it belongs to a drill, so it calls no webhook, sends no push notification and writes to no bucket or backup",
 			"For a real service, restore again without --drill.")
-	} else if len(c.spare) > 0 && c.hasView {
+	} else if len(c.spare) > 0 && c.HasView {
 		warn("unused-file", "the service has no use for its "+strings.Join(c.spare, ", "), "Give it the settings that go with the file, or remove that.")
 	}
 
-	if makesBackups := c.Place.isDataNode() && c.Backup.To != "" && !c.lacks.Stops("backup-to"); makesBackups && c.Backup.KeyFile == "" {
+	if makesBackups := c.Place.isDataNode() && c.Backup.To != "" && !c.Lacks.Stops("backup-to"); makesBackups && c.Backup.KeyFile == "" {
 		warn("backup-key", "its scheduled backups are not encrypted, and hold all messages and the keys that sign tokens", "Set backup-key-file.")
 	}
 
 	if names := c.unstated(); len(names) > 0 {
 		next := fmt.Sprintf("To end one on every node, run `rookery ctl setting unset %s`, which shows the change and asks first.", names[0])
-		if c.LiveField(names[0]) != nil {
+		if c.liveField(names[0]) != nil {
 			next = fmt.Sprintf("Keep or change each as in `rookery ctl setting set %s VALUE`. %s", names[0], next)
 		}
 		warn("remembered", "it uses inherited values that no node states any longer: "+strings.Join(names, ", "), next)
@@ -149,7 +147,7 @@ func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
 
 	var raised []string
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.taken))) {
-		if service.Settings[name].Deletes && c.stated[name] != "" && c.applied[name] == "" {
+		if row(name).deletes && c.Stated[name] != "" && c.Applied[name] == "" {
 			raised = append(raised, fmt.Sprintf("%s is %s, not its own %s", name, c.limitText(name), own.limitText(name)))
 		}
 	}
@@ -161,10 +159,10 @@ func (c *liveConfig) serviceWarnings(own *Config) (found []settingWarning) {
 }
 
 // unstated returns the settings that the node uses although no file or command names them.
-func (c *liveConfig) unstated() (names []string) {
+func (c *InForce) unstated() (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.inherited)) {
 		isUsed := service.Settings[name].UsedBy&c.Place.serviceRoles() != 0 && c.origin(name) == admin.OriginRemembered
-		if c.inherited[name].Unstated && (isUsed || c.lacks.Has(name)) {
+		if c.inherited[name].Unstated && (isUsed || c.Lacks.Has(name)) {
 			names = append(names, name)
 		}
 	}
@@ -172,7 +170,7 @@ func (c *liveConfig) unstated() (names []string) {
 }
 
 func (c *Config) limitText(name string) string {
-	if d, ok := c.ServiceField(name).(*time.Duration); ok {
+	if d, ok := c.serviceField(name).(*time.Duration); ok {
 		return d.String()
 	}
 	return c.serviceValue(name)

@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ func loginConfig() Config {
 // A secret that could never be used stops the node, and not the first login.
 func TestClientSecretNeedsALogin(t *testing.T) {
 	for want, change := range map[string]func(*Config){
-		"a client secret is given, but no issuer":      func(c *Config) { c.Issuer = defaultIssuer() },
+		"a client secret is given, but no issuer":      func(c *Config) { c.Issuer = DefaultConfig().Issuer },
 		"a client secret is given, but no client id":   func(c *Config) { c.Issuer.Audience = "" },
 		"finds the token endpoint at the issuer's URL": func(c *Config) { c.Issuer.Name = "acme" },
 	} {
@@ -62,7 +62,7 @@ func TestAudienceAsClientIDWarns(t *testing.T) {
 		var log bytes.Buffer
 		c := loginConfig()
 		c.Issuer.Audience, c.Web.ClientID, c.Log = row.audience, row.clientID, slog.New(slog.NewTextHandler(&log, nil))
-		_, err := c.codeExchange()
+		_, err := c.CodeExchange()
 		if err != nil || strings.Contains(log.String(), "set issuer-client-id") != row.warns {
 			t.Errorf("%+v: %v, and the log is %s", row, err, &log)
 		}
@@ -84,8 +84,8 @@ func TestAudienceDefaultsToTheClientID(t *testing.T) {
 	} {
 		c := loginConfig()
 		c.Issuer.Audience, c.Web.ClientID = row.audience, row.clientID
-		if login := c.webLogin(); c.audience() != row.required || login.ClientID != row.appsID || login.IDToken != row.appSendsIDToken {
-			t.Errorf("%+v: the node requires %q, and the app is told %+v", row, c.audience(), login)
+		if login := c.webLogin(); c.Audience() != row.required || login.ClientID != row.appsID || login.IDToken != row.appSendsIDToken {
+			t.Errorf("%+v: the node requires %q, and the app is told %+v", row, c.Audience(), login)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"bytes"
@@ -20,19 +20,16 @@ import (
 
 // CheckStart finds what would end a start or a feature although Validate and Look pass. It parses the files,
 // except pipes. If a node has used the data directory, it compares the settings with that node's cluster.
-func (c Config) CheckStart() error { return c.checkStart(nil) }
+func (n Node) CheckStart() error { return Config{Node: n}.withDefaults().checkStart(nil) }
 
-// CheckRestart is CheckStart for the configuration that is to replace the node's. It also tries the
-// addresses and services that have changed.
-func (n *Node) CheckRestart(next Config) error { return n.live.checkRestart(next) }
-
-func (v *live) checkRestart(next Config) error {
+// CheckRestart implements node.Node.CheckRestart.
+func (v *Live) CheckRestart(next Node) error {
 	now, _ := os.Stat(v.own.Data) // SameFile refuses nil
 	then, _ := os.Stat(next.Data)
 	if !os.SameFile(now, then) {
 		return fmt.Errorf("data: the running node does not use %s; stop the node to move its data", next.Data)
 	}
-	return next.checkStart(v)
+	return Config{Node: next}.withDefaults().checkStart(v)
 }
 
 // clusterSecret returns what the nodes must have in common, unless the data directory or a pipe holds that.
@@ -41,7 +38,7 @@ func (c *Config) clusterSecret() (secret []byte) {
 		read, _ := certs.ReadSecret(c.Place.SecretFile) // Look reports the error
 		secret = cmp.Or(read, &certs.Secret{}).GossipKey
 	} else if c.files.isRegular(c.Place.Key) {
-		secret, _ = readKey(c.Place.Key)
+		secret, _ = ReadKey(c.Place.Key)
 	}
 	return secret
 }
@@ -49,14 +46,14 @@ func (c *Config) clusterSecret() (secret []byte) {
 // startCheck compares a configuration with what is known of its node.
 type startCheck struct {
 	own     *Config
-	inForce *liveConfig
-	running *live // nil unless the running node makes the check
+	inForce *InForce
+	running *Live // nil unless the running node makes the check
 
 	view *control.View // may be nil
 	self control.Member
 }
 
-func (c Config) checkStart(running *live) error {
+func (c Config) checkStart(running *Live) error {
 	if err := errors.Join(c.checkServiceFiles(), c.checkClientCertificate()); err != nil {
 		return err
 	}
@@ -71,7 +68,7 @@ func (c Config) checkStart(running *live) error {
 		s.view = view
 	}
 	s.self, _ = s.view.Node(at.Node)
-	settings := &live{own: &c, self: control.Member{Node: at.Node, Roles: c.Place.Roles, Limits: c.ownLimits(), Stated: c.statements()}}
+	settings := &Live{own: &c, self: control.Member{Node: at.Node, Roles: c.Place.Roles, Limits: c.OwnLimits(), Stated: c.Statements()}}
 	s.inForce = settings.configuration(s.view, s.view.Settings())
 	return errors.Join(s.checkMembership(), s.checkDisk(dir.Stores), s.tryAddresses(), s.tryServices())
 }
@@ -92,7 +89,7 @@ func (c Config) checkClientCertificate() error {
 	if err == nil && time.Now().After(pair.Leaf.NotAfter) {
 		err = fmt.Errorf("%s expired at %s", c.TLSCert, pair.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
-	return settingError("tls-cert, tls-key", err)
+	return Blame("tls-cert, tls-key", err)
 }
 
 // checkMembership finds the settings with which the node would lose its cluster, or the cluster its service.
@@ -108,7 +105,7 @@ func (s startCheck) checkMembership() error {
 
 	others := slices.DeleteFunc(slices.Clone(s.view.Members), func(m control.Member) bool { return m.Node == s.self.Node })
 	if len(others) > 0 && !agent.IsLoopback(s.self.Gossip) && p.addresses().Standalone() {
-		errs = append(errs, settingError("gossip", agent.ErrNoGossipAddress))
+		errs = append(errs, Blame("gossip", agent.ErrNoGossipAddress))
 	}
 	errs = append(errs, p.addresses().CheckReachable(s.last().Place.addresses(), s.self, others))
 	if len(others) > 0 && s.running != nil && !bytes.Equal(s.running.clusterSecret, s.own.clusterSecret()) {
@@ -120,7 +117,7 @@ func (s startCheck) checkMembership() error {
 			errs = append(errs, fmt.Errorf("roles: no other node has the role %s; add one first", role))
 		}
 	}
-	return errors.Join(append(errs, s.inForce.refusesClients())...)
+	return errors.Join(append(errs, s.inForce.RefusesClients())...)
 }
 
 func (s startCheck) checkDisk(stores []string) error {
@@ -128,7 +125,7 @@ func (s startCheck) checkDisk(stores []string) error {
 		return fmt.Errorf("disk-reserve: only %d MiB are free, so checkpoints would stop", free>>20)
 	}
 	if err := store.CheckSpaceToOpen(stores...); errors.Is(err, store.ErrNoSpace) {
-		return settingError("data", err)
+		return Blame("data", err)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"errors"
@@ -36,7 +36,7 @@ func (s startCheck) tryAddresses() error {
 		}
 		// An operator's shell may lack the service's right to low ports.
 		if err := s.tryListening(setting, address); s.running != nil || !errors.Is(err, os.ErrPermission) {
-			errs = append(errs, settingError(setting, err))
+			errs = append(errs, Blame(setting, err))
 		}
 	}
 	if s.own.Place.Advertise != s.last().Place.Advertise {
@@ -78,13 +78,6 @@ func (s startCheck) tryListening(setting, address string) error {
 		return err
 	}
 	return closed(net.ListenPacket("udp", address))
-}
-
-func absolute(path string) string {
-	if abs, err := filepath.Abs(path); err == nil && path != "" {
-		return abs
-	}
-	return path
 }
 
 func closed(c io.Closer, err error) error {

@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ func (c Config) webLogin() *webapp.Login {
 	}
 	return &webapp.Login{
 		Issuer: i.Name, ClientID: c.webClientID(), Parameters: c.Web.LoginParameters,
-		IDToken:   i.Audience == auth.AnyAudience || c.audience() == c.webClientID(), // the audience of an ID token is the client
+		IDToken:   i.Audience == auth.AnyAudience || c.Audience() == c.webClientID(), // the audience of an ID token is the client
 		HasSecret: c.Web.ClientSecretFile != "",
 	}
 }
@@ -37,16 +37,16 @@ func (c WebConfig) clientSecret() (string, error) {
 	if c.ClientSecretFile == "" {
 		return "", nil
 	}
-	secret, err := readCredential("issuer-client-secret-file", c.ClientSecretFile)
+	secret, err := ReadCredential("issuer-client-secret-file", c.ClientSecretFile)
 	if strings.HasPrefix(secret, `{"`) { // as Google's console downloads it
 		return "", errors.New("issuer-client-secret-file: the file is JSON; it must hold only the value of client_secret")
 	}
 	return secret, err
 }
 
-// codeExchange returns what redeems the web app's codes, or nil if the app cannot log in at an issuer.
-func (c Config) codeExchange() (*exchange.Client, error) {
-	if !c.servesWebApp() || c.Issuer.Name == "" || c.webClientID() == "" {
+// CodeExchange returns what redeems the web app's codes, or nil if the app cannot log in at an issuer.
+func (c Config) CodeExchange() (*exchange.Client, error) {
+	if !c.ServesWebApp() || c.Issuer.Name == "" || c.webClientID() == "" {
 		return nil, nil
 	}
 	if c.Web.ClientID == "" && strings.Contains(c.Issuer.Audience, "://") {
@@ -66,4 +66,9 @@ func (c Config) codeExchange() (*exchange.Client, error) {
 		return nil, nil // an issuer need not be a URL, unless checkAccounts finds a login configured
 	}
 	return client, nil
+}
+
+func checkClientSecret(_, path string) error {
+	_, err := WebConfig{ClientSecretFile: path}.clientSecret()
+	return err
 }

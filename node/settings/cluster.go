@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/internal/service"
 )
 
 // ClusterConfig says how a node finds the other nodes and how they reach it. With
@@ -51,10 +52,6 @@ type ClusterConfig struct {
 	omittedPeer, omittedAdvertise string
 }
 
-func defaultClusterConfig() ClusterConfig {
-	return ClusterConfig{Roles: []string{control.RoleData, control.RoleGateway}, ReplaceAfter: limits.ReplaceAfter}
-}
-
 func (p ClusterConfig) addresses() agent.Addresses {
 	return agent.Addresses{Gossip: p.Gossip, Peer: p.Peer, Advertise: p.Advertise, Join: p.Join}
 }
@@ -71,7 +68,6 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 	}
 	check(len(p.Zone) <= maxZone, "zone", "is longer than %d bytes", maxZone)
 	check(!p.Standby || p.isDataNode(), "standby,roles", "only a node with the role data can be a standby")
-	check(p.ReplaceAfter >= 0, "replace-after", "%v is below 0", p.ReplaceAfter)
 	check(len(p.Join) <= limits.Seeds, "join", "has %d addresses; the limit is %d", len(p.Join), limits.Seeds)
 	p.checkEnrollment(check)
 	if p.addresses().Standalone() && !p.ownCA {
@@ -133,7 +129,7 @@ func (p ClusterConfig) checkBind(check func(ok bool, settings, problem string, a
 func (p ClusterConfig) credentials() (key []byte, cert *certs.Pair, err error) {
 	var keyErr, certErr error
 	if p.Key != "" {
-		key, keyErr = readKey(p.Key)
+		key, keyErr = ReadKey(p.Key)
 	}
 	if p.Cert != "" {
 		cert, certErr = certs.Load(p.Cert, p.CertKey, p.CA)
@@ -143,8 +139,8 @@ func (p ClusterConfig) credentials() (key []byte, cert *certs.Pair, err error) {
 
 const maxKeyFile = 4 << 10
 
-// readKey reads the gossip key: 32 bytes in base64.
-func readKey(file string) ([]byte, error) {
+// ReadKey reads the gossip key: 32 bytes in base64.
+func ReadKey(file string) ([]byte, error) {
 	text, err := plaintext.ReadFile(file, maxKeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("cluster-key: %w", err)
@@ -154,4 +150,49 @@ func readKey(file string) ([]byte, error) {
 		return nil, fmt.Errorf("cluster-key: %s does not hold 32 bytes in base64", file)
 	}
 	return key, nil
+}
+
+func clusterRows() []Setting {
+	place := func(c *Config) *ClusterConfig { return &c.Place }
+	return []Setting{{
+		Name: "gossip", Scope: Machine, Doc: "UDP and TCP address for cluster discovery. Beyond loopback it requires credentials (see docs/operators/certificates.md). If empty, a node with join or peer picks a free loopback port; any other node runs alone",
+		kind: address(func(c *Config) *string { return &place(c).Gossip }, "an IP:port such as 127.0.0.1:7946", isEmpty),
+	}, {
+		Name: "peer", Scope: Machine, Doc: "Address for links between nodes. If empty, the port after gossip's in a cluster made with init-cluster and join-token, and otherwise a free port on the gossip host",
+		kind: address(func(c *Config) *string { return &place(c).Peer }, "an IP:port such as 127.0.0.1:7947", isEmpty),
+	}, {
+		Name: "advertise", Scope: Machine, Doc: "Host at which other nodes reach gossip and peer. If empty, the host in those addresses",
+		kind: text(func(c *Config) *string { return &place(c).Advertise }, "a host"),
+	}, {
+		Name: "join", Scope: Machine, Doc: "Gossip addresses of the cluster to join. They may include this node's own. With this set, the node creates a cluster only with bootstrap-expect",
+		kind: list(func(c *Config) *[]string { return &place(c).Join }, hostPort()),
+	}, {
+		Name: "roles", Scope: Machine, Doc: "A data node stores users and messages; a gateway accepts clients",
+		kind: list(func(c *Config) *[]string { return &place(c).Roles }, word("a list of data, gateway", control.RoleData, control.RoleGateway)), byDefault: []string{control.RoleData, control.RoleGateway},
+	}, {
+		Name: "zone", Scope: Machine, Doc: "Failure domain, such as a rack. Replicas are spread across zones",
+		kind: text(func(c *Config) *string { return &place(c).Zone }, "up to 64 bytes"),
+	}, {
+		Name: "standby", Scope: Machine, Doc: "Keep replicas and vote, but hand leadership to another replica whenever one can take it. For a data node in a far region (see docs/operators/regions.md)",
+		kind: boolean(func(c *Config) *bool { return &place(c).Standby }),
+	}, {
+		Name: "cluster-secret-file", Scope: Machine, Doc: "Secret shared by all nodes, from which each derives the gossip key and its certificate. At least 32 random characters, as from openssl rand -base64 32",
+		kind: file(func(c *Config) *string { return &place(c).SecretFile }),
+	}, {
+		Name: "cluster-key", Scope: Machine, Doc: "Gossip encryption key shared by all nodes: 32 bytes in base64, from rookery tls init",
+		kind: file(func(c *Config) *string { return &place(c).Key }),
+	}, {
+		Name: "node-cert", Scope: Machine, Doc: "This node's PEM certificate, from rookery tls node. If empty, the files in the data directory's tls folder are used",
+		kind: file(func(c *Config) *string { return &place(c).Cert }),
+	}, {
+		Name: "node-key", Scope: Machine, Doc: "Private key for node-cert",
+		kind: file(func(c *Config) *string { return &place(c).CertKey }),
+	}, {
+		Name: "node-ca", Scope: Machine, Doc: "The cluster's CA certificate",
+		kind: file(func(c *Config) *string { return &place(c).CA }),
+	}, {
+		Name: "replace-after", Scope: Service, Doc: "Downtime after which a node's replicas move to other nodes, if there are enough. 0 means never",
+		kind: scalar(func(c *Config) *time.Duration { return &place(c).ReplaceAfter }, least(duration(), 0)), byDefault: limits.ReplaceAfter, zero: isOff,
+		usedBy: dataNodes, safer: service.Larger, failsSafely: true,
+	}}
 }

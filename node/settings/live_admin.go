@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"errors"
@@ -17,34 +17,35 @@ import (
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
-// SettingTable knows the names and texts of settings; settings.Effective is one. The values of
-// the cluster that its methods take and return are those of SetLiveField.
+// SettingTable knows the names and texts of settings; Effective is one. The values of
+// the cluster that its methods take and return are the JSON of their fields.
 type SettingTable interface {
 	// Name returns today's name of a setting, or suggests a spelling.
 	Name(typed string) (string, error)
 	// Encode turns the text of a flag into a value of the cluster.
 	Encode(name, text string) (string, error)
 	// List describes every setting, and SharedWith gives those that `ctl status` compares.
-	List(cluster map[string]string) []Setting
+	List(cluster map[string]string) []admin.Setting
 	SharedWith(cluster map[string]string) map[string]string
 }
 
-// settingsAdmin lets the operator list and change the cluster's settings.
-type settingsAdmin struct {
-	live    *live
-	history *retention.History
-	cluster *agent.Client
-	number  func() uint16 // of this node
+// Admin lets the operator list and change the cluster's settings.
+type Admin struct {
+	Live       *Live
+	History    *retention.History
+	Cluster    *agent.Client
+	Number     func() uint16     // of this node
+	WithStatus func(error) error // gives a refusal of the cluster its HTTP status
 }
 
-// handle adds the admin routes for settings.
-func (h settingsAdmin) handle(a *admin.API) {
+// Handle adds the admin routes for settings.
+func (h Admin) Handle(a *admin.API) {
 	route := func(pattern string, next admin.Handler) {
 		a.Handle(pattern, http.StatusOK, func(r *http.Request) (any, error) {
-			if h.live.own.Settings == nil {
+			if h.Live.own.Settings == nil {
 				return nil, admin.WithStatus(http.StatusNotImplemented, errors.New("this node runs in a program that has not set Config.Settings (see settings.Of); ask another node"))
 			}
-			h.live.hold(r.Context())
+			h.Live.Hold(r.Context())
 			return next(r)
 		})
 	}
@@ -53,29 +54,29 @@ func (h settingsAdmin) handle(a *admin.API) {
 	route("DELETE /v1/settings/{name}", h.change)
 }
 
-func (h settingsAdmin) list() []admin.Setting {
-	c := h.live.Load()
-	values := c.fromCluster()
-	if v := h.cluster.View(); v != nil && v.Shards != c.Shards {
+func (h Admin) list() []admin.Setting {
+	c := h.Live.Load()
+	values := c.FromCluster()
+	if v := h.Cluster.View(); v != nil && v.Shards != c.Shards {
 		values["shards"] = strconv.FormatUint(uint64(v.Shards), 10)
 	}
 
 	all := c.Settings.List(values)
 	for i := range all {
 		all[i].Origin, all[i].Problem = c.origin(all[i].Name), c.problems[all[i].Name]
-		if c.lacks.Has(all[i].Name) {
+		if c.Lacks.Has(all[i].Name) {
 			all[i].Problem = "the service needs this file, and the node was started without it"
 		}
 	}
 	return all
 }
 
-func (h settingsAdmin) change(r *http.Request) (any, error) {
+func (h Admin) change(r *http.Request) (any, error) {
 	name, value, err := h.readChange(r)
 	if err != nil {
 		return nil, err
 	}
-	if h.cluster.View() == nil {
+	if h.Cluster.View() == nil {
 		return nil, agent.ErrJoining
 	}
 
@@ -88,7 +89,7 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 	confirmed := r.URL.Query().Get("yes") == "true"
 	var failedTrial error
 	if value != "" {
-		failedTrial = h.live.trySetting(r.Context(), name, value)
+		failedTrial = h.Live.trySetting(r.Context(), name, value)
 	}
 	if failedTrial != nil && !confirmed { // the service may come later, or only the other nodes may reach it
 		effect := strings.NewReplacer(";", ",", "\n", ". ").Replace(failedTrial.Error())
@@ -99,17 +100,17 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 	var ended []string
 	switch {
 	case name == retention.HistorySetting && value != "":
-		pending, err = h.history.Set(r.Context(), value, confirmed)
+		pending, err = h.History.Set(r.Context(), value, confirmed)
 	case name == retention.QuotaSetting && value != "":
-		pending, err = h.history.SetQuota(r.Context(), value, confirmed)
+		pending, err = h.History.SetQuota(r.Context(), value, confirmed)
 	case value != "":
-		pending, err = h.cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) error {
+		pending, err = h.Cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) error {
 			was := proto.CloneOf(next)
 			next.Values[keyOfSetting(name)] = value
 			return needsConfirmation(h.loweredLimits(name, was, next), confirmed)
 		})
 	default:
-		pending, err = h.cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) (err error) {
+		pending, err = h.Cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) (err error) {
 			ended, err = h.unset(next, keyOfSetting(name), confirmed)
 			return err
 		})
@@ -126,23 +127,23 @@ func (h settingsAdmin) change(r *http.Request) (any, error) {
 			change.Setting = s
 		}
 	}
-	for _, w := range h.live.Load().warnings {
+	for _, w := range h.Live.Load().warnings {
 		if w.setting == name {
-			change.Warnings = append(change.Warnings, fmt.Sprintf("node %d: %s. %s", h.number(), w.Cause, w.Next))
+			change.Warnings = append(change.Warnings, fmt.Sprintf("node %d: %s. %s", h.Number(), w.Cause, w.Next))
 		}
 	}
 	change.Warnings = append(change.Warnings, ended...)
 	if failedTrial != nil {
 		change.Warnings = append(change.Warnings, failedTrial.Error())
 	}
-	return change, withHTTPStatus(err)
+	return change, h.WithStatus(err)
 }
 
 // checkWebhookFilters fails while the nodes' filters differ. A receiver that is meant for one node's filter
 // would get private messages from the others.
-func (h settingsAdmin) checkWebhookFilters() error {
+func (h Admin) checkWebhookFilters() error {
 	for _, filter := range []string{"webhook-users", "webhook-events"} {
-		if h.cluster.View().Differs(filter, h.live.Load().stored) {
+		if h.Cluster.View().Differs(filter, h.Live.Load().Stored) {
 			return fmt.Errorf("the nodes differ in %[1]s, so the URL could get events that are not meant for it; first run `rookery ctl setting set %[1]s VALUE`", filter)
 		}
 	}
@@ -150,15 +151,15 @@ func (h settingsAdmin) checkWebhookFilters() error {
 }
 
 // readChange returns the setting that a request names, and its value, which is empty for a DELETE.
-func (h settingsAdmin) readChange(r *http.Request) (name, value string, err error) {
-	c, typed, unset := h.live.Load(), r.PathValue("name"), r.Method == http.MethodDelete
-	if unset && c.stored.GetValues()[typed] != "" { // a newer version may have stored it
+func (h Admin) readChange(r *http.Request) (name, value string, err error) {
+	c, typed, unset := h.Live.Load(), r.PathValue("name"), r.Method == http.MethodDelete
+	if unset && c.Stored.GetValues()[typed] != "" { // a newer version may have stored it
 		return settingOfKey(typed), "", nil
 	}
 	if name, err = c.Settings.Name(typed); err != nil {
 		return "", "", admin.WithStatus(http.StatusNotFound, err)
 	}
-	if _, inheritable := service.Settings[name]; c.LiveField(name) == nil && (!unset || !inheritable) {
+	if _, inheritable := service.Settings[name]; c.liveField(name) == nil && (!unset || !inheritable) {
 		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s needs a restart: change it in each node's flags, variables or file", typed))
 	}
 	if unset {
@@ -171,7 +172,7 @@ func (h settingsAdmin) readChange(r *http.Request) (name, value string, err erro
 	if value, err = c.Settings.Encode(name, text); err != nil {
 		return "", "", admin.WithStatus(http.StatusBadRequest, fmt.Errorf("%s: %w", typed, err))
 	}
-	if c.stored.GetDrill() && len(service.Drill(service.Values{name: value})) > 0 {
+	if c.Stored.GetDrill() && len(service.Drill(service.Values{name: value})) > 0 {
 		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s: this cluster is a drill, which calls no other service", typed))
 	}
 	return name, value, nil

@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ func needsConfirmation(effects []string, confirmed bool) error {
 
 // unset takes a setting's value for the whole cluster out of next. If confirmed, it also ends the
 // inherited values, and describes that. Either way, a repetition changes nothing more.
-func (h settingsAdmin) unset(next *controlpb.Settings, name string, confirmed bool) (ended []string, err error) {
+func (h Admin) unset(next *controlpb.Settings, name string, confirmed bool) (ended []string, err error) {
 	was := proto.CloneOf(next)
 	delete(next.Values, name)
 	undoesSet := was.GetValues()[name] != "" && len(h.loweredLimits(name, was, next)) == 0
@@ -36,20 +36,20 @@ func (h settingsAdmin) unset(next *controlpb.Settings, name string, confirmed bo
 	}
 
 	whole := proto.CloneOf(next)
-	h.cluster.View().EndInherited(whole, name)
+	h.Cluster.View().EndInherited(whole, name)
 	ended = h.endedCopies(name, was, whole)
 	if !confirmed {
 		return nil, needsConfirmation(slices.Concat(h.loweredLimits(name, was, whole), ended), confirmed)
 	}
-	h.cluster.View().EndInherited(next, name)
+	h.Cluster.View().EndInherited(next, name)
 	return ended, nil
 }
 
 // endedCopies says what changes on which node when the inherited values of a setting end.
-func (h settingsAdmin) endedCopies(name string, was, next *controlpb.Settings) (effects []string) {
+func (h Admin) endedCopies(name string, was, next *controlpb.Settings) (effects []string) {
 	defaults := DefaultConfig()
 	nodes := map[string][]string{} // by change
-	for _, c := range h.cluster.View().Copies(name) {
+	for _, c := range h.Cluster.View().Copies(name) {
 		from, to := cmp.Or(was.GetValues()[name], c.Value), cmp.Or(c.Stated, defaults.serviceValue(name))
 		if service.Settings[name].Deletes || name == retention.HistorySetting {
 			from, to = h.limitUnder(was, name), h.limitUnder(next, name)
@@ -71,10 +71,10 @@ func (h settingsAdmin) endedCopies(name string, was, next *controlpb.Settings) (
 }
 
 // loweredLimits describes each limit that deletes, and that the change of a setting lowers.
-func (h settingsAdmin) loweredLimits(name string, was, next *controlpb.Settings) (effects []string) {
+func (h Admin) loweredLimits(name string, was, next *controlpb.Settings) (effects []string) {
 	for _, limit := range slices.Sorted(maps.Keys(service.DefaultLimits)) {
 		from, to := h.limitUnder(was, limit), h.limitUnder(next, limit)
-		applies := limit == name || h.cluster.View().Limit(limit, next) != "" // the end of backups deletes none
+		applies := limit == name || h.Cluster.View().Limit(limit, next) != "" // the end of backups deletes none
 		if applies && service.Safer(limit, from, to) {
 			effects = append(effects, fmt.Sprintf("lowering %s from %s to %s permanently deletes what is beyond that, on every node",
 				limit, h.display(limit, from), h.display(limit, to)))
@@ -84,9 +84,9 @@ func (h settingsAdmin) loweredLimits(name string, was, next *controlpb.Settings)
 }
 
 // limitUnder returns the cluster's limit under these settings. This node's own may differ, as on a gateway.
-func (h settingsAdmin) limitUnder(settings *controlpb.Settings, name string) string {
-	view := h.cluster.View()
-	own := h.live.configuration(view, settings).serviceValue(name)
+func (h Admin) limitUnder(settings *controlpb.Settings, name string) string {
+	view := h.Cluster.View()
+	own := h.Live.configuration(view, settings).serviceValue(name)
 	if name == retention.QuotaSetting || name == retention.HistorySetting { // package retention keeps them
 		return own
 	}
@@ -94,8 +94,8 @@ func (h settingsAdmin) limitUnder(settings *controlpb.Settings, name string) str
 }
 
 // display returns a value as `rookery ctl setting list` shows it.
-func (h settingsAdmin) display(name, value string) string {
-	for _, s := range h.live.own.Settings.List(map[string]string{name: value}) {
+func (h Admin) display(name, value string) string {
+	for _, s := range h.Live.own.Settings.List(map[string]string{name: value}) {
 		if s.Name == name {
 			return s.Value
 		}
@@ -104,9 +104,9 @@ func (h settingsAdmin) display(name, value string) string {
 }
 
 // describe is display for a sentence. It says what an empty filter means, because that widens a webhook.
-func (h settingsAdmin) describe(name, value string) string {
+func (h Admin) describe(name, value string) string {
 	switch text := h.display(name, value); {
-	case value == service.File && h.live.own.serviceFiles()[name] != nil:
+	case value == service.File && h.Live.own.ServiceFiles()[name] != nil:
 		return "a file"
 	case text != "":
 		return strconv.Quote(text)

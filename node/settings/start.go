@@ -1,6 +1,7 @@
-package node
+package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,12 +12,44 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/enroll"
 	"github.com/rookery-im/rookery/persistence/datadir"
+	"github.com/rookery-im/rookery/transport/conns"
 )
+
+// Prepare checks a configuration for a start, and completes it. isRestart tells that the node has run before.
+func Prepare(given Node) (cfg Config, isRestart bool, err error) {
+	cfg.Node = given
+	if err := cfg.Validate(); err != nil {
+		if cfg.lacksDefaults() {
+			return cfg, false, errors.Join(errNoDefaults, err)
+		}
+		return cfg, false, err
+	}
+	if cfg.Log == nil {
+		cfg.Log = DefaultConfig().Log
+	}
+	cfg.files = cmp.Or(cfg.files, new(fileProbe))
+	if err := cfg.Look(); err != nil {
+		return cfg, false, err
+	}
+	isRestart = cfg.hasRun()
+	if isRestart {
+		cfg.dropUnusableFiles()
+	}
+	for _, err := range cfg.unusable {
+		cfg.Log.Error("starting without a file; the feature that needs it does not work", "err", err)
+	}
+	cfg.logPipes()
+
+	cfg.PublicURL = conns.CompleteURL(cfg.PublicURL)
+	cfg.Place = cfg.Place.resolved(cfg.Data)
+	return cfg.withDefaults(), isRestart, nil
+}
 
 // Look checks the configuration against this machine: its files must be readable, and the certificate
 // must match the data directory. A node that has run before may lack the file of a feature. Look creates
 // nothing and opens no socket.
-func (c Config) Look() error {
+func (n Node) Look() error {
+	c := Config{Node: n}
 	var errs []error
 	fault := func(settings, problem string, args ...any) {
 		errs = append(errs, &Fault{strings.Split(settings, ","), fmt.Sprintf(problem, args...)})
@@ -60,7 +93,7 @@ func (c Config) Look() error {
 		if _, cert, err := p.credentials(); err != nil {
 			errs = append(errs, err)
 		} else if cert != nil {
-			errs = append(errs, checkCertificate(cert, c.Data, at.Node, at.Cluster))
+			errs = append(errs, CheckCertificate(cert, c.Data, at.Node, at.Cluster))
 		}
 	}
 	return errors.Join(errs...)
@@ -70,9 +103,9 @@ func (c Config) Look() error {
 // not work, because that is most likely a mistake. A later one needs only what a running node needs.
 func (c *Config) hasRun() bool { return datadir.HasView(c.Data) }
 
-// checkCertificate returns a fault if the certificate belongs to another node or
+// CheckCertificate returns a fault if the certificate belongs to another node or
 // cluster.
-func checkCertificate(cert *certs.Pair, data, node, cluster string) error {
+func CheckCertificate(cert *certs.Pair, data, node, cluster string) error {
 	if cert.Node == node && (cluster == "" || cert.Cluster == cluster) {
 		return nil
 	}

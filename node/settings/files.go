@@ -1,19 +1,17 @@
-package node
+package settings
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/reread"
-	"github.com/rookery-im/rookery/internal/signing"
-	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
 
 // This file looks at the files that the settings name, any of which may be a pipe or on a mount that hangs.
@@ -91,13 +89,13 @@ func (p *fileProbe) isRegular(file string) bool { return file != "" && p.tryOpen
 
 // namedFiles returns every file that the settings name, by setting. Some are empty.
 func (c *Config) namedFiles() map[string]string {
-	files := map[string]string{
-		"tls-cert": c.TLSCert, "tls-key": c.TLSKey,
-		"cluster-key": c.Place.Key, "node-cert": c.Place.Cert, "node-key": c.Place.CertKey, "node-ca": c.Place.CA, "cluster-secret-file": c.Place.SecretFile,
-		"admin-token-file": c.AdminLock.TokenFile, "admin-tls-cert": c.AdminLock.TLSCert, "admin-tls-key": c.AdminLock.TLSKey,
-	}
-	for setting := range c.serviceFiles() {
-		files[setting] = c.filePath(setting)
+	files := map[string]string{}
+	for _, s := range rows() {
+		if s.content != nil {
+			files[s.Name] = c.FilePath(s.Name)
+		} else if s.kind.isFile && !s.notInFile {
+			files[s.Name] = s.value(c).String()
+		}
 	}
 	return files
 }
@@ -115,9 +113,9 @@ func (c *Config) logPipes() {
 // fail. It keeps those without which the node could serve no client, so that it is started again.
 func (c *Config) dropUnusableFiles() {
 	c.unusable = map[string]error{}
-	for name, path := range c.serviceFiles() {
+	for name, path := range c.ServiceFiles() {
 		servesClients := name == "issuer-keys" || name == "webhook-secret-file" && c.BeforeSend.URL != ""
-		if err := c.checkServiceFile(name); err != nil && !servesClients {
+		if err := c.CheckServiceFile(name); err != nil && !servesClients {
 			*path, c.unusable[name] = "", err
 		}
 	}
@@ -125,50 +123,67 @@ func (c *Config) dropUnusableFiles() {
 
 func (c *Config) checkServiceFiles() error {
 	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(c.serviceFiles())) {
-		errs = append(errs, c.checkServiceFile(name))
+	for _, name := range slices.Sorted(maps.Keys(c.ServiceFiles())) {
+		errs = append(errs, c.CheckServiceFile(name))
 	}
 	return errors.Join(errs...)
 }
 
-// checkServiceFile reads and parses the file of a setting, unless it is a pipe.
-func (c *Config) checkServiceFile(name string) error {
-	path := c.filePath(name)
+// CheckServiceFile reads and parses the file of a setting, unless it is a pipe.
+func (c *Config) CheckServiceFile(name string) error {
+	path := c.FilePath(name)
 	if !c.files.isRegular(path) {
-		return settingError(name, c.files.readable(path))
+		return Blame(name, c.files.readable(path))
 	}
+	return row(name).content(name, path)
+}
 
-	var err error
-	switch name {
-	case "push-apns-key-file":
-		_, err = PushConfig{APNsKeyFile: path}.senders()
-	case "push-fcm-credentials-file":
-		_, err = PushConfig{FCMCredentialsFile: path}.senders()
-	case "webhook-secret-file", "registration-webhook-secret-file":
-		_, err = signing.Read(path)
-		err = settingError(name, err)
-	case "issuer-keys":
-		_, err = keyset.New(context.Background(), keyset.Config{From: path})
-		err = settingError(name, err)
-	case "web-app-icon":
-		_, err = readIcon(path)
-		err = settingError(name, err)
-	case "issuer-client-secret-file":
-		_, err = c.Web.clientSecret()
-	case "backup-key-file":
-		_, _, err = (&backup.Options{KeyFile: &path, Prefix: "backup-"}).Resolve(".")
-	default:
-		_, err = readCredential(name, path)
+// parsedBy returns the content of a row whose file a function reads.
+func parsedBy[T any](read func(path string) (T, error)) func(setting, path string) error {
+	return func(setting, path string) error {
+		_, err := read(path)
+		return Blame(setting, err)
 	}
+}
+
+func checkCredential(setting, path string) error {
+	_, err := ReadCredential(setting, path)
 	return err
 }
 
 // hasPipe reports whether one of the service's files can be read only once.
 func (c *Config) hasPipe() bool {
-	for name := range c.serviceFiles() {
-		if path := c.filePath(name); path != "" && !c.files.isRegular(path) {
+	for name := range c.ServiceFiles() {
+		if path := c.FilePath(name); path != "" && !c.files.isRegular(path) {
 			return true
 		}
 	}
 	return false
+}
+
+// ReadCredential reads a file with one key. Its errors never quote the content.
+func ReadCredential(setting, path string) (string, error) {
+	data, err := plaintext.ReadFile(path, 4096)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", setting, err)
+	}
+	key := plaintext.Trim(string(data))
+	if key == "" || strings.ContainsAny(key, "\r\n") {
+		return "", fmt.Errorf("%s: %s must hold the key alone, on one line", setting, path)
+	}
+	return key, nil
+}
+
+// WithoutPipes makes the files that are pipes, or that hang, read as empty. Opening one could stop the loop for good.
+func (c *InForce) WithoutPipes() *InForce {
+	safe := *c
+	for _, path := range safe.ServiceFiles() {
+		if *path == "" {
+			continue
+		}
+		if err := c.files.tryOpen(*path); errors.Is(err, errPipe) || errors.Is(err, errHangs) {
+			*path = os.DevNull
+		}
+	}
+	return &safe
 }

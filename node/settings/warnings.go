@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"fmt"
@@ -14,15 +14,8 @@ import (
 // shortRetention is the time below which a retention was probably meant in months, not minutes.
 const shortRetention = time.Hour
 
-// warn logs a hazard that lasts as long as the node runs, and adds it to the status.
-func (n *Node) warn(w *status.Problem) {
-	if w != nil {
-		logWarning(n.cfg.Log, *w)
-		n.warnings.Add(func() *status.Problem { return w })
-	}
-}
-
-func logWarning(log *slog.Logger, w status.Problem) {
+// LogWarning logs a warning of the status.
+func LogWarning(log *slog.Logger, w status.Problem) {
 	log.Warn("this node needs attention: "+w.Cause, "kind", w.Kind, "next", w.Next)
 }
 
@@ -48,8 +41,8 @@ func (l AdminLock) warning(address net.Addr) *status.Problem {
 	return nil
 }
 
-// publicURLWarning finds a node that would tell clients to go around its proxy.
-func (c Config) publicURLWarning() *status.Problem {
+// PublicURLWarning finds a node that would tell clients to go around its proxy.
+func (c Config) PublicURLWarning() *status.Problem {
 	hasPublicURL := c.PublicURL != "" || c.ACME.enabled()
 	tcpProxyMayEndTLS := len(c.Conns.Proxies) > 0 && c.TLSCert == ""
 	othersNameIt := len(c.Conns.TrustedProxies) > 0 && !c.Place.addresses().Standalone()
@@ -70,16 +63,16 @@ type settingWarning struct {
 }
 
 // settingWarnings judges a configuration in force.
-func (c *liveConfig) settingWarnings(own *Config) []settingWarning {
+func (c *InForce) settingWarnings(own *Config) []settingWarning {
 	return slices.Concat(c.hiddenSettings(own), c.offeredHistory(own), c.serviceWarnings(own), c.shortRetentions())
 }
 
 // hiddenSettings finds the values that the node was given, and that the cluster's replace with others.
-func (c *liveConfig) hiddenSettings(own *Config) (found []settingWarning) {
-	if c.Settings == nil || len(c.applied) == 0 {
+func (c *InForce) hiddenSettings(own *Config) (found []settingWarning) {
+	if c.Settings == nil || len(c.Applied) == 0 {
 		return nil
 	}
-	inForce := c.Settings.List(c.applied)
+	inForce := c.Settings.List(c.Applied)
 	for i, given := range c.Settings.List(nil) {
 		name, value := given.Name, inForce[i].Value
 		// The values as shown leave out the secrets of a URL.
@@ -92,7 +85,7 @@ func (c *liveConfig) hiddenSettings(own *Config) (found []settingWarning) {
 		if given.Name == retention.HistorySetting || given.Name == retention.QuotaSetting { // these outlive an unset
 			next = fmt.Sprintf("Remove the node's value, or run `rookery ctl setting set %s %s`, which asks before it deletes anything.", name, given.Value)
 		}
-		if given.Name == retention.HistorySetting && own.History > c.History && c.stored.GetValues()[given.Name] == "" {
+		if given.Name == retention.HistorySetting && own.History > c.History && c.Stored.GetValues()[given.Name] == "" {
 			next = fmt.Sprintf("Give every data node that value, or run `rookery ctl setting set history %s`.", given.Value)
 		}
 		found = append(found, settingWarning{given.Name, status.Problem{
@@ -106,8 +99,8 @@ func (c *liveConfig) hiddenSettings(own *Config) (found []settingWarning) {
 
 // offeredHistory finds a history that comes from the own value of another node, or of an earlier run.
 // Users may not expect that their messages are kept.
-func (c *liveConfig) offeredHistory(own *Config) []settingWarning {
-	by := c.stored.GetHistoryOfferedBy()
+func (c *InForce) offeredHistory(own *Config) []settingWarning {
+	by := c.Stored.GetHistoryOfferedBy()
 	if by == 0 || own.History > 0 || c.History == 0 || !own.Place.isDataNode() { // hiddenSettings has a shorter own value
 		return nil
 	}
@@ -124,7 +117,7 @@ func (c *liveConfig) offeredHistory(own *Config) []settingWarning {
 }
 
 // shortRetentions finds the settings that delete data within an hour.
-func (c *liveConfig) shortRetentions() (found []settingWarning) {
+func (c *InForce) shortRetentions() (found []settingWarning) {
 	check := func(setting string, value, kept time.Duration, what string) {
 		if kept <= 0 || kept >= shortRetention {
 			return
@@ -144,22 +137,22 @@ func (c *liveConfig) shortRetentions() (found []settingWarning) {
 		return found
 	}
 	check("time-to-live", c.TimeToLive, c.TimeToLive, "waiting messages and absent devices")
-	if b := c.Backup.withDefaults(); b.To != "" && b.Every < shortRetention {
+	if b := c.Backup; b.To != "" && b.Every < shortRetention {
 		check("backup-every", b.Every, b.Every*time.Duration(b.Keep), "backups")
 	}
 	return found
 }
 
 // logNewWarnings logs those that the earlier configuration did not have.
-func (v *live) logNewWarnings(was, now *liveConfig) {
+func (v *Live) logNewWarnings(was, now *InForce) {
 	for _, w := range now.warnings {
 		if !slices.Contains(was.warnings, w) {
-			logWarning(v.own.Log, w.Problem)
+			LogWarning(v.own.Log, w.Problem)
 		}
 	}
 }
 
-func (v *live) warnings() (all []status.Problem) {
+func (v *Live) Warnings() (all []status.Problem) {
 	for _, w := range v.Load().warnings {
 		all = append(all, w.Problem)
 	}

@@ -1,4 +1,4 @@
-package node
+package settings
 
 import (
 	"net"
@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/service"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // Only the address that is listened on counts: the setting may be a name, or lack a host.
@@ -42,7 +45,7 @@ func TestPublicURLWarning(t *testing.T) {
 		"that, with a URL":   {func(c *Config) { c.Conns.Proxies, c.PublicURL = proxy, "wss://example.org/v1/ws" }, false},
 	} {
 		cfg := DefaultConfig()
-		if c.change(&cfg); (cfg.publicURLWarning() != nil) != c.warns {
+		if c.change(&cfg); (cfg.PublicURLWarning() != nil) != c.warns {
 			t.Errorf("%s: warns: %v", name, !c.warns)
 		}
 	}
@@ -64,8 +67,20 @@ func TestBackupsWithoutAKeyGetAWarning(t *testing.T) {
 	for key, want := range map[string]int{"": 1, "backup.key": 0} {
 		own := DefaultConfig()
 		own.Backup.To, own.Backup.KeyFile = "/backups", key
-		if got := overlay(own, sources{stated: own.statements()}).serviceWarnings(&own); len(got) != want {
+		if got := overlay(own, sources{Stated: own.Statements()}).serviceWarnings(&own); len(got) != want {
 			t.Errorf("with the key %q: %v", key, got)
+		}
+	}
+}
+
+// An inherited history is no surprise while a member states it.
+func TestStatusWarnsOfAHistoryThatNoNodeStates(t *testing.T) {
+	own, stored := DefaultConfig(), &controlpb.Settings{History: int64(time.Hour), HistoryOfferedBy: 1}
+	for _, from := range []service.Inherited{{Node: 1}, {Unstated: true}} {
+		from.Value = "3600000000000"
+		c := overlay(own, sources{inherited: service.Inheritance{"history": from}, Stored: stored, number: 2})
+		if warnings := c.offeredHistory(&own); (len(warnings) > 0) != from.Unstated {
+			t.Errorf("%+v gives the warnings %v", from, warnings)
 		}
 	}
 }

@@ -1,0 +1,196 @@
+package settings
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/callout"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/service"
+	"github.com/rookery-im/rookery/internal/signing"
+	"github.com/rookery-im/rookery/transport/auth"
+	"github.com/rookery-im/rookery/transport/auth/keyset"
+	"github.com/rookery-im/rookery/transport/auth/webhook"
+	"github.com/rookery-im/rookery/transport/session"
+)
+
+func accountRows() []Setting {
+	return []Setting{{
+		Name: "registration", Scope: Service, Doc: "Who may register an account. webhook calls registration-webhook. If empty, it is invite, but open on a node that listens only on loopback, without TLS, a proxy or public-url",
+		kind:   optionalChoice(func(c *Config) *string { return &c.Registration }, "open", "invite", "closed", "webhook"),
+		usedBy: gateways, safer: service.MoreClosed, isOn: func(c *Config) bool { return c.Registration == "webhook" },
+	}, {
+		Name: "registration-webhook", Scope: Service, Doc: "Service that approves registrations (see docs/reference/accounts.md). http only on loopback",
+		kind: receiver(func(c *Config) *string { return &c.Webhook.URL }), check: checkCallout,
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "registration", try: byURL(webhook.Try),
+	}, {
+		Name: "registration-webhook-secret-file", Scope: ServiceFile, Doc: "Secret that signs webhook requests: whsec_ and base64. A change applies within a second",
+		kind: file(func(c *Config) *string { return &c.Webhook.SecretFile }), content: parsedBy(signing.Read),
+		feature: "registration-webhook",
+		needed:  by(gateways, "registration", when{Setting: "registration", Is: `"webhook"`}),
+	}, {
+		Name: "issuer", Scope: Service, Doc: "The iss claim of an external identity provider (see docs/operators/identity-providers.md). Its tokens replace registration and passwords",
+		kind:   text(func(c *Config) *string { return &c.Issuer.Name }, "a string"),
+		usedBy: gateways, safer: service.Given, failsSafely: true, try: tryLogin,
+	}, {
+		Name: "issuer-audience", Scope: Service, Doc: "Required aud claim. If empty, it is issuer-client-id. * accepts the issuer's tokens for any service",
+		kind:   text(func(c *Config) *string { return &c.Issuer.Audience }, "a string"),
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
+	}, {
+		Name: "issuer-keys", Scope: Service, Doc: "The issuer's key set (JWKS), reloaded periodically. http only on loopback",
+		kind: path(text(func(c *Config) *string { return &c.Issuer.Keys }, "a file or URL")), checkShared: isNoFile, content: parsedBy(readKeySet),
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer", try: byURL(keyset.Try),
+		needed: by(gateways, "issuer", when{Setting: "issuer-keys", Is: service.File}),
+	}, {
+		Name: "issuer-keys-max-age", Scope: Service, Doc: "How long the last key set stays valid while reloads fail",
+		kind: scalar(func(c *Config) *time.Duration { return &c.Issuer.KeysMaxStale }, positive(duration())), byDefault: keyset.DefaultMaxStale,
+		usedBy: gateways, safer: service.Smaller, failsSafely: true, feature: "issuer",
+	}, {
+		Name: "issuer-user-claim", Scope: Service, Doc: "Claim that holds the user id",
+		kind: required(func(c *Config) *string { return &c.Issuer.UserClaim }, "a claim name"), byDefault: auth.DefaultUserClaim,
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
+	}, {
+		Name: "issuer-user-id", Scope: Service, Doc: "How that claim becomes a user id: as it is, hashed, or hashed only if it is not a valid id (see docs/reference/accounts.md)",
+		kind: choice(func(c *Config) *string { return &c.Issuer.UserID }, auth.UserIDClaim, auth.UserIDHash, auth.UserIDHashIfNeeded), byDefault: auth.UserIDClaim,
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
+	}, {
+		Name: "issuer-device-claim", Scope: Service, Doc: "Optional claim that holds the device id",
+		kind: required(func(c *Config) *string { return &c.Issuer.DeviceClaim }, "a claim name"), byDefault: auth.DefaultDeviceClaim,
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
+	}, {
+		Name: "issuer-client-id", Scope: Service, Doc: "The web app's client id at the issuer. If empty, it is issuer-audience",
+		kind:   text(func(c *Config) *string { return &c.Web.ClientID }, "a string"),
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer", triesFeature: true,
+	}, {
+		Name: "issuer-client-secret-file", Scope: ServiceFile, Doc: "The web app's client secret, for a provider that wants one. It never reaches the browser. Read at start",
+		kind: file(func(c *Config) *string { return &c.Web.ClientSecretFile }), content: checkClientSecret,
+		usedBy: gateways, safer: service.Given, feature: "issuer",
+		needed: by(gateways, "issuer-client-secret-file", when{Setting: "issuer"}, when{Setting: "web-app", IsNot: "false"}),
+	}, {
+		Name: "issuer-login-parameters", Scope: Service, Doc: "Further parameters of the web app's authorization request, such as scope=openid+chat&audience=rookery",
+		kind:   text(func(c *Config) *string { return &c.Web.LoginParameters }, "a URL's query"),
+		usedBy: gateways, safer: service.Given, failsSafely: true, feature: "issuer",
+	}, {
+		Name: "directory", Scope: Service, Doc: "Let every user search all accounts by name (see docs/reference/contacts.md)",
+		kind:   boolean(func(c *Config) *bool { return &c.Directory }),
+		usedBy: gateways, safer: service.Smaller, failsSafely: true,
+	}, {
+		Name: "token-life", Scope: Service, Doc: "Lifetime of a token, in whole seconds",
+		kind: scalar(func(c *Config) *time.Duration { return &c.TokenLife }, positive(duration())), byDefault: limits.TokenLife, zero: isRefused,
+		usedBy: gateways, safer: service.Smaller, failsSafely: true,
+	}, {
+		Name: "invite-life", Scope: Service, Doc: "Lifetime of an invitation",
+		kind: scalar(func(c *Config) *time.Duration { return &c.InviteLife }, within(duration(), time.Minute, control.InviteLifeMax)), byDefault: control.InviteLife, zero: isRefused,
+		usedBy: allNodes, safer: service.Smaller,
+	}, {
+		Name: "password-workers", Scope: Machine, Doc: "Concurrent password hashes, each using 7 MiB and a core. A worker pauses after a wrong password, and for 75% of the time in a flood",
+		kind: scalar(func(c *Config) *int { return &c.PasswordWorkers }, within(number[int](), 1, 1024)), byDefault: auth.PasswordWorkers, zero: isRefused,
+	}, {
+		Name: "rate-login", Scope: Service, Doc: "Registrations and logins per IP address and per user",
+		kind: rate(func(c *Config) *session.Rate { return &c.Login }), byDefault: session.Rate{PerSecond: auth.AccountsPerSecond, Burst: auth.AccountsBurst}, zero: isRefused,
+		usedBy: gateways, safer: service.Smaller,
+	}}
+}
+
+// OwnIssuer is the iss of the tokens that Rookery signs.
+const OwnIssuer = "rookery"
+
+// Issuer is an external identity provider. An empty Name means none.
+type Issuer struct {
+	// Name is the iss claim of its tokens. Their aud claim must contain Audience, which defaults to
+	// Web.ClientID. The Audience "*" accepts any.
+	Name, Audience string
+	// Keys is a file or URL of its key set.
+	Keys string
+	// UserClaim and DeviceClaim are the claims that hold the user and the device.
+	UserClaim, DeviceClaim string
+	// KeysMaxStale is how long the last key set stays in use while reloading fails.
+	KeysMaxStale time.Duration
+	// UserID says how UserClaim becomes a user id; see auth.Issuer.
+	UserID string
+}
+
+// Webhook decides who may register when Registration is "webhook".
+type Webhook struct{ URL, SecretFile string }
+
+// RegistrationMode returns Registration, or else its default: "invite" if other machines may reach the node, and
+// "open" if not. The default is each node's own, so that no public node inherits "open" from a private one.
+func (c Node) RegistrationMode() string {
+	switch {
+	case c.Registration != "":
+		return c.Registration
+	case c.Issuer.Name == "" && Config{Node: c}.isPublic():
+		return "invite"
+	}
+	return "open"
+}
+
+// isPublic reports whether the settings suggest that clients come from other machines.
+func (c Config) isPublic() bool {
+	hasProxy := len(c.Conns.TrustedProxies) > 0 || len(c.Conns.Proxies) > 0
+	return !agent.IsLoopback(c.Listen) || c.ClientTLS() || c.PublicURL != "" || hasProxy
+}
+
+// checkAccounts checks the registration and issuer settings.
+func (c Config) checkAccounts(check func(ok bool, settings, problem string, args ...any)) {
+	modes := map[string]bool{"open": true, "invite": true, "closed": true, "webhook": true}
+	check(modes[c.RegistrationMode()], "registration", "%q is none of open, invite, closed, webhook", c.Registration)
+
+	asked := c.Registration == "webhook"
+	check(!asked || c.Webhook.URL != "", "registration,registration-webhook", "a URL to ask is needed when registration is webhook")
+	check(!asked || c.Webhook.SecretFile != "", "registration,registration-webhook-secret-file", "a file with a secret is needed when registration is webhook")
+	check(asked || c.Webhook == Webhook{}, "registration,registration-webhook,registration-webhook-secret-file", "a webhook is configured, but registration is %s; set it to webhook, which `rookery ctl setting` can override", c.RegistrationMode())
+
+	i := c.Issuer
+	if i.Name == "" {
+		check(i.Keys == "", "issuer,issuer-keys", "keys are given, but no issuer")
+		check(i.Audience == "", "issuer,issuer-audience", "an audience is given, but no issuer")
+		check(c.Web.ClientID+c.Web.LoginParameters == "", "issuer,issuer-client-id,issuer-login-parameters", "a login is configured, but no issuer")
+		check(c.Web.ClientSecretFile == "", "issuer,issuer-client-secret-file", "a client secret is given, but no issuer")
+		return
+	}
+	check(i.Name != OwnIssuer, "issuer", "%q is the issuer of Rookery's own tokens", OwnIssuer)
+	check(c.RegistrationMode() == "open", "registration,issuer", "%s has no meaning with an external issuer: accounts are created on first use", c.Registration)
+	check(i.Keys != "", "issuer,issuer-keys", "a file or URL is needed when issuer is set")
+	if keyset.IsURL(i.Keys) {
+		_, err := callout.Parse(i.Keys)
+		check(err == nil, "issuer-keys", "%v", err)
+	}
+	if c.Web.ClientID != "" {
+		_, err := callout.Parse(i.Name)
+		check(err == nil, "issuer,issuer-client-id", "the web app logs in at the issuer's URL: %v", err)
+	}
+	if c.Web.ClientSecretFile != "" {
+		_, err := callout.Parse(i.Name)
+		check(err == nil, "issuer,issuer-client-secret-file", "the node finds the token endpoint at the issuer's URL: %v", err)
+		check(c.webClientID() != "", "issuer-client-id,issuer-client-secret-file", "a client secret is given, but no client id")
+	}
+	check(i.UserClaim != "" && i.DeviceClaim != "", "issuer-user-claim,issuer-device-claim", "a name is needed")
+	err := auth.CheckClaims(i.UserClaim, i.DeviceClaim)
+	check(err == nil, "issuer-user-claim,issuer-device-claim", "%v", err)
+	check(i.KeysMaxStale > 0, "issuer-keys-max-age", "%v is not above 0", i.KeysMaxStale)
+}
+
+// Audience is what the issuer's tokens must have in their aud claim.
+func (c Config) Audience() string { return cmp.Or(c.Issuer.Audience, c.Web.ClientID) }
+
+func checkCallout(url string) error {
+	_, err := callout.Parse(url)
+	return err
+}
+
+func isNoFile(keys string) error {
+	if !strings.Contains(keys, "://") {
+		return errors.New("a file stays on each machine; give a URL, or restart each node with its file")
+	}
+	return nil
+}
+
+func readKeySet(path string) (*keyset.Source, error) {
+	return keyset.New(context.Background(), keyset.Config{From: path})
+}
