@@ -115,11 +115,21 @@ func (s *Setting) validate(c *Config) error {
 	case field.CanInt() && field.Int() < 0 && !s.kind.quoted: // the level debug is negative
 		return fmt.Errorf("%v is negative", field)
 	case s.isStrict:
-		return s.kind.read(new(Config), s.kind.show(c))
+		return s.checkBounds(c)
 	case s.check != nil:
 		return s.check(field.String())
 	}
 	return nil
+}
+
+// checkBounds accepts a value that reads back as it is.
+func (s *Setting) checkBounds(c *Config) error {
+	var again Config
+	err := s.kind.read(&again, s.kind.show(c))
+	if err == nil && lines(*s, &again) != lines(*s, c) {
+		return fmt.Errorf("write %s as %s", show(lines(*s, c)), show(lines(*s, &again)))
+	}
+	return err
 }
 
 // isFeatureOn is for a setting that has details.

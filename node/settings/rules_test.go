@@ -105,3 +105,22 @@ func TestEveryRowIsComplete(t *testing.T) {
 		}
 	}
 }
+
+// A program sets the fields itself, so only the rows can refuse its mistakes.
+func TestRowsJudgeAProgramsValues(t *testing.T) {
+	for want, change := range map[string]func(*Config){
+		"":                       func(c *Config) { c.CheckpointBytes, c.Media.MaxBytes, c.LogLevel = 4096, 0, -4 },
+		"checkpoint-log: 0 is":   func(c *Config) { c.CheckpointLog = 0 },
+		"rate-login: 5/0 is":     func(c *Config) { c.Login.Burst = 0 },
+		"row-cache: -1 is":       func(c *Config) { c.RowCache = -1 },
+		"shards: 5000 must":      func(c *Config) { c.Shards = 5000 },
+		"users-cannot: write":    func(c *Config) { c.Rules.Cannot = []string{"Encrypt"} },
+		"push-contact: \"ops\" ": func(c *Config) { c.Push.Contact = "ops" },
+	} {
+		c := Default()
+		change(&c)
+		if err := c.validate(); (err == nil) != (want == "") || !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
