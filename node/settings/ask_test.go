@@ -1,0 +1,68 @@
+package settings
+
+import (
+	"encoding/json"
+	"errors"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/persistence/datadir"
+)
+
+func loaded(t *testing.T, args ...string) *Effective {
+	t.Helper()
+	e, err := Load(args, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+// The running node judges the asker's settings, or its own for a reload, and answers nobody who lacks its token.
+func TestTheRunningNodeIsAsked(t *testing.T) {
+	data := t.TempDir()
+	stop, err := loaded(t, "--data", data, "--zone=own").Answer(func(next Node) error { return errors.New("checked " + next.Place.Zone) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop()
+
+	for isReload, want := range map[bool]string{false: "checked other", true: "checked own"} {
+		if err := loaded(t, "--data", data, "--zone=other").Check(isReload); err == nil || err.Error() != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+
+	var at contact
+	text, _ := datadir.Announcement(data)
+	if err := json.Unmarshal(text, &at); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := net.Dial("unix", at.Socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if err := (question{IsReload: true}).ask(conn, ""); err == nil || !strings.Contains(err.Error(), "token") {
+		t.Errorf("without the token: %v", err)
+	}
+}
+
+// A package upgrade puts the new binary and unit beside a running node of 0.8, which has no socket.
+func TestAReloadBesideANodeOf08(t *testing.T) {
+	data := t.TempDir()
+	e := loaded(t, "--data", data)
+	if err := e.Check(true); err == nil || !strings.Contains(err.Error(), "no node runs") {
+		t.Errorf("without a node: %v", err)
+	}
+
+	withdraw, err := datadir.Announce(data, []byte(`{"addresses":{"listen":"127.0.0.1:8080"},"digests":{}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer withdraw()
+	if err := e.Check(true); err != nil || len(e.Warnings) > 0 {
+		t.Errorf("beside the node: %v, %v", err, e.Warnings)
+	}
+}
