@@ -63,8 +63,8 @@ func TestURLSecretsAreHidden(t *testing.T) {
 	}
 }
 
-// The node's list of live settings must name the fields that the table does.
-func TestLiveFieldsMatchTheTable(t *testing.T) {
+// A value that the cluster stores must change its own setting, and no other.
+func TestLiveValuesReadBack(t *testing.T) {
 	texts := map[string]string{"registration": "closed", "log-level": "debug", "webhook-url": "https://example.org", "webhook-events": "user.created", "users-cannot": "encrypt"}
 	for _, pair := range strings.Fields(`directory=true web-app=false issuer-user-id=hash before-send-on-failure=allow backup-to=/backups
 		media-store=s3://media media-s3-style=path backup-s3-style=path push-allow-networks=10.0.0.0/8 ice-servers=stun:example.org

@@ -51,8 +51,8 @@ type Setting struct {
 	content func(setting, path string) error // parses the file
 	needed  []service.Use
 
-	try          func(ctx context.Context, c *InForce, setting string) error // calls the service that a changed value names
-	triesFeature bool                                                        // a changed value calls the feature's try
+	try          func(context.Context, trial) error // calls the service that a changed value names
+	triesFeature bool                               // a changed value calls the feature's try
 }
 
 // zeroValue says what a zero field means. By default, the part that uses the field decides.

@@ -100,31 +100,26 @@ func loggingRows() []Setting {
 	}}
 }
 
-// table caches Topics. It has no initializer, because the rows' functions use the table.
-var table struct {
-	once   sync.Once
-	rows   []*Setting
-	byName map[string]*Setting
-}
-
-// rows returns the settings of all topics, in order.
-func rows() []*Setting {
-	table.once.Do(func() {
-		table.byName = map[string]*Setting{}
-		for _, t := range Topics() {
-			for _, s := range t.Settings {
-				table.rows, table.byName[s.Name] = append(table.rows, &s), &s
-			}
+// rows returns the settings of all topics, in order. The functions in a row cannot use the table.
+var rows = sync.OnceValue(func() (all []*Setting) {
+	for _, t := range Topics() {
+		for _, s := range t.Settings {
+			all = append(all, &s)
 		}
-	})
-	return table.rows
-}
+	}
+	return all
+})
+
+var rowsByName = sync.OnceValue(func() map[string]*Setting {
+	all := map[string]*Setting{}
+	for _, s := range rows() {
+		all[s.Name] = s
+	}
+	return all
+})
 
 // row returns nil for a name that this version lacks.
-func row(name string) *Setting {
-	rows()
-	return table.byName[name]
-}
+func row(name string) *Setting { return rowsByName()[name] }
 
 // Settings returns a copy of the rows.
 func Settings() (all []Setting) {

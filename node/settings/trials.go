@@ -25,6 +25,13 @@ import (
 // serviceWait is how long another service may take for a trial.
 const serviceWait = 5 * time.Second
 
+// trial is what the try of a row gets.
+type trial struct {
+	*InForce        // has only the settings in use
+	value    string // of the row
+	hasPipe  bool   // so that the trial must read no file
+}
+
 // tryChanges calls the services whose settings differ from those of was. It also calls those of the features in again,
 // but there only a refusal is a fault: a start does not need a service that is down.
 func (c InForce) tryChanges(ctx context.Context, was Config, again map[string]bool) error {
@@ -46,10 +53,11 @@ func (c InForce) tryChanges(ctx context.Context, was Config, again map[string]bo
 	failures := make([]error, len(rows()))
 	var calls sync.WaitGroup
 	for i, s := range rows() {
+		try := func() error { return s.try(ctx, trial{&c, s.value(&c.Config).String(), c.hasPipe()}) }
 		if changed[s.Name] {
-			calls.Go(func() { failures[i] = Blame(s.Name, s.try(ctx, &c, s.Name)) })
+			calls.Go(func() { failures[i] = Blame(s.Name, try()) })
 		} else if again[s.Name] {
-			calls.Go(func() { failures[i] = Blame(s.Name, IfRefused(s.try(ctx, &c, s.Name))) })
+			calls.Go(func() { failures[i] = Blame(s.Name, IfRefused(try())) })
 		}
 	}
 	calls.Wait()
@@ -96,17 +104,17 @@ func (v *Live) trySetting(ctx context.Context, name, value string) error {
 }
 
 // byURL returns the try of a row that holds a URL.
-func byURL(try func(context.Context, string) error) func(context.Context, *InForce, string) error {
-	return func(ctx context.Context, c *InForce, setting string) error {
-		if url := *c.serviceField(setting).(*string); keyset.IsURL(url) {
-			return try(ctx, url)
+func byURL(try func(context.Context, string) error) func(context.Context, trial) error {
+	return func(ctx context.Context, t trial) error {
+		if keyset.IsURL(t.value) {
+			return try(ctx, t.value)
 		}
 		return nil
 	}
 }
 
 // tryLogin needs a setting of the web app's login. Without one, the issuer may be a backend that only signs tokens.
-func tryLogin(ctx context.Context, c *InForce, _ string) error {
+func tryLogin(ctx context.Context, c trial) error {
 	hasLogin := c.Web.ClientID+c.Web.LoginParameters != "" || !service.IsZero(c.Values["issuer-client-secret-file"])
 	client, err := exchange.New(exchange.Config{Issuer: c.Issuer.Name})
 	if isURL := err == nil; isURL && hasLogin && c.ServesWebApp() {
@@ -115,8 +123,8 @@ func tryLogin(ctx context.Context, c *InForce, _ string) error {
 	return nil
 }
 
-func tryBucket(ctx context.Context, c *InForce, _ string) error {
-	if c.Media.S3.URL == "" || c.Lacks.Stops("media-store") || c.hasPipe() {
+func tryBucket(ctx context.Context, c trial) error {
+	if c.Media.S3.URL == "" || c.Lacks.Stops("media-store") || c.hasPipe {
 		return nil
 	}
 	bucket, err := c.Media.S3.bucket()
@@ -135,8 +143,8 @@ func tryBucket(ctx context.Context, c *InForce, _ string) error {
 	return folder.Remove(ctx, name)
 }
 
-func tryBackups(ctx context.Context, c *InForce, _ string) error {
-	if c.Backup.To == "" || c.Lacks.Stops("backup-to") || c.hasPipe() {
+func tryBackups(ctx context.Context, c trial) error {
+	if c.Backup.To == "" || c.Lacks.Stops("backup-to") || c.hasPipe {
 		return nil
 	}
 	plan, err := c.BackupPlan()
