@@ -55,7 +55,7 @@ E2E_FLAGS ?=
 REPEAT_SECONDS ?= 180
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
-NO_RACE := actors/user|actors/group|actors/group/channel|actors/group/grouplog|actors/history|actors/host|actors/host/internal/.*|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/costs|e2e/formats|internal/lint|node/settings|sdk/generate|sdk/generate/openapi
+NO_RACE := actors/user|actors/group|actors/group/channel|actors/group/grouplog|actors/history|actors/host|actors/host/internal/.*|cluster/control|client/internal/core|client/internal/e2ee|client/internal/vault|e2e/sim|e2e/costs|e2e/formats|internal/lint|sdk/generate|sdk/generate/openapi
 
 # These tests put a real server under load or faults, and need it to keep up. make test leaves them to make realtime.
 REALTIME := ^Test(Bench|Chaos|People)

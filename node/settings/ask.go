@@ -127,7 +127,7 @@ func (e *Effective) Check(isReload bool) error {
 func (e *Effective) asFlags() (flags []string, hasOwnPipe bool) {
 	for _, s := range Settings() {
 		texts, isGiven := e.texts[s.Name]
-		if !isGiven || s.notInFile || e.repeatsDefault(s) {
+		if !isGiven || s.notInFile || e.repeatsDefault(s) || s.Scope == Machine && lines(s, &e.Config)+s.Default() == "" {
 			continue
 		}
 		text := strings.Join(texts, ",")

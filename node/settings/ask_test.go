@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -46,6 +48,22 @@ func TestTheRunningNodeIsAsked(t *testing.T) {
 	defer conn.Close()
 	if err := (question{IsReload: true}).ask(conn, ""); err == nil || !strings.Contains(err.Error(), "token") {
 		t.Errorf("without the token: %v", err)
+	}
+}
+
+// A printed file has every setting, and some of its empty values would be refused as flags.
+func TestAPrintedFilePassesTheRunningNode(t *testing.T) {
+	e := loaded(t, "--data", t.TempDir())
+	stop, err := e.Answer(func(Node) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop()
+
+	printed, _ := e.YAML()
+	file := filepath.Join(t.TempDir(), "rookery.yaml")
+	if err := errors.Join(os.WriteFile(file, []byte(printed), 0o600), loaded(t, "--config", file).Check(false)); err != nil {
+		t.Error(err)
 	}
 }
 
