@@ -13,7 +13,7 @@ func (s *servers) openAdmin(api http.Handler) error {
 	if lock.TokenFile != "" {
 		token, err := adminkey.ReadToken(lock.TokenFile)
 		if err != nil {
-			return &Fault{[]string{"admin-token-file"}, err.Error()}
+			return &Fault{Settings: []string{"admin-token-file"}, Problem: err.Error()}
 		}
 		api = admin.RequireToken(api, token)
 	}
@@ -27,7 +27,7 @@ func (s *servers) openAdmin(api http.Handler) error {
 		return nil
 	}
 	if server.TLSConfig, err = s.watcher.watchCertificate("admin-tls-cert and admin-tls-key", lock.TLSCert, lock.TLSKey); err != nil {
-		return &Fault{[]string{"admin-tls-cert", "admin-tls-key"}, err.Error()}
+		return &Fault{Settings: []string{"admin-tls-cert", "admin-tls-key"}, Problem: err.Error()}
 	}
 	server.Protocols = new(http.Protocols) // refusals and streams rely on one request per connection
 	server.Protocols.SetHTTP1(true)

@@ -35,7 +35,7 @@ func (n *Node) openCluster() error {
 		Log:          n.cfg.Log, Registry: n.registry, Meter: n.meter,
 	})
 	if errors.Is(err, agent.ErrNoGossipAddress) {
-		return &Fault{[]string{"gossip"}, err.Error()}
+		return &Fault{Settings: []string{"gossip"}, Problem: err.Error()}
 	}
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ func (c *credentials) connect(cfg *settings.Config, data *datadir.Dir, a *agent.
 func connectWithSecret(file, node string, a *agent.Agent) error {
 	secret, err := certs.ReadSecret(file)
 	if err != nil {
-		return &Fault{[]string{"cluster-secret-file"}, err.Error()}
+		return &Fault{Settings: []string{"cluster-secret-file"}, Problem: err.Error()}
 	}
 	config, err := secret.Config(node)
 	if err != nil {
