@@ -36,6 +36,9 @@ const (
 	pauseMax = time.Minute
 )
 
+// staleMin is the least MaxStale. It leaves time for a reload, and bounds their rate.
+const staleMin = 2 * time.Second
+
 // Bounds of the table of unknown key ids.
 const (
 	unknownMax  = 1024
@@ -75,6 +78,9 @@ func (c *Config) fill() {
 	pick(&c.Every, fileEvery, urlEvery)
 	pick(&c.MinGap, fileGap, urlGap)
 	pick(&c.MaxStale, DefaultMaxStale, DefaultMaxStale)
+	if c.MaxStale > 0 {
+		c.MaxStale = max(c.MaxStale, staleMin)
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -194,7 +200,7 @@ func (s *Source) Run(ctx context.Context) {
 			failures = 0
 			s.lost = false
 		}
-		if !s.pause(ctx, wait, began) {
+		if !s.pause(ctx, min(wait, s.cfg.MaxStale/2), began) { // the next set must arrive before this one is too old
 			return
 		}
 	}

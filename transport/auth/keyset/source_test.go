@@ -254,6 +254,23 @@ func TestStaleness(t *testing.T) {
 	})
 }
 
+// While the provider answers, the set is never too old.
+func TestShortMaxStale(t *testing.T) {
+	for _, maxStale := range []time.Duration{time.Nanosecond, 5 * time.Second, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &script{data: set(okp(t, "one", "")), fresh: noMaxAge}
+			s := running(t, r, func(c *Config) { c.MaxStale = maxStale })
+			for range 200 {
+				time.Sleep(time.Second * 2 / 3)
+				lookup(t, s, "one", nil)
+			}
+			if n := r.count(); n > 140 {
+				t.Errorf("%v: %d reloads in 133 s", maxStale, n)
+			}
+		})
+	}
+}
+
 func TestHowOften(t *testing.T) {
 	for fresh, want := range map[time.Duration]time.Duration{
 		noMaxAge: urlEvery, 0: ageMin, time.Second: ageMin, 10 * time.Minute: 10 * time.Minute, 24 * time.Hour: ageMax,
