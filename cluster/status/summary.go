@@ -66,14 +66,14 @@ func (s Cluster) Summary() string {
 			return ifAllReachable
 		case 1:
 			if s.lacksMajority(MajorityUnreachable) {
-				return fmt.Sprintf("%s is unreachable (%s). Start it. If it is lost for good, only `rookery recover` or a backup can help.", down, unreachable[0])
+				return fmt.Sprintf("%s is unreachable (%s). Start it. If it is lost for good, only `rookery recover` or a backup can help. If it runs, ask it for its own status.", down, unreachable[0])
 			}
 			if lost, successor := s.replaced(); lost != 0 {
 				return fmt.Sprintf("%s is unreachable (node %d), and node %d has its address now. Run `rookery ctl node remove %[2]d`.", down, lost, successor)
 			}
 			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it. If it runs, ask it for its own status.", down, unreachable[0])
 		}
-		start := fmt.Sprintf("%s are unreachable (%s). Start at least one of them.", down, strings.Join(unreachable, ", "))
+		start := fmt.Sprintf("%s are unreachable (%s). Start at least one of them. If one runs, ask it for its own status.", down, strings.Join(unreachable, ", "))
 		if s.lacksMajority(MajorityUnreachable) {
 			return start + " If they are lost for good, only `rookery recover` or a backup can help."
 		}
