@@ -63,6 +63,32 @@ func TestNothingWaitsForASilentMount(t *testing.T) {
 	}
 }
 
+// While media/ hangs, a node refuses files, stops, starts and serves messages. It then uses the disk again.
+func TestNothingWaitsForASilentMediaDisk(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards=1")
+	token := s.people(1, "alice", "bob")["alice/1"]
+	alice, photo := s.mediaClient(token), randomFile(1, 200_000)
+	id, resumable := alice.upload("type=image", "image/jpeg", photo).ID, alice.createUpload(10)
+
+	repair := hangMount(t, filepath.Join(s.dataDir(), "media"))
+	alice.refused(503, "try again", "GET", "/v1/media/"+id, "") // it is under way before the node knows
+	alice.refused(503, "gives no answer", "POST", "/v1/media?type=document", "text", "Content-Type: text/plain")
+	alice.refused(503, "gives no answer", "PATCH", resumable, "text", tusAt(0)...)
+	s.awaitStatus("Check the disk of media/")
+	if s.stop(); !s.process.ProcessState.Success() {
+		t.Errorf("the node ended with %v", s.process.ProcessState)
+	}
+
+	s.restart()
+	s.awaitSend(token, "order")
+	alice.refused(503, "try again", "GET", "/v1/media/"+id, "")
+
+	repair()
+	eventually(t, "the file is back", func() error { return alice.download(id, photo) })
+	alice.upload("type=image", "image/jpeg", randomFile(2, 100))
+}
+
 // The status names a disk that hangs, until it answers again. The loop goes on during a sync, but not
 // during a write. TestDiskFails has the disks that return errors.
 func TestStatusNamesAStalledDisk(t *testing.T) {

@@ -8,12 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 )
 
 // hangMount covers a folder with a file system that never answers, as a lost network mount.
-func hangMount(t *testing.T, dir string) {
+func hangMount(t *testing.T, dir string) (repair func()) {
 	t.Helper()
 	device, err := syscall.Open("/dev/fuse", syscall.O_RDWR|syscall.O_CLOEXEC, 0)
 	if err == nil {
@@ -22,12 +23,14 @@ func hangMount(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatalf("mount: %v (this test needs root)", err)
 	}
-	t.Cleanup(func() {
+	repair = sync.OnceFunc(func() {
 		syscall.Close(device)
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
 			t.Error(err)
 		}
 	})
+	t.Cleanup(repair)
+	return repair
 }
 
 // What a running node can do without, it does not need to start again. The status names each.

@@ -28,7 +28,9 @@ func mediaKinds(settings *settings.Live) actor.Kinds {
 func (n *Node) openMedia() error {
 	n.places.open(n)
 	c := n.cfg.Media
-	dir, err := files.Open(files.Config{Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes, Mounted: n.dir.CheckMedia})
+	dir, err := files.Open(files.Config{
+		Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes, Mounted: n.dir.CheckMedia, Mount: n.places.mediaDisk,
+	})
 	if err != nil {
 		return wrap("open media", err)
 	}

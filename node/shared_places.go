@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path"
@@ -15,6 +16,7 @@ import (
 	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/node/settings"
 	"github.com/rookery-im/rookery/persistence/datadir"
+	"github.com/rookery-im/rookery/persistence/store"
 )
 
 // How often a node looks at its leases. A bucket charges for each request.
@@ -26,6 +28,7 @@ type places struct {
 	log      *slog.Logger
 	warnings *status.Checks
 
+	mediaDisk              *reread.Mount
 	media, bucket, backups *lease.Lease
 }
 
@@ -34,11 +37,12 @@ func (p *places) leases() []*lease.Lease { return []*lease.Lease{p.media, p.buck
 func (p *places) open(n *Node) {
 	p.dir, p.log, p.warnings = n.dir, n.cfg.Log, &n.warnings
 	folder := lease.FolderOf(n.dir.Node())
-	n.checks.Add(p.watchMediaDisk(n.watcher))
+	p.watchMediaDisk(n.watcher)
+	n.checks.Add(p.mediaDiskProblem)
 
 	p.media = p.newLease("media", "media/", func() time.Duration { return directoryPoll }, func(ctx context.Context) (lease.Folder, error) {
 		hasDisk, err := reread.Await(ctx, func() (bool, error) {
-			err := n.dir.CheckMedia()
+			err := p.mediaDisk.Do(n.dir.CheckMedia)
 			return n.dir.MediaHasDisk(), err
 		})
 		if err != nil || !hasDisk {
@@ -93,25 +97,31 @@ func (p *places) newLease(place, name string, poll func() time.Duration, folder 
 	return l
 }
 
-// watchMediaDisk returns the check of the disk of media/.
-func (p *places) watchMediaDisk(watcher fileWatcher) func() *status.Problem {
+func (p *places) watchMediaDisk(watcher fileWatcher) {
+	p.mediaDisk = reread.NewMount(watcher.poll(func() error {
+		_, _ = store.FreeBytes(p.dir.Media()) // a network mount answers CheckMedia from its cache, but not this call
+		return p.dir.CheckMedia()
+	}))
+
 	var failing bool
-	poller := watcher.poll(func() error {
-		err := p.dir.CheckMedia()
+	watcher.poll(func() error { // a look that hangs cannot log
+		err := p.mediaDisk.Err()
 		if err != nil && !failing {
 			p.log.Error("cannot use the disk of media files", "err", err)
 		}
 		failing = err != nil
-		return err
+		return nil
 	})
-	return func() *status.Problem {
-		err := poller.Err()
-		if err == nil {
-			return nil
-		}
-		return &status.Problem{
-			Kind: "media-disk", Cause: fmt.Sprintf("it stores no media files (%v)", err),
-			Next: "Mount the disk. If you have replaced or emptied it, create the empty file .rookery-media in media/.",
-		}
+}
+
+func (p *places) mediaDiskProblem() *status.Problem {
+	err := p.mediaDisk.Err()
+	if err == nil {
+		return nil
 	}
+	next := "Mount the disk. If you have replaced or emptied it, create the empty file .rookery-media in media/."
+	if errors.Is(err, reread.ErrSilent) {
+		next = "Check the disk of media/ and its mount. The node uses that disk again once it answers."
+	}
+	return &status.Problem{Kind: "media-disk", Cause: fmt.Sprintf("it stores no media files (%v)", err), Next: next}
 }

@@ -163,12 +163,14 @@ func (p *peers) serveGet(w http.ResponseWriter, r *http.Request, name string) er
 		return err
 	}
 	defer f.Close()
-	if size, _ := p.replicas.cfg.Dir.Size(name); size >= offset {
+	if size, ok := p.replicas.cfg.Dir.Size(name); ok && size >= offset {
 		w.Header().Set("Content-Length", strconv.FormatInt(size-offset, 10))
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = io.Copy(w, f) // the receiver notices a short body
-	return nil
+	if sent, err := io.Copy(w, f); sent == 0 {
+		return err // an empty body would pass for a damaged copy
+	}
+	return nil // the receiver notices a short body
 }
 
 func (p *peers) serveOffer(w http.ResponseWriter, r *http.Request) {

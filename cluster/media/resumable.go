@@ -6,7 +6,6 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
-	"os"
 	"sync"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -52,7 +51,7 @@ type resumable struct {
 
 // appender is one request's unsynced progress.
 type appender struct {
-	file     *os.File
+	file     *files.File
 	size     int64
 	checksum uint32
 }
@@ -177,10 +176,7 @@ func (u *resumable) write(p []byte) error {
 	if err := u.all.service.cfg.Dir.CheckSpace(int64(len(p))); err != nil {
 		return err
 	}
-	if _, err := w.file.Write(p); err != nil {
-		return err
-	}
-	if err := files.WriteBack(w.file, w.size, w.size+int64(len(p))); err != nil {
+	if err := w.file.Append(p, w.size); err != nil {
 		return err
 	}
 	w.size, w.checksum = w.size+int64(len(p)), crc32.Update(w.checksum, crc32.IEEETable, p)

@@ -17,6 +17,7 @@ import (
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/lease"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/reread"
 	"github.com/rookery-im/rookery/persistence/files"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -198,6 +199,9 @@ func (s *Service) diskFault(err error) *nodepb.Fault {
 	}
 	if errors.Is(err, files.ErrNoSpace) {
 		return fault.New(fault.Unavailable, fault.ReasonDiskFull, "the server has no disk space left for media")
+	}
+	if errors.Is(err, reread.ErrSilent) {
+		return fault.New(fault.Unavailable, "", "the server's disk for media gives no answer; try again")
 	}
 	return fault.New(fault.Unavailable, "", "the file could not be stored durably; try again")
 }

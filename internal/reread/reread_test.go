@@ -32,6 +32,32 @@ func TestPollerReportsSilence(t *testing.T) {
 	})
 }
 
+// A slow call succeeds while the mount answers. No call begins before an abandoned one has returned.
+func TestMountGivesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		m := NewMount(Poll(ctx, func() error { return nil }))
+		if err := m.Do(func() error { time.Sleep(10 * Patience); return nil }); err != nil {
+			t.Errorf("a slow call: %v", err)
+		}
+
+		answer, calls := make(chan error), 0
+		if err := m.Do(func() error { return <-answer }); !errors.Is(err, ErrSilent) {
+			t.Errorf("a call that hangs: %v", err)
+		}
+		count := func() error { calls++; return nil }
+		if err := m.Do(count); !errors.Is(err, ErrSilent) || calls != 0 {
+			t.Errorf("beside an abandoned call: %v after %d calls", err, calls)
+		}
+		close(answer)
+		synctest.Wait()
+		if err := m.Do(count); err != nil || calls != 1 {
+			t.Errorf("after the abandoned call: %v after %d calls", err, calls)
+		}
+	})
+}
+
 // A secret is replaced by one of the same length, within the resolution of the file's time.
 func TestFilesKeepTheLastGoodContent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/reread"
 )
 
 // ErrNoSpace means that a write would use up Config.Reserve.
@@ -31,6 +32,8 @@ type Config struct {
 	Free func(folder string) (int64, error)
 	// Mounted, if set, fails while the folder is not on its disk. Nothing is written then.
 	Mounted func() error
+	// Mount, if set, makes every call fail with reread.ErrSilent while the disk gives no answer.
+	Mount *reread.Mount
 }
 
 // Dir is a node's media folder.
@@ -44,7 +47,7 @@ type Dir struct {
 	durable map[string]bool // folders that are known to be synced
 }
 
-// Open deletes the unfinished files of an earlier run, and counts the others.
+// Open deletes the unfinished files of an earlier run, and counts the others. It succeeds without the disk.
 func Open(cfg Config) (*Dir, error) {
 	if cfg.Mounted == nil {
 		cfg.Mounted = func() error { return nil }
@@ -53,11 +56,16 @@ func Open(cfg Config) (*Dir, error) {
 	if cfg.ReadOnly {
 		return d, nil
 	}
-	if err := os.RemoveAll(d.tmp()); err != nil {
-		return nil, fmt.Errorf("files: delete unfinished uploads: %w", err)
+	err := cfg.Mount.Do(func() error { return os.RemoveAll(d.tmp()) })
+	if err != nil {
+		err = fmt.Errorf("files: delete unfinished uploads: %w", err)
+	} else {
+		_, err = d.List()
 	}
-	_, err := d.List()
-	return d, err
+	if err != nil && !errors.Is(err, reread.ErrSilent) && cfg.Mount.Do(cfg.Mounted) == nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 func (d *Dir) tmp() string { return filepath.Join(d.cfg.Path, "tmp") }
@@ -72,28 +80,43 @@ func (d *Dir) Usage() (count, bytes int64) { return d.count.Load(), d.bytes.Load
 func (d *Dir) List() (map[string]int64, error) {
 	countBefore, bytesBefore := d.Usage()
 	sizes, total := map[string]int64{}, int64(0)
-	// The trailing separator follows a symbolic link to another volume.
-	err := filepath.WalkDir(d.cfg.Path+string(filepath.Separator), func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && ident.IsFileName(entry.Name()) && path == d.path(entry.Name()) {
-			var info fs.FileInfo
-			if info, err = entry.Info(); err == nil {
-				sizes[entry.Name()] = info.Size()
-				total += info.Size()
+	err := d.walk(d.cfg.Path, func(name string, size int64) { sizes[name], total = size, total+size })
+	if err == nil {
+		err = d.cfg.Mount.Do(func() error { // the holder of mu may wait for the disk
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			// The sums are exact only if nothing was added or removed meanwhile.
+			if count, bytes := d.Usage(); count == countBefore && bytes == bytesBefore {
+				d.count.Store(int64(len(sizes)))
+				d.bytes.Store(total)
 			}
-		}
-		return unlessMissing(err)
-	})
+			return nil
+		})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("files: list: %w", err)
 	}
-	// The sums are exact only if nothing was added or removed meanwhile.
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if count, bytes := d.Usage(); count == countBefore && bytes == bytesBefore {
-		d.count.Store(int64(len(sizes)))
-		d.bytes.Store(total)
-	}
 	return sizes, nil
+}
+
+// walk visits the stored files below a folder. Each step is a call of its own, because a whole walk may take minutes.
+func (d *Dir) walk(folder string, visit func(name string, size int64)) error {
+	entries, err := reread.Call(d.cfg.Mount, func() ([]fs.DirEntry, error) { return os.ReadDir(folder) })
+	for _, entry := range entries {
+		if unlessMissing(err) != nil {
+			break
+		}
+		name := entry.Name()
+		if path := filepath.Join(folder, name); entry.IsDir() {
+			err = d.walk(path, visit)
+		} else if ident.IsFileName(name) && path == d.path(name) {
+			var info fs.FileInfo
+			if info, err = reread.Call(d.cfg.Mount, entry.Info); err == nil {
+				visit(name, info.Size())
+			}
+		}
+	}
+	return unlessMissing(err)
 }
 
 func unlessMissing(err error) error {
@@ -103,33 +126,44 @@ func unlessMissing(err error) error {
 	return err
 }
 
-// Size returns the size of a stored file, or false if there is none.
+// Size returns the size of a stored file, or false if there is none or the disk is silent.
 func (d *Dir) Size(name string) (int64, bool) {
+	size, err := reread.Call(d.cfg.Mount, func() (int64, error) { return d.size(name) })
+	return size, err == nil
+}
+
+func (d *Dir) size(name string) (int64, error) {
 	info, err := os.Stat(d.path(name))
 	if err != nil {
-		return 0, false
+		return 0, err
 	}
-	return info.Size(), true
+	return info.Size(), nil
 }
 
 // Open opens a stored file at an offset. Its bytes are unchecked.
-func (d *Dir) Open(name string, offset int64) (*os.File, error) {
-	f, err := os.Open(d.path(name))
-	if err != nil {
-		return nil, cmp.Or(d.cfg.Mounted(), err) // a file on a missing disk is not lost
-	}
-	if _, err := f.Seek(offset, io.SeekStart); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
+func (d *Dir) Open(name string, offset int64) (*File, error) {
+	return d.openFile(func() (*os.File, error) {
+		f, err := os.Open(d.path(name))
+		if err != nil {
+			return nil, cmp.Or(d.cfg.Mounted(), err) // a file on a missing disk is not lost
+		}
+		if _, err := f.Seek(offset, io.SeekStart); err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
+		return f, nil
+	})
 }
 
 // Remove deletes a stored file, if there is one. A crash may bring it back.
 func (d *Dir) Remove(name string) error {
+	return d.cfg.Mount.Do(func() error { return d.remove(name) })
+}
+
+func (d *Dir) remove(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	size, ok := d.Size(name)
-	if !ok {
+	size, absent := d.size(name)
+	if absent != nil {
 		return nil
 	}
 	if err := os.Remove(d.path(name)); err != nil {
@@ -147,11 +181,11 @@ func (d *Dir) add(from, name string, size int64) error {
 		return err
 	}
 	d.mu.Lock()
-	replaced, existed := d.Size(name)
+	replaced, absent := d.size(name)
 	err := os.Rename(from, d.path(name))
 	if err == nil {
 		d.bytes.Add(size - replaced)
-		if !existed {
+		if absent != nil {
 			d.count.Add(1)
 		}
 	}
@@ -197,10 +231,13 @@ func syncFolder(path string) error {
 
 // CheckSpace returns ErrNoSpace if size more bytes would use up the reserve.
 func (d *Dir) CheckSpace(size int64) error {
-	free, err := d.cfg.Free(d.cfg.Path)
-	if errors.Is(err, fs.ErrNotExist) {
-		free, err = d.cfg.Free(filepath.Dir(d.cfg.Path))
-	}
+	free, err := reread.Call(d.cfg.Mount, func() (int64, error) {
+		free, err := d.cfg.Free(d.cfg.Path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return d.cfg.Free(filepath.Dir(d.cfg.Path))
+		}
+		return free, err
+	})
 	if err != nil {
 		return fmt.Errorf("files: free space: %w", err)
 	}

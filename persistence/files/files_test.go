@@ -11,8 +11,11 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/reread"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -103,9 +106,24 @@ func TestRestartKeepsOnlyStoredFiles(t *testing.T) {
 			t.Errorf("%d files have %d bytes, want one of 100", count, size)
 		}
 	}
-	if _, err := os.Stat(unfinished.file.Name()); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(unfinished.path()); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the unfinished file is left: %v", err)
 	}
+}
+
+// A read that returns after it was given up must not write to the caller's buffer.
+func TestAbandonedReadLeavesTheBuffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := File{mount: reread.NewMount(reread.Poll(t.Context(), func() error { return nil }))}
+		buffer := []byte("mine")
+		_, err := f.read(buffer, func(p []byte) (int, error) {
+			time.Sleep(time.Hour)
+			return copy(p, "late"), nil
+		})
+		if time.Sleep(2 * time.Hour); !errors.Is(err, reread.ErrSilent) || string(buffer) != "mine" {
+			t.Errorf("got %q and %v", buffer, err)
+		}
+	})
 }
 
 // Spools must not each be promised the same free space.

@@ -3,10 +3,11 @@ package files
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/rookery-im/rookery/internal/reread"
 )
 
 const recordSuffix = ".json"
@@ -24,7 +25,9 @@ func (d *Dir) uploads() string { return filepath.Join(d.cfg.Path, "uploads") }
 func (d *Dir) Partial(name string) Partial { return Partial{d, filepath.Join(d.uploads(), name)} }
 
 // Partials returns the record of each upload by name, and deletes bytes that have no record.
-func (d *Dir) Partials() (map[string][]byte, error) {
+func (d *Dir) Partials() (map[string][]byte, error) { return reread.Call(d.cfg.Mount, d.partials) }
+
+func (d *Dir) partials() (map[string][]byte, error) {
 	entries, err := os.ReadDir(d.uploads())
 	errs, records := []error{unlessMissing(err)}, map[string][]byte{}
 	for _, entry := range entries {
@@ -41,6 +44,10 @@ func (d *Dir) Partials() (map[string][]byte, error) {
 
 // Save durably replaces the record. It also makes the name of the upload's bytes durable.
 func (p Partial) Save(record []byte) error {
+	return p.dir.cfg.Mount.Do(func() error { return p.save(record) })
+}
+
+func (p Partial) save(record []byte) error {
 	if err := p.dir.makeFolder(p.dir.uploads()); err != nil {
 		return fmt.Errorf("files: %w", err)
 	}
@@ -59,24 +66,27 @@ func (p Partial) Save(record []byte) error {
 }
 
 // Open opens the bytes of a saved upload, and cuts them to a size, at which writing continues.
-func (p Partial) Open(size int64) (*os.File, error) {
-	f, err := os.OpenFile(p.path, os.O_RDWR|os.O_CREATE, 0o600)
+func (p Partial) Open(size int64) (*File, error) {
+	f, err := p.dir.openFile(func() (*os.File, error) { return os.OpenFile(p.path, os.O_RDWR|os.O_CREATE, 0o600) })
 	if err != nil {
 		return nil, fmt.Errorf("files: %w", err)
 	}
-	_, err = f.Seek(size, io.SeekStart)
-	if err = errors.Join(err, f.Truncate(size)); err != nil {
+	if err := f.mount.Do(func() error { return f.file.Truncate(size) }); err != nil {
 		return nil, fmt.Errorf("files: %w", errors.Join(err, f.Close()))
 	}
 	return f, nil
 }
 
 // RemoveBytes deletes the bytes and keeps the record.
-func (p Partial) RemoveBytes() error { return unlessMissing(os.Remove(p.path)) }
+func (p Partial) RemoveBytes() error { return p.remove(p.path) }
+
+func (p Partial) remove(path string) error {
+	return p.dir.cfg.Mount.Do(func() error { return unlessMissing(os.Remove(path)) })
+}
 
 // Remove deletes the upload. A power cut may bring it back.
 func (p Partial) Remove() error {
-	if err := unlessMissing(os.Remove(p.path + recordSuffix)); err != nil {
+	if err := p.remove(p.path + recordSuffix); err != nil {
 		return err
 	}
 	return p.RemoveBytes()

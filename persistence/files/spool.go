@@ -25,7 +25,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // what is written to it. One goroutine writes; afterwards any number may read.
 type Spool struct {
 	dir      *Dir
-	file     *os.File
+	file     *File
 	size     int64
 	promised int64 // its part of Dir.promised
 	sum      hash.Hash
@@ -38,10 +38,12 @@ type Spool struct {
 
 // NewSpool creates an empty Spool. The caller must close it.
 func (d *Dir) NewSpool() (*Spool, error) {
-	if err := d.makeFolder(d.tmp()); err != nil {
-		return nil, fmt.Errorf("files: %w", err)
-	}
-	f, err := os.CreateTemp(d.tmp(), "")
+	f, err := d.openFile(func() (*os.File, error) {
+		if err := d.makeFolder(d.tmp()); err != nil {
+			return nil, err
+		}
+		return os.CreateTemp(d.tmp(), "")
+	})
 	if err != nil {
 		return nil, fmt.Errorf("files: %w", err)
 	}
@@ -57,13 +59,12 @@ func (s *Spool) Write(p []byte) (int, error) {
 		}
 		s.promise(step)
 	}
-	n, err := s.file.Write(p)
-	if err == nil {
-		err = WriteBack(s.file, s.size, s.size+int64(n))
+	if err := s.file.Append(p, s.size); err != nil {
+		return 0, err
 	}
-	s.promise(-int64(n))
-	s.sum.Write(p[:n])
-	for rest := p[:n]; len(rest) > 0; {
+	s.promise(-int64(len(p)))
+	s.sum.Write(p)
+	for rest := p; len(rest) > 0; {
 		part := rest[:min(len(rest), BlockSize-int(s.size%BlockSize))]
 		s.block = crc32.Update(s.block, castagnoli, part)
 		if s.size += int64(len(part)); s.size%BlockSize == 0 {
@@ -71,7 +72,7 @@ func (s *Spool) Write(p []byte) (int, error) {
 		}
 		rest = rest[len(part):]
 	}
-	return n, err
+	return len(p), nil
 }
 
 func (s *Spool) promise(bytes int64) {
@@ -119,7 +120,7 @@ func (s *Spool) Store(name string) error {
 	s.once.Do(func() {
 		err := s.file.Sync()
 		if err == nil {
-			err = s.dir.add(s.file.Name(), name, s.size)
+			err = s.file.mount.Do(func() error { return s.dir.add(s.path(), name, s.size) })
 		}
 		if err != nil {
 			s.storeErr = fmt.Errorf("files: store: %w", err)
@@ -136,4 +137,8 @@ func (s *Spool) Close() {
 	s.once.Do(s.delete)
 }
 
-func (s *Spool) delete() { _ = os.Remove(s.file.Name()) } // or else the next start deletes it
+func (s *Spool) path() string { return s.file.file.Name() }
+
+func (s *Spool) delete() {
+	cleanUp(s.file.mount, func() error { return os.Remove(s.path()) }) // or else the next start deletes it
+}

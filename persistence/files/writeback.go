@@ -5,11 +5,11 @@ import "os"
 // writeBackStep is how much of one file is on its way to the disk at a time.
 const writeBackStep = 512 << 10
 
-// WriteBack passes a file to the disk in small steps. Call it whenever the file has grown from
+// writeBackInSteps passes a file to the disk in small steps. Call it whenever the file has grown from
 // one size to another. Otherwise its sync would queue all of it at once, and the syncs of the Raft
 // log would wait behind that. It makes nothing durable. After an error the caller must give up
 // the unsynced bytes, because a sync would not report that error again.
-func WriteBack(f *os.File, from, to int64) error {
+func writeBackInSteps(f *os.File, from, to int64) error {
 	if from/writeBackStep == to/writeBackStep {
 		return nil
 	}
