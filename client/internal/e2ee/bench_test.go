@@ -2,9 +2,13 @@ package e2ee
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // Each benchmark includes encoding the records that an SDK then stores.
@@ -64,5 +68,31 @@ func BenchmarkMessage(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// A backlog arrives at once, so all of a new contact's messages precede the directory's answer about that contact.
+func BenchmarkBacklog(b *testing.B) {
+	for _, messages := range []int{100, 1000} {
+		for _, contact := range []string{"known", "new"} {
+			b.Run(fmt.Sprint(messages, "/", contact), func(b *testing.B) {
+				var cpu time.Duration
+				for range b.N {
+					b.StopTimer()
+					bob := withBacklog(b, messages, contact == "known")
+					runtime.GC()
+					b.StartTimer()
+
+					before := processor.Time()
+					bob.receiveAtOnce()
+					bob.w.run()
+					cpu += processor.Time() - before
+					if len(bob.items) != messages || bob.items[messages-1].Protection != Encrypted {
+						b.Fatalf("got %d items", len(bob.items))
+					}
+				}
+				b.ReportMetric(float64(cpu.Microseconds())/float64(b.N*messages), "cpu-µs/message")
+			})
+		}
 	}
 }

@@ -44,6 +44,15 @@ type entry struct {
 	requestAt time.Time     // when to ask its sender for it, if at all
 	checking  bool          // it waits for the directory
 	changed   bool          // it differs from its record
+	canonical string        // see canonicalID
+}
+
+// canonicalID keeps its result, because each decrypted message is compared with all waiting entries.
+func (e *entry) canonicalID() string {
+	if e.canonical == "" {
+		e.canonical = canonicalID(e.In.ID)
+	}
+	return e.canonical
 }
 
 // savedDecryption is what a decrypted entry needs to be attempted again. Decrypting it a second time could fail,
@@ -109,7 +118,7 @@ func (ib *inbox) release() (wake time.Time) {
 	}
 	held := map[Conversation]bool{}
 	ib.waiting = slices.DeleteFunc(ib.waiting, func(e *entry) bool {
-		c, key := e.In.Conversation, tickKey(prefixWaiting, e.Tick)
+		c := e.In.Conversation
 		expired := e.Shown && ib.env.now().Sub(e.Arrived) > sentRetention // its sender no longer keeps it
 		evict := count > waitingCount || size > waitingBytes || expired
 		turn := !held[c] || e.Shown || evict
@@ -124,7 +133,7 @@ func (ib *inbox) release() (wake time.Time) {
 				e.Item.Replaces = e.Shown && e.In.Kind != KindControl
 				ib.ready.emit(*e.Item)
 			}
-			ib.env.store.delete(key)
+			ib.env.store.delete(tickKey(prefixWaiting, e.Tick))
 			count, size = count-1, size-len(e.In.Payload)
 			return true
 		}
@@ -137,7 +146,7 @@ func (ib *inbox) release() (wake time.Time) {
 		}
 		wake = earlier(wake, e.requestAt)
 		if e.changed {
-			ib.env.store.put(key, e)
+			ib.env.store.put(tickKey(prefixWaiting, e.Tick), e)
 			e.changed = false
 		}
 		return false

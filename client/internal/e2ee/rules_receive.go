@@ -107,7 +107,7 @@ func (e *entry) isAnsweredBy(h header, c Conversation) bool {
 	if e.Done {
 		return false
 	}
-	return e.In.From == h.From && e.In.Conversation == c && canonicalID(e.In.ID) == h.ID
+	return e.canonicalID() == h.ID && e.In.From == h.From && e.In.Conversation == c
 }
 
 // isReplay reports whether the message for an entry may have been accepted before.
