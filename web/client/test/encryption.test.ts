@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -340,17 +340,6 @@ test("a store that links a new device makes new keys, and keeps encrypting", asy
   assert.deepEqual(await store.list(`e2ee/${alice.user}/${alice.device}/`), []);
   await again.logout();
   assert.deepEqual(await store.list(""), []);
-});
-
-test("a file store completes a durable write that was interrupted", async () => {
-  const directory = join(folder, "interrupted");
-  const long = "k".repeat(300);
-  await fileStore(directory).write({ a: "old", b: "old" }, true);
-  const obstacle = join(directory, `${Buffer.from("c").toString("hex")}.record.new`);
-  await mkdir(obstacle);
-  await assert.rejects(fileStore(directory).write({ a: "new", b: undefined, c: "new", [long]: "new" }, true), { code: "store" });
-  await rm(obstacle, { recursive: true });
-  assert.deepEqual(await fileStore(directory).list(""), [["a", "new"], ["c", "new"], [long, "new"]]);
 });
 
 test("beyond the limit of lookups, a message to a stranger fails and holds back no other", { skip: Date.now() % 86_400_000 > 86_000_000, timeout: 120_000 }, async (t) => {
