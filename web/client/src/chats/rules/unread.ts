@@ -40,13 +40,30 @@ function countedOrders({ order, unread }: Count, stored: Message[], me: string):
   return unread > 0 ? orders.sort((a, b) => a - b).slice(-unread) : [];
 }
 
+/** Takes the server's count before its messages are here, as if they had the last orders. */
+export function estimateUnread(chat: Reading, count: Count): void {
+  const length = Math.min(count.unread, mostAdopted, count.order);
+  const orders = Array.from({ length }, (_, i) => count.order - length + 1 + i);
+  takeOrders(chat, count, orders);
+}
+
+/** Reports whether the count covers an unread order that none of the stored messages has. */
+export function hasEstimates(chat: Reading, count: Count, stored: Message[], me: string): boolean {
+  const known = new Set(stored.filter((message) => canBeUnread(message, me)).map(({ order }) => order));
+  return chat.unread.some((order) => order <= count.order && !known.has(order));
+}
+
 /** Takes the server's count. `stored` are the newest messages; the orders of those before them are estimated. */
 export function adoptUnread(chat: Reading, count: Count, stored: Message[], me: string): void {
   if (count.unread === 0) return;
   const orders = countedOrders(count, stored, me);
   const wanted = Math.min(count.unread, mostAdopted);
   for (let next = (orders[0] ?? 0) - 1; next > 0 && orders.length < wanted; next--) orders.unshift(next);
+  takeOrders(chat, count, orders);
+}
 
+function takeOrders(chat: Reading, count: Count, orders: number[]): void {
+  chat.unread = chat.unread.filter((order) => order > count.order);
   for (const order of orders) addUnread(chat, order);
   chat.received = Math.max(chat.received, count.order);
 }

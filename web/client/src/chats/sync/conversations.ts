@@ -2,12 +2,13 @@
 import type { ConversationSummary, GroupTimer, InboxItem } from "../../types.js";
 import type { Model } from "../model.js";
 import { peopleOf } from "../people.js";
+import { endRequest } from "../rules/marks.js";
 import { recordFetched } from "../rules/pages.js";
 import { chatStart } from "../rules/positions.js";
 import { recordReceipt } from "../rules/receipts.js";
 import type { Chat, Records } from "../rules/rows.js";
 import { addTimer, applyTimers, hasTimer, oweTimer } from "../rules/timers.js";
-import { adoptUnread } from "../rules/unread.js";
+import { adoptUnread, estimateUnread, hasEstimates } from "../rules/unread.js";
 import { patiently } from "../tasks.js";
 import { fetchPage } from "./past.js";
 
@@ -23,12 +24,9 @@ export async function adoptConversations(model: Model): Promise<void> {
   notes.set("ticksListed", "yes");
   if (!needsChats) return;
 
-  // One chat that fails must not keep the others off the list.
-  const failures: unknown[] = [];
-  for (const summary of conversations) {
-    await patiently(() => adoptChat(model, summary)).catch((error: unknown) => failures.push(error));
-  }
-  if (failures.length > 0) throw failures[0];
+  const incomplete = await model.write((writer) => adoptList(writer, conversations));
+  await model.refresh();
+  await completeAll(model, incomplete);
   notes.set("listed", "yes");
 }
 
@@ -38,26 +36,63 @@ async function adoptTicks(records: Records, items: InboxItem[]): Promise<void> {
   }
 }
 
-async function adoptChat(model: Model, summary: ConversationSummary): Promise<void> {
+/** Stores each chat's last message and count, which takes no request. It returns the chats that need `complete`. */
+async function adoptList(records: Records, summaries: ConversationSummary[]): Promise<ConversationSummary[]> {
+  const incomplete: ConversationSummary[] = [];
+  for (const summary of summaries) {
+    const { conversation, last, accepted } = summary;
+    if (!last) continue;
+    const chat = await records.chat(conversation);
+    if (chat.listed || chat.clearedAt) continue;
+
+    const plain = !last.protection && !chat.encrypted;
+    await recordFetched(records, chat, [{ type: "message", message: last }]);
+    // The debt is stored with the message, so the message disappears even if `complete` never runs.
+    oweTimer(chat, last.clock);
+    if (accepted && chat.stranger) endRequest(chat);
+
+    // This device must not report as read what it cannot show.
+    if (plain && summary.unread > chat.unread.length) estimateUnread(chat, summary);
+    if (plain) incomplete.push(summary);
+    else chat.listed = true;
+  }
+  return incomplete;
+}
+
+/** One request at a time leaves most of the device's rate limit to the user. A chat that the user has opened goes first. */
+async function completeAll(model: Model, summaries: ConversationSummary[]): Promise<void> {
+  const failures: unknown[] = [];
+  const waiting = [...summaries];
+  while (waiting.length > 0) {
+    const opened = waiting.findIndex(({ conversation }) => model.chats.get(conversation)?.spans);
+    const [summary] = waiting.splice(Math.max(opened, 0), 1) as [ConversationSummary];
+    // One chat that fails must not hold up the others.
+    await patiently(() => complete(model, summary)).catch((error: unknown) => failures.push(error));
+  }
+  if (failures.length > 0) throw failures[0];
+}
+
+/** Fetches a plain chat's timers, and the unread messages whose orders are estimates. */
+async function complete(model: Model, summary: ConversationSummary): Promise<void> {
   const { conversation: id, last } = summary;
-  const known = await model.storedChat(id);
-  if (known.listed || known.clearedAt || !last) return;
-
-  const plain = !last.protection && !known.encrypted;
-  const timers = plain ? (await model.client.conversations.timers(id)).timers : [];
-  for (const timer of timers) await model.client.recovery.adoptTimer(id, timer);
-  await model.update(id, async (chat, writer) => {
-    await adoptAllTimers(writer, chat, timers);
-    await recordFetched(writer, chat, [{ type: "message", message: last }]);
-    if (!plain) oweTimer(chat, last.clock);
+  const { timers } = await model.client.conversations.timers(id);
+  if (!(await model.storedChat(id)).encrypted) {
+    for (const timer of timers) await model.client.recovery.adoptTimer(id, timer);
+  }
+  const needsPage = await model.update(id, async (chat, writer) => {
+    // If the chat has become encrypted meanwhile, the server's word counts only for the timer that is owed.
+    if (!chat.encrypted) {
+      await adoptAllTimers(writer, chat, timers);
+      if (chat.timerOwed === last?.clock) [chat.timerOwed, chat.timerKnown] = [undefined, true];
+    }
+    chat.listed = !hasEstimates(chat, summary, await writer.since(id, chatStart), model.me);
+    return !chat.listed;
   });
+  if (!needsPage) return;
 
-  // This device must not report as read what it cannot show.
-  const takesCount = plain && summary.unread > known.unread.length;
-  const unreadInLast = last.from.user === model.me ? 0 : 1;
-  if (takesCount && summary.unread > unreadInLast) await fetchPage(model, id);
+  await fetchPage(model, id);
   await model.update(id, async (chat, writer) => {
-    if (takesCount) adoptUnread(chat, summary, await writer.since(id, chatStart), model.me);
+    adoptUnread(chat, summary, await writer.since(id, chatStart), model.me);
     chat.listed = true;
   });
 }

@@ -28,13 +28,16 @@ export function followRequests(model: Model): void {
 
 async function askAbout(model: Model, users: string[]): Promise<void> {
   const { account, contacts, conversations } = model.client;
-  const listed = await patiently(() => conversations.list({ last: false }));
+  const [listed, known, blocked] = await Promise.all([
+    patiently(() => conversations.list({ last: false })),
+    patiently(() => contacts.list()),
+    patiently(() => account.blocked()),
+  ]);
   const accepted = listed.filter(({ accepted }) => accepted).map(({ conversation }) => conversation);
-  await markAccepted(model, [...accepted, ...(await patiently(() => contacts.list()))]);
+  await markAccepted(model, [...accepted, ...known]);
+  await settleRequests(model, blocked, []);
 
-  const bots: string[] = [];
   for (const user of users.filter((user) => model.chats.get(user)?.stranger)) {
-    if ((await patiently(() => account.profile(user)).catch(ignoreFinal))?.bot) bots.push(user);
+    if ((await patiently(() => account.profile(user)).catch(ignoreFinal))?.bot) await settleRequests(model, [], [user]);
   }
-  await settleRequests(model, await patiently(() => account.blocked()), bots);
 }

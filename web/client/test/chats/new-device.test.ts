@@ -1,0 +1,73 @@
+// A new device shows the server's list first, and asks about each chat afterwards.
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { until } from "../../../test/node.js";
+import type { GroupTimer, InboxItem } from "../../src/index.js";
+import { FakeClient, settled } from "./fake-client.js";
+import { from, stamp, text } from "./testing.js";
+
+/** Each chat has two unread messages, with the orders 5 and 7. */
+const entriesOf = (user: string) => [5, 7].map((order) => from(user, order, text("hello"), undefined, user));
+
+async function newDevice(t: TestContext, count: number, timers: GroupTimer[] = []) {
+  const client = new FakeClient();
+  t.after(() => client.close());
+  client.server.inbox = Array.from({ length: count }, (_, i): InboxItem => {
+    const conversation = `user${i}`;
+    const last = entriesOf(conversation)[1]?.message;
+    return { conversation, time: 7000, order: 7, unread: 2, muted: false, accepted: true, last };
+  });
+
+  // The answers about timers wait until the test gives them.
+  const asked: { id: string; answer: () => void }[] = [];
+  const wait = (id: string) => new Promise((resolve) => asked.push({ id, answer: () => resolve({ timers }) }));
+  Object.assign(client.conversations, { timers: wait });
+  Object.assign(client.history, { page: async (id: string) => ({ events: entriesOf(id) }) });
+  Object.assign(client.recovery, { adoptTimer: async () => undefined });
+  async function answerNext(): Promise<string> {
+    const { id, answer } = asked.shift() ?? assert.fail("nothing was asked");
+    answer();
+    await settled();
+    return id;
+  }
+
+  const chats = await client.open();
+  await client.setState({ synced: true });
+  const unread = () => chats.list.getSnapshot().map((chat) => (chat.request ? "request" : chat.unread));
+  return { client, chats, asked, answerNext, unread };
+}
+
+test("500 chats have their counts before any answer about one chat, and markRead works meanwhile", async (t) => {
+  const { client, chats, answerNext, unread } = await newDevice(t, 500);
+  assert.deepEqual(unread(), Array<number>(500).fill(2));
+
+  await chats.timeline("user400").markRead();
+  await settled();
+  assert.equal(client.server.read, 7);
+  assert.deepEqual([await answerNext(), await answerNext()], ["user0", "user400"]);
+  assert.deepEqual(unread().sort(), [0, ...Array<number>(499).fill(2)]);
+});
+
+test("the estimated orders give way to the real ones, and each chat is asked about once", async (t) => {
+  const { client, asked, answerNext, unread } = await newDevice(t, 1);
+  await answerNext();
+  assert.deepEqual([unread(), asked], [[2], []]);
+  await client.deliver(from("user0", 8, { type: "delete" }, "m5", "user0"));
+  assert.deepEqual(unread(), [1]);
+});
+
+for (const encrypted of [false, true]) {
+  test(`a last message disappears, if its chat ${encrypted ? "becomes encrypted meanwhile" : "stays plain"}`, async (t) => {
+    const { client, chats, asked, answerNext } = await newDevice(t, 1, [{ seconds: 60, clock: stamp(1).clock }]);
+    const { message } = from("user0", 8, text("sealed"), undefined, "user0");
+    if (encrypted) await client.deliver({ type: "message", message: { ...message, protection: "encrypted" } });
+    const timeline = chats.timeline("user0");
+    const isShown = () => timeline.getSnapshot().messages.some(({ id }) => id === "m7");
+    await settled();
+    assert.ok(isShown());
+
+    client.server.time = 70_000;
+    while (asked.length > 0) await answerNext();
+    await until("the message to disappear", () => !isShown(), 10_000);
+  });
+}
