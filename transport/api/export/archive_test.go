@@ -51,3 +51,31 @@ func TestSafeName(t *testing.T) {
 		}
 	}
 }
+
+// Uploads are copied without compression, in a form that streaming readers take. Text is still compressed.
+func TestOnlyTextIsCompressed(t *testing.T) {
+	out, content := httptest.NewRecorder(), strings.Repeat("a", 200_000)
+	a := newArchive(&rest.Call{Env: &rest.Env{Now: time.Now}, W: out})
+	for _, create := range []func(string){a.create, a.createUpload, a.create, a.createUpload} {
+		create("entry")
+		_, err := io.WriteString(a.entry, content)
+		a.check(err)
+	}
+	fault := a.finish()
+	r, err := zip.NewReader(bytes.NewReader(out.Body.Bytes()), int64(out.Body.Len()))
+	if fault != nil || err != nil || len(r.File) != 4 {
+		t.Fatal(fault, err)
+	}
+
+	for i, file := range r.File {
+		entry, err := file.Open()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := io.ReadAll(entry)
+		isText, compressed := i%2 == 0, file.CompressedSize64 < file.UncompressedSize64
+		if err != nil || string(got) != content || file.Method != zip.Deflate || compressed != isText {
+			t.Errorf("entry %d has %d bytes in %d, by method %d: %v", i, len(got), file.CompressedSize64, file.Method, err)
+		}
+	}
+}
