@@ -77,8 +77,8 @@ type GroupDraft struct {
 	Data        Data
 }
 
-// NotAdded is a user whom CreateGroup could not add. Code is ErrNotFound for an unknown
-// user, ErrPermissionDenied for one who has blocked the creator, and
+// NotAdded is a user whom CreateGroup or AddMembers could not add. Code is ErrNotFound for an unknown
+// user, ErrPermissionDenied for one who has blocked the caller, and
 // ErrFailedPrecondition for one who is in too many groups. It is empty if the request
 // was a repetition.
 type NotAdded struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/client/internal/e2ee"
@@ -62,6 +63,23 @@ func (c *Client) memberCall(ctx context.Context, what, method, group, user strin
 // can still join by invitation.
 func (c *Client) AddMember(ctx context.Context, group, user string) error {
 	return c.memberCall(ctx, "add member", http.MethodPut, group, user, nil)
+}
+
+// AddMembers adds up to 256 users as AddMember does, but with one event, and returns those who were
+// refused. After an error some may be members; repeat the call.
+func (c *Client) AddMembers(ctx context.Context, group string, users []string) ([]NotAdded, error) {
+	var out struct {
+		NotAdded []NotAdded `json:"notAdded"`
+	}
+	err := c.groupCall(ctx, "add members", http.MethodPost, group, "/members", map[string][]string{"users": append([]string{}, users...)}, &out)
+	var change e2ee.MemberChange
+	if err == nil {
+		change.Added = slices.DeleteFunc(slices.Clone(users), func(user string) bool {
+			return slices.ContainsFunc(out.NotAdded, func(n NotAdded) bool { return n.User == user })
+		})
+	}
+	c.groupChanged(ctx, group, change)
+	return out.NotAdded, err
 }
 
 // SetRole changes a member's role, or adds a user with that role. Only a member can be

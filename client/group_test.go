@@ -288,3 +288,33 @@ func TestCreateGroupOnceAndListInPages(t *testing.T) {
 	_, _, err := alice.CreateGroup(ended, client.GroupDraft{Name: "never"})
 	wantError(t, "an ended context", err, context.Canceled)
 }
+
+// One call makes one event, which old and new members get, and names each user who stays out.
+func TestAddMembersMakesOneEvent(t *testing.T) {
+	n, ctx := newNode(t, "--group-members", "4"), t.Context()
+	people := map[string]*client.Client{}
+	for _, user := range []string{"alice", "bob", "carol", "dave", "eve", "fred"} {
+		people[user] = open(t, n.person(user))
+	}
+	alice := people["alice"]
+	group := createGroup(t, alice, "bob")
+
+	notAdded, err := alice.AddMembers(ctx, group, []string{"carol", "bob", "dave", "eve", "nobody", "carol"})
+	want := []client.NotAdded{{User: "eve", Code: client.ErrFailedPrecondition, Reason: "too_many_members"}, {User: "nobody", Code: client.ErrNotFound}}
+	if err != nil || !slices.Equal(notAdded, want) {
+		t.Errorf("not added: %v, %v, want %v", notAdded, err, want)
+	}
+	notAdded, err = alice.AddMembers(ctx, group, []string{"carol", "dave"})
+	if err != nil || len(notAdded) > 0 {
+		t.Errorf("the repeated call: %v, %v", notAdded, err)
+	}
+	_, err = people["fred"].AddMembers(ctx, group, []string{"fred"})
+	wantError(t, "an outsider adds", err, client.ErrPermissionDenied)
+	_, err = alice.Send(ctx, client.GroupText(group, "hello"))
+	must(t, err)
+
+	lines := []string{"2 alice added [{carol MEMBER} {dave MEMBER}]", "3 alice: hello"}
+	wantLines(t, "bob", nextLines(t, people["bob"], 3)[1:], lines)
+	wantLines(t, "carol", nextLines(t, people["carol"], 2), lines)
+	wantLines(t, "dave", nextLines(t, people["dave"], 2), lines)
+}

@@ -812,7 +812,7 @@ paths:
       tags: [conversations]
       operationId: listConversations
       summary: List your direct chats and groups
-      description: Newest first. A page counts as 4 requests for every 256 conversations that you have, and with `details` as one more for every 4 items.
+      description: Newest first. A page counts as up to 4 requests for every 256 conversations that you have, and with `details` as one more for every 4 items.
       parameters:
         - name: after
           in: query
@@ -1747,7 +1747,7 @@ paths:
       tags: [groups]
       operationId: addMembers
       summary: Add several members
-      description: Each user is added as by `PUT .../members/{user}`, in any order. After 429 or 503 some may be members; repeat the call.
+      description: Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call.
       requestBody:
         required: false
         content:
@@ -3640,7 +3640,7 @@ paths:
       tags: [server]
       operationId: serverAddMembers
       summary: Add several members
-      description: Each user is added as by `PUT .../members/{user}`, in any order. After 429 or 503 some may be members; repeat the call.
+      description: Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call.
       security: [{ apiKey: [] }]
       requestBody:
         required: false
@@ -4136,7 +4136,7 @@ components:
                     receipt: { $ref: "#/components/schemas/ListedReceipt" }
               next: { type: string, description: The `after` of the next page. }
               end: { type: boolean }
-              unreadTotal: { type: integer, minimum: 0, description: "The sum of `unread` over all conversations, muted ones too, whatever the page." }
+              unreadTotal: { type: integer, minimum: 0, description: "The sum of `unread` over all conversations, muted ones too. With over 256 conversations, a later page's sum may be 10 seconds old." }
     Export:
       description: A zip file. After a failure halfway, the response breaks off.
       headers:

@@ -57,3 +57,34 @@ func TestBanLimit(t *testing.T) {
 		t.Error("a ban outlasts the channel")
 	}
 }
+
+// Adding several users follows the rules of adding one. A channel must have loaded the row of each.
+func TestAddMembersToAChannel(t *testing.T) {
+	h := newChannelHost(t, "bob", "carol")
+	add := func(by string, account uint64, users ...string) {
+		m := &nodepb.AddMembers{}
+		for _, user := range users {
+			m.Members = append(m.Members, &storepb.GroupMember{User: user, Account: account})
+		}
+		h.load(nil)
+		h.ask(by, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_AddMembers{AddMembers: m}})
+	}
+	whoMayAdd := func(who storepb.GroupSettings_Who) {
+		h.ask("alice", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: &nodepb.UpdateGroup{WhoMayAdd: &who}}})
+		h.out = nil
+	}
+	h.ban("alice", "eve")
+	whoMayAdd(storepb.GroupSettings_ADMINS)
+	add("bob", 0, "carol") // the answer must not tell that carol is a member
+	h.expect("permission_denied")
+
+	whoMayAdd(storepb.GroupSettings_EVERYONE)
+	add("bob", 0, "carol", "dave", "eve")
+	h.expect("needs [dave], refused [eve permission_denied]")
+	add("bob", 2, "carol", "dave", "eve") // carol's name has a new owner
+	h.expect("tell dave ADDED", "needs [], refused [carol unavailable eve permission_denied]")
+	add("alice", 1, "eve")
+	h.remove("eve", "eve")
+	add("bob", 1, "eve")
+	h.expect("tell eve ADDED", "needs [], refused []", "tell eve REMOVED", "ok", "tell eve ADDED", "needs [], refused []")
+}

@@ -39,6 +39,9 @@ func (g *group) usersOf(in actor.Input) []string {
 		if r.GetPreview() != nil {
 			users = append(users, g.invites[string(r.GetPreview().GetHash())].GetBy())
 		}
+		for _, other := range r.GetAddMembers().GetMembers() {
+			users = append(users, other.GetUser())
+		}
 		if r.GetRemoveMember() != nil {
 			users = append(users, r.GetRemoveMember().GetUser())
 		}

@@ -176,6 +176,13 @@ func describe(msg proto.Message) string {
 		}
 		return fmt.Sprintf("update %v to %d without %v", orders(m.GetEntries()), m.GetUpTo(), m.GetRemoved())
 	case *nodepb.Answer:
+		if rest := m.GetAdmissions(); rest != nil {
+			var refused []string
+			for _, r := range rest.GetRefusals() {
+				refused = append(refused, r.GetUser(), r.GetFault().GetCode())
+			}
+			return fmt.Sprintf("needs %v, refused %v", rest.GetNeedsAccount(), refused)
+		}
 		if list := m.GetGroupMembers(); list != nil {
 			text := fmt.Sprint("end ", list.GetEnd())
 			for _, member := range list.GetMembers() {

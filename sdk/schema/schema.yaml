@@ -387,6 +387,7 @@ calls:
   leaveGroup: {doc: Leaves a group., args: {group: string}}
   members: {doc: Returns a group's members., args: {group: string}, returns: "Member[]"}
   addMember: {doc: Adds a user to a group., args: {group: string, user: string}}
+  addMembers: {doc: "Adds up to 256 users to a group with one event, and returns those who were refused.", args: {group: string, users: "string[]"}, returns: "NotAdded[]"}
   removeMember: {doc: Removes a member., args: {group: string, user: string}}
   setRole: {doc: Changes a member's role., args: {group: string, user: string, role: Role}}
   banMember: {doc: Removes a member and keeps them out., args: {group: string, user: string}}

@@ -66,7 +66,7 @@ func New(cfg Config) (*API, error) {
 		Env: rest.Env{
 			Backend: cfg.Backend, Directory: cfg.Directory, History: cfg.History, Serving: serving, Now: cfg.Now, Log: cfg.Log,
 			DeviceRate: func() Rate { return live().deviceRate() }, ExactIDs: cfg.Tokens.External(), Hook: cfg.Hook, Rules: cfg.Rules,
-			Tracer: cfg.Tracer,
+			Tracer: cfg.Tracer, Level: cfg.Level,
 		},
 		Tokens: cfg.Tokens, APIKeys: cfg.APIKeys, Devices: l.devices, Keys: l.keys, KeyRate: func() Rate { return live().ServerRate },
 		BodyMax: BodyMax, Inputs: destructiveInputs, Audit: cfg.Audit, Concurrent: cfg.Concurrent, Metrics: cfg.Metrics.calls,

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/internal/overload"
@@ -140,6 +141,8 @@ type Config struct {
 	Rules *rules.Checker
 	// History reports whether the cluster keeps history. Any goroutine may call it. Default: it does not.
 	History func() bool
+	// Level returns the cluster's feature level. Any goroutine may call it. Default: feature.Newest.
+	Level func() feature.Level
 	// Directory finds names in any case. If it is nil, ids are compared exactly.
 	Directory *directory.Directory
 	// Search finds users by name. If it is nil, they cannot search.
@@ -175,6 +178,9 @@ func (c *Config) fill() {
 	}
 	if c.History == nil {
 		c.History = func() bool { return false }
+	}
+	if c.Level == nil {
+		c.Level = func() feature.Level { return feature.Newest }
 	}
 	if c.GroupMembers == 0 {
 		c.GroupMembers = limits.GroupMembers

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -13,14 +14,18 @@ import (
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
-// addMembers: POST /v1/groups/{group}/members. Each user is added as by setMember, so a repeated call is safe.
+// addMembers: POST /v1/groups/{group}/members. A member who is named stays as it is, so a repeated call is safe.
 func addMembers(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	users, f := readUsers(g)
 	if f != nil {
 		return rest.Reply{}, f
 	}
 	g.NoteUsers(users)
-	if f := g.Charge(len(users)); f != nil {
+	add, weight := addTogether, len(users)/rest.AsksPerToken
+	if g.Level() < feature.AddMembers {
+		add, weight = addEach, len(users)
+	}
+	if f := g.Charge(weight); f != nil {
 		return rest.Reply{}, f
 	}
 	view, f := readGroup(g)
@@ -30,8 +35,60 @@ func addMembers(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	if view.Role == storepb.GroupMember_MEMBER.String() && view.WhoMayAdd == storepb.GroupSettings_ADMINS.String() {
 		return rest.Reply{}, fault.New(fault.PermissionDenied, "", "group: only admins may add members")
 	}
+
+	refused, f := add(g, users)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	slices.SortFunc(refused, func(a, b notAdded) int { return slices.Index(users, a.User) - slices.Index(users, b.User) })
+	return rest.Object(http.StatusOK, map[string]any{"notAdded": append([]notAdded{}, refused...)})
+}
+
+// addTogether adds users with one event. As in admit, the group is asked before the users' actors.
+func addTogether(g *groupCall, users []string) ([]notAdded, *nodepb.Fault) {
+	named := make([]*storepb.GroupMember, len(users))
+	for i, user := range users {
+		named[i] = &storepb.GroupMember{User: user}
+	}
+	allowed, refused, f := askToAdd(g, named)
+	if f != nil {
+		return nil, f
+	}
+
+	reserved, unwilling, f := reserveAll(g, allowed)
+	if f != nil {
+		return nil, f
+	}
+	_, leftOver, f := askToAdd(g, reserved)
+	return slices.Concat(refused, unwilling, leftOver), f
+}
+
+// askToAdd returns the users whose accounts the group needs, and the users whom the group refuses.
+func askToAdd(g *groupCall, members []*storepb.GroupMember) (allowed []string, refused []notAdded, _ *nodepb.Fault) {
+	if len(members) == 0 {
+		return nil, nil, nil
+	}
+	answer, f := askGroup(g, rest.Writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_AddMembers{AddMembers: &nodepb.AddMembers{Members: members}}})
+	if f != nil {
+		return nil, nil, f
+	}
+	if answer.GetAdmissions() == nil {
+		return nil, nil, g.Unexpected(rest.Writes)
+	}
+
+	for _, r := range answer.GetAdmissions().GetRefusals() {
+		if !refusesUser(r.GetFault()) {
+			return nil, nil, r.GetFault()
+		}
+		refused = append(refused, notAdded{User: r.GetUser(), Code: r.GetFault().GetCode(), Reason: r.GetFault().GetReason()})
+	}
+	return answer.GetAdmissions().GetNeedsAccount(), refused, nil
+}
+
+// addEach adds each user with an event of its own, which a node of the last release can do.
+func addEach(g *groupCall, users []string) ([]notAdded, *nodepb.Fault) {
 	refused := make([]notAdded, len(users))
-	if f := g.InParallel(len(users), func(i int) *nodepb.Fault {
+	f := g.InParallel(len(users), func(i int) *nodepb.Fault {
 		own := *g // askGroup writes to a backend's call
 		_, f := admit(&own, users[i], func(account uint64) *nodepb.GroupRequest {
 			return &nodepb.GroupRequest{Body: &nodepb.GroupRequest_SetMember{SetMember: &nodepb.SetMember{User: users[i], Account: account}}}
@@ -41,10 +98,8 @@ func addMembers(g *groupCall) (rest.Reply, *nodepb.Fault) {
 			return nil
 		}
 		return f
-	}); f != nil {
-		return rest.Reply{}, f
-	}
-	return rest.Object(http.StatusOK, map[string]any{"notAdded": slices.DeleteFunc(refused, func(n notAdded) bool { return n.User == "" })})
+	})
+	return slices.DeleteFunc(refused, func(n notAdded) bool { return n.User == "" }), f
 }
 
 // readUsers returns the distinct users in the body.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/destructive"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/observe"
 	"github.com/rookery-im/rookery/moderation"
 	"github.com/rookery-im/rookery/moderation/review"
@@ -30,6 +31,7 @@ type Env struct {
 	Hook       review.Hook // nil without a before-send hook
 	Rules      *rules.Checker
 	Tracer     *observe.Tracer
+	Level      func() feature.Level
 	Directory  *directory.Directory
 	ExactIDs   bool            // ids come from an identity provider, so another case is another person
 	History    func() bool     // whether the cluster keeps history

@@ -126,6 +126,19 @@ export class Groups {
     if (role && role !== "MEMBER" && this.#cipher.enabled) this.#cipher.run({ op: "promoted", conversation: { group }, user }).catch(() => undefined);
   }
 
+  /** Adds up to 256 users with one event, and returns those who were refused. After an error some may be members; repeat the call. */
+  async addMany(group: string, users: string[]): Promise<CreatedGroup["notAdded"]> {
+    const url = `${path(group)}/members`;
+    let done: MemberChange | undefined;
+    try {
+      const { notAdded } = await this.#login.json<Pick<CreatedGroup, "notAdded">>("POST", url, { users });
+      done = { added: users.filter((user) => !notAdded.some((refusal) => refusal.user === user)) };
+      return notAdded;
+    } finally {
+      this.#changed(group, done);
+    }
+  }
+
   /** The role `OWNER` hands the group over, and makes this user an admin. */
   setRole(group: string, user: string, role: Role): Promise<void> {
     return this.add(group, user, role);

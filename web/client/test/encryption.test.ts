@@ -240,6 +240,18 @@ test("30 messages take two round trips, and keep their order when the recipient'
   assert.deepEqual(await shown(laptop, 30), expected.slice(30));
 });
 
+test("users who are added together come in one event, and are announced", async (t) => {
+  const [anna, ben, carol, dave] = [await signUp(t), await signUp(t), await signUp(t), await signUp(t)];
+  const { group } = await anna.groups.create({ members: [ben.user], encrypted: true });
+  await anna.send(group, "hello");
+  await shown(ben, 1);
+  assert.deepEqual(await ben.groups.addMany(group, [carol.user, "nobody", dave.user]), [{ user: "nobody", code: "not_found" }]);
+  assert.deepEqual((await anna.next("readers", (e) => e.source === "announced")).users.toSorted(), [carol.user, dave.user].toSorted());
+  await anna.send(group, "welcome");
+  for (const newcomer of [carol, dave]) assert.deepEqual(await shown(newcomer, 1), ["encrypted welcome"]);
+  assert.equal((await anna.groups.history(group)).events.filter((e) => e.type !== "message").length, 2);
+});
+
 test("members and contacts that no approved device added are reported, and a group keeps its order when it changes", async (t) => {
   const [anna, ben, carol, eve] = [await signUp(t), await signUp(t), await signUp(t), await signUp(t)];
   const { group } = await anna.groups.create({ members: [ben.user], encrypted: true });

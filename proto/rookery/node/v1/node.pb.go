@@ -4666,6 +4666,7 @@ type Answer struct {
 	//	*Answer_Purge
 	//	*Answer_Recipients
 	//	*Answer_SentList
+	//	*Answer_Admissions
 	Body          isAnswer_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5111,6 +5112,15 @@ func (x *Answer) GetSentList() *SentList {
 	return nil
 }
 
+func (x *Answer) GetAdmissions() *Admissions {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Admissions); ok {
+			return x.Admissions
+		}
+	}
+	return nil
+}
+
 type isAnswer_Body interface {
 	isAnswer_Body()
 }
@@ -5291,6 +5301,10 @@ type Answer_SentList struct {
 	SentList *SentList `protobuf:"bytes,292,opt,name=sent_list,json=sentList,proto3,oneof"`
 }
 
+type Answer_Admissions struct {
+	Admissions *Admissions `protobuf:"bytes,22,opt,name=admissions,proto3,oneof"`
+}
+
 func (*Answer_Fault) isAnswer_Body() {}
 
 func (*Answer_Done) isAnswer_Body() {}
@@ -5378,6 +5392,8 @@ func (*Answer_Purge) isAnswer_Body() {}
 func (*Answer_Recipients) isAnswer_Body() {}
 
 func (*Answer_SentList) isAnswer_Body() {}
+
+func (*Answer_Admissions) isAnswer_Body() {}
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5905,6 +5921,7 @@ type GroupRequest struct {
 	//	*GroupRequest_Preview
 	//	*GroupRequest_ReadOwn
 	//	*GroupRequest_FindAuthor
+	//	*GroupRequest_AddMembers
 	Body          isGroupRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6161,6 +6178,15 @@ func (x *GroupRequest) GetFindAuthor() *FindAuthor {
 	return nil
 }
 
+func (x *GroupRequest) GetAddMembers() *AddMembers {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_AddMembers); ok {
+			return x.AddMembers
+		}
+	}
+	return nil
+}
+
 type isGroupRequest_Body interface {
 	isGroupRequest_Body()
 }
@@ -6258,6 +6284,10 @@ type GroupRequest_FindAuthor struct {
 	FindAuthor *FindAuthor `protobuf:"bytes,271,opt,name=find_author,json=findAuthor,proto3,oneof"` // Done, or not_found
 }
 
+type GroupRequest_AddMembers struct {
+	AddMembers *AddMembers `protobuf:"bytes,14,opt,name=add_members,json=addMembers,proto3,oneof"` // Admissions; from feature level 13
+}
+
 func (*GroupRequest_Create) isGroupRequest_Body() {}
 
 func (*GroupRequest_Get) isGroupRequest_Body() {}
@@ -6303,6 +6333,8 @@ func (*GroupRequest_Preview) isGroupRequest_Body() {}
 func (*GroupRequest_ReadOwn) isGroupRequest_Body() {}
 
 func (*GroupRequest_FindAuthor) isGroupRequest_Body() {}
+
+func (*GroupRequest_AddMembers) isGroupRequest_Body() {}
 
 // CreateGroup makes the asker the owner. If the group exists, the request is a
 // retry, because ids derive from the creator's account.
@@ -6733,6 +6765,106 @@ func (x *SetMember) GetAccount() uint64 {
 	return 0
 }
 
+// AddMembers adds several users with one event.
+type AddMembers struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// members are distinct. Each has a user, and an account as in SetMember.
+	Members       []*v1.GroupMember `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddMembers) Reset() {
+	*x = AddMembers{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddMembers) ProtoMessage() {}
+
+func (x *AddMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddMembers.ProtoReflect.Descriptor instead.
+func (*AddMembers) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *AddMembers) GetMembers() []*v1.GroupMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// Admissions names the users of AddMembers who are not members after the request.
+type Admissions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// needs_account are those for whom SetMember would answer NeedsAccount.
+	NeedsAccount  []string              `protobuf:"bytes,1,rep,name=needs_account,json=needsAccount,proto3" json:"needs_account,omitempty"`
+	Refusals      []*Admissions_Refusal `protobuf:"bytes,2,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Admissions) Reset() {
+	*x = Admissions{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Admissions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Admissions) ProtoMessage() {}
+
+func (x *Admissions) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Admissions.ProtoReflect.Descriptor instead.
+func (*Admissions) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *Admissions) GetNeedsAccount() []string {
+	if x != nil {
+		return x.NeedsAccount
+	}
+	return nil
+}
+
+func (x *Admissions) GetRefusals() []*Admissions_Refusal {
+	if x != nil {
+		return x.Refusals
+	}
+	return nil
+}
+
 type RemoveMember struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
@@ -6744,7 +6876,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6756,7 +6888,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6769,7 +6901,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RemoveMember) GetUser() string {
@@ -6796,7 +6928,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6808,7 +6940,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6821,7 +6953,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -6847,7 +6979,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6859,7 +6991,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6872,7 +7004,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -6893,7 +7025,7 @@ type JoinGroup struct {
 
 func (x *JoinGroup) Reset() {
 	*x = JoinGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6905,7 +7037,7 @@ func (x *JoinGroup) String() string {
 func (*JoinGroup) ProtoMessage() {}
 
 func (x *JoinGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6918,7 +7050,7 @@ func (x *JoinGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinGroup.ProtoReflect.Descriptor instead.
 func (*JoinGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *JoinGroup) GetHash() []byte {
@@ -6945,7 +7077,7 @@ type GroupHistory struct {
 
 func (x *GroupHistory) Reset() {
 	*x = GroupHistory{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6957,7 +7089,7 @@ func (x *GroupHistory) String() string {
 func (*GroupHistory) ProtoMessage() {}
 
 func (x *GroupHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6970,7 +7102,7 @@ func (x *GroupHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupHistory.ProtoReflect.Descriptor instead.
 func (*GroupHistory) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GroupHistory) GetAfter() uint64 {
@@ -6996,7 +7128,7 @@ type GetReceipts struct {
 
 func (x *GetReceipts) Reset() {
 	*x = GetReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7008,7 +7140,7 @@ func (x *GetReceipts) String() string {
 func (*GetReceipts) ProtoMessage() {}
 
 func (x *GetReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7021,7 +7153,7 @@ func (x *GetReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReceipts.ProtoReflect.Descriptor instead.
 func (*GetReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GetReceipts) GetOrder() uint64 {
@@ -7041,7 +7173,7 @@ type NeedsAccount struct {
 
 func (x *NeedsAccount) Reset() {
 	*x = NeedsAccount{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7053,7 +7185,7 @@ func (x *NeedsAccount) String() string {
 func (*NeedsAccount) ProtoMessage() {}
 
 func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7066,7 +7198,7 @@ func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NeedsAccount.ProtoReflect.Descriptor instead.
 func (*NeedsAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 type GroupView struct {
@@ -7094,7 +7226,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7106,7 +7238,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7119,7 +7251,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *GroupView) GetSettings() *v1.GroupSettings {
@@ -7218,7 +7350,7 @@ type GroupMembers struct {
 
 func (x *GroupMembers) Reset() {
 	*x = GroupMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7230,7 +7362,7 @@ func (x *GroupMembers) String() string {
 func (*GroupMembers) ProtoMessage() {}
 
 func (x *GroupMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7243,7 +7375,7 @@ func (x *GroupMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMembers.ProtoReflect.Descriptor instead.
 func (*GroupMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GroupMembers) GetMembers() []*v1.GroupMember {
@@ -7277,7 +7409,7 @@ type GroupReceipts struct {
 
 func (x *GroupReceipts) Reset() {
 	*x = GroupReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7289,7 +7421,7 @@ func (x *GroupReceipts) String() string {
 func (*GroupReceipts) ProtoMessage() {}
 
 func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7302,7 +7434,7 @@ func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReceipts.ProtoReflect.Descriptor instead.
 func (*GroupReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *GroupReceipts) GetDelivered() []string {
@@ -7334,7 +7466,7 @@ type ReadChannel struct {
 
 func (x *ReadChannel) Reset() {
 	*x = ReadChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7346,7 +7478,7 @@ func (x *ReadChannel) String() string {
 func (*ReadChannel) ProtoMessage() {}
 
 func (x *ReadChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7359,7 +7491,7 @@ func (x *ReadChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadChannel.ProtoReflect.Descriptor instead.
 func (*ReadChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ReadChannel) GetOrigin() *Origin {
@@ -7407,7 +7539,7 @@ type ChannelPage struct {
 
 func (x *ChannelPage) Reset() {
 	*x = ChannelPage{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7419,7 +7551,7 @@ func (x *ChannelPage) String() string {
 func (*ChannelPage) ProtoMessage() {}
 
 func (x *ChannelPage) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7432,7 +7564,7 @@ func (x *ChannelPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelPage.ProtoReflect.Descriptor instead.
 func (*ChannelPage) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ChannelPage) GetTag() uint32 {
@@ -7492,7 +7624,7 @@ type FollowChannel struct {
 
 func (x *FollowChannel) Reset() {
 	*x = FollowChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7504,7 +7636,7 @@ func (x *FollowChannel) String() string {
 func (*FollowChannel) ProtoMessage() {}
 
 func (x *FollowChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7517,7 +7649,7 @@ func (x *FollowChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowChannel.ProtoReflect.Descriptor instead.
 func (*FollowChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *FollowChannel) GetConn() uint64 {
@@ -7561,7 +7693,7 @@ type ChannelUpdate struct {
 
 func (x *ChannelUpdate) Reset() {
 	*x = ChannelUpdate{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7573,7 +7705,7 @@ func (x *ChannelUpdate) String() string {
 func (*ChannelUpdate) ProtoMessage() {}
 
 func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7586,7 +7718,7 @@ func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelUpdate.ProtoReflect.Descriptor instead.
 func (*ChannelUpdate) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ChannelUpdate) GetGroup() string {
@@ -7649,7 +7781,7 @@ type GetName struct {
 
 func (x *GetName) Reset() {
 	*x = GetName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7661,7 +7793,7 @@ func (x *GetName) String() string {
 func (*GetName) ProtoMessage() {}
 
 func (x *GetName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7674,7 +7806,7 @@ func (x *GetName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetName.ProtoReflect.Descriptor instead.
 func (*GetName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *GetName) GetGroups() bool {
@@ -7698,7 +7830,7 @@ type NameInfo struct {
 
 func (x *NameInfo) Reset() {
 	*x = NameInfo{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7710,7 +7842,7 @@ func (x *NameInfo) String() string {
 func (*NameInfo) ProtoMessage() {}
 
 func (x *NameInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7723,7 +7855,7 @@ func (x *NameInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameInfo.ProtoReflect.Descriptor instead.
 func (*NameInfo) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *NameInfo) GetExists() bool {
@@ -7763,7 +7895,7 @@ type ReportName struct {
 
 func (x *ReportName) Reset() {
 	*x = ReportName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7775,7 +7907,7 @@ func (x *ReportName) String() string {
 func (*ReportName) ProtoMessage() {}
 
 func (x *ReportName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7788,7 +7920,7 @@ func (x *ReportName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportName.ProtoReflect.Descriptor instead.
 func (*ReportName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 // ListBlocks is answered by BlockList.
@@ -7802,7 +7934,7 @@ type ListBlocks struct {
 
 func (x *ListBlocks) Reset() {
 	*x = ListBlocks{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7814,7 +7946,7 @@ func (x *ListBlocks) String() string {
 func (*ListBlocks) ProtoMessage() {}
 
 func (x *ListBlocks) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7827,7 +7959,7 @@ func (x *ListBlocks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocks.ProtoReflect.Descriptor instead.
 func (*ListBlocks) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ListBlocks) GetAfter() string {
@@ -7854,7 +7986,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7866,7 +7998,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7879,7 +8011,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *BlockList) GetBlocks() []*SetBlock {
@@ -7915,7 +8047,7 @@ type ManageUser struct {
 
 func (x *ManageUser) Reset() {
 	*x = ManageUser{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7927,7 +8059,7 @@ func (x *ManageUser) String() string {
 func (*ManageUser) ProtoMessage() {}
 
 func (x *ManageUser) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7940,7 +8072,7 @@ func (x *ManageUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageUser.ProtoReflect.Descriptor instead.
 func (*ManageUser) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ManageUser) GetBody() isManageUser_Body {
@@ -8052,7 +8184,7 @@ type UserSummary struct {
 
 func (x *UserSummary) Reset() {
 	*x = UserSummary{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8064,7 +8196,7 @@ func (x *UserSummary) String() string {
 func (*UserSummary) ProtoMessage() {}
 
 func (x *UserSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8077,7 +8209,7 @@ func (x *UserSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserSummary.ProtoReflect.Descriptor instead.
 func (*UserSummary) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *UserSummary) GetUser() string {
@@ -8139,7 +8271,7 @@ type UserDetails struct {
 
 func (x *UserDetails) Reset() {
 	*x = UserDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8151,7 +8283,7 @@ func (x *UserDetails) String() string {
 func (*UserDetails) ProtoMessage() {}
 
 func (x *UserDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8164,7 +8296,7 @@ func (x *UserDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserDetails.ProtoReflect.Descriptor instead.
 func (*UserDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *UserDetails) GetSummary() *UserSummary {
@@ -8236,7 +8368,7 @@ type DeviceDetails struct {
 
 func (x *DeviceDetails) Reset() {
 	*x = DeviceDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8248,7 +8380,7 @@ func (x *DeviceDetails) String() string {
 func (*DeviceDetails) ProtoMessage() {}
 
 func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8261,7 +8393,7 @@ func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceDetails.ProtoReflect.Descriptor instead.
 func (*DeviceDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DeviceDetails) GetRow() *v1.DeviceRow {
@@ -8303,7 +8435,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8315,7 +8447,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8328,7 +8460,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{88}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -8350,7 +8482,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8362,7 +8494,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8375,7 +8507,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{89}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *UserList) GetUsers() []*UserSummary {
@@ -8410,7 +8542,7 @@ type NameIndex struct {
 
 func (x *NameIndex) Reset() {
 	*x = NameIndex{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8422,7 +8554,7 @@ func (x *NameIndex) String() string {
 func (*NameIndex) ProtoMessage() {}
 
 func (x *NameIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8435,7 +8567,7 @@ func (x *NameIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIndex.ProtoReflect.Descriptor instead.
 func (*NameIndex) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{90}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *NameIndex) GetComplete() bool {
@@ -8443,6 +8575,58 @@ func (x *NameIndex) GetComplete() bool {
 		return x.Complete
 	}
 	return false
+}
+
+type Admissions_Refusal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Fault         *Fault                 `protobuf:"bytes,2,opt,name=fault,proto3" json:"fault,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Admissions_Refusal) Reset() {
+	*x = Admissions_Refusal{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Admissions_Refusal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Admissions_Refusal) ProtoMessage() {}
+
+func (x *Admissions_Refusal) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Admissions_Refusal.ProtoReflect.Descriptor instead.
+func (*Admissions_Refusal) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66, 0}
+}
+
+func (x *Admissions_Refusal) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Admissions_Refusal) GetFault() *Fault {
+	if x != nil {
+		return x.Fault
+	}
+	return nil
 }
 
 var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
@@ -8820,7 +9004,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\xa4\x14\n" +
+	"\x05Woken\"\xe3\x14\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -8872,7 +9056,10 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"recipients\x18\xa3\x02 \x01(\v2\x1e.rookery.node.v1.RecipientListH\x00R\n" +
 	"recipients\x129\n" +
-	"\tsent_list\x18\xa4\x02 \x01(\v2\x19.rookery.node.v1.SentListH\x00R\bsentListB\x06\n" +
+	"\tsent_list\x18\xa4\x02 \x01(\v2\x19.rookery.node.v1.SentListH\x00R\bsentList\x12=\n" +
+	"\n" +
+	"admissions\x18\x16 \x01(\v2\x1b.rookery.node.v1.AdmissionsH\x00R\n" +
+	"admissionsB\x06\n" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
@@ -8906,7 +9093,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\bGroupIDs\x12\x16\n" +
 	"\x06groups\x18\x01 \x03(\tR\x06groups\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x18\n" +
-	"\aaccount\x18\x03 \x01(\x04R\aaccount\"\xcd\v\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccount\"\x8d\f\n" +
 	"\fGroupRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x126\n" +
 	"\x06create\x18\x02 \x01(\v2\x1c.rookery.node.v1.CreateGroupH\x00R\x06create\x12-\n" +
@@ -8935,7 +9122,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\apreview\x18\xe9\x01 \x01(\v2\x1e.rookery.node.v1.PreviewInviteH\x00R\apreview\x12:\n" +
 	"\bread_own\x18\x8e\x02 \x01(\v2\x1c.rookery.node.v1.ReadHistoryH\x00R\areadOwn\x12?\n" +
 	"\vfind_author\x18\x8f\x02 \x01(\v2\x1b.rookery.node.v1.FindAuthorH\x00R\n" +
-	"findAuthorB\x06\n" +
+	"findAuthor\x12>\n" +
+	"\vadd_members\x18\x0e \x01(\v2\x1b.rookery.node.v1.AddMembersH\x00R\n" +
+	"addMembersB\x06\n" +
 	"\x04body\"\xce\x01\n" +
 	"\vCreateGroup\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
@@ -8976,7 +9165,17 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12;\n" +
 	"\x04role\x18\x02 \x01(\x0e2\".rookery.store.v1.GroupMember.RoleH\x00R\x04role\x88\x01\x01\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\x04R\aaccountB\a\n" +
-	"\x05_role\"4\n" +
+	"\x05_role\"E\n" +
+	"\n" +
+	"AddMembers\x127\n" +
+	"\amembers\x18\x01 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\"\xbf\x01\n" +
+	"\n" +
+	"Admissions\x12#\n" +
+	"\rneeds_account\x18\x01 \x03(\tR\fneedsAccount\x12?\n" +
+	"\brefusals\x18\x02 \x03(\v2#.rookery.node.v1.Admissions.RefusalR\brefusals\x1aK\n" +
+	"\aRefusal\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12,\n" +
+	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultR\x05fault\"4\n" +
 	"\fRemoveMember\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x10\n" +
 	"\x03ban\x18\x02 \x01(\bR\x03ban\"<\n" +
@@ -9109,187 +9308,190 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 91)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
 var file_rookery_node_v1_node_proto_goTypes = []any{
-	(*Origin)(nil),            // 0: rookery.node.v1.Origin
-	(*Attach)(nil),            // 1: rookery.node.v1.Attach
-	(*Detach)(nil),            // 2: rookery.node.v1.Detach
-	(*Pull)(nil),              // 3: rookery.node.v1.Pull
-	(*Ack)(nil),               // 4: rookery.node.v1.Ack
-	(*Read)(nil),              // 5: rookery.node.v1.Read
-	(*Send)(nil),              // 6: rookery.node.v1.Send
-	(*TargetPayload)(nil),     // 7: rookery.node.v1.TargetPayload
-	(*Typing)(nil),            // 8: rookery.node.v1.Typing
-	(*Signal)(nil),            // 9: rookery.node.v1.Signal
-	(*Watch)(nil),             // 10: rookery.node.v1.Watch
-	(*Unwatch)(nil),           // 11: rookery.node.v1.Unwatch
-	(*DevicesSeen)(nil),       // 12: rookery.node.v1.DevicesSeen
-	(*Ask)(nil),               // 13: rookery.node.v1.Ask
-	(*Register)(nil),          // 14: rookery.node.v1.Register
-	(*GetCredentials)(nil),    // 15: rookery.node.v1.GetCredentials
-	(*LinkDevice)(nil),        // 16: rookery.node.v1.LinkDevice
-	(*CheckRefresh)(nil),      // 17: rookery.node.v1.CheckRefresh
-	(*AddRefresh)(nil),        // 18: rookery.node.v1.AddRefresh
-	(*GetDevices)(nil),        // 19: rookery.node.v1.GetDevices
-	(*RenameDevice)(nil),      // 20: rookery.node.v1.RenameDevice
-	(*UnlinkDevice)(nil),      // 21: rookery.node.v1.UnlinkDevice
-	(*GetProfile)(nil),        // 22: rookery.node.v1.GetProfile
-	(*PatchProfile)(nil),      // 23: rookery.node.v1.PatchProfile
-	(*SetPassword)(nil),       // 24: rookery.node.v1.SetPassword
-	(*DeleteAccount)(nil),     // 25: rookery.node.v1.DeleteAccount
-	(*SetBlock)(nil),          // 26: rookery.node.v1.SetBlock
-	(*List)(nil),              // 27: rookery.node.v1.List
-	(*Park)(nil),              // 28: rookery.node.v1.Park
-	(*AckUpTo)(nil),           // 29: rookery.node.v1.AckUpTo
-	(*Unpark)(nil),            // 30: rookery.node.v1.Unpark
-	(*Attached)(nil),          // 31: rookery.node.v1.Attached
-	(*Page)(nil),              // 32: rookery.node.v1.Page
-	(*Ephemeral)(nil),         // 33: rookery.node.v1.Ephemeral
-	(*Push)(nil),              // 34: rookery.node.v1.Push
-	(*Sent)(nil),              // 35: rookery.node.v1.Sent
-	(*Refused)(nil),           // 36: rookery.node.v1.Refused
-	(*Fault)(nil),             // 37: rookery.node.v1.Fault
-	(*SeenDevice)(nil),        // 38: rookery.node.v1.SeenDevice
-	(*DeviceRef)(nil),         // 39: rookery.node.v1.DeviceRef
-	(*Presence)(nil),          // 40: rookery.node.v1.Presence
-	(*Notice)(nil),            // 41: rookery.node.v1.Notice
-	(*Ring)(nil),              // 42: rookery.node.v1.Ring
-	(*Detached)(nil),          // 43: rookery.node.v1.Detached
-	(*Kick)(nil),              // 44: rookery.node.v1.Kick
-	(*Devices)(nil),           // 45: rookery.node.v1.Devices
-	(*Woken)(nil),             // 46: rookery.node.v1.Woken
-	(*Answer)(nil),            // 47: rookery.node.v1.Answer
-	(*Done)(nil),              // 48: rookery.node.v1.Done
-	(*Credentials)(nil),       // 49: rookery.node.v1.Credentials
-	(*Linked)(nil),            // 50: rookery.node.v1.Linked
-	(*DeviceList)(nil),        // 51: rookery.node.v1.DeviceList
-	(*ProfileView)(nil),       // 52: rookery.node.v1.ProfileView
-	(*ReserveGroup)(nil),      // 53: rookery.node.v1.ReserveGroup
-	(*Reserved)(nil),          // 54: rookery.node.v1.Reserved
-	(*ListGroups)(nil),        // 55: rookery.node.v1.ListGroups
-	(*GroupIDs)(nil),          // 56: rookery.node.v1.GroupIDs
-	(*GroupRequest)(nil),      // 57: rookery.node.v1.GroupRequest
-	(*CreateGroup)(nil),       // 58: rookery.node.v1.CreateGroup
-	(*ResolveGroupKey)(nil),   // 59: rookery.node.v1.ResolveGroupKey
-	(*GetGroup)(nil),          // 60: rookery.node.v1.GetGroup
-	(*UpdateGroup)(nil),       // 61: rookery.node.v1.UpdateGroup
-	(*DeleteGroup)(nil),       // 62: rookery.node.v1.DeleteGroup
-	(*ListMembers)(nil),       // 63: rookery.node.v1.ListMembers
-	(*SetMember)(nil),         // 64: rookery.node.v1.SetMember
-	(*RemoveMember)(nil),      // 65: rookery.node.v1.RemoveMember
-	(*CreateInvite)(nil),      // 66: rookery.node.v1.CreateInvite
-	(*RevokeInvite)(nil),      // 67: rookery.node.v1.RevokeInvite
-	(*JoinGroup)(nil),         // 68: rookery.node.v1.JoinGroup
-	(*GroupHistory)(nil),      // 69: rookery.node.v1.GroupHistory
-	(*GetReceipts)(nil),       // 70: rookery.node.v1.GetReceipts
-	(*NeedsAccount)(nil),      // 71: rookery.node.v1.NeedsAccount
-	(*GroupView)(nil),         // 72: rookery.node.v1.GroupView
-	(*GroupMembers)(nil),      // 73: rookery.node.v1.GroupMembers
-	(*GroupReceipts)(nil),     // 74: rookery.node.v1.GroupReceipts
-	(*ReadChannel)(nil),       // 75: rookery.node.v1.ReadChannel
-	(*ChannelPage)(nil),       // 76: rookery.node.v1.ChannelPage
-	(*FollowChannel)(nil),     // 77: rookery.node.v1.FollowChannel
-	(*ChannelUpdate)(nil),     // 78: rookery.node.v1.ChannelUpdate
-	(*GetName)(nil),           // 79: rookery.node.v1.GetName
-	(*NameInfo)(nil),          // 80: rookery.node.v1.NameInfo
-	(*ReportName)(nil),        // 81: rookery.node.v1.ReportName
-	(*ListBlocks)(nil),        // 82: rookery.node.v1.ListBlocks
-	(*BlockList)(nil),         // 83: rookery.node.v1.BlockList
-	(*ManageUser)(nil),        // 84: rookery.node.v1.ManageUser
-	(*UserSummary)(nil),       // 85: rookery.node.v1.UserSummary
-	(*UserDetails)(nil),       // 86: rookery.node.v1.UserDetails
-	(*DeviceDetails)(nil),     // 87: rookery.node.v1.DeviceDetails
-	(*ListUsers)(nil),         // 88: rookery.node.v1.ListUsers
-	(*UserList)(nil),          // 89: rookery.node.v1.UserList
-	(*NameIndex)(nil),         // 90: rookery.node.v1.NameIndex
-	(*v1.Rewrite)(nil),        // 91: rookery.store.v1.Rewrite
-	(*FileRequest)(nil),       // 92: rookery.node.v1.FileRequest
-	(*UploadsRequest)(nil),    // 93: rookery.node.v1.UploadsRequest
-	(*UsesMedia)(nil),         // 94: rookery.node.v1.UsesMedia
-	(*SetContact)(nil),        // 95: rookery.node.v1.SetContact
-	(*ListContacts)(nil),      // 96: rookery.node.v1.ListContacts
-	(*ChargeLookup)(nil),      // 97: rookery.node.v1.ChargeLookup
-	(*FindStrangers)(nil),     // 98: rookery.node.v1.FindStrangers
-	(*PostStatus)(nil),        // 99: rookery.node.v1.PostStatus
-	(*ReadStatuses)(nil),      // 100: rookery.node.v1.ReadStatuses
-	(*ViewStatus)(nil),        // 101: rookery.node.v1.ViewStatus
-	(*ManageStatus)(nil),      // 102: rookery.node.v1.ManageStatus
-	(*SetPushTarget)(nil),     // 103: rookery.node.v1.SetPushTarget
-	(*DropPushTarget)(nil),    // 104: rookery.node.v1.DropPushTarget
-	(*GetPush)(nil),           // 105: rookery.node.v1.GetPush
-	(*ListConversations)(nil), // 106: rookery.node.v1.ListConversations
-	(*SetMute)(nil),           // 107: rookery.node.v1.SetMute
-	(*PutKeys)(nil),           // 108: rookery.node.v1.PutKeys
-	(*GetKeys)(nil),           // 109: rookery.node.v1.GetKeys
-	(*ClaimPush)(nil),         // 110: rookery.node.v1.ClaimPush
-	(*CheckQuotes)(nil),       // 111: rookery.node.v1.CheckQuotes
-	(*NotePushHost)(nil),      // 112: rookery.node.v1.NotePushHost
-	(*Dismiss)(nil),           // 113: rookery.node.v1.Dismiss
-	(*GetRelation)(nil),       // 114: rookery.node.v1.GetRelation
-	(*CountStranger)(nil),     // 115: rookery.node.v1.CountStranger
-	(*NoteKeyLookup)(nil),     // 116: rookery.node.v1.NoteKeyLookup
-	(*CorrectKeyLookups)(nil), // 117: rookery.node.v1.CorrectKeyLookups
-	(*ReadHistory)(nil),       // 118: rookery.node.v1.ReadHistory
-	(*ClearHistory)(nil),      // 119: rookery.node.v1.ClearHistory
-	(*AwaitCopies)(nil),       // 120: rookery.node.v1.AwaitCopies
-	(*ReadLatest)(nil),        // 121: rookery.node.v1.ReadLatest
-	(*GetTimers)(nil),         // 122: rookery.node.v1.GetTimers
-	(*FindMessage)(nil),       // 123: rookery.node.v1.FindMessage
-	(*RemoveMessage)(nil),     // 124: rookery.node.v1.RemoveMessage
-	(*CheckHolds)(nil),        // 125: rookery.node.v1.CheckHolds
-	(*DropEvents)(nil),        // 126: rookery.node.v1.DropEvents
-	(*EraseWaiting)(nil),      // 127: rookery.node.v1.EraseWaiting
-	(*FailedJobs)(nil),        // 128: rookery.node.v1.FailedJobs
-	(*JournalRequest)(nil),    // 129: rookery.node.v1.JournalRequest
-	(*GetVault)(nil),          // 130: rookery.node.v1.GetVault
-	(*PutVault)(nil),          // 131: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),       // 132: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),        // 133: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),        // 134: rookery.node.v1.HasAccount
-	(*v1.MediaStep)(nil),      // 135: rookery.store.v1.MediaStep
-	(*ListChats)(nil),         // 136: rookery.node.v1.ListChats
-	(*ExportRows)(nil),        // 137: rookery.node.v1.ExportRows
-	(*PurgeRequest)(nil),      // 138: rookery.node.v1.PurgeRequest
-	(*ListRecipients)(nil),    // 139: rookery.node.v1.ListRecipients
-	(*ListSent)(nil),          // 140: rookery.node.v1.ListSent
-	(v1.Profile_Privacy)(0),   // 141: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 142: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 143: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 144: rookery.node.v1.UploadsView
-	(*ContactList)(nil),       // 145: rookery.node.v1.ContactList
-	(*StatusList)(nil),        // 146: rookery.node.v1.StatusList
-	(*PushView)(nil),          // 147: rookery.node.v1.PushView
-	(*ConversationList)(nil),  // 148: rookery.node.v1.ConversationList
-	(*HistoryPage)(nil),       // 149: rookery.node.v1.HistoryPage
-	(*v1.TimersRow)(nil),      // 150: rookery.store.v1.TimersRow
-	(*FailedJobList)(nil),     // 151: rookery.node.v1.FailedJobList
-	(*FoundMessage)(nil),      // 152: rookery.node.v1.FoundMessage
-	(*Keys)(nil),              // 153: rookery.node.v1.Keys
-	(*Vault)(nil),             // 154: rookery.node.v1.Vault
-	(*v1.GroupKeyRow)(nil),    // 155: rookery.store.v1.GroupKeyRow
-	(*JournalPage)(nil),       // 156: rookery.node.v1.JournalPage
-	(*QuoteVerdicts)(nil),     // 157: rookery.node.v1.QuoteVerdicts
-	(*BanList)(nil),           // 158: rookery.node.v1.BanList
-	(*InviteList)(nil),        // 159: rookery.node.v1.InviteList
-	(*InvitePreview)(nil),     // 160: rookery.node.v1.InvitePreview
-	(*Relation)(nil),          // 161: rookery.node.v1.Relation
-	(*ChatList)(nil),          // 162: rookery.node.v1.ChatList
-	(*ExportedRows)(nil),      // 163: rookery.node.v1.ExportedRows
-	(*v1.Purge)(nil),          // 164: rookery.store.v1.Purge
-	(*RecipientList)(nil),     // 165: rookery.node.v1.RecipientList
-	(*SentList)(nil),          // 166: rookery.node.v1.SentList
-	(*v1.DeviceRow)(nil),      // 167: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 168: rookery.store.v1.Profile
-	(*ListBans)(nil),          // 169: rookery.node.v1.ListBans
-	(*LiftBan)(nil),           // 170: rookery.node.v1.LiftBan
-	(*ListInvites)(nil),       // 171: rookery.node.v1.ListInvites
-	(*PreviewInvite)(nil),     // 172: rookery.node.v1.PreviewInvite
-	(*FindAuthor)(nil),        // 173: rookery.node.v1.FindAuthor
-	(*v1.GroupSettings)(nil),  // 174: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 175: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 176: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 177: rookery.store.v1.GroupMember.Role
-	(*v1.GroupTimer)(nil),     // 178: rookery.store.v1.GroupTimer
+	(*Origin)(nil),             // 0: rookery.node.v1.Origin
+	(*Attach)(nil),             // 1: rookery.node.v1.Attach
+	(*Detach)(nil),             // 2: rookery.node.v1.Detach
+	(*Pull)(nil),               // 3: rookery.node.v1.Pull
+	(*Ack)(nil),                // 4: rookery.node.v1.Ack
+	(*Read)(nil),               // 5: rookery.node.v1.Read
+	(*Send)(nil),               // 6: rookery.node.v1.Send
+	(*TargetPayload)(nil),      // 7: rookery.node.v1.TargetPayload
+	(*Typing)(nil),             // 8: rookery.node.v1.Typing
+	(*Signal)(nil),             // 9: rookery.node.v1.Signal
+	(*Watch)(nil),              // 10: rookery.node.v1.Watch
+	(*Unwatch)(nil),            // 11: rookery.node.v1.Unwatch
+	(*DevicesSeen)(nil),        // 12: rookery.node.v1.DevicesSeen
+	(*Ask)(nil),                // 13: rookery.node.v1.Ask
+	(*Register)(nil),           // 14: rookery.node.v1.Register
+	(*GetCredentials)(nil),     // 15: rookery.node.v1.GetCredentials
+	(*LinkDevice)(nil),         // 16: rookery.node.v1.LinkDevice
+	(*CheckRefresh)(nil),       // 17: rookery.node.v1.CheckRefresh
+	(*AddRefresh)(nil),         // 18: rookery.node.v1.AddRefresh
+	(*GetDevices)(nil),         // 19: rookery.node.v1.GetDevices
+	(*RenameDevice)(nil),       // 20: rookery.node.v1.RenameDevice
+	(*UnlinkDevice)(nil),       // 21: rookery.node.v1.UnlinkDevice
+	(*GetProfile)(nil),         // 22: rookery.node.v1.GetProfile
+	(*PatchProfile)(nil),       // 23: rookery.node.v1.PatchProfile
+	(*SetPassword)(nil),        // 24: rookery.node.v1.SetPassword
+	(*DeleteAccount)(nil),      // 25: rookery.node.v1.DeleteAccount
+	(*SetBlock)(nil),           // 26: rookery.node.v1.SetBlock
+	(*List)(nil),               // 27: rookery.node.v1.List
+	(*Park)(nil),               // 28: rookery.node.v1.Park
+	(*AckUpTo)(nil),            // 29: rookery.node.v1.AckUpTo
+	(*Unpark)(nil),             // 30: rookery.node.v1.Unpark
+	(*Attached)(nil),           // 31: rookery.node.v1.Attached
+	(*Page)(nil),               // 32: rookery.node.v1.Page
+	(*Ephemeral)(nil),          // 33: rookery.node.v1.Ephemeral
+	(*Push)(nil),               // 34: rookery.node.v1.Push
+	(*Sent)(nil),               // 35: rookery.node.v1.Sent
+	(*Refused)(nil),            // 36: rookery.node.v1.Refused
+	(*Fault)(nil),              // 37: rookery.node.v1.Fault
+	(*SeenDevice)(nil),         // 38: rookery.node.v1.SeenDevice
+	(*DeviceRef)(nil),          // 39: rookery.node.v1.DeviceRef
+	(*Presence)(nil),           // 40: rookery.node.v1.Presence
+	(*Notice)(nil),             // 41: rookery.node.v1.Notice
+	(*Ring)(nil),               // 42: rookery.node.v1.Ring
+	(*Detached)(nil),           // 43: rookery.node.v1.Detached
+	(*Kick)(nil),               // 44: rookery.node.v1.Kick
+	(*Devices)(nil),            // 45: rookery.node.v1.Devices
+	(*Woken)(nil),              // 46: rookery.node.v1.Woken
+	(*Answer)(nil),             // 47: rookery.node.v1.Answer
+	(*Done)(nil),               // 48: rookery.node.v1.Done
+	(*Credentials)(nil),        // 49: rookery.node.v1.Credentials
+	(*Linked)(nil),             // 50: rookery.node.v1.Linked
+	(*DeviceList)(nil),         // 51: rookery.node.v1.DeviceList
+	(*ProfileView)(nil),        // 52: rookery.node.v1.ProfileView
+	(*ReserveGroup)(nil),       // 53: rookery.node.v1.ReserveGroup
+	(*Reserved)(nil),           // 54: rookery.node.v1.Reserved
+	(*ListGroups)(nil),         // 55: rookery.node.v1.ListGroups
+	(*GroupIDs)(nil),           // 56: rookery.node.v1.GroupIDs
+	(*GroupRequest)(nil),       // 57: rookery.node.v1.GroupRequest
+	(*CreateGroup)(nil),        // 58: rookery.node.v1.CreateGroup
+	(*ResolveGroupKey)(nil),    // 59: rookery.node.v1.ResolveGroupKey
+	(*GetGroup)(nil),           // 60: rookery.node.v1.GetGroup
+	(*UpdateGroup)(nil),        // 61: rookery.node.v1.UpdateGroup
+	(*DeleteGroup)(nil),        // 62: rookery.node.v1.DeleteGroup
+	(*ListMembers)(nil),        // 63: rookery.node.v1.ListMembers
+	(*SetMember)(nil),          // 64: rookery.node.v1.SetMember
+	(*AddMembers)(nil),         // 65: rookery.node.v1.AddMembers
+	(*Admissions)(nil),         // 66: rookery.node.v1.Admissions
+	(*RemoveMember)(nil),       // 67: rookery.node.v1.RemoveMember
+	(*CreateInvite)(nil),       // 68: rookery.node.v1.CreateInvite
+	(*RevokeInvite)(nil),       // 69: rookery.node.v1.RevokeInvite
+	(*JoinGroup)(nil),          // 70: rookery.node.v1.JoinGroup
+	(*GroupHistory)(nil),       // 71: rookery.node.v1.GroupHistory
+	(*GetReceipts)(nil),        // 72: rookery.node.v1.GetReceipts
+	(*NeedsAccount)(nil),       // 73: rookery.node.v1.NeedsAccount
+	(*GroupView)(nil),          // 74: rookery.node.v1.GroupView
+	(*GroupMembers)(nil),       // 75: rookery.node.v1.GroupMembers
+	(*GroupReceipts)(nil),      // 76: rookery.node.v1.GroupReceipts
+	(*ReadChannel)(nil),        // 77: rookery.node.v1.ReadChannel
+	(*ChannelPage)(nil),        // 78: rookery.node.v1.ChannelPage
+	(*FollowChannel)(nil),      // 79: rookery.node.v1.FollowChannel
+	(*ChannelUpdate)(nil),      // 80: rookery.node.v1.ChannelUpdate
+	(*GetName)(nil),            // 81: rookery.node.v1.GetName
+	(*NameInfo)(nil),           // 82: rookery.node.v1.NameInfo
+	(*ReportName)(nil),         // 83: rookery.node.v1.ReportName
+	(*ListBlocks)(nil),         // 84: rookery.node.v1.ListBlocks
+	(*BlockList)(nil),          // 85: rookery.node.v1.BlockList
+	(*ManageUser)(nil),         // 86: rookery.node.v1.ManageUser
+	(*UserSummary)(nil),        // 87: rookery.node.v1.UserSummary
+	(*UserDetails)(nil),        // 88: rookery.node.v1.UserDetails
+	(*DeviceDetails)(nil),      // 89: rookery.node.v1.DeviceDetails
+	(*ListUsers)(nil),          // 90: rookery.node.v1.ListUsers
+	(*UserList)(nil),           // 91: rookery.node.v1.UserList
+	(*NameIndex)(nil),          // 92: rookery.node.v1.NameIndex
+	(*Admissions_Refusal)(nil), // 93: rookery.node.v1.Admissions.Refusal
+	(*v1.Rewrite)(nil),         // 94: rookery.store.v1.Rewrite
+	(*FileRequest)(nil),        // 95: rookery.node.v1.FileRequest
+	(*UploadsRequest)(nil),     // 96: rookery.node.v1.UploadsRequest
+	(*UsesMedia)(nil),          // 97: rookery.node.v1.UsesMedia
+	(*SetContact)(nil),         // 98: rookery.node.v1.SetContact
+	(*ListContacts)(nil),       // 99: rookery.node.v1.ListContacts
+	(*ChargeLookup)(nil),       // 100: rookery.node.v1.ChargeLookup
+	(*FindStrangers)(nil),      // 101: rookery.node.v1.FindStrangers
+	(*PostStatus)(nil),         // 102: rookery.node.v1.PostStatus
+	(*ReadStatuses)(nil),       // 103: rookery.node.v1.ReadStatuses
+	(*ViewStatus)(nil),         // 104: rookery.node.v1.ViewStatus
+	(*ManageStatus)(nil),       // 105: rookery.node.v1.ManageStatus
+	(*SetPushTarget)(nil),      // 106: rookery.node.v1.SetPushTarget
+	(*DropPushTarget)(nil),     // 107: rookery.node.v1.DropPushTarget
+	(*GetPush)(nil),            // 108: rookery.node.v1.GetPush
+	(*ListConversations)(nil),  // 109: rookery.node.v1.ListConversations
+	(*SetMute)(nil),            // 110: rookery.node.v1.SetMute
+	(*PutKeys)(nil),            // 111: rookery.node.v1.PutKeys
+	(*GetKeys)(nil),            // 112: rookery.node.v1.GetKeys
+	(*ClaimPush)(nil),          // 113: rookery.node.v1.ClaimPush
+	(*CheckQuotes)(nil),        // 114: rookery.node.v1.CheckQuotes
+	(*NotePushHost)(nil),       // 115: rookery.node.v1.NotePushHost
+	(*Dismiss)(nil),            // 116: rookery.node.v1.Dismiss
+	(*GetRelation)(nil),        // 117: rookery.node.v1.GetRelation
+	(*CountStranger)(nil),      // 118: rookery.node.v1.CountStranger
+	(*NoteKeyLookup)(nil),      // 119: rookery.node.v1.NoteKeyLookup
+	(*CorrectKeyLookups)(nil),  // 120: rookery.node.v1.CorrectKeyLookups
+	(*ReadHistory)(nil),        // 121: rookery.node.v1.ReadHistory
+	(*ClearHistory)(nil),       // 122: rookery.node.v1.ClearHistory
+	(*AwaitCopies)(nil),        // 123: rookery.node.v1.AwaitCopies
+	(*ReadLatest)(nil),         // 124: rookery.node.v1.ReadLatest
+	(*GetTimers)(nil),          // 125: rookery.node.v1.GetTimers
+	(*FindMessage)(nil),        // 126: rookery.node.v1.FindMessage
+	(*RemoveMessage)(nil),      // 127: rookery.node.v1.RemoveMessage
+	(*CheckHolds)(nil),         // 128: rookery.node.v1.CheckHolds
+	(*DropEvents)(nil),         // 129: rookery.node.v1.DropEvents
+	(*EraseWaiting)(nil),       // 130: rookery.node.v1.EraseWaiting
+	(*FailedJobs)(nil),         // 131: rookery.node.v1.FailedJobs
+	(*JournalRequest)(nil),     // 132: rookery.node.v1.JournalRequest
+	(*GetVault)(nil),           // 133: rookery.node.v1.GetVault
+	(*PutVault)(nil),           // 134: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),        // 135: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),         // 136: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),         // 137: rookery.node.v1.HasAccount
+	(*v1.MediaStep)(nil),       // 138: rookery.store.v1.MediaStep
+	(*ListChats)(nil),          // 139: rookery.node.v1.ListChats
+	(*ExportRows)(nil),         // 140: rookery.node.v1.ExportRows
+	(*PurgeRequest)(nil),       // 141: rookery.node.v1.PurgeRequest
+	(*ListRecipients)(nil),     // 142: rookery.node.v1.ListRecipients
+	(*ListSent)(nil),           // 143: rookery.node.v1.ListSent
+	(v1.Profile_Privacy)(0),    // 144: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),           // 145: rookery.store.v1.Entry
+	(*MediaView)(nil),          // 146: rookery.node.v1.MediaView
+	(*UploadsView)(nil),        // 147: rookery.node.v1.UploadsView
+	(*ContactList)(nil),        // 148: rookery.node.v1.ContactList
+	(*StatusList)(nil),         // 149: rookery.node.v1.StatusList
+	(*PushView)(nil),           // 150: rookery.node.v1.PushView
+	(*ConversationList)(nil),   // 151: rookery.node.v1.ConversationList
+	(*HistoryPage)(nil),        // 152: rookery.node.v1.HistoryPage
+	(*v1.TimersRow)(nil),       // 153: rookery.store.v1.TimersRow
+	(*FailedJobList)(nil),      // 154: rookery.node.v1.FailedJobList
+	(*FoundMessage)(nil),       // 155: rookery.node.v1.FoundMessage
+	(*Keys)(nil),               // 156: rookery.node.v1.Keys
+	(*Vault)(nil),              // 157: rookery.node.v1.Vault
+	(*v1.GroupKeyRow)(nil),     // 158: rookery.store.v1.GroupKeyRow
+	(*JournalPage)(nil),        // 159: rookery.node.v1.JournalPage
+	(*QuoteVerdicts)(nil),      // 160: rookery.node.v1.QuoteVerdicts
+	(*BanList)(nil),            // 161: rookery.node.v1.BanList
+	(*InviteList)(nil),         // 162: rookery.node.v1.InviteList
+	(*InvitePreview)(nil),      // 163: rookery.node.v1.InvitePreview
+	(*Relation)(nil),           // 164: rookery.node.v1.Relation
+	(*ChatList)(nil),           // 165: rookery.node.v1.ChatList
+	(*ExportedRows)(nil),       // 166: rookery.node.v1.ExportedRows
+	(*v1.Purge)(nil),           // 167: rookery.store.v1.Purge
+	(*RecipientList)(nil),      // 168: rookery.node.v1.RecipientList
+	(*SentList)(nil),           // 169: rookery.node.v1.SentList
+	(*v1.DeviceRow)(nil),       // 170: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),         // 171: rookery.store.v1.Profile
+	(*ListBans)(nil),           // 172: rookery.node.v1.ListBans
+	(*LiftBan)(nil),            // 173: rookery.node.v1.LiftBan
+	(*ListInvites)(nil),        // 174: rookery.node.v1.ListInvites
+	(*PreviewInvite)(nil),      // 175: rookery.node.v1.PreviewInvite
+	(*FindAuthor)(nil),         // 176: rookery.node.v1.FindAuthor
+	(*v1.GroupSettings)(nil),   // 177: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),     // 178: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0),  // 179: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),   // 180: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),      // 181: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -9299,7 +9501,7 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 4: rookery.node.v1.Read.origin:type_name -> rookery.node.v1.Origin
 	0,   // 5: rookery.node.v1.Send.origin:type_name -> rookery.node.v1.Origin
 	7,   // 6: rookery.node.v1.Send.payloads:type_name -> rookery.node.v1.TargetPayload
-	91,  // 7: rookery.node.v1.Send.rewrite:type_name -> rookery.store.v1.Rewrite
+	94,  // 7: rookery.node.v1.Send.rewrite:type_name -> rookery.store.v1.Rewrite
 	0,   // 8: rookery.node.v1.Typing.origin:type_name -> rookery.node.v1.Origin
 	0,   // 9: rookery.node.v1.Signal.origin:type_name -> rookery.node.v1.Origin
 	0,   // 10: rookery.node.v1.Watch.origin:type_name -> rookery.node.v1.Origin
@@ -9324,75 +9526,75 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	17,  // 29: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
 	18,  // 30: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
 	20,  // 31: rookery.node.v1.Ask.rename_device:type_name -> rookery.node.v1.RenameDevice
-	79,  // 32: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
-	81,  // 33: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
-	82,  // 34: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
-	84,  // 35: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
-	88,  // 36: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
-	90,  // 37: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
+	81,  // 32: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
+	83,  // 33: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
+	84,  // 34: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
+	86,  // 35: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
+	90,  // 36: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
+	92,  // 37: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
 	5,   // 38: rookery.node.v1.Ask.read:type_name -> rookery.node.v1.Read
-	92,  // 39: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
-	93,  // 40: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
-	94,  // 41: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
-	95,  // 42: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
-	96,  // 43: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
-	97,  // 44: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
-	98,  // 45: rookery.node.v1.Ask.find_strangers:type_name -> rookery.node.v1.FindStrangers
-	99,  // 46: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
-	100, // 47: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
-	101, // 48: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
-	102, // 49: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
-	103, // 50: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
-	104, // 51: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
-	105, // 52: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
-	106, // 53: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
-	107, // 54: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
-	108, // 55: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
-	109, // 56: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
-	110, // 57: rookery.node.v1.Ask.claim_push:type_name -> rookery.node.v1.ClaimPush
-	111, // 58: rookery.node.v1.Ask.check_quotes:type_name -> rookery.node.v1.CheckQuotes
-	112, // 59: rookery.node.v1.Ask.note_push_host:type_name -> rookery.node.v1.NotePushHost
-	113, // 60: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
-	114, // 61: rookery.node.v1.Ask.get_relation:type_name -> rookery.node.v1.GetRelation
-	115, // 62: rookery.node.v1.Ask.count_stranger:type_name -> rookery.node.v1.CountStranger
-	116, // 63: rookery.node.v1.Ask.note_key_lookup:type_name -> rookery.node.v1.NoteKeyLookup
-	117, // 64: rookery.node.v1.Ask.correct_key_lookups:type_name -> rookery.node.v1.CorrectKeyLookups
-	118, // 65: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
-	119, // 66: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
-	120, // 67: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
-	121, // 68: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
-	122, // 69: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
-	123, // 70: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
-	124, // 71: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	125, // 72: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
-	126, // 73: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
-	127, // 74: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
-	128, // 75: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
-	129, // 76: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
-	130, // 77: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	131, // 78: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	132, // 79: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	133, // 80: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	134, // 81: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	95,  // 39: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
+	96,  // 40: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
+	97,  // 41: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
+	98,  // 42: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
+	99,  // 43: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
+	100, // 44: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
+	101, // 45: rookery.node.v1.Ask.find_strangers:type_name -> rookery.node.v1.FindStrangers
+	102, // 46: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
+	103, // 47: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
+	104, // 48: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
+	105, // 49: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
+	106, // 50: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
+	107, // 51: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
+	108, // 52: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
+	109, // 53: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
+	110, // 54: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
+	111, // 55: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
+	112, // 56: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
+	113, // 57: rookery.node.v1.Ask.claim_push:type_name -> rookery.node.v1.ClaimPush
+	114, // 58: rookery.node.v1.Ask.check_quotes:type_name -> rookery.node.v1.CheckQuotes
+	115, // 59: rookery.node.v1.Ask.note_push_host:type_name -> rookery.node.v1.NotePushHost
+	116, // 60: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
+	117, // 61: rookery.node.v1.Ask.get_relation:type_name -> rookery.node.v1.GetRelation
+	118, // 62: rookery.node.v1.Ask.count_stranger:type_name -> rookery.node.v1.CountStranger
+	119, // 63: rookery.node.v1.Ask.note_key_lookup:type_name -> rookery.node.v1.NoteKeyLookup
+	120, // 64: rookery.node.v1.Ask.correct_key_lookups:type_name -> rookery.node.v1.CorrectKeyLookups
+	121, // 65: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
+	122, // 66: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
+	123, // 67: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
+	124, // 68: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
+	125, // 69: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
+	126, // 70: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
+	127, // 71: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	128, // 72: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
+	129, // 73: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
+	130, // 74: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
+	131, // 75: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
+	132, // 76: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
+	133, // 77: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	134, // 78: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	135, // 79: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	136, // 80: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	137, // 81: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
 	59,  // 82: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
-	135, // 83: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
-	136, // 84: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
-	137, // 85: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
-	138, // 86: rookery.node.v1.Ask.purge:type_name -> rookery.node.v1.PurgeRequest
-	139, // 87: rookery.node.v1.Ask.list_recipients:type_name -> rookery.node.v1.ListRecipients
-	140, // 88: rookery.node.v1.Ask.list_sent:type_name -> rookery.node.v1.ListSent
-	141, // 89: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	141, // 90: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	141, // 91: rookery.node.v1.PatchProfile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
+	138, // 83: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
+	139, // 84: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
+	140, // 85: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
+	141, // 86: rookery.node.v1.Ask.purge:type_name -> rookery.node.v1.PurgeRequest
+	142, // 87: rookery.node.v1.Ask.list_recipients:type_name -> rookery.node.v1.ListRecipients
+	143, // 88: rookery.node.v1.Ask.list_sent:type_name -> rookery.node.v1.ListSent
+	144, // 89: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	144, // 90: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	144, // 91: rookery.node.v1.PatchProfile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
 	28,  // 92: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
 	0,   // 93: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
 	37,  // 94: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	142, // 95: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	145, // 95: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
 	33,  // 96: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
 	41,  // 97: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
 	42,  // 98: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	142, // 99: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	91,  // 100: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
+	145, // 99: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	94,  // 100: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
 	37,  // 101: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
 	39,  // 102: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
 	39,  // 103: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
@@ -9410,88 +9612,93 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	46,  // 115: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
 	54,  // 116: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
 	56,  // 117: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	72,  // 118: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	73,  // 119: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	74,  // 120: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	71,  // 121: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	80,  // 122: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	83,  // 123: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	86,  // 124: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	89,  // 125: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	90,  // 126: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	143, // 127: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	144, // 128: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	145, // 129: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	146, // 130: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	147, // 131: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	148, // 132: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	149, // 133: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
-	150, // 134: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
-	151, // 135: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
-	152, // 136: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
-	153, // 137: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	154, // 138: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	155, // 139: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
-	156, // 140: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
-	157, // 141: rookery.node.v1.Answer.quotes:type_name -> rookery.node.v1.QuoteVerdicts
-	158, // 142: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
-	159, // 143: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
-	160, // 144: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
-	161, // 145: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
-	162, // 146: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
-	163, // 147: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
-	164, // 148: rookery.node.v1.Answer.purge:type_name -> rookery.store.v1.Purge
-	165, // 149: rookery.node.v1.Answer.recipients:type_name -> rookery.node.v1.RecipientList
-	166, // 150: rookery.node.v1.Answer.sent_list:type_name -> rookery.node.v1.SentList
-	167, // 151: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	168, // 152: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	58,  // 153: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	60,  // 154: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	61,  // 155: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	62,  // 156: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	63,  // 157: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	64,  // 158: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	65,  // 159: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	66,  // 160: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	67,  // 161: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	68,  // 162: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	69,  // 163: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	70,  // 164: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	123, // 165: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
-	124, // 166: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	118, // 167: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
-	121, // 168: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
-	119, // 169: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
-	169, // 170: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
-	170, // 171: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
-	171, // 172: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
-	172, // 173: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
-	118, // 174: rookery.node.v1.GroupRequest.read_own:type_name -> rookery.node.v1.ReadHistory
-	173, // 175: rookery.node.v1.GroupRequest.find_author:type_name -> rookery.node.v1.FindAuthor
-	174, // 176: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	175, // 177: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	176, // 178: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	176, // 179: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	177, // 180: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	174, // 181: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	177, // 182: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	178, // 183: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
-	175, // 184: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 185: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	37,  // 186: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	142, // 187: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	142, // 188: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	26,  // 189: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	85,  // 190: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	87,  // 191: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	168, // 192: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
-	167, // 193: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	85,  // 194: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	195, // [195:195] is the sub-list for method output_type
-	195, // [195:195] is the sub-list for method input_type
-	195, // [195:195] is the sub-list for extension type_name
-	195, // [195:195] is the sub-list for extension extendee
-	0,   // [0:195] is the sub-list for field type_name
+	74,  // 118: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	75,  // 119: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	76,  // 120: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	73,  // 121: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	82,  // 122: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	85,  // 123: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	88,  // 124: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	91,  // 125: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	92,  // 126: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	146, // 127: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	147, // 128: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	148, // 129: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	149, // 130: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	150, // 131: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	151, // 132: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	152, // 133: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
+	153, // 134: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
+	154, // 135: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
+	155, // 136: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
+	156, // 137: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	157, // 138: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	158, // 139: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
+	159, // 140: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
+	160, // 141: rookery.node.v1.Answer.quotes:type_name -> rookery.node.v1.QuoteVerdicts
+	161, // 142: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
+	162, // 143: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
+	163, // 144: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
+	164, // 145: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
+	165, // 146: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
+	166, // 147: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
+	167, // 148: rookery.node.v1.Answer.purge:type_name -> rookery.store.v1.Purge
+	168, // 149: rookery.node.v1.Answer.recipients:type_name -> rookery.node.v1.RecipientList
+	169, // 150: rookery.node.v1.Answer.sent_list:type_name -> rookery.node.v1.SentList
+	66,  // 151: rookery.node.v1.Answer.admissions:type_name -> rookery.node.v1.Admissions
+	170, // 152: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	171, // 153: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	58,  // 154: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	60,  // 155: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	61,  // 156: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	62,  // 157: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	63,  // 158: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	64,  // 159: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	67,  // 160: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	68,  // 161: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	69,  // 162: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	70,  // 163: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	71,  // 164: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	72,  // 165: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	126, // 166: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
+	127, // 167: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	121, // 168: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
+	124, // 169: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
+	122, // 170: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
+	172, // 171: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
+	173, // 172: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
+	174, // 173: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
+	175, // 174: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
+	121, // 175: rookery.node.v1.GroupRequest.read_own:type_name -> rookery.node.v1.ReadHistory
+	176, // 176: rookery.node.v1.GroupRequest.find_author:type_name -> rookery.node.v1.FindAuthor
+	65,  // 177: rookery.node.v1.GroupRequest.add_members:type_name -> rookery.node.v1.AddMembers
+	177, // 178: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	178, // 179: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	179, // 180: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	179, // 181: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	180, // 182: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	178, // 183: rookery.node.v1.AddMembers.members:type_name -> rookery.store.v1.GroupMember
+	93,  // 184: rookery.node.v1.Admissions.refusals:type_name -> rookery.node.v1.Admissions.Refusal
+	177, // 185: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	180, // 186: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	181, // 187: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	178, // 188: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 189: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	37,  // 190: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	145, // 191: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	145, // 192: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	26,  // 193: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	87,  // 194: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	89,  // 195: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	171, // 196: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
+	170, // 197: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	87,  // 198: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	37,  // 199: rookery.node.v1.Admissions.Refusal.fault:type_name -> rookery.node.v1.Fault
+	200, // [200:200] is the sub-list for method output_type
+	200, // [200:200] is the sub-list for method input_type
+	200, // [200:200] is the sub-list for extension type_name
+	200, // [200:200] is the sub-list for extension extendee
+	0,   // [0:200] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -9642,6 +9849,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_Purge)(nil),
 		(*Answer_Recipients)(nil),
 		(*Answer_SentList)(nil),
+		(*Answer_Admissions)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[57].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),
@@ -9667,10 +9875,11 @@ func file_rookery_node_v1_node_proto_init() {
 		(*GroupRequest_Preview)(nil),
 		(*GroupRequest_ReadOwn)(nil),
 		(*GroupRequest_FindAuthor)(nil),
+		(*GroupRequest_AddMembers)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[61].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[64].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[84].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[86].OneofWrappers = []any{
 		(*ManageUser_Inspect)(nil),
 		(*ManageUser_Password)(nil),
 		(*ManageUser_Unlink)(nil),
@@ -9683,7 +9892,7 @@ func file_rookery_node_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   91,
+			NumMessages:   94,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -224,6 +224,10 @@ abstract class RookeryCalls {
   Future<void> addMember(String group, String user, {Duration? timeout, Cancellation? cancellation}) =>
       _session.call('addMember', {'group': group, 'user': user}, ignore, timeout: timeout, cancellation: cancellation);
 
+  /// Adds up to 256 users to a group with one event, and returns those who were refused.
+  Future<List<NotAdded>> addMembers(String group, List<String> users, {Duration? timeout, Cancellation? cancellation}) =>
+      _session.call('addMembers', {'group': group, 'users': users}, (json) => listOf(NotAdded.fromJson)(json), timeout: timeout, cancellation: cancellation);
+
   /// Removes a member.
   Future<void> removeMember(String group, String user, {Duration? timeout, Cancellation? cancellation}) =>
       _session.call('removeMember', {'group': group, 'user': user}, ignore, timeout: timeout, cancellation: cancellation);

@@ -312,6 +312,12 @@ public sealed class Calls {
         session.call("addMember", Fields().with("group", group).with("user", user)) {}
 
     /**
+     * Adds up to 256 users to a group with one event, and returns those who were refused.
+     */
+    public suspend fun addMembers(group: String, users: List<String>): List<NotAdded> =
+        session.call("addMembers", Fields().with("group", group).with("users", users)) { v -> asList(v) { e -> asNotAdded(e) } }
+
+    /**
      * Removes a member.
      */
     public suspend fun removeMember(group: String, user: String): Unit =

@@ -596,6 +596,14 @@ class Calls(ABC):
             "user": user,
         }, timeout)
 
+    def add_members(self, group: str, users: Sequence[str], *, timeout: v.Timeout = None) -> Sequence[m.NotAdded]:
+        """Adds up to 256 users to a group with one event, and returns those who were refused."""
+        answer = self._call("addMembers", {
+            "group": group,
+            "users": users,
+        }, timeout)
+        return [c.decode_not_added(x) for x in answer["result"]]
+
     def remove_member(self, group: str, user: str, *, timeout: v.Timeout = None) -> None:
         """Removes a member."""
         self._call("removeMember", {
@@ -1666,6 +1674,14 @@ class AsyncCalls(ABC):
             "group": group,
             "user": user,
         }, timeout)
+
+    async def add_members(self, group: str, users: Sequence[str], *, timeout: v.Timeout = None) -> Sequence[m.NotAdded]:
+        """Adds up to 256 users to a group with one event, and returns those who were refused."""
+        answer = await self._call("addMembers", {
+            "group": group,
+            "users": users,
+        }, timeout)
+        return [c.decode_not_added(x) for x in answer["result"]]
 
     async def remove_member(self, group: str, user: str, *, timeout: v.Timeout = None) -> None:
         """Removes a member."""

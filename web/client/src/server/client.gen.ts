@@ -371,7 +371,7 @@ export class ServerClient extends Transport {
     }, options);
   }
 
-  /** Add several members. Each user is added as by `PUT .../members/{user}`, in any order. After 429 or 503 some may be members; repeat the call. */
+  /** Add several members. Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call. */
   addMembers(group: string, params?: m.AddMembersParams, options?: CallOptions): Promise<m.AddMembersResult> {
     return this.call({
       method: "POST",

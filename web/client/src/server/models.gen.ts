@@ -215,7 +215,7 @@ export interface Conversations {
   /** The `after` of the next page. */
   next: string;
   end: boolean;
-  /** The sum of `unread` over all conversations, muted ones too, whatever the page. */
+  /** The sum of `unread` over all conversations, muted ones too. With over 256 conversations, a later page's sum may be 10 seconds old. */
   unreadTotal?: number;
 }
 

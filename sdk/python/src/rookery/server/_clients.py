@@ -586,7 +586,7 @@ class ServerClient(BlockingTransport):
         *,
         users: list[str] | None = None,
     ) -> m.AddMembersResult:
-        """Add several members. Each user is added as by `PUT .../members/{user}`, in any order. After 429 or 503 some may be members; repeat the call."""
+        """Add several members. Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call."""
         return self._call(m.AddMembersResult, Request(
             "POST", "/groups/{group}/members",
             path={"group": group},
@@ -1322,7 +1322,7 @@ class AsyncServerClient(AsyncTransport):
         *,
         users: list[str] | None = None,
     ) -> m.AddMembersResult:
-        """Add several members. Each user is added as by `PUT .../members/{user}`, in any order. After 429 or 503 some may be members; repeat the call."""
+        """Add several members. Each user is added as by `PUT .../members/{user}`, but a group gets one event for all. After 429 or 503 some may be members; repeat the call."""
         return await self._call(m.AddMembersResult, Request(
             "POST", "/groups/{group}/members",
             path={"group": group},

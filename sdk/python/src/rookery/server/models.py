@@ -251,7 +251,7 @@ class Conversations(Model):
     """The `after` of the next page."""
     end: bool
     unread_total: int | None = None
-    """The sum of `unread` over all conversations, muted ones too, whatever the page."""
+    """The sum of `unread` over all conversations, muted ones too. With over 256 conversations, a later page's sum may be 10 seconds old."""
 
 
 @dataclass(frozen=True, kw_only=True)

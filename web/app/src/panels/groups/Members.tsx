@@ -1,6 +1,5 @@
-import { type Group, type Member, type Role, RookeryError } from "@rookery/client";
+import type { Group, Member, Role } from "@rookery/client";
 import { useState } from "preact/hooks";
-import { storableProblem } from "../../../../client/src/internal";
 import { openChat } from "../../state/navigation";
 import { nameOf } from "../../state/people";
 import { client, may, me } from "../../state/session";
@@ -12,6 +11,9 @@ import { Form, LongList, Person } from "../parts";
 import { knownUsers, PeoplePicker } from "../people";
 import { showReport } from "../showReport";
 import { NotAdded, type Refusal } from "./NotAdded";
+
+/** The server's limit. */
+const addedPerCall = 256;
 
 const rank: Record<Role, number> = { MEMBER: 0, ADMIN: 1, OWNER: 2 };
 
@@ -60,11 +62,13 @@ export function AddMembers({ group, members, changed }: { group: string; members
   const submit = async () => {
     const refused: Refusal[] = [];
     try {
-      for (const user of chosen.filter((user) => !members.includes(user))) {
-        await client().groups.add(group, user).then(() => setChosen((rest) => rest.filter((other) => other !== user)), (error: unknown) => {
-          if (error instanceof RookeryError && error.retryable) throw error; // the rest stay chosen, for another try
-          refused.push({ user, ...storableProblem(error) });
-        });
+      const newcomers = chosen.filter((user) => !members.includes(user));
+      for (let i = 0; i < newcomers.length; i += addedPerCall) {
+        const users = newcomers.slice(i, i + addedPerCall);
+        const notAdded = await client().groups.addMany(group, users); // after an error the rest stay chosen, for another try
+        refused.push(...notAdded);
+        const added = users.filter((user) => !notAdded.some((refusal) => refusal.user === user));
+        setChosen((rest) => rest.filter((user) => !added.includes(user)));
       }
     } finally {
       changed();

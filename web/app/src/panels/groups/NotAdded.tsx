@@ -10,14 +10,11 @@ export interface Refusal {
   user: string;
   code?: string;
   reason?: string;
-  message?: string;
 }
 
 function describeRefusal(refusal: Refusal): string {
-  if (refusal.message) return describeError(refusal);
-  // The creation of a group gives only codes and reasons.
   if (refusal.code === "not_found") return t("This account does not exist.");
-  return describeError({ reason: refusal.reason ?? refusal.code, message: t("This user cannot be added. You can send them an invite link.") });
+  return describeError({ ...refusal, message: t("This user cannot be added. You can send them an invite link.") });
 }
 
 export function NotAdded({ group, refusals }: { group: string; refusals: Refusal[] }) {
