@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -19,7 +21,25 @@ func (p *phone) conversations() (all []*nodepb.ConversationSummary) {
 		all = append(all, part.GetConversations()...)
 	}
 	slices.SortStableFunc(all, func(a, b *nodepb.ConversationSummary) int { return cmp.Compare(b.GetTime(), a.GetTime()) })
+	p.expectSameByName(all)
 	return all
+}
+
+// expectSameByName checks that a later page, which names its peers, gets what the whole list has.
+func (p *phone) expectSameByName(list []*nodepb.ConversationSummary) {
+	var peers []string
+	for _, c := range list {
+		peers = append(peers, c.GetPeer())
+	}
+	var got []*nodepb.ConversationSummary
+	for len(peers) > 0 {
+		ask := &nodepb.Ask{Body: &nodepb.Ask_ListConversations{ListConversations: &nodepb.ListConversations{Peers: peers}}}
+		part := p.chat.must(p.request(ask)).GetConversations()
+		got, peers = append(got, part.GetConversations()...), peers[slices.Index(peers, part.GetNext())+1:]
+	}
+	if !slices.EqualFunc(got, list, func(a, b *nodepb.ConversationSummary) bool { return proto.Equal(a, b) }) {
+		p.chat.t.Fatalf("by name, the conversations are %v, want %v", got, list)
+	}
 }
 
 func (p *phone) expectList(want ...string) {

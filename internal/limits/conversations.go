@@ -7,8 +7,11 @@ const (
 	Conversations      = 16_384 // that one user's list covers
 	ConversationsPart  = 256    // that one step reads
 	BadgeConversations = 1024   // that a badge covers
-	Mutes              = 4096   // of one user
-	UncountedRanges    = 32     // runs of orders in one conversation that are known not to be unread
+
+	ListKept          = 10 * time.Second // how long a gateway keeps the order of a long list for its later pages
+	ConversationsKept = 131_072          // in all such lists for devices, and as many for backends
+	Mutes             = 4096             // of one user
+	UncountedRanges   = 32               // runs of orders in one conversation that are known not to be unread
 
 	// DismissedRanges is how many runs of deleted unread messages one conversation leaves out of its count.
 	DismissedRanges = 1024

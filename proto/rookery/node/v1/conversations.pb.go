@@ -30,7 +30,9 @@ type ListConversations struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	After string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"` // ConversationList.next
 	// receipts asks for ConversationSummary.receipt.
-	Receipts      bool `protobuf:"varint,2,opt,name=receipts,proto3" json:"receipts,omitempty"`
+	Receipts bool `protobuf:"varint,2,opt,name=receipts,proto3" json:"receipts,omitempty"`
+	// peers, if set, are read in this order, in place of those behind after. From feature level 13.
+	Peers         []string `protobuf:"bytes,3,rep,name=peers,proto3" json:"peers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -77,6 +79,13 @@ func (x *ListConversations) GetReceipts() bool {
 		return x.Receipts
 	}
 	return false
+}
+
+func (x *ListConversations) GetPeers() []string {
+	if x != nil {
+		return x.Peers
+	}
+	return nil
 }
 
 type ConversationList struct {
@@ -434,10 +443,11 @@ var File_rookery_node_v1_conversations_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_conversations_proto_rawDesc = "" +
 	"\n" +
-	"#rookery/node/v1/conversations.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\"E\n" +
+	"#rookery/node/v1/conversations.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\"[\n" +
 	"\x11ListConversations\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x1a\n" +
-	"\breceipts\x18\x02 \x01(\bR\breceipts\"\x84\x01\n" +
+	"\breceipts\x18\x02 \x01(\bR\breceipts\x12\x14\n" +
+	"\x05peers\x18\x03 \x03(\tR\x05peers\"\x84\x01\n" +
 	"\x10ConversationList\x12J\n" +
 	"\rconversations\x18\x01 \x03(\v2$.rookery.node.v1.ConversationSummaryR\rconversations\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x10\n" +
