@@ -45,6 +45,9 @@ func TestMain(m *testing.M) {
 
 // binary builds a server with cheap password hashes, once for all tests of the process.
 var binary = sync.OnceValues(func() (string, error) {
+	if *otherServer != "" {
+		return *otherServer, nil
+	}
 	if err := dependOnServerSource(); err != nil {
 		return "", err
 	}
