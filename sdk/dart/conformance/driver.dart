@@ -24,7 +24,7 @@ Future<void> main() async {
       }
     } on RookeryException catch (error) {
       stderr.writeln(error);
-      emit({'error': error.code});
+      emit({'error': error.code, 'reason': error.reason});
     }
   }
   await client?.close();
@@ -38,6 +38,7 @@ RookeryConfig configOf(Json command) => RookeryConfig(
   password: command['password'] as String? ?? '',
   store: command['store'] as String,
   encrypt: command['encrypt'] == true,
+  allowPlaintext: command['allowPlaintext'] == true,
   maxBackoff: const Duration(seconds: 1),
 );
 
@@ -72,11 +73,20 @@ Future<RookeryClient> open(Json command) async {
     tokenSource: command['issuer'] == true ? null : readToken,
     issuerToken: command['issuer'] == true ? readToken : null,
   );
-  unawaited(client.receive((event) => show(client, event, command['stallOn'])));
+  unawaited(receive(client, command['stallOn']));
   return client;
 }
 
-Future<String> run(RookeryClient client, Json command) async {
+Future<void> receive(RookeryClient client, Object? stallOn) async {
+  try {
+    await client.receive((event) => show(client, event, stallOn));
+  } on RookeryException catch (error) {
+    stderr.writeln(error);
+    emit({'event': 'stopped', 'reason': error.reason});
+  }
+}
+
+Future<String?> run(RookeryClient client, Json command) async {
   String field(String name) => command[name] as String;
   switch (field('do')) {
     case 'send':
@@ -86,7 +96,7 @@ Future<String> run(RookeryClient client, Json command) async {
     case 'sendFile':
       final file = await client.upload(
         path: field('path'),
-        kind: Kind.document,
+        kind: command['photo'] == true ? null : Kind.document,
       );
       return (await client.send(field('to'), file)).id;
     case 'createGroup':
@@ -96,9 +106,16 @@ Future<String> run(RookeryClient client, Json command) async {
         encrypted: command['encrypted'] == true,
       );
       return created.group.id;
+    case 'remove':
+      await client.removeMessage(field('to'), field('id'));
+    case 'logout':
+      await client.logout(discard: command['discard'] == true);
+    case 'close':
+      await client.close();
     default:
       throw FormatException('unknown command', field('do'));
   }
+  return null;
 }
 
 Future<void> show(

@@ -18,9 +18,10 @@ import (
 type command struct {
 	Do                                             string
 	URL, User, Store, Password, TokenFile, StallOn string
-	To, Text, Path, Name, FailOn                   string
+	To, Text, Path, Name, FailOn, ID               string
 	Members                                        []string
 	Encrypt, Encrypted, Issuer                     bool
+	AllowPlaintext, Photo, Discard                 bool
 }
 
 type object = map[string]any
@@ -56,8 +57,8 @@ func run() error {
 	}
 	var receiver sync.WaitGroup
 	receiver.Go(func() {
-		if err := c.Receive(ctx, d.handle); ctx.Err() == nil {
-			fmt.Fprintln(os.Stderr, err)
+		if err := c.Receive(ctx, d.handle); err != nil && ctx.Err() == nil && !errors.Is(err, client.ErrClosed) {
+			fmt.Fprintln(os.Stderr, errors.Join(err, d.print(object{"event": "stopped", "reason": reasonOf(err)})))
 		}
 	})
 	err = d.serve(ctx, in)
@@ -75,11 +76,14 @@ func open(ctx context.Context, cmd command) (*client.Client, error) {
 }
 
 func configOf(cmd command) (client.Config, error) {
-	store, err := client.OpenFileStore(cmd.Store)
-	if err != nil {
-		return client.Config{}, err
+	cfg := client.Config{URL: cmd.URL, User: cmd.User, Password: cmd.Password, Encrypt: cmd.Encrypt, AllowPlaintext: cmd.AllowPlaintext, MaxBackoff: time.Second}
+	if cmd.Store != "" {
+		store, err := client.OpenFileStore(cmd.Store)
+		if err != nil {
+			return client.Config{}, err
+		}
+		cfg.Store = store
 	}
-	cfg := client.Config{URL: cmd.URL, User: cmd.User, Password: cmd.Password, Store: store, Encrypt: cmd.Encrypt, MaxBackoff: time.Second}
 	if cmd.TokenFile != "" {
 		cfg.TokenSource = func(context.Context) (string, error) {
 			token, err := os.ReadFile(cmd.TokenFile)
@@ -148,7 +152,11 @@ func (d *driver) execute(ctx context.Context, cmd command) (id string, err error
 	}
 	switch cmd.Do {
 	case "sendFile":
-		if draft, err = d.client.Attach(ctx, draft.To, client.Attachment{Path: cmd.Path, Kind: client.KindDocument}); err != nil {
+		file := client.Attachment{Path: cmd.Path, Kind: client.KindDocument}
+		if cmd.Photo {
+			file = client.Attachment{Path: cmd.Path}
+		}
+		if draft, err = d.client.Attach(ctx, draft.To, file); err != nil {
 			return "", err
 		}
 		fallthrough
@@ -160,6 +168,12 @@ func (d *driver) execute(ctx context.Context, cmd command) (id string, err error
 	case "createGroup":
 		group, _, err := d.client.CreateGroup(ctx, client.GroupDraft{Name: cmd.Name, Members: cmd.Members, Encrypted: cmd.Encrypted})
 		return group.ID, err
+	case "remove":
+		return "", d.client.RemoveMessage(ctx, draft.To, cmd.ID)
+	case "logout":
+		return "", d.client.Logout(ctx, client.LogoutOptions{Discard: cmd.Discard})
+	case "close":
+		return "", d.client.Close()
 	default:
 		return "", fmt.Errorf("unknown command %q", cmd.Do)
 	}
@@ -209,7 +223,7 @@ func (d *driver) show(ctx context.Context, m *client.Message) error {
 func (d *driver) answer(ok object, err error) error {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		return d.print(object{"error": codeOf(err)})
+		return d.print(object{"error": codeOf(err), "reason": reasonOf(err)})
 	}
 	return d.print(object{"ok": ok})
 }
@@ -222,12 +236,23 @@ func (d *driver) print(line object) error {
 
 // codeOf returns the server's code, or the text of an error that has none.
 func codeOf(err error) string {
-	if errors.Is(err, client.ErrOtherUser) {
-		return "other_user"
-	}
 	var code client.Code
-	if errors.As(err, &code) {
+	switch {
+	case errors.Is(err, client.ErrOtherUser):
+		return "other_user"
+	case errors.Is(err, client.ErrStoreLocked):
+		return "store_locked"
+	case errors.Is(err, client.ErrMayHoldLocation):
+		return "may_hold_location"
+	case errors.As(err, &code):
 		return string(code)
 	}
 	return err.Error()
+}
+
+func reasonOf(err error) string {
+	if said, ok := errors.AsType[*client.Error](err); ok {
+		return said.Reason
+	}
+	return ""
 }

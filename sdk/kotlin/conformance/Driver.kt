@@ -31,16 +31,16 @@ suspend fun main(): Unit = coroutineScope {
     val client = try {
         open(options)
     } catch (e: RookeryException) {
-        return@coroutineScope printLine("error" to e.failure.code)
+        return@coroutineScope printError(e)
     }
     client.use { _ ->
         printLine("ok" to emptyMap<String, Any>())
-        val receiver = launch { client.receive { handle(client, it, options["stallOn"]) } }
+        val receiver = launch { receive(client, options["stallOn"]) }
         for (command in commands) {
             try {
                 printLine("ok" to mapOf("id" to perform(client, command)))
             } catch (e: RookeryException) {
-                printLine("error" to e.failure.code)
+                printError(e)
             }
         }
         receiver.cancelAndJoin()
@@ -53,6 +53,7 @@ private fun configOf(options: JsonObject): Config = Config(
     password = asString(options["password"]),
     store = asString(options["store"]),
     encrypt = options["encrypt"] == true,
+    allowPlaintext = options["allowPlaintext"] == true,
     maxBackoff = 1.seconds,
 )
 
@@ -78,22 +79,41 @@ private suspend fun open(options: JsonObject): Client {
     return Client.open(config, tokenSource = { File(tokenFile).readText() })
 }
 
-private suspend fun perform(client: Client, command: JsonObject): String {
+private suspend fun receive(client: Client, stallOn: Any?) {
+    try {
+        client.receive { handle(client, it, stallOn) }
+    } catch (e: RookeryException) {
+        System.err.println(e)
+        printLine("event" to "stopped", "reason" to e.failure.reason)
+    }
+}
+
+private suspend fun perform(client: Client, command: JsonObject): String? {
     fun field(name: String): String = command[name] as String
-    return when (field("do")) {
-        "send" -> client.send(field("to"), field("text")).id
+    when (field("do")) {
+        "send" -> return client.send(field("to"), field("text")).id
 
-        "queue" -> client.queue(field("to"), field("text"))
+        "queue" -> return client.queue(field("to"), field("text"))
 
-        "sendFile" -> client.send(field("to"), client.upload(path = field("path"), kind = Kind.DOCUMENT)).id
+        "sendFile" -> {
+            val kind = if (command["photo"] == true) null else Kind.DOCUMENT
+            return client.send(field("to"), client.upload(path = field("path"), kind = kind)).id
+        }
 
         "createGroup" -> {
             val members = asList(command["members"], ::asString)
-            client.createGroup(field("name"), members, encrypted = command["encrypted"] == true).group.id
+            return client.createGroup(field("name"), members, encrypted = command["encrypted"] == true).group.id
         }
+
+        "remove" -> client.removeMessage(field("to"), field("id"))
+
+        "logout" -> client.logout(discard = command["discard"] == true)
+
+        "close" -> client.close()
 
         else -> error("unknown command ${field("do")}")
     }
+    return null
 }
 
 private suspend fun handle(client: Client, event: Event, stallOn: Any?) {
@@ -109,6 +129,11 @@ private suspend fun handle(client: Client, event: Event, stallOn: Any?) {
         "file" to (event.content as? MediaContent)?.media?.let { mapOf("name" to it.name, "data" to client.readMedia(it)) },
     )
     if (stallOn != null && event.text == stallOn) awaitCancellation()
+}
+
+private fun printError(e: RookeryException) {
+    System.err.println(e)
+    printLine("error" to e.failure.code, "reason" to e.failure.reason)
 }
 
 private fun printLine(vararg fields: Pair<String, Any?>) {

@@ -37,6 +37,7 @@ class Driver:
             password=options.get("password", ""),
             store=options["store"],
             encrypt=options["encrypt"],
+            allow_plaintext=options.get("allowPlaintext", False),
             token_source=None if options.get("issuer") else read_token,
             issuer_token=read_token if options.get("issuer") else None,
             max_backoff=1,
@@ -54,6 +55,13 @@ class Driver:
             if self.stall_on and event.text == self.stall_on:
                 await asyncio.Event().wait()
 
+    async def receive(self) -> None:
+        try:
+            await self.client.receive(self.handle)
+        except rookery.RookeryError as error:
+            print(error, file=sys.stderr)
+            emit({"event": "stopped", "reason": error.reason})
+
     async def echo(self, message: rookery.AsyncIncomingMessage) -> None:
         if text := message.text:
             if text == "profile":
@@ -69,20 +77,28 @@ class Driver:
         match command:
             case {"do": "open"}:
                 await client.connect()
-                self.receiving = asyncio.create_task(client.receive(self.handle))
+                self.receiving = asyncio.create_task(self.receive())
                 self.receiving.add_done_callback(lambda task: task.cancelled() or task.result())
-                return {}
             case {"do": "send", "to": to, "text": text}:
                 return {"id": (await client.send(to, text)).id}
             case {"do": "queue", "to": to, "text": text}:
                 return {"id": await client.queue(to, text)}
             case {"do": "sendFile", "to": to, "path": path}:
-                content = await client.upload(path=path, kind=rookery.Kind.DOCUMENT)
+                kind = None if command.get("photo") else rookery.Kind.DOCUMENT
+                content = await client.upload(path=path, kind=kind)
                 return {"id": (await client.send(to, content)).id}
             case {"do": "createGroup", "name": name, "members": members, "encrypted": encrypted}:
                 created = await client.create_group(name, members=members, encrypted=encrypted)
                 return {"id": created.group.id}
-        raise ValueError(f"unknown or incomplete command {command['do']}")
+            case {"do": "remove", "to": to, "id": message_id}:
+                await client.remove_message(to, message_id)
+            case {"do": "logout", "discard": discard}:
+                await client.logout(discard=discard)
+            case {"do": "close"}:
+                await client.close()
+            case _:
+                raise ValueError(f"unknown or incomplete command {command['do']}")
+        return {}
 
 
 async def main() -> None:
@@ -98,7 +114,7 @@ async def main() -> None:
             emit({"ok": await driver.run(command)})
         except rookery.RookeryError as error:
             print(error, file=sys.stderr)
-            emit({"error": error.code})
+            emit({"error": error.code, "reason": error.reason})
     if driver:
         await driver.client.close()
 

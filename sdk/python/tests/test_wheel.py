@@ -48,7 +48,9 @@ class WheelTest(unittest.TestCase):
         echo, alice = re.findall(r"```python\n(.*?)```", re.sub(r'http://[^"]+', url, page), re.S)
         self.assertLessEqual(len(echo.splitlines()), 10)
         bot = self.start(echo)
-        observer = rookery.Client(url, user="observer", password="correct horse", store=":memory:", encrypt=True)
+        observer = rookery.Client(
+            url, user="observer", password="correct horse", store=":memory:", encrypt=True
+        )
         observer.register()
         with observer:
             until("the bot's keys", has_keys)

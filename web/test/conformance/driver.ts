@@ -13,6 +13,7 @@ export interface OpenOptions {
   user: string;
   store: string;
   encrypt: boolean;
+  allowPlaintext?: boolean;
   password?: string;
   tokenFile?: string;
   issuer?: boolean;
@@ -23,13 +24,24 @@ export type Command =
   | ({ do: "open" } & OpenOptions)
   | ({ do: "run"; failOn: string } & OpenOptions)
   | { do: "send" | "queue"; to: string; text: string }
-  | { do: "sendFile"; to: string; path: string }
-  | { do: "createGroup"; name: string; members: string[]; encrypted: boolean };
+  | { do: "sendFile"; to: string; path: string; photo?: boolean }
+  | { do: "createGroup"; name: string; members: string[]; encrypted: boolean }
+  | { do: "remove"; to: string; id: string }
+  | { do: "logout"; discard: boolean }
+  | { do: "close" };
 
-interface Answer {
-  ok?: { id?: string };
+export interface Answer {
+  ok?: { id?: string | null };
   error?: string;
+  reason?: string;
 }
+
+interface Stopped {
+  event: "stopped";
+  reason?: string;
+}
+
+const commandsWithId = ["send", "queue", "sendFile", "createGroup"];
 
 /** One device, over all runs of its driver. */
 export class Driver {
@@ -39,6 +51,7 @@ export class Driver {
   #child: ChildProcessWithoutNullStreams | undefined;
   /** The exit status or signal, once all output has been read. */
   #ended: string | undefined;
+  #stopped: Stopped | undefined;
   /** What the driver has printed and nobody has looked at. */
   readonly #lines: string[] = [];
   readonly #answers: Answer[] = [];
@@ -61,9 +74,28 @@ export class Driver {
   async refusal(more: Partial<OpenOptions>): Promise<string | undefined> {
     this.#spawn();
     const { error } = await this.ask({ do: "open", ...this.options, ...more });
+    await this.end();
+    return error;
+  }
+
+  /** Starts the process, and returns the reason with which its client refuses to open, or soon stops. */
+  async reasonOfEnd(more: Partial<OpenOptions>): Promise<string | undefined> {
+    this.#spawn();
+    const answer = await this.ask({ do: "open", ...this.options, ...more });
+    const { reason } = answer.ok ? await this.stopped() : answer;
+    await this.end();
+    return reason;
+  }
+
+  /** Waits until the client has stopped by itself. */
+  stopped(): Promise<Stopped> {
+    return this.#waitFor("the stop", () => this.#stopped);
+  }
+
+  /** Ends the driver's input, and waits for the exit, whatever its status and events. */
+  async end(): Promise<void> {
     this.#child?.stdin.end();
     await this.#waitFor("the exit", () => this.#ended);
-    return error;
   }
 
   /** Starts the process as a bot. */
@@ -75,7 +107,7 @@ export class Driver {
   #spawn(): void {
     const program = fileURLToPath(new URL(`../../../sdk/${this.sdk}/conformance/run`, import.meta.url));
     assert.ok(existsSync(program), `the driver ${program} is missing`);
-    this.#ended = undefined;
+    this.#ended = this.#stopped = undefined;
     const child = (this.#child = spawn(program));
     const note = (text: string | Error): void => void (this.stderr += String(text));
     child.on("error", note).on("close", (status, signal) => (this.#ended = signal ?? `status ${status}`));
@@ -93,7 +125,7 @@ export class Driver {
   async call(command: Command): Promise<string> {
     const { ok, error } = await this.ask(command);
     assert.ok(ok, `${this.user}: ${command.do} failed: ${error}`);
-    assert.ok(ok.id || command.do === "open" || command.do === "run", `${this.user}: ${command.do} returned no id`);
+    assert.ok(ok.id || !commandsWithId.includes(command.do), `${this.user}: ${command.do} returned no id`);
     return ok.id ?? "";
   }
 
@@ -114,9 +146,10 @@ export class Driver {
     await this.#waitFor(`${times} attempts at ${id}`, () => this.ledger.timesShown(id) >= times);
   }
 
-  /** Waits until stderr has this text. */
-  async logged(text: string): Promise<void> {
-    await this.#waitFor(`"${text}" in the log`, () => this.stderr.includes(text));
+  /** Waits until a line of stderr has all these texts. */
+  async logged(...texts: string[]): Promise<void> {
+    const hasAll = (line: string): boolean => texts.every((text) => line.includes(text));
+    await this.#waitFor(`${JSON.stringify(texts)} in the log`, () => this.stderr.split("\n").some(hasAll));
   }
 
   /** Sends SIGTERM. The bot must exit cleanly, without further events. The JVM's status for that is 143. */
@@ -142,9 +175,10 @@ export class Driver {
   #waitFor<T>(what: string, condition: () => T): Promise<NonNullable<T>> {
     return until(`${what} of ${this.user}`, () => {
       for (const text of this.#lines.splice(0)) {
-        const line = JSON.parse(text) as DriverEvent | Answer;
-        if ("event" in line) this.ledger.record(line);
-        else this.#answers.push(line);
+        const line = JSON.parse(text) as DriverEvent | Stopped | Answer;
+        if (!("event" in line)) this.#answers.push(line);
+        else if (line.event === "stopped") this.#stopped = line;
+        else this.ledger.record(line);
       }
       const value = condition();
       assert.ok(value || !this.#ended, `${this.user} has ended with ${this.#ended} before ${what}`);

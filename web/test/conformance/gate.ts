@@ -14,6 +14,8 @@ export interface Gate {
   /** While it is set, REST calls get 502, and count as `failures`. */
   failing: boolean;
   failures: number;
+  /** While it is set, new WebSockets fail, so that a client can make REST calls but send no message. */
+  dropping: boolean;
   /** Lets WebSockets through. The first REST call that succeeds with a token does so too. */
   open(): void;
   stop(): void;
@@ -43,6 +45,7 @@ export async function startGate(nodeUrl: string): Promise<Gate> {
   });
   server.on("upgrade", async ({ url, headers }, socket) => {
     gate.dials++;
+    if (gate.dropping) return void socket.destroy();
     sockets.push(socket.on("error", ignore));
     await opened;
     if (socket.destroyed) return;
@@ -58,6 +61,7 @@ export async function startGate(nodeUrl: string): Promise<Gate> {
     refusals: 0,
     failing: false,
     failures: 0,
+    dropping: false,
     open,
     stop() {
       server.close().closeAllConnections();

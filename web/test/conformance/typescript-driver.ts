@@ -13,16 +13,19 @@ function print(line: object): void {
 
 async function tokenLogin(user: string, tokenFile: string, issuer?: boolean): Promise<LoginOptions> {
   const tokenSource = (): Promise<string> => readFile(tokenFile, "utf8");
-  const token = await tokenSource();
-  if (issuer) return { issuerToken: token };
+  if (issuer) return { issuerToken: await tokenSource() };
   if (!user) return { tokenSource };
+  const token = await tokenSource();
   const { device } = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as { device: number };
   return { credentials: { user, device, token }, tokenSource };
 }
 
-async function open({ url, user, store, encrypt, password, tokenFile, issuer, stallOn }: OpenOptions): Promise<Client> {
+async function open({ url, user, store, encrypt, allowPlaintext, password, tokenFile, issuer, stallOn }: OpenOptions): Promise<Client> {
   const login = tokenFile ? await tokenLogin(user, tokenFile, issuer) : { user, password };
-  const client = await Client.open({ url, store: fileStore(store), encrypt, ...login });
+  const client = await Client.open({ url, store: store ? fileStore(store) : undefined, encrypt, allowPlaintext, ...login });
+  client.on("state", ({ state }) => {
+    if (state.status === "closed" && state.error) print({ event: "stopped", reason: state.error.reason });
+  });
   client.receive((event) => handle(client, event, stallOn));
   return client;
 }
@@ -59,17 +62,23 @@ async function handle(client: Client, event: StoredEvent, stallOn?: string): Pro
   }
 }
 
-async function execute(client: Client, command: Command): Promise<string> {
+async function execute(client: Client, command: Command): Promise<unknown> {
   switch (command.do) {
     case "send":
     case "queue":
       return (await client[command.do](command.to, command.text)).id;
     case "sendFile": {
-      const content = await client.media.upload(new Blob([await readFile(command.path)]), { type: "document", name: basename(command.path) });
+      const content = await client.media.upload(new Blob([await readFile(command.path)]), { type: command.photo ? undefined : "document", name: basename(command.path) });
       return (await client.send(command.to, content)).id;
     }
     case "createGroup":
       return (await client.groups.create({ name: command.name, members: command.members, encrypted: command.encrypted })).group;
+    case "remove":
+      return client.history.remove(command.to, command.id);
+    case "logout":
+      return client.logout({ discard: command.discard });
+    case "close":
+      return client.close();
     default:
       throw new Error(`unexpected command ${command.do}`);
   }
@@ -94,7 +103,7 @@ for await (const line of createInterface(process.stdin)) {
   } catch (e) {
     if (!(e instanceof RookeryError)) throw e;
     console.error(e.message);
-    print({ error: e.reason === "other_user" ? e.reason : e.code });
+    print({ error: ["other_user", "store_locked"].includes(e.reason) ? e.reason : e.code, reason: e.reason });
   }
 }
 await client?.close();
