@@ -32,6 +32,8 @@ type Incoming struct {
 	drafts  atomic.Int64 // streamed replies that are not sent yet
 	leftOut []string     // the ids of the replies that earlier calls have sent
 	queued  sync.Map     // has the ids of this call's replies, except the refused ones
+
+	isBarred atomic.Bool // a reply was refused with ReasonEncrypted
 }
 
 // Text returns the text of a text message, and is empty for other kinds.
@@ -73,6 +75,12 @@ func (m *Incoming) NewReply() *Reply {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s\n%d", m.Conversation, m.From.User, m.ID, place))
 	sum[6], sum[8] = sum[6]&0x0f|0x80, sum[8]&0x3f|0x80 // version 8 and its variant, by RFC 9562
 	return &Reply{ID: uuid.UUID(sum[:16]).String(), to: m}
+}
+
+// isFinal reports whether a handler has failed with the refusal of a reply that no later attempt could send.
+func (m *Incoming) isFinal(failure error) bool {
+	refusal, ok := errors.AsType[*Error](failure)
+	return ok && refusal.Reason == ReasonEncrypted && m.isBarred.Load()
 }
 
 // endDrafts withdraws the streamed replies that the handler has given up.
@@ -153,7 +161,12 @@ func (r *Reply) StartSend(ctx context.Context, d Draft) (*Sending, error) {
 	sending, err := r.to.Client.startSend(ctx, d, core.Queue{Reply: true})
 	if err == nil {
 		r.to.queued.Store(r.ID, true)
-		sending.refused = func() { r.to.queued.Delete(r.ID) }
+		sending.refused = func(reason string) {
+			r.to.queued.Delete(r.ID)
+			if reason == ReasonEncrypted {
+				r.to.isBarred.Store(true)
+			}
+		}
 	}
 	return sending, err
 }

@@ -62,12 +62,12 @@ func (s *session) handle(ctx context.Context, m *client.Incoming) error {
 	case <-ctx.Done():
 	case <-s.ctx.Done():
 	}
-	s.Handled(number, "the run has ended")
+	s.Handled(number, "the run has ended", "")
 	return <-a.outcome // the host's, if that came first
 }
 
 // Handled ignores an outcome that comes too late.
-func (s *session) Handled(number int64, failure string) {
+func (s *session) Handled(number int64, failure, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := s.attempts[number]
@@ -76,6 +76,8 @@ func (s *session) Handled(number int64, failure string) {
 	case a == nil:
 	case failure == "":
 		a.outcome <- nil
+	case reason == client.ReasonEncrypted:
+		a.outcome <- &client.Error{Code: client.ErrFailedPrecondition, Reason: reason, Message: failure}
 	default:
 		a.outcome <- errors.New(failure)
 	}

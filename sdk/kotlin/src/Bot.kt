@@ -70,6 +70,7 @@ internal class Bot(private val client: Client, private val handler: MessageHandl
         // An expired withTimeout in the handler is a failure too. The end of the run is none.
         val interrupted = !currentCoroutineContext().isActive
         if (error != null && !interrupted) log(Level.SEVERE, "the handler has thrown an exception", error)
-        session.tell("handled", Fields().with("number", number).with("error", error?.javaClass?.name))
+        val reason = (error as? RookeryException)?.failure?.reason
+        session.tell("handled", Fields().with("number", number).with("error", error?.javaClass?.name).with("reason", reason))
     }
 }

@@ -1,7 +1,7 @@
 // Calls a bot's handler: for the messages of different conversations at once, and for those of one in order.
 
 import { nameOf, type Aside, type Entry, type Task } from "./bot-aside.js";
-import { hasCode } from "./errors.js";
+import { encryptedProblem, hasCode } from "./errors.js";
 import { isGroup } from "./ids.js";
 import type { Handler } from "./inbox.js";
 import type { Log } from "./log.js";
@@ -32,6 +32,12 @@ export interface Served extends Sender {
   readonly encryption: { readonly enabled: boolean };
   readonly conversations: { timers(conversation: Conversation): Promise<{ timers: GroupTimer[] }> };
   request(method: string, path: string): Promise<unknown>;
+}
+
+/** Reports whether a handler has failed with the refusal of a reply that no later attempt could send. */
+async function isFinal(failure: unknown, replies: Promise<Message>[]): Promise<boolean> {
+  const isBarred = (e: unknown): boolean => hasCode(e, encryptedProblem.code) && e.reason === encryptedProblem.reason;
+  return isBarred(failure) && (await Promise.allSettled(replies)).some((reply) => reply.status === "rejected" && isBarred(reply.reason));
 }
 
 export class Bot implements Handler {
@@ -251,8 +257,9 @@ export class Bot implements Handler {
     try {
       await this.#handler(withReply(this.#client, message, replies, leftOut));
     } catch (e) {
-      if (!this.#stop.signal.aborted) this.#log.thrown(`the handler has failed for ${name}`, e);
-      isHandled = false;
+      isHandled = await isFinal(e, replies);
+      if (isHandled) this.#log.error(`${name} is dropped, because the chat is encrypted and the bot cannot encrypt its reply; turn on encryption, or allow plaintext`);
+      else if (!this.#stop.signal.aborted) this.#log.thrown(`the handler has failed for ${name}`, e);
     }
 
     for (const reply of await Promise.allSettled(replies)) {

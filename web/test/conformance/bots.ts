@@ -121,6 +121,17 @@ step("a stream without text fails, and a deletion ends the attempts", async (cas
   assert.equal(bot.ledger.timesShown(id), attempts);
 });
 
+step("a plain bot drops a message to which it may not reply in an encrypted group, and says why", async ({ bot }) => {
+  const [first] = users;
+  const { group } = await first.groups.create({ name: "secret", members: [bot.user], encrypted: true });
+  for (const text of ["in the encrypted group", "stream"]) {
+    const { id } = await first.send(group, text, { allowPlaintext: true });
+    bot.ledger.expectMessage({ id, from: first.user, conversation: group, encrypted: false, text });
+    await bot.logged(id, "is dropped", "the chat is encrypted");
+  }
+  await bot.catchUp();
+});
+
 step("a message that keeps failing is logged and set aside, outlasts SIGKILL, and is answered once", async (cast) => {
   const [{ bot }, [first]] = [cast, users];
   const id = await ask(cast, first, first.send(bot.user, failOn), failOn, true);
@@ -174,7 +185,7 @@ step("a bot with an empty store answers what has failed or waited, and nothing e
   gate.failing = true;
   const id = await ask(cast, first, first.send(bot.user, "profile"), "profile");
   await bot.run(failOn, { url: gate.url });
-  await until("the message to be set aside", () => bot.stderr.split("\n").some((line) => line.includes(id) && line.includes("is set aside")));
+  await bot.logged(id, "is set aside");
   await bot.terminate();
   await ask(cast, first, first.send(bot.user, "during the deployment"), "during the deployment");
   await bot.run(failOn, { store: join(folder, `${bot.user}-redeployed`) });

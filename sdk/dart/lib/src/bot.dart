@@ -158,6 +158,7 @@ final class Bot {
 
   Future<void> _attempt(HandlerWanted item) async {
     String? failure;
+    String? reason;
     _runningHandlers++;
     try {
       final event = Message.fromJson(item.message);
@@ -168,10 +169,15 @@ final class Bot {
       );
     } catch (error, trace) {
       failure = '${error.runtimeType}';
+      if (error is RookeryException) reason = error.reason;
       if (!_ended) log(LogLevel.error, 'the handler has thrown', error, trace);
     } finally {
       _runningHandlers--;
-      _session.tell('handled', {'number': item.number, 'error': failure});
+      _session.tell('handled', {
+        'number': item.number,
+        'error': failure,
+        'reason': reason,
+      });
     }
   }
 }

@@ -164,7 +164,7 @@ class Session:
     def attempt(self, item: dict[str, Any]) -> Iterator[None]:
         """Reports the outcome of a bot's handler to the library, and logs its exception."""
         _handling.set(self)
-        failure = ""
+        failure = reason = ""
         try:
             yield
         except SystemExit as request:
@@ -174,10 +174,11 @@ class Session:
                 failure = "SystemExit"
         except BaseException as cause:
             failure = type(cause).__name__
+            reason = cause.reason if isinstance(cause, RookeryError) else ""
             if not self.closing:
                 _log.exception("the handler has raised for message %s", item["message"]["id"])
         with suppress(RookeryError):  # the handle is closed
-            self.immediate("handled", number=item["handle"], error=failure)
+            self.immediate("handled", number=item["handle"], error=failure, reason=reason)
 
     def check_receiver(self, receiver: object) -> None:
         if self.start_handler:
