@@ -161,12 +161,13 @@ step("a bot returns to a backlog, and answers each message once and in order", a
   await cast.bot.terminate();
 });
 
+// Each user writes once, because a later message passes an earlier one if the outage ends between their attempts.
 step("a handler's call fails for longer than three attempts take", async (cast) => {
-  const [{ bot, gate }, [first]] = [cast, users];
+  const { bot, gate } = cast;
   gate.failing = true;
-  for (let i = 0; i < 6; i++) await ask(cast, first, first.send(bot.user, "profile"), "profile");
+  const ids = await Promise.all(users.map((user) => ask(cast, user, user.send(bot.user, "profile"), "profile")));
   await bot.run(failOn, { url: gate.url });
-  await until("four failed calls", () => gate.failures >= 4);
+  for (const id of ids) await bot.logged(id, "is set aside");
   await bot.logged("a proxy");
 });
 

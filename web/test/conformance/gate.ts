@@ -11,9 +11,8 @@ export interface Gate {
   dials: number;
   /** How many REST calls the node has refused for their token. */
   refusals: number;
-  /** While it is set, REST calls get 502, and count as `failures`. */
+  /** While it is set, REST calls get 502. */
   failing: boolean;
-  failures: number;
   /** While it is set, new WebSockets fail, so that a client can make REST calls but send no message. */
   dropping: boolean;
   /** Lets WebSockets through. The first REST call that succeeds with a token does so too. */
@@ -31,10 +30,7 @@ export async function startGate(nodeUrl: string): Promise<Gate> {
   const server = createServer((incoming, response) => {
     const { method, url: path, headers } = incoming;
     if (path === "/v1/nodes") return void response.end('{"nodes":[]}'); // the list would lead around the gate
-    if (gate.failing) {
-      gate.failures++;
-      return void response.writeHead(502).end();
-    }
+    if (gate.failing) return void response.writeHead(502).end();
     const outgoing = request({ host, port, method, path, headers }, (answer) => {
       const status = answer.statusCode ?? 502;
       if (status === 401) gate.refusals++;
@@ -60,7 +56,6 @@ export async function startGate(nodeUrl: string): Promise<Gate> {
     dials: 0,
     refusals: 0,
     failing: false,
-    failures: 0,
     dropping: false,
     open,
     stop() {
