@@ -2,6 +2,8 @@ package chat
 
 import (
 	"bytes"
+	"errors"
+	"os"
 	"strings"
 	"testing"
 )
@@ -23,5 +25,26 @@ func TestLastCommandOfAScript(t *testing.T) {
 		if !strings.Contains(out.String(), c.want) || (err != nil) != (c.want[0] == '!') {
 			t.Errorf("%.20s: got the error %v, and want %q in\n%s", c.line, err, c.want, &out)
 		}
+	}
+}
+
+// The name's next owner may use the same directory, and finds nothing of the former owner there.
+func TestRegisterTakesADeletedNameAgain(t *testing.T) {
+	url, _ := startNode(t)
+	alice := newPerson(t, url, "alice")
+	a, sdk := alice.enter()
+	if err := errors.Join(os.WriteFile(a.history(), []byte("of the former owner"), 0o600), sdk.Close()); err != nil {
+		t.Fatal(err)
+	}
+	_, laptop := newPerson(t, url, "alice").enter()
+	if err := errors.Join(laptop.DeleteAccount(t.Context(), alice.o.password), laptop.Close()); err != nil {
+		t.Fatal(err)
+	}
+
+	alice.o.password = "another horse"
+	_, sdk = alice.enter()
+	defer sdk.Close()
+	if _, err := os.Stat(a.history()); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the former owner's history is still there: %v", err)
 	}
 }

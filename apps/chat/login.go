@@ -257,8 +257,17 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 			return nil, err
 		}
 	}
+	mayRegister := d.given.register && a.known() && d.password != "" // choose has registered an unknown account
 	for refused, linkAnew := 0, false; ; {
 		sdk, err := d.openOnce(ctx, a)
+		if mayRegister && errors.Is(err, client.ErrUnauthenticated) { // the name may have been deleted
+			mayRegister = false
+			if refusal := d.register(ctx, a, a.User); refusal == nil {
+				continue
+			} else if !errors.Is(refusal, client.ErrAlreadyExists) {
+				return nil, refusal
+			}
+		}
 		if err == nil {
 			err = awaitLogin(ctx, d.loginTimeout(), sdk.Status)
 			if err == nil {
