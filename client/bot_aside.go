@@ -212,12 +212,7 @@ func (a *aside) ackLocked(upTo uint64) {
 func (a *aside) ackIfInTheWay() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.unacked) == 0 {
-		return
-	}
-	lent := 0
-	_, _ = a.client.request(context.Background(), request{inspect: func(m *core.Machine) { lent = m.Lent() }})
-	if lent >= core.MaxLent/2 {
+	if len(a.unacked) > 0 && a.client.lendsMuch() {
 		a.ackLocked(slices.Max(a.unacked))
 	}
 }

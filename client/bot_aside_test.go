@@ -307,6 +307,36 @@ func TestBotBehindAProxyThatRefusesUploads(t *testing.T) {
 	})
 }
 
+// Handlers that repeat a failing upload must not take all the places.
+func TestFailingUploadsOfManyUsersHoldUpNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, seen, rest := newFakeServer(t), &notes{}, answeringREST()
+		rest["POST /v1/media"] = func(string) (int, string) { return http.StatusInternalServerError, "<html>" }
+		c := connectTo(t, s, Config{HTTPClient: &http.Client{Transport: rest}, Logger: (&notes{}).logger()})
+		defer c.Close()
+		stop := startBot(t, c, func(ctx context.Context, m *Incoming) (err error) {
+			if m.From.User == "carol" {
+				fmt.Fprint(seen, ".")
+			} else {
+				_, err = c.Attach(ctx, m.Conversation, Attachment{Kind: KindDocument, Data: strings.NewReader("file"), Size: 4})
+			}
+			return err
+		})
+		conn := s.greet()
+		for seq := uint64(1); seq <= 18; seq++ {
+			conn.send(messageFrom(fmt.Sprint("user", seq), seq, "file"))
+		}
+		synctest.Wait()
+		conn.send(messageFrom("carol", 19, "text"))
+		if conn.keepUnavailable(3); seen.settled() != "." {
+			t.Error("the text still waits")
+		}
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // answeringREST answers the calls with which a bot asks whether its server is available.
 func answeringREST() fakeREST {
 	answer := func(string) (int, string) { return http.StatusOK, "{}" }

@@ -29,14 +29,16 @@ type LogoutOptions struct {
 // The client then stops with ErrUnlinked; call Close, and erase the program's own chats.
 //
 // If a message stays unsent or unsaved for 30 s, or the server is away, Logout returns an *Error
-// with ReasonUnsent. A refused message counts as unsent until its Settled event is taken.
+// with ReasonUnsent. A refused message counts as unsent until the program has got its Settled event.
 // Logout needs the server, and erases nothing if it cannot unlink the device.
 func (c *Client) Logout(ctx context.Context, o LogoutOptions) error {
-	setLeaving := func(leaving bool) {
-		_, _ = c.request(c.ctx, request{onLoop: func(l *loop) { l.leaving = leaving }}) // the steps below meet any error again
-	}
-	setLeaving(true)
-	defer setLeaving(false)
+	onLoop := func(f func(*loop)) { _, _ = c.request(c.ctx, request{onLoop: f}) } // the steps below meet any error again
+	onLoop(func(l *loop) { l.leaving = true })
+	defer onLoop(func(l *loop) {
+		if l.leaving = false; l.heldAck.Frame != nil {
+			l.todo, l.heldAck = slices.Insert(l.todo, 0, core.Effect(l.heldAck)), core.SendFrame{}
+		}
+	})
 
 	wait := logoutWait
 	if o.Discard {
@@ -85,7 +87,7 @@ func (c *Client) sendAndSave(ctx context.Context, wait time.Duration) error {
 	defer cancel()
 	c.awaitOutbox(ctx)
 	var unsent int
-	if _, err := c.request(c.ctx, request{inspect: func(m *core.Machine) { unsent = m.Status().Unsent + m.Refusals() }}); err != nil {
+	if _, err := c.request(c.ctx, request{inspect: func(m *core.Machine) { unsent = m.Unreported() }}); err != nil {
 		return err
 	}
 	switch {

@@ -51,7 +51,9 @@ type loop struct {
 
 	purging purging
 
-	leaving    bool // Logout is running, so no message is queued
+	leaving bool           // Logout is running, so no message is queued or acked
+	heldAck core.SendFrame // the last ack that a logout has kept back
+
 	broken     bool // the store failed
 	closed     bool
 	identified bool
@@ -171,7 +173,7 @@ func (l *loop) serve(r request) {
 	case core.Fetch:
 		l.fetcher = r.reply
 	case core.Close:
-		l.closed = true
+		l.closed, l.c.unsent = true, l.machine.Unreported()
 	}
 	effects := l.machine.Step(time.Now(), rand.Float64(), r.in)
 	l.gather(effects, r.reply)
@@ -303,7 +305,9 @@ func (l *loop) do(e core.Effect) {
 	case core.ListNodes:
 		c.wg.Go(func() { c.listNodes(e) })
 	case core.SendFrame:
-		if l.link != nil && l.link.id == e.Conn {
+		if l.leaving && e.Frame.GetAck() != nil { // the message may miss the vault, so the server keeps it
+			l.heldAck = e
+		} else if l.link != nil && l.link.id == e.Conn {
 			l.link.send(e.Frame)
 		}
 	case core.Hangup:

@@ -243,6 +243,20 @@ func TestNothingIsLostForWantOfAStore(t *testing.T) {
 	must(t, err, c.Close())
 	next[*client.Message](t, bob)
 
+	c, err = client.Open(t.Context(), cfg)
+	must(t, err)
+	_, err = c.Queue(t.Context(), client.Text("nobody", "refused"))
+	must(t, err)
+	hasReason(t, c.Close(), client.ReasonUnsent)
+
+	c = open(t, cfg) // the program knows of these refusals
+	if _, err = c.Send(t.Context(), client.Text("nobody", "refused")); err == nil {
+		t.Error("a message to nobody was sent")
+	}
+	_, err = c.Queue(t.Context(), client.Text("nobody", "refused"))
+	next[*client.Settled](t, c)
+	must(t, err, c.Close())
+
 	encrypting := cfg
 	encrypting.Encrypt = true
 	if _, err := client.Open(t.Context(), encrypting); !errors.Is(err, client.ErrInvalidArgument) || !strings.Contains(err.Error(), "Store") {

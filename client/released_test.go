@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/rookery-im/rookery/client/internal/core"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -168,4 +169,20 @@ func openFixture(t *testing.T, name string) *FileStore {
 		t.Fatal(err)
 	}
 	return store
+}
+
+// The records are a fixture of a device that is gone: unlinked, or replaced by another account's. Never write them again.
+func TestStoreOfAFormerDeviceOpens(t *testing.T) {
+	for record, disowned := range map[string]bool{
+		`{"user":"alice","serverId":"a","former":3,"erasures":2}`:                 false,
+		`{"user":"alice","serverId":"a","former":3,"disowned":true,"erasures":2}`: true,
+	} {
+		m, err := core.New(core.Config{HasPassword: true}, []core.Record{{Key: "device", Value: []byte(record)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if last, _ := m.SpareToken(); last.Former != 3 || m.Disowned() != disowned || m.Status().Erasures != 2 {
+			t.Errorf("%s opens with the former device %d, disowned %t, and %d erasures", record, last.Former, m.Disowned(), m.Status().Erasures)
+		}
+	}
 }

@@ -525,3 +525,32 @@ func TestSlowApplication(t *testing.T) {
 		}
 	})
 }
+
+// The vault may be saved already, so a message that arrives during a logout must stay on the server.
+func TestLogoutAcksNothingUnlessItFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFakeServer(t)
+		c := connectTo(t, s, Config{Store: linked(t)})
+		defer c.Close()
+		conn := s.greet()
+		if _, err := c.Queue(t.Context(), Text("bob", "never answered")); err != nil {
+			t.Fatal(err)
+		}
+		ctx, giveUp := context.WithCancel(t.Context())
+		go func() { _ = c.Logout(ctx, LogoutOptions{}) }()
+		synctest.Wait()
+
+		conn.send(deliverFrame(1, "late"))
+		nextOf[*Message](t, c)
+		if err := c.Ack(t.Context()); err != nil {
+			t.Error(err)
+		}
+		if acked := conn.keepUnavailable(1); acked != 0 {
+			t.Errorf("the client acked %d during the logout", acked)
+		}
+		giveUp()
+		if acked := conn.keepUnavailable(1); acked != 1 {
+			t.Errorf("the client acked %d after the logout had failed", acked)
+		}
+	})
+}

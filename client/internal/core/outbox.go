@@ -523,10 +523,11 @@ func (o *outbox) release(err error) {
 	}
 }
 
-// Refusals counts the refused messages whose result the application has not taken.
-func (m *Machine) Refusals() (n int) {
+// Unreported counts the messages that have no result, or a refusal that the application has not got.
+func (m *Machine) Unreported() int {
+	n, current := m.outbox.undecided, m.inbox.current
 	for _, e := range m.outbox.byID {
-		if e.refusal != nil {
+		if e.refusal != nil && (current == nil || current.pos != e.pos) {
 			n++
 		}
 	}

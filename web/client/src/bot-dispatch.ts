@@ -59,6 +59,8 @@ export class Bot implements Handler {
   readonly #pauses = new Set<AbortController>();
   #finishing: Promise<void> | undefined;
   #ended = false;
+  /** The number of events in the last offer that had a message. */
+  #offered = 0;
 
   constructor(client: Served, aside: Aside, handler: (message: BotMessage) => unknown, wake: () => void, log: Log, stop: AbortController) {
     this.#client = client;
@@ -76,6 +78,10 @@ export class Bot implements Handler {
 
   get busy(): boolean {
     return this.#running.size + this.#retrying.size > 0;
+  }
+
+  get crowded(): boolean {
+    return this.#running.size + this.#retrying.size >= conversationsAtOnce / 2 || (this.busy && this.#offered >= eventsAhead / 2);
   }
 
   handle(): void {
@@ -97,6 +103,7 @@ export class Bot implements Handler {
         continue;
       }
       oldest ??= event;
+      this.#offered = events.length;
       const { conversation } = event.message;
       if (!this.#mayStart) break;
       if (!this.#running.has(conversation) && !this.#stalled.has(conversation)) this.#start(this.#running, conversation, () => this.#work(event));

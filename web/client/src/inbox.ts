@@ -12,6 +12,7 @@ import type { ClientEvent, StoredEvent } from "./types.js";
 
 const seenKept = 256;
 const ackDelay = 20;
+const longestHold = 90_000;
 const decryptedAtOnce = 256;
 const closeTimeout = 2000;
 /** Beyond these the inbox leaves entries on the server, and fetches them once it is empty. */
@@ -43,6 +44,8 @@ export interface Handler {
   offer?(events: StoredEvent[]): StoredEvent | undefined;
   /** Whether a bot is at work. */
   readonly busy?: boolean;
+  /** Whether half of a bot's places are taken, or half of the events that it may run ahead. */
+  readonly crowded?: boolean;
   /** Waits a moment for the events that a bot has started. */
   finish?(): Promise<void>;
   /** Returns true if a bot is at work. Its run then ends, and closes the client. */
@@ -308,6 +311,11 @@ export class Inbox {
     for (const event of events) this.#context.publish(event);
     if (await written) this.#ackSoon();
     return true;
+  }
+
+  /** The hold ends by itself, because the tab that logs out may be closed meanwhile. */
+  holdAcks(on: boolean): void {
+    this.#ackTimer.set(on ? longestHold : ackDelay, () => this.#ack());
   }
 
   #ackSoon(): void {

@@ -25,12 +25,12 @@ export async function countUnsent(client: object, store: Store): Promise<Unsent>
   const before = await unsentRecords(store);
   const held = await (heldByChats.get(client)?.count() ?? countInClosedChats(store));
   const queued = Math.max(before.length, (await unsentRecords(store)).length);
-  return { count: held.count + queued, moving: held.moving + queued };
+  return { ...held, count: held.count + queued, moving: held.moving + queued };
 }
 
 async function countInClosedChats(store: Store): Promise<Unsent> {
   const hasChats = (await listKeys(store, keys.database)).length + (await listKeys(store, `${keys.chats}note/`)).length > 0;
-  return { count: hasChats ? await (await import("./chats/storage/held.js")).countStored(store) : 0, moving: 0 };
+  return hasChats ? (await import("./chats/storage/held.js")).countStored(store) : { count: 0, moving: 0, failed: 0 };
 }
 
 /** Polls until `isBusy` is false, the signal aborts, or the client cannot connect. */

@@ -264,6 +264,40 @@ test("a proxy that fails only for uploads stops no user, and the log names it", 
   await Promise.all([client.close(), ended]);
 });
 
+test("handlers that repeat a failing upload leave places for other users", async (t) => {
+  const handled: unknown[] = [];
+  const { client, pass, ended } = await startBot(t, ({ text }): unknown => (text === "file" ? client.media.upload(new Uint8Array(9), { type: "document" }) : handled.push(text)));
+  const uploads = t.mock.method(globalThis, "fetch", async (url: string) => (url.includes("/v1/media") ? new Response("<html>", { status: 500 }) : Response.json({})));
+  await socket().say(...Array.from({ length: 18 }, (_, i) => deliver(1 + i, "file", newId(), `user${i}`)), deliver(19, "text"));
+  await reach("the uploads", () => uploads.mock.callCount() >= 16);
+  for (let i = 0; i < 100 && handled.length === 0; i++) await pass(50).then(() => crypto.subtle.digest("SHA-256", new Uint8Array(9))); // an upload first waits for its hash
+  assert.deepEqual(handled, ["text"]);
+
+  await client.close();
+  await reach("the end", () => (void pass(500), client.state.status === "closed"));
+  await ended;
+});
+
+test("a logout acks nothing, unless it fails", async (t) => {
+  const { open, pass } = setUp(t);
+  const client = await open();
+  client.receive(() => undefined);
+  await socket().welcome();
+  let refuse: ((response: Response) => void) | undefined;
+  t.mock.method(globalThis, "fetch", (_: string, { method }: RequestInit) => new Promise((resolve) => (method === "DELETE" ? (refuse = resolve) : resolve(Response.json({})))));
+  const refused = assert.rejects(client.logout(), { code: "permission_denied" });
+  await reach("the unlinking", () => refuse);
+  await socket().say(deliver(1, "after the vault was saved"));
+  await idle(pass, 1);
+  assert.equal(lastAck(), undefined);
+
+  refuse?.(Response.json({ code: "permission_denied" }, { status: 403 }));
+  await refused;
+  await idle(pass, 1);
+  assert.equal(lastAck(), "1");
+  await client.close();
+});
+
 for (const status of [200, 503]) {
   test(`a message ${status === 200 ? "is dropped after a day" : "outlasts a partition of more than a day"}`, async (t) => {
     const store = memoryStore();

@@ -150,6 +150,27 @@ test("a logout refuses while something is unsent, also in chats that are not ope
   assert.deepEqual(await store.list(""), []);
 });
 
+test("a message that has failed stops a logout for a day, unless it is deleted", async (t) => {
+  const oda = await signUp(t, "oda", { store: fileStore(join(root, "oda")) });
+  const timeline = (await openChats(oda)).timeline("nobody");
+  const id = await timeline.send("refused while the logout waits");
+  await assert.rejects(oda.logout(), { reason: "unsent" });
+  await assert.rejects(oda.logout(), { reason: "unsent" });
+  await timeline.delete(id);
+  await oda.logout();
+
+  const store = fileStore(join(root, "pia"));
+  const pia = await signUp(t, "pia", { store });
+  await (await openChats(pia)).timeline("nobody").send("refused before the app ended");
+  await until("the refusal", () => pia.outbox.length === 0);
+  await pia.close();
+  const next = await open(t, { store });
+  await assert.rejects(next.logout(), { reason: "unsent" });
+  const { now } = Date;
+  t.mock.method(Date, "now", () => now() + 86_400_000);
+  await next.logout();
+});
+
 test("a logout refuses while the vault lacks a message, and an unlinking erases that message and the keys", async (t) => {
   const store = memoryStore();
   const jon = await signUp(t, "jon", { store, encrypt: true });

@@ -70,6 +70,8 @@ export interface Chat
   extends Listing, Reading, Ticks, Orders, Reports, Timers, Trust, Past, Deletions, Marks, Absence, AppData {
   /** The other user's id, or the group's. */
   id: string;
+  /** When one of the chat's messages last failed, by the device's clock. */
+  failedAt?: number;
 }
 
 /** What the list shows. */

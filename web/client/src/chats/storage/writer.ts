@@ -60,7 +60,8 @@ export class Writer implements Records {
   }
 
   async put(message: Message): Promise<void> {
-    await this.chat(message.chat);
+    const chat = await this.chat(message.chat);
+    if (message.state === "failed") chat.failedAt = Date.now();
     this.tables.putMessage({ ...message, revision: message.revision + 1 });
   }
 
