@@ -120,11 +120,11 @@ type Webhook struct{ URL, SecretFile string }
 
 // RegistrationMode returns Registration, or else its default: "invite" if other machines may reach the node, and
 // "open" if not. The default is each node's own, so that no public node inherits "open" from a private one.
-func (c Node) RegistrationMode() string {
+func (n Node) RegistrationMode() string {
 	switch {
-	case c.Registration != "":
-		return c.Registration
-	case c.Issuer.Name == "" && Config{Node: c}.isPublic():
+	case n.Registration != "":
+		return n.Registration
+	case n.Issuer.Name == "" && Config{Node: n}.isPublic():
 		return "invite"
 	}
 	return "open"

@@ -9,8 +9,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"io"
-	"log/slog"
 	"math/big"
 	"net"
 	"net/http"
@@ -52,8 +50,6 @@ func writePair(t *testing.T, dir string, serial int64) (certFile, keyFile string
 	}
 	return certFile, keyFile
 }
-
-func quietLog() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
 // Without ForTLS, connections use the goroutine backend, and behave the same up to their last frame.
 func TestExchangeOverTLS(t *testing.T) {
