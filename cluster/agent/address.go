@@ -156,8 +156,18 @@ func (a Addresses) CheckReachable(last Addresses, self control.Member, others []
 			return fmt.Errorf("%s: the members on other machines cannot reach %s; give an address of this machine that they can reach", at.setting, at.next)
 		}
 	}
-	if IsLoopback(host) {
+	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsGlobalUnicast() && !ip.IsLinkLocalUnicast() {
 		return fmt.Errorf("advertise: the members on other machines cannot reach %s; give a host that they can reach", host)
+	}
+
+	// Members behind one NAT share a host that none of them has, but they never share a port.
+	for _, listener := range []string{gossip, peer} {
+		_, port := SplitHost(listener)
+		at := net.JoinHostPort(host, port)
+		i := slices.IndexFunc(others, func(m control.Member) bool { return m.Gossip == at || m.Peer == at })
+		if i >= 0 && a.Advertise != "" && host != ownHost {
+			return fmt.Errorf("advertise: %s is the address of node %d; give this node's host, or remove that node first", at, others[i].Number)
+		}
 	}
 	return nil
 }

@@ -22,6 +22,13 @@ func TestAMemberStaysReachable(t *testing.T) {
 		{direct, Addresses{Join: []string{other}}, other, "gossip: "},
 		{direct, Addresses{Gossip: own, Peer: "[::1]:7947"}, other, "peer: "},
 		{direct, Addresses{Gossip: own, Advertise: "127.0.0.1"}, other, "advertise: "},
+		{direct, Addresses{Gossip: own, Advertise: "0.0.0.0"}, other, "advertise: "},
+		{direct, Addresses{Gossip: own, Advertise: "[::]"}, other, "advertise: "},
+		{direct, Addresses{Gossip: own, Advertise: "224.0.0.1"}, other, "advertise: "},
+		{direct, Addresses{Gossip: own, Advertise: "192.0.2.2"}, other, "advertise: "},
+		{direct, Addresses{Gossip: "10.0.0.1:7000", Peer: "10.0.0.1:7946", Advertise: "192.0.2.2"}, other, "advertise: "},
+		{direct, Addresses{Gossip: "10.0.0.1:7000", Advertise: "192.0.2.2"}, other, ""}, // behind the other's NAT
+		{direct, Addresses{Gossip: "10.0.0.1:7946", Advertise: "192.0.2.9"}, other, ""},
 		{direct, tunnel, other, "gossip: "},
 		{tunnel, tunnel, other, ""},
 		{direct, Addresses{Gossip: loopback}, "192.0.2.1:8000", ""},
