@@ -4,11 +4,13 @@ package e2e
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -125,6 +127,13 @@ func TestAReloadWithAFaultKeepsTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	offline(t, 0, "registration: closed", append([]string{"config", "--reload"}, s.args[1:]...)...)
+	if runtime.GOOS == "linux" { // the unit's command lacks the node's --data
+		reload := exec.CommandContext(t.Context(), binary(t), "config", "--reload", "--config", file)
+		reload.Env = append(os.Environ(), fmt.Sprint("MAINPID=", s.process.Process.Pid))
+		if out, err := reload.CombinedOutput(); err != nil {
+			t.Errorf("under systemd: %v\n%s", err, out)
+		}
+	}
 
 	reloadWith("registration: closed")
 	(&director{t: t}).awaitEnd(s, 0, "shutting down")

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/rookery-im/rookery/node/settings"
 )
@@ -29,9 +30,12 @@ func config(ctx context.Context, args []string, std streams) error {
 	if slices.Contains(args, "--"+defaults.Name) {
 		environ = nil // the environment must not affect the defaults
 	}
+	if slices.Contains(args, "--"+reload.Name) {
+		args = slices.Concat(args, flagsOfService())
+	}
 	e, err := unlessInterrupted(ctx, 0, func() (*settings.Effective, error) {
-		e, err := settings.Load(args, environ, defaults, secrets, reload)
-		if err == nil && !e.Switch(defaults.Name) {
+		e, err := settings.LoadPartly(args, environ, defaults, secrets, reload)
+		if e != nil && !e.Switch(defaults.Name) {
 			err = e.Check(e.Switch(reload.Name))
 		}
 		return e, err
@@ -62,6 +66,15 @@ func config(ctx context.Context, args []string, std streams) error {
 	}
 	_, err = io.WriteString(std.out, text)
 	return err
+}
+
+// flagsOfService returns the flags of the node that systemd is about to reload. They may name its data directory.
+func flagsOfService() []string {
+	text, _ := os.ReadFile("/proc/" + os.Getenv("MAINPID") + "/cmdline") // without systemd, no such node is known
+	if args := strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00"); len(args) > 1 && args[1] == "serve" {
+		return args[2:]
+	}
+	return nil
 }
 
 // isRedirected reports whether the output goes to a file or to another program.

@@ -131,8 +131,8 @@ func withoutURL(err error) error {
 }
 
 // Try sends a receiver of signed requests an empty one without a signature, through the code that will call
-// it. The receiver should refuse that request, with 401 or with the 500 of an uncaught exception.
-// Try fails if the status shows that the request has reached no receiver.
+// it. The receiver should refuse that request, as with 401.
+// Try fails if the status shows that the request has reached no receiver, or one that fails.
 func Try(ctx context.Context, address string, send func(*http.Request) (*http.Response, error)) error {
 	request, err := NewPost(ctx, address, nil)
 	if err != nil {
@@ -147,8 +147,8 @@ func Try(ctx context.Context, address string, send func(*http.Request) (*http.Re
 	switch status := response.StatusCode; {
 	case status/100 == 3:
 		return fmt.Errorf("it answers with status %d, and the node follows no redirect", status)
-	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed, status > http.StatusInternalServerError:
-		return fmt.Errorf("it answers with status %d", status)
+	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed, status >= http.StatusInternalServerError:
+		return fmt.Errorf("it answers with status %d, where a receiver refuses an unsigned request with 401", status)
 	}
 	return nil
 }

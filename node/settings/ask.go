@@ -2,6 +2,7 @@ package settings
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -74,7 +75,7 @@ func (e *Effective) answer(body io.Reader, check func(Node) error) error {
 	case err != nil:
 		return err
 	case !q.IsReload:
-		return checkLoaded(q.Flags, nil, check)
+		return e.checkLoaded(q.Flags, nil, check)
 	case q.File != absolute(e.Config.File):
 		return fmt.Errorf("data: the node that runs in %s was not started with the file %q", e.Config.Node.Data, q.File)
 	}
@@ -83,11 +84,14 @@ func (e *Effective) answer(body io.Reader, check func(Node) error) error {
 
 // CheckReload reads the settings anew, and returns why the node that was started with e could not start with them.
 func (e *Effective) CheckReload(check func(next Node) error) error {
-	return checkLoaded(e.args, os.Environ(), check)
+	return e.checkLoaded(e.args, os.Environ(), check)
 }
 
-func checkLoaded(args, environ []string, check func(Node) error) error {
-	next, err := Load(args, environ)
+func (e *Effective) checkLoaded(args, environ []string, check func(Node) error) error {
+	next, err := LoadPartly(args, environ)
+	if next != nil && next.isParsed { // another directory lacks the credentials, and the advice for that would mislead
+		err = cmp.Or(checkSameData(e.Config.Data, next.Config.Data), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -101,23 +105,30 @@ func (e *Effective) NodeConfig() Node {
 	return c
 }
 
-// Check returns why a node could not start with the settings. If one runs in the data directory, that node
+// Check returns why a node could not start with the settings of LoadPartly. If one runs in the data directory, that node
 // decides. For a reload it must run, and checks the flags, variables and file that it would read at SIGHUP.
 func (e *Effective) Check(isReload bool) error {
-	text, isRunning := datadir.Announcement(e.Config.Node.Data)
-	if isReload && !isRunning {
-		return fmt.Errorf("data: no node runs in %s; if you have changed data, stop the node to move its data", e.Config.Node.Data)
+	if e.faults != nil && (!isReload || !e.isParsed) { // the node's flags may supply what the file lacks
+		return e.faults
 	}
+	text, isRunning := datadir.Announcement(e.Config.Data)
+	if isReload && !isRunning {
+		if _, err := os.ReadDir(e.Config.Data); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return fmt.Errorf("data: cannot see whether a node runs: %w; run this command as the node's user", err)
+		}
+		return fmt.Errorf("data: no node runs in %s; if you have changed data, stop the node to move its data", e.Config.Data)
+	}
+
 	var at contact
 	flags, hasOwnPipe := e.asFlags()
 	if json.Unmarshal(text, &at) != nil || at.Socket == "" || hasOwnPipe && !isReload { // a node of release 0.8 has no socket
-		return e.NodeConfig().CheckStart()
+		return cmp.Or(e.faults, e.NodeConfig().CheckStart())
 	}
 
 	conn, err := net.Dial("unix", at.Socket)
 	if err != nil { // as from another container
 		e.Warnings = append(e.Warnings, fmt.Sprintf("cannot ask the running node, so changed addresses are not tried: %v", err))
-		return e.NodeConfig().CheckStart()
+		return cmp.Or(e.faults, e.NodeConfig().CheckStart())
 	}
 	defer conn.Close()
 	return question{isReload, absolute(e.Config.File), flags}.ask(conn, at.Token)

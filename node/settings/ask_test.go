@@ -3,6 +3,7 @@ package settings
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -82,5 +83,37 @@ func TestAReloadBesideANodeOf08(t *testing.T) {
 	defer withdraw()
 	if err := e.Check(true); err != nil || len(e.Warnings) > 0 {
 		t.Errorf("beside the node: %v, %v", err, e.Warnings)
+	}
+}
+
+// The asker of a reload lacks the node's flags, so its own objections do not count. Each refusal names its real cause.
+func TestOnlyTheNodeJudgesAReload(t *testing.T) {
+	data, file := t.TempDir(), filepath.Join(t.TempDir(), "rookery.yaml")
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("data: " + data)
+	node := loaded(t, "--config", file, "--heartbeat-max=2h")
+	stop, err := node.Answer(func(Node) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop()
+
+	for _, row := range []struct{ text, asked, atHangup string }{
+		{"data: " + data + "\nheartbeat: 90m", "<nil>", "<nil>"},
+		{"data: " + data + "\nheartbeat: 3h", "do not ascend", "do not ascend"},
+		{"dta: " + data, "did you mean data", "did you mean data"},
+		{"data: " + data + "/other\ngossip: 192.0.2.1:7946", "no node runs", "does not use"},
+		{"data: " + file, "cannot see whether", "does not use"},
+	} {
+		write(row.text)
+		asker, _ := LoadPartly([]string{"--config", file}, nil)
+		asked, atHangup := asker.Check(true), node.CheckReload(func(Node) error { return nil })
+		if !strings.Contains(fmt.Sprint(asked), row.asked) || !strings.Contains(fmt.Sprint(atHangup), row.atHangup) {
+			t.Errorf("%+v: got %v, and at SIGHUP %v", row, asked, atHangup)
+		}
 	}
 }

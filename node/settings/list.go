@@ -3,6 +3,7 @@ package settings
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,15 +19,10 @@ func Of(c Node) *Effective {
 }
 
 func find(typed string) (Setting, error) {
-	settings := Settings()
-	if s, known := byName(settings)[typed]; known {
+	if s, known := byName(Settings())[typed]; known {
 		return s, nil
 	}
-	var names []string
-	for _, s := range settings {
-		names = append(names, s.Name)
-	}
-	return Setting{}, errors.New(unknown("unknown setting", redact.URL(typed), names))
+	return Setting{}, errors.New(unknown("unknown setting", redact.URL(typed), slices.Collect(maps.Keys(rowsByName()))))
 }
 
 // Name implements SettingTable.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -87,13 +88,9 @@ func (h Admin) change(r *http.Request) (any, error) {
 	}
 
 	confirmed := r.URL.Query().Get("yes") == "true"
-	var failedTrial error
-	if value != "" {
-		failedTrial = h.Live.trySetting(r.Context(), name, value)
-	}
-	if failedTrial != nil && !confirmed { // the service may come later, or only the other nodes may reach it
-		effect := strings.NewReplacer(";", ",", "\n", ". ").Replace(failedTrial.Error())
-		return nil, admin.WithStatus(http.StatusPreconditionRequired, needsConfirmation([]string{effect}, confirmed))
+	var failed []string
+	if err := h.Live.trySetting(r.Context(), name, value); err != nil { // the service may come later, or only the other nodes may reach it
+		failed = []string{strings.NewReplacer(";", ",", "\n", ". ").Replace(err.Error())}
 	}
 
 	var pending []uint16
@@ -107,11 +104,11 @@ func (h Admin) change(r *http.Request) (any, error) {
 		pending, err = h.Cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) error {
 			was := proto.CloneOf(next)
 			next.Values[keyOfSetting(name)] = value
-			return needsConfirmation(h.loweredLimits(name, was, next), confirmed)
+			return needsConfirmation(slices.Concat(failed, h.loweredLimits(name, was, next)), confirmed)
 		})
 	default:
 		pending, err = h.Cluster.ChangeSettings(r.Context(), func(next *controlpb.Settings) (err error) {
-			ended, err = h.unset(next, keyOfSetting(name), confirmed)
+			ended, err = h.unset(next, keyOfSetting(name), failed, confirmed)
 			return err
 		})
 	}
@@ -132,10 +129,7 @@ func (h Admin) change(r *http.Request) (any, error) {
 			change.Warnings = append(change.Warnings, fmt.Sprintf("node %d: %s. %s", h.Number(), w.Cause, w.Next))
 		}
 	}
-	change.Warnings = append(change.Warnings, ended...)
-	if failedTrial != nil {
-		change.Warnings = append(change.Warnings, failedTrial.Error())
-	}
+	change.Warnings = slices.Concat(change.Warnings, ended, failed)
 	return change, h.WithStatus(err)
 }
 

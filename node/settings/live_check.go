@@ -48,11 +48,9 @@ func (c *InForce) dropFaulty() (dropped bool) {
 }
 
 func faultsOf(err error) (faults []*Fault) {
-	if all := (interface{ Unwrap() []error })(nil); errors.As(err, &all) {
-		for _, err := range all.Unwrap() {
-			if f, ok := errors.AsType[*Fault](err); ok {
-				faults = append(faults, f)
-			}
+	for _, err := range each(err) {
+		if f, ok := errors.AsType[*Fault](err); ok {
+			faults = append(faults, f)
 		}
 	}
 	return faults

@@ -27,11 +27,11 @@ func needsConfirmation(effects []string, confirmed bool) error {
 
 // unset takes a setting's value for the whole cluster out of next. If confirmed, it also ends the
 // inherited values, and describes that. Either way, a repetition changes nothing more.
-func (h Admin) unset(next *controlpb.Settings, name string, confirmed bool) (ended []string, err error) {
+func (h Admin) unset(next *controlpb.Settings, name string, failedTrials []string, confirmed bool) (ended []string, err error) {
 	was := proto.CloneOf(next)
 	delete(next.Values, name)
 	undoesSet := was.GetValues()[name] != "" && len(h.loweredLimits(name, was, next)) == 0
-	if undoesSet && !confirmed {
+	if undoesSet && len(failedTrials) == 0 && !confirmed {
 		return nil, nil
 	}
 
@@ -39,7 +39,7 @@ func (h Admin) unset(next *controlpb.Settings, name string, confirmed bool) (end
 	h.Cluster.View().EndInherited(whole, name)
 	ended = h.endedCopies(name, was, whole)
 	if !confirmed {
-		return nil, needsConfirmation(slices.Concat(h.loweredLimits(name, was, whole), ended), confirmed)
+		return nil, needsConfirmation(slices.Concat(failedTrials, h.loweredLimits(name, was, whole), ended), confirmed)
 	}
 	h.Cluster.View().EndInherited(next, name)
 	return ended, nil

@@ -87,13 +87,9 @@ func (c *InForce) HoldsUpJobs() bool {
 	return slices.ContainsFunc([]string{"webhook-url", "push-apns-key-id", "push-fcm-credentials-file"}, c.Lacks.Stops)
 }
 
-func stopsClients(lacking service.Needs) bool {
-	return lacking.Stops("issuer") || lacking.Stops("before-send-url")
-}
-
 // RefusesClients returns why clients can log in or send only at other nodes, or nil.
 func (c *InForce) RefusesClients() error {
-	if stopsClients(c.Lacks) {
+	if c.Lacks.Stops("issuer") || c.Lacks.Stops("before-send-url") {
 		return fmt.Errorf("this node lacks %v", c.Lacks)
 	}
 	return nil

@@ -19,6 +19,8 @@ type Effective struct {
 	from     map[string]where
 	switches map[string]bool
 	fitted   map[string]bool // the defaults that FitMemory has lowered
+	faults   error           // that LoadPartly has returned
+	isParsed bool            // those lie only in the combination of the values, or in the files that they name
 }
 
 // Load reads flags, environment and file, in that order of precedence. The error is Faults, or
@@ -61,10 +63,11 @@ func LoadPartly(args, environ []string, switches ...Switch) (*Effective, error) 
 			l.bad[name] = true
 		}
 	}
+	l.isParsed = len(all) == 0
 	if all = append(all, l.validate()...); len(all) > 0 {
-		return &l.Effective, all
+		l.faults = all
 	}
-	return &l.Effective, nil
+	return &l.Effective, l.faults
 }
 
 // chosen returns the last value of a setting in the sources.

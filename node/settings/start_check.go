@@ -24,12 +24,19 @@ func (n Node) CheckStart() error { return Config{Node: n}.withDefaults().checkSt
 
 // CheckRestart implements node.Node.CheckRestart.
 func (v *Live) CheckRestart(next Node) error {
-	now, _ := os.Stat(v.own.Data) // SameFile refuses nil
-	then, _ := os.Stat(next.Data)
-	if !os.SameFile(now, then) {
-		return fmt.Errorf("data: the running node does not use %s; stop the node to move its data", next.Data)
+	if err := checkSameData(v.own.Data, next.Data); err != nil {
+		return err
 	}
 	return Config{Node: next}.withDefaults().checkStart(v)
+}
+
+func checkSameData(running, next string) error {
+	now, _ := os.Stat(running) // SameFile refuses nil
+	then, _ := os.Stat(next)
+	if !os.SameFile(now, then) {
+		return fmt.Errorf("data: the running node does not use %s; stop the node to move its data", next)
+	}
+	return nil
 }
 
 // clusterSecret returns what the nodes must have in common, unless the data directory or a pipe holds that.

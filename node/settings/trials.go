@@ -84,10 +84,13 @@ func (s startCheck) tryServices() error {
 }
 
 // trySetting tries the service that a value for the whole cluster leads to. The node does so for every role, because
-// the other members must answer Check at once. A value to which Check objects is not tried.
+// the other members must answer Check at once. A value to which Check objects is not tried. An empty value is an unset.
 func (v *Live) trySetting(ctx context.Context, name, value string) error {
 	now := v.Load()
 	values := service.Inheritance{keyOfSetting(name): {Value: value}}.Over(now.Stored.GetValues())
+	if value == "" {
+		delete(values, keyOfSetting(name))
+	}
 	if v.Check(values) != "" {
 		return nil
 	}
@@ -97,7 +100,7 @@ func (v *Live) trySetting(ctx context.Context, name, value string) error {
 	was := overlay(own, from)
 	from.Stored = &controlpb.Settings{Values: values, Drill: from.Stored.GetDrill()}
 	next := overlay(own, from)
-	if err := setField(next.liveField(name), value); err != nil { // a gateway drops a URL for which it could not sign
+	if err := setField(next.liveField(name), value); err != nil && value != "" { // a gateway drops a URL for which it could not sign
 		return err
 	}
 	return next.tryChanges(ctx, was.Config, nil)
@@ -164,7 +167,9 @@ func tryBackups(ctx context.Context, c trial) error {
 	if err := plan.Folder.Put(ctx, name, []byte(name)); err != nil {
 		return err
 	}
-	_ = plan.Folder.Remove(ctx, name) // a key that may not delete still makes backups
+	if err := plan.Folder.Remove(ctx, name); err != nil { // backups are still made, so IfRefused passes an unchanged place
+		return errors.New("old backups could not be deleted: " + err.Error())
+	}
 	return nil
 }
 

@@ -10,9 +10,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// imitateServices answers /status/N with that status, is an issuer at /id, and has the buckets writable and readonly.
+// imitateServices answers /status/N with that status, is an issuer at /id, and has the buckets writable, readonly and undeletable.
 func imitateServices(t *testing.T) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		first, rest, _ := strings.Cut(r.URL.Path[1:], "/")
@@ -23,11 +25,11 @@ func imitateServices(t *testing.T) string {
 			w.WriteHeader(status)
 		case first == "id":
 			fmt.Fprintf(w, `{"issuer":"http://%s/id","token_endpoint":"http://%[1]s/token"}`, r.Host)
-		case first != "writable" && first != "readonly":
+		case first != "writable" && first != "readonly" && first != "undeletable":
 			http.NotFound(w, r)
 		case r.Method == http.MethodGet:
 			fmt.Fprint(w, "<ListBucketResult></ListBucketResult>")
-		case first == "readonly":
+		case first == "readonly", first == "undeletable" && r.Method == http.MethodDelete:
 			w.WriteHeader(http.StatusForbidden)
 			fmt.Fprint(w, "<Error><Code>AccessDenied</Code></Error>")
 		case r.Method == http.MethodDelete:
@@ -60,7 +62,7 @@ func TestAChangedServiceIsTried(t *testing.T) {
 		setting, value, want string
 	}{
 		{signing, "before-send-url", url + "/status/401", ""},
-		{signing, "before-send-url", url + "/status/500", ""},
+		{signing, "before-send-url", url + "/status/500", "status 500"},
 		{signing, "before-send-url", notLoopback + "/status/401", ""},
 		{signing, "before-send-url", url + "/status/307", "follows no redirect"},
 		{signing, "before-send-url", url + "/status/502", "status 502"},
@@ -76,6 +78,7 @@ func TestAChangedServiceIsTried(t *testing.T) {
 		{bucket, "media-store", "s3://readonly", "needs permission"},
 		{bucket, "backup-to", "s3://writable/backups", ""},
 		{bucket, "backup-to", "s3://readonly", "needs permission"},
+		{bucket, "backup-to", "s3://undeletable", "could not be deleted"},
 	} {
 		for _, role := range []string{"data", "gateway"} {
 			own := DefaultConfig()
@@ -91,5 +94,22 @@ func TestAChangedServiceIsTried(t *testing.T) {
 				t.Errorf("a %s node says %v of %s %s, want %q", role, err, row.setting, row.value, row.want)
 			}
 		}
+	}
+}
+
+// The cluster's value may hide one of the file that has never been tried.
+func TestAnUnsetIsTried(t *testing.T) {
+	url, own := imitateServices(t), Default()
+	own.Data, own.Registration = t.TempDir(), "webhook"
+	own.Webhook = Webhook{URL: url + "/status/502", SecretFile: filepath.Join(own.Data, "secret")}
+	if err := os.WriteFile(own.Webhook.SecretFile, []byte("whsec_"+strings.Repeat("abcd", 8)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	v, stored := &Live{own: &own}, &controlpb.Settings{Values: map[string]string{"registration-webhook": strconv.Quote(url + "/status/401")}}
+	v.self.Stated = own.Statements()
+	v.Store(v.configuration(nil, stored))
+
+	if err := v.trySetting(t.Context(), "registration-webhook", ""); !strings.Contains(fmt.Sprint(err), "status 502") {
+		t.Errorf("got %v, want the status of the file's URL", err)
 	}
 }
