@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
-
-	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // Each benchmark includes encoding the records that an SDK then stores.
@@ -76,22 +73,19 @@ func BenchmarkBacklog(b *testing.B) {
 	for _, messages := range []int{100, 1000} {
 		for _, contact := range []string{"known", "new"} {
 			b.Run(fmt.Sprint(messages, "/", contact), func(b *testing.B) {
-				var cpu time.Duration
 				for range b.N {
 					b.StopTimer()
 					bob := withBacklog(b, messages, contact == "known")
 					runtime.GC()
 					b.StartTimer()
 
-					before := processor.Time()
 					bob.receiveAtOnce()
 					bob.w.run()
-					cpu += processor.Time() - before
 					if len(bob.items) != messages || bob.items[messages-1].Protection != Encrypted {
 						b.Fatalf("got %d items", len(bob.items))
 					}
 				}
-				b.ReportMetric(float64(cpu.Microseconds())/float64(b.N*messages), "cpu-µs/message")
+				b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*messages), "µs/message")
 			})
 		}
 	}
