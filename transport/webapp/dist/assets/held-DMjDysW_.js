@@ -1,0 +1,1 @@
+export{ii as countStored}from"./main-D61uuoCf.js";

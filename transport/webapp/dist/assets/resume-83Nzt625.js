@@ -1,1 +1,0 @@
-import{t}from"./account-BmV-CDUS.js";import{Sr as e,Vn as r}from"./main-DEiesAYE.js";import{n,t as i}from"./provider-BAM3O9LZ.js";async function a(a){let o=n();o?.attempt?.purpose===`delete`&&r(e(t,{issuerToken:(await i(a,o)).issuerToken}))}export{a as resume};

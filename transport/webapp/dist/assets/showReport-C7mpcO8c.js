@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./Report-CfMO7ABl.js","./main-DEiesAYE.js","./rolldown-runtime-BLXQ4ufn.js","./index-DLpYM7W_.js","./main-UPkE235z.css","./parts-D_xLW1Tn.js","./parts-BWE6nTQJ.css"])))=>i.map(i=>d[i]);
-import{$t as e,Ln as t,Sr as i,Vn as r}from"./main-DEiesAYE.js";import{n}from"./index-DLpYM7W_.js";var a=e(()=>n(()=>import(`./Report-CfMO7ABl.js`).then(e=>()=>e.Report),__vite__mapDeps([0,1,2,3,4,5,6]),import.meta.url),t);function o(e,t,n){r(i(a,{user:e,chat:t,message:n}))}export{o as t};
