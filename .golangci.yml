@@ -24,6 +24,7 @@ linters:
         - (*net.conn).Close
         - (net.Conn).Close
         - (*os.File).Close
+        - (*github.com/rookery-im/rookery/persistence/files.File).Close
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln

@@ -38,11 +38,15 @@ func (m *Mount) Do(call func() error) error {
 		return ErrSilent
 	}
 
-	done := make(chan error, 1)
-	go func() { done <- call() }()
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		err = call()
+	}()
 	for began := time.Now(); time.Since(began) < longestCall && !errors.Is(m.poller.Err(), ErrSilent); {
 		select {
-		case err := <-done:
+		case <-done:
 			return err
 		case <-time.After(every / 4):
 		}
