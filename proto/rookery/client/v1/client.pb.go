@@ -2229,7 +2229,10 @@ type GroupEvent struct {
 	Change isGroupEvent_Change `protobuf_oneof:"change"`
 	// channel is set if the group is a channel. A channel's event that has a seq
 	// concerns this user only, and has no order.
-	Channel       bool `protobuf:"varint,12,opt,name=channel,proto3" json:"channel,omitempty"`
+	Channel bool `protobuf:"varint,12,opt,name=channel,proto3" json:"channel,omitempty"`
+	// closed is set beside deleted if a backend has closed the group. Its members
+	// can still get the group and read its history.
+	Closed        bool `protobuf:"varint,13,opt,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2363,6 +2366,13 @@ func (x *GroupEvent) GetDeleted() *GroupEvent_Deleted {
 func (x *GroupEvent) GetChannel() bool {
 	if x != nil {
 		return x.Channel
+	}
+	return false
+}
+
+func (x *GroupEvent) GetClosed() bool {
+	if x != nil {
+		return x.Closed
 	}
 	return false
 }
@@ -3934,7 +3944,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x0fdelivered_up_to\x18\x04 \x01(\x04R\rdeliveredUpTo\x12\x1c\n" +
 	"\n" +
 	"read_up_to\x18\x05 \x01(\x04R\breadUpTo\x12:\n" +
-	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"\xa3\v\n" +
+	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"\xbb\v\n" +
 	"\n" +
 	"GroupEvent\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
@@ -3949,7 +3959,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\aupdated\x18\n" +
 	" \x01(\v2%.rookery.client.v1.GroupEvent.UpdatedH\x00R\aupdated\x12A\n" +
 	"\adeleted\x18\v \x01(\v2%.rookery.client.v1.GroupEvent.DeletedH\x00R\adeleted\x12\x18\n" +
-	"\achannel\x18\f \x01(\bR\achannel\x1a\xbf\x02\n" +
+	"\achannel\x18\f \x01(\bR\achannel\x12\x16\n" +
+	"\x06closed\x18\r \x01(\bR\x06closed\x1a\xbf\x02\n" +
 	"\aCreated\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +

@@ -5922,6 +5922,7 @@ type GroupRequest struct {
 	//	*GroupRequest_ReadOwn
 	//	*GroupRequest_FindAuthor
 	//	*GroupRequest_AddMembers
+	//	*GroupRequest_Close
 	Body          isGroupRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6187,6 +6188,15 @@ func (x *GroupRequest) GetAddMembers() *AddMembers {
 	return nil
 }
 
+func (x *GroupRequest) GetClose() *CloseGroup {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Close); ok {
+			return x.Close
+		}
+	}
+	return nil
+}
+
 type isGroupRequest_Body interface {
 	isGroupRequest_Body()
 }
@@ -6288,6 +6298,10 @@ type GroupRequest_AddMembers struct {
 	AddMembers *AddMembers `protobuf:"bytes,14,opt,name=add_members,json=addMembers,proto3,oneof"` // Admissions; from feature level 13
 }
 
+type GroupRequest_Close struct {
+	Close *CloseGroup `protobuf:"bytes,15,opt,name=close,proto3,oneof"` // GroupView; from feature level 13
+}
+
 func (*GroupRequest_Create) isGroupRequest_Body() {}
 
 func (*GroupRequest_Get) isGroupRequest_Body() {}
@@ -6335,6 +6349,8 @@ func (*GroupRequest_ReadOwn) isGroupRequest_Body() {}
 func (*GroupRequest_FindAuthor) isGroupRequest_Body() {}
 
 func (*GroupRequest_AddMembers) isGroupRequest_Body() {}
+
+func (*GroupRequest_Close) isGroupRequest_Body() {}
 
 // CreateGroup makes the asker the owner. If the group exists, the request is a
 // retry, because ids derive from the creator's account.
@@ -6651,6 +6667,42 @@ func (*DeleteGroup) Descriptor() ([]byte, []int) {
 	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
+type CloseGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CloseGroup) Reset() {
+	*x = CloseGroup{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CloseGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CloseGroup) ProtoMessage() {}
+
+func (x *CloseGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CloseGroup.ProtoReflect.Descriptor instead.
+func (*CloseGroup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
+}
+
 type ListMembers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
@@ -6661,7 +6713,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6673,7 +6725,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6686,7 +6738,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListMembers) GetAfter() string {
@@ -6716,7 +6768,7 @@ type SetMember struct {
 
 func (x *SetMember) Reset() {
 	*x = SetMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6728,7 +6780,7 @@ func (x *SetMember) String() string {
 func (*SetMember) ProtoMessage() {}
 
 func (x *SetMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6741,7 +6793,7 @@ func (x *SetMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMember.ProtoReflect.Descriptor instead.
 func (*SetMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SetMember) GetUser() string {
@@ -6776,7 +6828,7 @@ type AddMembers struct {
 
 func (x *AddMembers) Reset() {
 	*x = AddMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6788,7 +6840,7 @@ func (x *AddMembers) String() string {
 func (*AddMembers) ProtoMessage() {}
 
 func (x *AddMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6801,7 +6853,7 @@ func (x *AddMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMembers.ProtoReflect.Descriptor instead.
 func (*AddMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AddMembers) GetMembers() []*v1.GroupMember {
@@ -6823,7 +6875,7 @@ type Admissions struct {
 
 func (x *Admissions) Reset() {
 	*x = Admissions{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6835,7 +6887,7 @@ func (x *Admissions) String() string {
 func (*Admissions) ProtoMessage() {}
 
 func (x *Admissions) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6848,7 +6900,7 @@ func (x *Admissions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admissions.ProtoReflect.Descriptor instead.
 func (*Admissions) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Admissions) GetNeedsAccount() []string {
@@ -6876,7 +6928,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6888,7 +6940,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6901,7 +6953,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RemoveMember) GetUser() string {
@@ -6928,7 +6980,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6940,7 +6992,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6953,7 +7005,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -6979,7 +7031,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6991,7 +7043,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7004,7 +7056,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -7025,7 +7077,7 @@ type JoinGroup struct {
 
 func (x *JoinGroup) Reset() {
 	*x = JoinGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7037,7 +7089,7 @@ func (x *JoinGroup) String() string {
 func (*JoinGroup) ProtoMessage() {}
 
 func (x *JoinGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7050,7 +7102,7 @@ func (x *JoinGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinGroup.ProtoReflect.Descriptor instead.
 func (*JoinGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *JoinGroup) GetHash() []byte {
@@ -7077,7 +7129,7 @@ type GroupHistory struct {
 
 func (x *GroupHistory) Reset() {
 	*x = GroupHistory{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7089,7 +7141,7 @@ func (x *GroupHistory) String() string {
 func (*GroupHistory) ProtoMessage() {}
 
 func (x *GroupHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7102,7 +7154,7 @@ func (x *GroupHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupHistory.ProtoReflect.Descriptor instead.
 func (*GroupHistory) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GroupHistory) GetAfter() uint64 {
@@ -7128,7 +7180,7 @@ type GetReceipts struct {
 
 func (x *GetReceipts) Reset() {
 	*x = GetReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7140,7 +7192,7 @@ func (x *GetReceipts) String() string {
 func (*GetReceipts) ProtoMessage() {}
 
 func (x *GetReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7153,7 +7205,7 @@ func (x *GetReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReceipts.ProtoReflect.Descriptor instead.
 func (*GetReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *GetReceipts) GetOrder() uint64 {
@@ -7173,7 +7225,7 @@ type NeedsAccount struct {
 
 func (x *NeedsAccount) Reset() {
 	*x = NeedsAccount{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7185,7 +7237,7 @@ func (x *NeedsAccount) String() string {
 func (*NeedsAccount) ProtoMessage() {}
 
 func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7198,7 +7250,7 @@ func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NeedsAccount.ProtoReflect.Descriptor instead.
 func (*NeedsAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 type GroupView struct {
@@ -7217,6 +7269,7 @@ type GroupView struct {
 	Timers    []*v1.GroupTimer `protobuf:"bytes,9,rep,name=timers,proto3" json:"timers,omitempty"`
 	// admin_count of a channel, for its owner.
 	AdminCount uint32 `protobuf:"varint,10,opt,name=admin_count,json=adminCount,proto3" json:"admin_count,omitempty"`
+	Closed     bool   `protobuf:"varint,11,opt,name=closed,proto3" json:"closed,omitempty"`
 	Key        string `protobuf:"bytes,180,opt,name=key,proto3" json:"key,omitempty"`
 	// deleted answers GetGroup.or_deleted. No other field is set then.
 	Deleted       bool `protobuf:"varint,181,opt,name=deleted,proto3" json:"deleted,omitempty"`
@@ -7226,7 +7279,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7238,7 +7291,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7251,7 +7304,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GroupView) GetSettings() *v1.GroupSettings {
@@ -7324,6 +7377,13 @@ func (x *GroupView) GetAdminCount() uint32 {
 	return 0
 }
 
+func (x *GroupView) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
 func (x *GroupView) GetKey() string {
 	if x != nil {
 		return x.Key
@@ -7350,7 +7410,7 @@ type GroupMembers struct {
 
 func (x *GroupMembers) Reset() {
 	*x = GroupMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7362,7 +7422,7 @@ func (x *GroupMembers) String() string {
 func (*GroupMembers) ProtoMessage() {}
 
 func (x *GroupMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7375,7 +7435,7 @@ func (x *GroupMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMembers.ProtoReflect.Descriptor instead.
 func (*GroupMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *GroupMembers) GetMembers() []*v1.GroupMember {
@@ -7409,7 +7469,7 @@ type GroupReceipts struct {
 
 func (x *GroupReceipts) Reset() {
 	*x = GroupReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7421,7 +7481,7 @@ func (x *GroupReceipts) String() string {
 func (*GroupReceipts) ProtoMessage() {}
 
 func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7434,7 +7494,7 @@ func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReceipts.ProtoReflect.Descriptor instead.
 func (*GroupReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *GroupReceipts) GetDelivered() []string {
@@ -7466,7 +7526,7 @@ type ReadChannel struct {
 
 func (x *ReadChannel) Reset() {
 	*x = ReadChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7478,7 +7538,7 @@ func (x *ReadChannel) String() string {
 func (*ReadChannel) ProtoMessage() {}
 
 func (x *ReadChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7491,7 +7551,7 @@ func (x *ReadChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadChannel.ProtoReflect.Descriptor instead.
 func (*ReadChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ReadChannel) GetOrigin() *Origin {
@@ -7539,7 +7599,7 @@ type ChannelPage struct {
 
 func (x *ChannelPage) Reset() {
 	*x = ChannelPage{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7551,7 +7611,7 @@ func (x *ChannelPage) String() string {
 func (*ChannelPage) ProtoMessage() {}
 
 func (x *ChannelPage) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7564,7 +7624,7 @@ func (x *ChannelPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelPage.ProtoReflect.Descriptor instead.
 func (*ChannelPage) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ChannelPage) GetTag() uint32 {
@@ -7624,7 +7684,7 @@ type FollowChannel struct {
 
 func (x *FollowChannel) Reset() {
 	*x = FollowChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7636,7 +7696,7 @@ func (x *FollowChannel) String() string {
 func (*FollowChannel) ProtoMessage() {}
 
 func (x *FollowChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7649,7 +7709,7 @@ func (x *FollowChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowChannel.ProtoReflect.Descriptor instead.
 func (*FollowChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *FollowChannel) GetConn() uint64 {
@@ -7693,7 +7753,7 @@ type ChannelUpdate struct {
 
 func (x *ChannelUpdate) Reset() {
 	*x = ChannelUpdate{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7705,7 +7765,7 @@ func (x *ChannelUpdate) String() string {
 func (*ChannelUpdate) ProtoMessage() {}
 
 func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7718,7 +7778,7 @@ func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelUpdate.ProtoReflect.Descriptor instead.
 func (*ChannelUpdate) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ChannelUpdate) GetGroup() string {
@@ -7781,7 +7841,7 @@ type GetName struct {
 
 func (x *GetName) Reset() {
 	*x = GetName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7793,7 +7853,7 @@ func (x *GetName) String() string {
 func (*GetName) ProtoMessage() {}
 
 func (x *GetName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7806,7 +7866,7 @@ func (x *GetName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetName.ProtoReflect.Descriptor instead.
 func (*GetName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *GetName) GetGroups() bool {
@@ -7830,7 +7890,7 @@ type NameInfo struct {
 
 func (x *NameInfo) Reset() {
 	*x = NameInfo{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7842,7 +7902,7 @@ func (x *NameInfo) String() string {
 func (*NameInfo) ProtoMessage() {}
 
 func (x *NameInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7855,7 +7915,7 @@ func (x *NameInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameInfo.ProtoReflect.Descriptor instead.
 func (*NameInfo) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *NameInfo) GetExists() bool {
@@ -7895,7 +7955,7 @@ type ReportName struct {
 
 func (x *ReportName) Reset() {
 	*x = ReportName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7907,7 +7967,7 @@ func (x *ReportName) String() string {
 func (*ReportName) ProtoMessage() {}
 
 func (x *ReportName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7920,7 +7980,7 @@ func (x *ReportName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportName.ProtoReflect.Descriptor instead.
 func (*ReportName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 // ListBlocks is answered by BlockList.
@@ -7934,7 +7994,7 @@ type ListBlocks struct {
 
 func (x *ListBlocks) Reset() {
 	*x = ListBlocks{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7946,7 +8006,7 @@ func (x *ListBlocks) String() string {
 func (*ListBlocks) ProtoMessage() {}
 
 func (x *ListBlocks) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7959,7 +8019,7 @@ func (x *ListBlocks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocks.ProtoReflect.Descriptor instead.
 func (*ListBlocks) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ListBlocks) GetAfter() string {
@@ -7986,7 +8046,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7998,7 +8058,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8011,7 +8071,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *BlockList) GetBlocks() []*SetBlock {
@@ -8047,7 +8107,7 @@ type ManageUser struct {
 
 func (x *ManageUser) Reset() {
 	*x = ManageUser{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8059,7 +8119,7 @@ func (x *ManageUser) String() string {
 func (*ManageUser) ProtoMessage() {}
 
 func (x *ManageUser) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8072,7 +8132,7 @@ func (x *ManageUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageUser.ProtoReflect.Descriptor instead.
 func (*ManageUser) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ManageUser) GetBody() isManageUser_Body {
@@ -8184,7 +8244,7 @@ type UserSummary struct {
 
 func (x *UserSummary) Reset() {
 	*x = UserSummary{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8196,7 +8256,7 @@ func (x *UserSummary) String() string {
 func (*UserSummary) ProtoMessage() {}
 
 func (x *UserSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8209,7 +8269,7 @@ func (x *UserSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserSummary.ProtoReflect.Descriptor instead.
 func (*UserSummary) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *UserSummary) GetUser() string {
@@ -8271,7 +8331,7 @@ type UserDetails struct {
 
 func (x *UserDetails) Reset() {
 	*x = UserDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8283,7 +8343,7 @@ func (x *UserDetails) String() string {
 func (*UserDetails) ProtoMessage() {}
 
 func (x *UserDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8296,7 +8356,7 @@ func (x *UserDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserDetails.ProtoReflect.Descriptor instead.
 func (*UserDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{88}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *UserDetails) GetSummary() *UserSummary {
@@ -8368,7 +8428,7 @@ type DeviceDetails struct {
 
 func (x *DeviceDetails) Reset() {
 	*x = DeviceDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8380,7 +8440,7 @@ func (x *DeviceDetails) String() string {
 func (*DeviceDetails) ProtoMessage() {}
 
 func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[89]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8393,7 +8453,7 @@ func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceDetails.ProtoReflect.Descriptor instead.
 func (*DeviceDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{89}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DeviceDetails) GetRow() *v1.DeviceRow {
@@ -8435,7 +8495,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8447,7 +8507,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[90]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8460,7 +8520,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{90}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -8482,7 +8542,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[91]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8494,7 +8554,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[91]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8507,7 +8567,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{91}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *UserList) GetUsers() []*UserSummary {
@@ -8542,7 +8602,7 @@ type NameIndex struct {
 
 func (x *NameIndex) Reset() {
 	*x = NameIndex{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[92]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8554,7 +8614,7 @@ func (x *NameIndex) String() string {
 func (*NameIndex) ProtoMessage() {}
 
 func (x *NameIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[92]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8567,7 +8627,7 @@ func (x *NameIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIndex.ProtoReflect.Descriptor instead.
 func (*NameIndex) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{92}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *NameIndex) GetComplete() bool {
@@ -8587,7 +8647,7 @@ type Admissions_Refusal struct {
 
 func (x *Admissions_Refusal) Reset() {
 	*x = Admissions_Refusal{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[93]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8599,7 +8659,7 @@ func (x *Admissions_Refusal) String() string {
 func (*Admissions_Refusal) ProtoMessage() {}
 
 func (x *Admissions_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[93]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8612,7 +8672,7 @@ func (x *Admissions_Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admissions_Refusal.ProtoReflect.Descriptor instead.
 func (*Admissions_Refusal) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66, 0}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67, 0}
 }
 
 func (x *Admissions_Refusal) GetUser() string {
@@ -9093,7 +9153,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\bGroupIDs\x12\x16\n" +
 	"\x06groups\x18\x01 \x03(\tR\x06groups\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x18\n" +
-	"\aaccount\x18\x03 \x01(\x04R\aaccount\"\x8d\f\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccount\"\xc2\f\n" +
 	"\fGroupRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x126\n" +
 	"\x06create\x18\x02 \x01(\v2\x1c.rookery.node.v1.CreateGroupH\x00R\x06create\x12-\n" +
@@ -9124,7 +9184,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\vfind_author\x18\x8f\x02 \x01(\v2\x1b.rookery.node.v1.FindAuthorH\x00R\n" +
 	"findAuthor\x12>\n" +
 	"\vadd_members\x18\x0e \x01(\v2\x1b.rookery.node.v1.AddMembersH\x00R\n" +
-	"addMembersB\x06\n" +
+	"addMembers\x123\n" +
+	"\x05close\x18\x0f \x01(\v2\x1b.rookery.node.v1.CloseGroupH\x00R\x05closeB\x06\n" +
 	"\x04body\"\xce\x01\n" +
 	"\vCreateGroup\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
@@ -9157,7 +9218,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"_encryptedB\x0f\n" +
 	"\r_past_visibleB\a\n" +
 	"\x05_data\"\r\n" +
-	"\vDeleteGroup\"9\n" +
+	"\vDeleteGroup\"\f\n" +
+	"\n" +
+	"CloseGroup\"9\n" +
 	"\vListMembers\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"\x7f\n" +
@@ -9192,7 +9255,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"#\n" +
 	"\vGetReceipts\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\x04R\x05order\"\x0e\n" +
-	"\fNeedsAccount\"\xa6\x03\n" +
+	"\fNeedsAccount\"\xbe\x03\n" +
 	"\tGroupView\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12!\n" +
 	"\fmember_count\x18\x02 \x01(\rR\vmemberCount\x12\x14\n" +
@@ -9205,7 +9268,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06timers\x18\t \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x12\x1f\n" +
 	"\vadmin_count\x18\n" +
 	" \x01(\rR\n" +
-	"adminCount\x12\x11\n" +
+	"adminCount\x12\x16\n" +
+	"\x06closed\x18\v \x01(\bR\x06closed\x12\x11\n" +
 	"\x03key\x18\xb4\x01 \x01(\tR\x03key\x12\x19\n" +
 	"\adeleted\x18\xb5\x01 \x01(\bR\adeleted\"q\n" +
 	"\fGroupMembers\x127\n" +
@@ -9308,7 +9372,7 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
 var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Origin)(nil),             // 0: rookery.node.v1.Origin
 	(*Attach)(nil),             // 1: rookery.node.v1.Attach
@@ -9373,125 +9437,126 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*GetGroup)(nil),           // 60: rookery.node.v1.GetGroup
 	(*UpdateGroup)(nil),        // 61: rookery.node.v1.UpdateGroup
 	(*DeleteGroup)(nil),        // 62: rookery.node.v1.DeleteGroup
-	(*ListMembers)(nil),        // 63: rookery.node.v1.ListMembers
-	(*SetMember)(nil),          // 64: rookery.node.v1.SetMember
-	(*AddMembers)(nil),         // 65: rookery.node.v1.AddMembers
-	(*Admissions)(nil),         // 66: rookery.node.v1.Admissions
-	(*RemoveMember)(nil),       // 67: rookery.node.v1.RemoveMember
-	(*CreateInvite)(nil),       // 68: rookery.node.v1.CreateInvite
-	(*RevokeInvite)(nil),       // 69: rookery.node.v1.RevokeInvite
-	(*JoinGroup)(nil),          // 70: rookery.node.v1.JoinGroup
-	(*GroupHistory)(nil),       // 71: rookery.node.v1.GroupHistory
-	(*GetReceipts)(nil),        // 72: rookery.node.v1.GetReceipts
-	(*NeedsAccount)(nil),       // 73: rookery.node.v1.NeedsAccount
-	(*GroupView)(nil),          // 74: rookery.node.v1.GroupView
-	(*GroupMembers)(nil),       // 75: rookery.node.v1.GroupMembers
-	(*GroupReceipts)(nil),      // 76: rookery.node.v1.GroupReceipts
-	(*ReadChannel)(nil),        // 77: rookery.node.v1.ReadChannel
-	(*ChannelPage)(nil),        // 78: rookery.node.v1.ChannelPage
-	(*FollowChannel)(nil),      // 79: rookery.node.v1.FollowChannel
-	(*ChannelUpdate)(nil),      // 80: rookery.node.v1.ChannelUpdate
-	(*GetName)(nil),            // 81: rookery.node.v1.GetName
-	(*NameInfo)(nil),           // 82: rookery.node.v1.NameInfo
-	(*ReportName)(nil),         // 83: rookery.node.v1.ReportName
-	(*ListBlocks)(nil),         // 84: rookery.node.v1.ListBlocks
-	(*BlockList)(nil),          // 85: rookery.node.v1.BlockList
-	(*ManageUser)(nil),         // 86: rookery.node.v1.ManageUser
-	(*UserSummary)(nil),        // 87: rookery.node.v1.UserSummary
-	(*UserDetails)(nil),        // 88: rookery.node.v1.UserDetails
-	(*DeviceDetails)(nil),      // 89: rookery.node.v1.DeviceDetails
-	(*ListUsers)(nil),          // 90: rookery.node.v1.ListUsers
-	(*UserList)(nil),           // 91: rookery.node.v1.UserList
-	(*NameIndex)(nil),          // 92: rookery.node.v1.NameIndex
-	(*Admissions_Refusal)(nil), // 93: rookery.node.v1.Admissions.Refusal
-	(*v1.Rewrite)(nil),         // 94: rookery.store.v1.Rewrite
-	(*FileRequest)(nil),        // 95: rookery.node.v1.FileRequest
-	(*UploadsRequest)(nil),     // 96: rookery.node.v1.UploadsRequest
-	(*UsesMedia)(nil),          // 97: rookery.node.v1.UsesMedia
-	(*SetContact)(nil),         // 98: rookery.node.v1.SetContact
-	(*ListContacts)(nil),       // 99: rookery.node.v1.ListContacts
-	(*ChargeLookup)(nil),       // 100: rookery.node.v1.ChargeLookup
-	(*FindStrangers)(nil),      // 101: rookery.node.v1.FindStrangers
-	(*PostStatus)(nil),         // 102: rookery.node.v1.PostStatus
-	(*ReadStatuses)(nil),       // 103: rookery.node.v1.ReadStatuses
-	(*ViewStatus)(nil),         // 104: rookery.node.v1.ViewStatus
-	(*ManageStatus)(nil),       // 105: rookery.node.v1.ManageStatus
-	(*SetPushTarget)(nil),      // 106: rookery.node.v1.SetPushTarget
-	(*DropPushTarget)(nil),     // 107: rookery.node.v1.DropPushTarget
-	(*GetPush)(nil),            // 108: rookery.node.v1.GetPush
-	(*ListConversations)(nil),  // 109: rookery.node.v1.ListConversations
-	(*SetMute)(nil),            // 110: rookery.node.v1.SetMute
-	(*PutKeys)(nil),            // 111: rookery.node.v1.PutKeys
-	(*GetKeys)(nil),            // 112: rookery.node.v1.GetKeys
-	(*ClaimPush)(nil),          // 113: rookery.node.v1.ClaimPush
-	(*CheckQuotes)(nil),        // 114: rookery.node.v1.CheckQuotes
-	(*NotePushHost)(nil),       // 115: rookery.node.v1.NotePushHost
-	(*Dismiss)(nil),            // 116: rookery.node.v1.Dismiss
-	(*GetRelation)(nil),        // 117: rookery.node.v1.GetRelation
-	(*CountStranger)(nil),      // 118: rookery.node.v1.CountStranger
-	(*NoteKeyLookup)(nil),      // 119: rookery.node.v1.NoteKeyLookup
-	(*CorrectKeyLookups)(nil),  // 120: rookery.node.v1.CorrectKeyLookups
-	(*ReadHistory)(nil),        // 121: rookery.node.v1.ReadHistory
-	(*ClearHistory)(nil),       // 122: rookery.node.v1.ClearHistory
-	(*AwaitCopies)(nil),        // 123: rookery.node.v1.AwaitCopies
-	(*ReadLatest)(nil),         // 124: rookery.node.v1.ReadLatest
-	(*GetTimers)(nil),          // 125: rookery.node.v1.GetTimers
-	(*FindMessage)(nil),        // 126: rookery.node.v1.FindMessage
-	(*RemoveMessage)(nil),      // 127: rookery.node.v1.RemoveMessage
-	(*CheckHolds)(nil),         // 128: rookery.node.v1.CheckHolds
-	(*DropEvents)(nil),         // 129: rookery.node.v1.DropEvents
-	(*EraseWaiting)(nil),       // 130: rookery.node.v1.EraseWaiting
-	(*FailedJobs)(nil),         // 131: rookery.node.v1.FailedJobs
-	(*JournalRequest)(nil),     // 132: rookery.node.v1.JournalRequest
-	(*GetVault)(nil),           // 133: rookery.node.v1.GetVault
-	(*PutVault)(nil),           // 134: rookery.node.v1.PutVault
-	(*DeleteVault)(nil),        // 135: rookery.node.v1.DeleteVault
-	(*VaultLists)(nil),         // 136: rookery.node.v1.VaultLists
-	(*HasAccount)(nil),         // 137: rookery.node.v1.HasAccount
-	(*v1.MediaStep)(nil),       // 138: rookery.store.v1.MediaStep
-	(*ListChats)(nil),          // 139: rookery.node.v1.ListChats
-	(*ExportRows)(nil),         // 140: rookery.node.v1.ExportRows
-	(*PurgeRequest)(nil),       // 141: rookery.node.v1.PurgeRequest
-	(*ListRecipients)(nil),     // 142: rookery.node.v1.ListRecipients
-	(*ListSent)(nil),           // 143: rookery.node.v1.ListSent
-	(v1.Profile_Privacy)(0),    // 144: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),           // 145: rookery.store.v1.Entry
-	(*MediaView)(nil),          // 146: rookery.node.v1.MediaView
-	(*UploadsView)(nil),        // 147: rookery.node.v1.UploadsView
-	(*ContactList)(nil),        // 148: rookery.node.v1.ContactList
-	(*StatusList)(nil),         // 149: rookery.node.v1.StatusList
-	(*PushView)(nil),           // 150: rookery.node.v1.PushView
-	(*ConversationList)(nil),   // 151: rookery.node.v1.ConversationList
-	(*HistoryPage)(nil),        // 152: rookery.node.v1.HistoryPage
-	(*v1.TimersRow)(nil),       // 153: rookery.store.v1.TimersRow
-	(*FailedJobList)(nil),      // 154: rookery.node.v1.FailedJobList
-	(*FoundMessage)(nil),       // 155: rookery.node.v1.FoundMessage
-	(*Keys)(nil),               // 156: rookery.node.v1.Keys
-	(*Vault)(nil),              // 157: rookery.node.v1.Vault
-	(*v1.GroupKeyRow)(nil),     // 158: rookery.store.v1.GroupKeyRow
-	(*JournalPage)(nil),        // 159: rookery.node.v1.JournalPage
-	(*QuoteVerdicts)(nil),      // 160: rookery.node.v1.QuoteVerdicts
-	(*BanList)(nil),            // 161: rookery.node.v1.BanList
-	(*InviteList)(nil),         // 162: rookery.node.v1.InviteList
-	(*InvitePreview)(nil),      // 163: rookery.node.v1.InvitePreview
-	(*Relation)(nil),           // 164: rookery.node.v1.Relation
-	(*ChatList)(nil),           // 165: rookery.node.v1.ChatList
-	(*ExportedRows)(nil),       // 166: rookery.node.v1.ExportedRows
-	(*v1.Purge)(nil),           // 167: rookery.store.v1.Purge
-	(*RecipientList)(nil),      // 168: rookery.node.v1.RecipientList
-	(*SentList)(nil),           // 169: rookery.node.v1.SentList
-	(*v1.DeviceRow)(nil),       // 170: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),         // 171: rookery.store.v1.Profile
-	(*ListBans)(nil),           // 172: rookery.node.v1.ListBans
-	(*LiftBan)(nil),            // 173: rookery.node.v1.LiftBan
-	(*ListInvites)(nil),        // 174: rookery.node.v1.ListInvites
-	(*PreviewInvite)(nil),      // 175: rookery.node.v1.PreviewInvite
-	(*FindAuthor)(nil),         // 176: rookery.node.v1.FindAuthor
-	(*v1.GroupSettings)(nil),   // 177: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),     // 178: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0),  // 179: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),   // 180: rookery.store.v1.GroupMember.Role
-	(*v1.GroupTimer)(nil),      // 181: rookery.store.v1.GroupTimer
+	(*CloseGroup)(nil),         // 63: rookery.node.v1.CloseGroup
+	(*ListMembers)(nil),        // 64: rookery.node.v1.ListMembers
+	(*SetMember)(nil),          // 65: rookery.node.v1.SetMember
+	(*AddMembers)(nil),         // 66: rookery.node.v1.AddMembers
+	(*Admissions)(nil),         // 67: rookery.node.v1.Admissions
+	(*RemoveMember)(nil),       // 68: rookery.node.v1.RemoveMember
+	(*CreateInvite)(nil),       // 69: rookery.node.v1.CreateInvite
+	(*RevokeInvite)(nil),       // 70: rookery.node.v1.RevokeInvite
+	(*JoinGroup)(nil),          // 71: rookery.node.v1.JoinGroup
+	(*GroupHistory)(nil),       // 72: rookery.node.v1.GroupHistory
+	(*GetReceipts)(nil),        // 73: rookery.node.v1.GetReceipts
+	(*NeedsAccount)(nil),       // 74: rookery.node.v1.NeedsAccount
+	(*GroupView)(nil),          // 75: rookery.node.v1.GroupView
+	(*GroupMembers)(nil),       // 76: rookery.node.v1.GroupMembers
+	(*GroupReceipts)(nil),      // 77: rookery.node.v1.GroupReceipts
+	(*ReadChannel)(nil),        // 78: rookery.node.v1.ReadChannel
+	(*ChannelPage)(nil),        // 79: rookery.node.v1.ChannelPage
+	(*FollowChannel)(nil),      // 80: rookery.node.v1.FollowChannel
+	(*ChannelUpdate)(nil),      // 81: rookery.node.v1.ChannelUpdate
+	(*GetName)(nil),            // 82: rookery.node.v1.GetName
+	(*NameInfo)(nil),           // 83: rookery.node.v1.NameInfo
+	(*ReportName)(nil),         // 84: rookery.node.v1.ReportName
+	(*ListBlocks)(nil),         // 85: rookery.node.v1.ListBlocks
+	(*BlockList)(nil),          // 86: rookery.node.v1.BlockList
+	(*ManageUser)(nil),         // 87: rookery.node.v1.ManageUser
+	(*UserSummary)(nil),        // 88: rookery.node.v1.UserSummary
+	(*UserDetails)(nil),        // 89: rookery.node.v1.UserDetails
+	(*DeviceDetails)(nil),      // 90: rookery.node.v1.DeviceDetails
+	(*ListUsers)(nil),          // 91: rookery.node.v1.ListUsers
+	(*UserList)(nil),           // 92: rookery.node.v1.UserList
+	(*NameIndex)(nil),          // 93: rookery.node.v1.NameIndex
+	(*Admissions_Refusal)(nil), // 94: rookery.node.v1.Admissions.Refusal
+	(*v1.Rewrite)(nil),         // 95: rookery.store.v1.Rewrite
+	(*FileRequest)(nil),        // 96: rookery.node.v1.FileRequest
+	(*UploadsRequest)(nil),     // 97: rookery.node.v1.UploadsRequest
+	(*UsesMedia)(nil),          // 98: rookery.node.v1.UsesMedia
+	(*SetContact)(nil),         // 99: rookery.node.v1.SetContact
+	(*ListContacts)(nil),       // 100: rookery.node.v1.ListContacts
+	(*ChargeLookup)(nil),       // 101: rookery.node.v1.ChargeLookup
+	(*FindStrangers)(nil),      // 102: rookery.node.v1.FindStrangers
+	(*PostStatus)(nil),         // 103: rookery.node.v1.PostStatus
+	(*ReadStatuses)(nil),       // 104: rookery.node.v1.ReadStatuses
+	(*ViewStatus)(nil),         // 105: rookery.node.v1.ViewStatus
+	(*ManageStatus)(nil),       // 106: rookery.node.v1.ManageStatus
+	(*SetPushTarget)(nil),      // 107: rookery.node.v1.SetPushTarget
+	(*DropPushTarget)(nil),     // 108: rookery.node.v1.DropPushTarget
+	(*GetPush)(nil),            // 109: rookery.node.v1.GetPush
+	(*ListConversations)(nil),  // 110: rookery.node.v1.ListConversations
+	(*SetMute)(nil),            // 111: rookery.node.v1.SetMute
+	(*PutKeys)(nil),            // 112: rookery.node.v1.PutKeys
+	(*GetKeys)(nil),            // 113: rookery.node.v1.GetKeys
+	(*ClaimPush)(nil),          // 114: rookery.node.v1.ClaimPush
+	(*CheckQuotes)(nil),        // 115: rookery.node.v1.CheckQuotes
+	(*NotePushHost)(nil),       // 116: rookery.node.v1.NotePushHost
+	(*Dismiss)(nil),            // 117: rookery.node.v1.Dismiss
+	(*GetRelation)(nil),        // 118: rookery.node.v1.GetRelation
+	(*CountStranger)(nil),      // 119: rookery.node.v1.CountStranger
+	(*NoteKeyLookup)(nil),      // 120: rookery.node.v1.NoteKeyLookup
+	(*CorrectKeyLookups)(nil),  // 121: rookery.node.v1.CorrectKeyLookups
+	(*ReadHistory)(nil),        // 122: rookery.node.v1.ReadHistory
+	(*ClearHistory)(nil),       // 123: rookery.node.v1.ClearHistory
+	(*AwaitCopies)(nil),        // 124: rookery.node.v1.AwaitCopies
+	(*ReadLatest)(nil),         // 125: rookery.node.v1.ReadLatest
+	(*GetTimers)(nil),          // 126: rookery.node.v1.GetTimers
+	(*FindMessage)(nil),        // 127: rookery.node.v1.FindMessage
+	(*RemoveMessage)(nil),      // 128: rookery.node.v1.RemoveMessage
+	(*CheckHolds)(nil),         // 129: rookery.node.v1.CheckHolds
+	(*DropEvents)(nil),         // 130: rookery.node.v1.DropEvents
+	(*EraseWaiting)(nil),       // 131: rookery.node.v1.EraseWaiting
+	(*FailedJobs)(nil),         // 132: rookery.node.v1.FailedJobs
+	(*JournalRequest)(nil),     // 133: rookery.node.v1.JournalRequest
+	(*GetVault)(nil),           // 134: rookery.node.v1.GetVault
+	(*PutVault)(nil),           // 135: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),        // 136: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),         // 137: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),         // 138: rookery.node.v1.HasAccount
+	(*v1.MediaStep)(nil),       // 139: rookery.store.v1.MediaStep
+	(*ListChats)(nil),          // 140: rookery.node.v1.ListChats
+	(*ExportRows)(nil),         // 141: rookery.node.v1.ExportRows
+	(*PurgeRequest)(nil),       // 142: rookery.node.v1.PurgeRequest
+	(*ListRecipients)(nil),     // 143: rookery.node.v1.ListRecipients
+	(*ListSent)(nil),           // 144: rookery.node.v1.ListSent
+	(v1.Profile_Privacy)(0),    // 145: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),           // 146: rookery.store.v1.Entry
+	(*MediaView)(nil),          // 147: rookery.node.v1.MediaView
+	(*UploadsView)(nil),        // 148: rookery.node.v1.UploadsView
+	(*ContactList)(nil),        // 149: rookery.node.v1.ContactList
+	(*StatusList)(nil),         // 150: rookery.node.v1.StatusList
+	(*PushView)(nil),           // 151: rookery.node.v1.PushView
+	(*ConversationList)(nil),   // 152: rookery.node.v1.ConversationList
+	(*HistoryPage)(nil),        // 153: rookery.node.v1.HistoryPage
+	(*v1.TimersRow)(nil),       // 154: rookery.store.v1.TimersRow
+	(*FailedJobList)(nil),      // 155: rookery.node.v1.FailedJobList
+	(*FoundMessage)(nil),       // 156: rookery.node.v1.FoundMessage
+	(*Keys)(nil),               // 157: rookery.node.v1.Keys
+	(*Vault)(nil),              // 158: rookery.node.v1.Vault
+	(*v1.GroupKeyRow)(nil),     // 159: rookery.store.v1.GroupKeyRow
+	(*JournalPage)(nil),        // 160: rookery.node.v1.JournalPage
+	(*QuoteVerdicts)(nil),      // 161: rookery.node.v1.QuoteVerdicts
+	(*BanList)(nil),            // 162: rookery.node.v1.BanList
+	(*InviteList)(nil),         // 163: rookery.node.v1.InviteList
+	(*InvitePreview)(nil),      // 164: rookery.node.v1.InvitePreview
+	(*Relation)(nil),           // 165: rookery.node.v1.Relation
+	(*ChatList)(nil),           // 166: rookery.node.v1.ChatList
+	(*ExportedRows)(nil),       // 167: rookery.node.v1.ExportedRows
+	(*v1.Purge)(nil),           // 168: rookery.store.v1.Purge
+	(*RecipientList)(nil),      // 169: rookery.node.v1.RecipientList
+	(*SentList)(nil),           // 170: rookery.node.v1.SentList
+	(*v1.DeviceRow)(nil),       // 171: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),         // 172: rookery.store.v1.Profile
+	(*ListBans)(nil),           // 173: rookery.node.v1.ListBans
+	(*LiftBan)(nil),            // 174: rookery.node.v1.LiftBan
+	(*ListInvites)(nil),        // 175: rookery.node.v1.ListInvites
+	(*PreviewInvite)(nil),      // 176: rookery.node.v1.PreviewInvite
+	(*FindAuthor)(nil),         // 177: rookery.node.v1.FindAuthor
+	(*v1.GroupSettings)(nil),   // 178: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),     // 179: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0),  // 180: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),   // 181: rookery.store.v1.GroupMember.Role
+	(*v1.GroupTimer)(nil),      // 182: rookery.store.v1.GroupTimer
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -9501,7 +9566,7 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 4: rookery.node.v1.Read.origin:type_name -> rookery.node.v1.Origin
 	0,   // 5: rookery.node.v1.Send.origin:type_name -> rookery.node.v1.Origin
 	7,   // 6: rookery.node.v1.Send.payloads:type_name -> rookery.node.v1.TargetPayload
-	94,  // 7: rookery.node.v1.Send.rewrite:type_name -> rookery.store.v1.Rewrite
+	95,  // 7: rookery.node.v1.Send.rewrite:type_name -> rookery.store.v1.Rewrite
 	0,   // 8: rookery.node.v1.Typing.origin:type_name -> rookery.node.v1.Origin
 	0,   // 9: rookery.node.v1.Signal.origin:type_name -> rookery.node.v1.Origin
 	0,   // 10: rookery.node.v1.Watch.origin:type_name -> rookery.node.v1.Origin
@@ -9526,75 +9591,75 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	17,  // 29: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
 	18,  // 30: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
 	20,  // 31: rookery.node.v1.Ask.rename_device:type_name -> rookery.node.v1.RenameDevice
-	81,  // 32: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
-	83,  // 33: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
-	84,  // 34: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
-	86,  // 35: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
-	90,  // 36: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
-	92,  // 37: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
+	82,  // 32: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
+	84,  // 33: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
+	85,  // 34: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
+	87,  // 35: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
+	91,  // 36: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
+	93,  // 37: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
 	5,   // 38: rookery.node.v1.Ask.read:type_name -> rookery.node.v1.Read
-	95,  // 39: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
-	96,  // 40: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
-	97,  // 41: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
-	98,  // 42: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
-	99,  // 43: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
-	100, // 44: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
-	101, // 45: rookery.node.v1.Ask.find_strangers:type_name -> rookery.node.v1.FindStrangers
-	102, // 46: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
-	103, // 47: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
-	104, // 48: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
-	105, // 49: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
-	106, // 50: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
-	107, // 51: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
-	108, // 52: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
-	109, // 53: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
-	110, // 54: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
-	111, // 55: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
-	112, // 56: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
-	113, // 57: rookery.node.v1.Ask.claim_push:type_name -> rookery.node.v1.ClaimPush
-	114, // 58: rookery.node.v1.Ask.check_quotes:type_name -> rookery.node.v1.CheckQuotes
-	115, // 59: rookery.node.v1.Ask.note_push_host:type_name -> rookery.node.v1.NotePushHost
-	116, // 60: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
-	117, // 61: rookery.node.v1.Ask.get_relation:type_name -> rookery.node.v1.GetRelation
-	118, // 62: rookery.node.v1.Ask.count_stranger:type_name -> rookery.node.v1.CountStranger
-	119, // 63: rookery.node.v1.Ask.note_key_lookup:type_name -> rookery.node.v1.NoteKeyLookup
-	120, // 64: rookery.node.v1.Ask.correct_key_lookups:type_name -> rookery.node.v1.CorrectKeyLookups
-	121, // 65: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
-	122, // 66: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
-	123, // 67: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
-	124, // 68: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
-	125, // 69: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
-	126, // 70: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
-	127, // 71: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	128, // 72: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
-	129, // 73: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
-	130, // 74: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
-	131, // 75: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
-	132, // 76: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
-	133, // 77: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
-	134, // 78: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
-	135, // 79: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
-	136, // 80: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
-	137, // 81: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	96,  // 39: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
+	97,  // 40: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
+	98,  // 41: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
+	99,  // 42: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
+	100, // 43: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
+	101, // 44: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
+	102, // 45: rookery.node.v1.Ask.find_strangers:type_name -> rookery.node.v1.FindStrangers
+	103, // 46: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
+	104, // 47: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
+	105, // 48: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
+	106, // 49: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
+	107, // 50: rookery.node.v1.Ask.set_push_target:type_name -> rookery.node.v1.SetPushTarget
+	108, // 51: rookery.node.v1.Ask.drop_push_target:type_name -> rookery.node.v1.DropPushTarget
+	109, // 52: rookery.node.v1.Ask.get_push:type_name -> rookery.node.v1.GetPush
+	110, // 53: rookery.node.v1.Ask.list_conversations:type_name -> rookery.node.v1.ListConversations
+	111, // 54: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
+	112, // 55: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
+	113, // 56: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
+	114, // 57: rookery.node.v1.Ask.claim_push:type_name -> rookery.node.v1.ClaimPush
+	115, // 58: rookery.node.v1.Ask.check_quotes:type_name -> rookery.node.v1.CheckQuotes
+	116, // 59: rookery.node.v1.Ask.note_push_host:type_name -> rookery.node.v1.NotePushHost
+	117, // 60: rookery.node.v1.Ask.dismiss:type_name -> rookery.node.v1.Dismiss
+	118, // 61: rookery.node.v1.Ask.get_relation:type_name -> rookery.node.v1.GetRelation
+	119, // 62: rookery.node.v1.Ask.count_stranger:type_name -> rookery.node.v1.CountStranger
+	120, // 63: rookery.node.v1.Ask.note_key_lookup:type_name -> rookery.node.v1.NoteKeyLookup
+	121, // 64: rookery.node.v1.Ask.correct_key_lookups:type_name -> rookery.node.v1.CorrectKeyLookups
+	122, // 65: rookery.node.v1.Ask.read_history:type_name -> rookery.node.v1.ReadHistory
+	123, // 66: rookery.node.v1.Ask.clear_history:type_name -> rookery.node.v1.ClearHistory
+	124, // 67: rookery.node.v1.Ask.await_copies:type_name -> rookery.node.v1.AwaitCopies
+	125, // 68: rookery.node.v1.Ask.read_latest:type_name -> rookery.node.v1.ReadLatest
+	126, // 69: rookery.node.v1.Ask.get_timers:type_name -> rookery.node.v1.GetTimers
+	127, // 70: rookery.node.v1.Ask.find_message:type_name -> rookery.node.v1.FindMessage
+	128, // 71: rookery.node.v1.Ask.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	129, // 72: rookery.node.v1.Ask.check_holds:type_name -> rookery.node.v1.CheckHolds
+	130, // 73: rookery.node.v1.Ask.drop_events:type_name -> rookery.node.v1.DropEvents
+	131, // 74: rookery.node.v1.Ask.erase_waiting:type_name -> rookery.node.v1.EraseWaiting
+	132, // 75: rookery.node.v1.Ask.failed_jobs:type_name -> rookery.node.v1.FailedJobs
+	133, // 76: rookery.node.v1.Ask.journal:type_name -> rookery.node.v1.JournalRequest
+	134, // 77: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	135, // 78: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	136, // 79: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	137, // 80: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	138, // 81: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
 	59,  // 82: rookery.node.v1.Ask.resolve_group_key:type_name -> rookery.node.v1.ResolveGroupKey
-	138, // 83: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
-	139, // 84: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
-	140, // 85: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
-	141, // 86: rookery.node.v1.Ask.purge:type_name -> rookery.node.v1.PurgeRequest
-	142, // 87: rookery.node.v1.Ask.list_recipients:type_name -> rookery.node.v1.ListRecipients
-	143, // 88: rookery.node.v1.Ask.list_sent:type_name -> rookery.node.v1.ListSent
-	144, // 89: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	144, // 90: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
-	144, // 91: rookery.node.v1.PatchProfile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
+	139, // 83: rookery.node.v1.Ask.holds_media:type_name -> rookery.store.v1.MediaStep
+	140, // 84: rookery.node.v1.Ask.list_chats:type_name -> rookery.node.v1.ListChats
+	141, // 85: rookery.node.v1.Ask.export_rows:type_name -> rookery.node.v1.ExportRows
+	142, // 86: rookery.node.v1.Ask.purge:type_name -> rookery.node.v1.PurgeRequest
+	143, // 87: rookery.node.v1.Ask.list_recipients:type_name -> rookery.node.v1.ListRecipients
+	144, // 88: rookery.node.v1.Ask.list_sent:type_name -> rookery.node.v1.ListSent
+	145, // 89: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	145, // 90: rookery.node.v1.PatchProfile.groups:type_name -> rookery.store.v1.Profile.Privacy
+	145, // 91: rookery.node.v1.PatchProfile.read_receipts:type_name -> rookery.store.v1.Profile.Privacy
 	28,  // 92: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
 	0,   // 93: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
 	37,  // 94: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	145, // 95: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	146, // 95: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
 	33,  // 96: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
 	41,  // 97: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
 	42,  // 98: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	145, // 99: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	94,  // 100: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
+	146, // 99: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	95,  // 100: rookery.node.v1.Sent.rewrite:type_name -> rookery.store.v1.Rewrite
 	37,  // 101: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
 	39,  // 102: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
 	39,  // 103: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
@@ -9612,93 +9677,94 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	46,  // 115: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
 	54,  // 116: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
 	56,  // 117: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	74,  // 118: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	75,  // 119: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	76,  // 120: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	73,  // 121: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	82,  // 122: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	85,  // 123: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	88,  // 124: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	91,  // 125: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	92,  // 126: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	146, // 127: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	147, // 128: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	148, // 129: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	149, // 130: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	150, // 131: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	151, // 132: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	152, // 133: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
-	153, // 134: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
-	154, // 135: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
-	155, // 136: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
-	156, // 137: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	157, // 138: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
-	158, // 139: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
-	159, // 140: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
-	160, // 141: rookery.node.v1.Answer.quotes:type_name -> rookery.node.v1.QuoteVerdicts
-	161, // 142: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
-	162, // 143: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
-	163, // 144: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
-	164, // 145: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
-	165, // 146: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
-	166, // 147: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
-	167, // 148: rookery.node.v1.Answer.purge:type_name -> rookery.store.v1.Purge
-	168, // 149: rookery.node.v1.Answer.recipients:type_name -> rookery.node.v1.RecipientList
-	169, // 150: rookery.node.v1.Answer.sent_list:type_name -> rookery.node.v1.SentList
-	66,  // 151: rookery.node.v1.Answer.admissions:type_name -> rookery.node.v1.Admissions
-	170, // 152: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	171, // 153: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	75,  // 118: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	76,  // 119: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	77,  // 120: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	74,  // 121: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	83,  // 122: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	86,  // 123: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	89,  // 124: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	92,  // 125: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	93,  // 126: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	147, // 127: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	148, // 128: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	149, // 129: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	150, // 130: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	151, // 131: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	152, // 132: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	153, // 133: rookery.node.v1.Answer.history_page:type_name -> rookery.node.v1.HistoryPage
+	154, // 134: rookery.node.v1.Answer.timers:type_name -> rookery.store.v1.TimersRow
+	155, // 135: rookery.node.v1.Answer.failed_jobs:type_name -> rookery.node.v1.FailedJobList
+	156, // 136: rookery.node.v1.Answer.found_message:type_name -> rookery.node.v1.FoundMessage
+	157, // 137: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	158, // 138: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	159, // 139: rookery.node.v1.Answer.group_key:type_name -> rookery.store.v1.GroupKeyRow
+	160, // 140: rookery.node.v1.Answer.journal:type_name -> rookery.node.v1.JournalPage
+	161, // 141: rookery.node.v1.Answer.quotes:type_name -> rookery.node.v1.QuoteVerdicts
+	162, // 142: rookery.node.v1.Answer.bans:type_name -> rookery.node.v1.BanList
+	163, // 143: rookery.node.v1.Answer.invites:type_name -> rookery.node.v1.InviteList
+	164, // 144: rookery.node.v1.Answer.preview:type_name -> rookery.node.v1.InvitePreview
+	165, // 145: rookery.node.v1.Answer.relation:type_name -> rookery.node.v1.Relation
+	166, // 146: rookery.node.v1.Answer.chats:type_name -> rookery.node.v1.ChatList
+	167, // 147: rookery.node.v1.Answer.exported:type_name -> rookery.node.v1.ExportedRows
+	168, // 148: rookery.node.v1.Answer.purge:type_name -> rookery.store.v1.Purge
+	169, // 149: rookery.node.v1.Answer.recipients:type_name -> rookery.node.v1.RecipientList
+	170, // 150: rookery.node.v1.Answer.sent_list:type_name -> rookery.node.v1.SentList
+	67,  // 151: rookery.node.v1.Answer.admissions:type_name -> rookery.node.v1.Admissions
+	171, // 152: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	172, // 153: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
 	58,  // 154: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
 	60,  // 155: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
 	61,  // 156: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
 	62,  // 157: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	63,  // 158: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	64,  // 159: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	67,  // 160: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	68,  // 161: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	69,  // 162: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	70,  // 163: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	71,  // 164: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	72,  // 165: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	126, // 166: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
-	127, // 167: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
-	121, // 168: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
-	124, // 169: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
-	122, // 170: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
-	172, // 171: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
-	173, // 172: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
-	174, // 173: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
-	175, // 174: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
-	121, // 175: rookery.node.v1.GroupRequest.read_own:type_name -> rookery.node.v1.ReadHistory
-	176, // 176: rookery.node.v1.GroupRequest.find_author:type_name -> rookery.node.v1.FindAuthor
-	65,  // 177: rookery.node.v1.GroupRequest.add_members:type_name -> rookery.node.v1.AddMembers
-	177, // 178: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	178, // 179: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	179, // 180: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	179, // 181: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	180, // 182: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	178, // 183: rookery.node.v1.AddMembers.members:type_name -> rookery.store.v1.GroupMember
-	93,  // 184: rookery.node.v1.Admissions.refusals:type_name -> rookery.node.v1.Admissions.Refusal
-	177, // 185: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	180, // 186: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	181, // 187: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
-	178, // 188: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 189: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	37,  // 190: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	145, // 191: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	145, // 192: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	26,  // 193: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	87,  // 194: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	89,  // 195: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	171, // 196: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
-	170, // 197: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	87,  // 198: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	37,  // 199: rookery.node.v1.Admissions.Refusal.fault:type_name -> rookery.node.v1.Fault
-	200, // [200:200] is the sub-list for method output_type
-	200, // [200:200] is the sub-list for method input_type
-	200, // [200:200] is the sub-list for extension type_name
-	200, // [200:200] is the sub-list for extension extendee
-	0,   // [0:200] is the sub-list for field type_name
+	64,  // 158: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	65,  // 159: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	68,  // 160: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	69,  // 161: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	70,  // 162: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	71,  // 163: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	72,  // 164: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	73,  // 165: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	127, // 166: rookery.node.v1.GroupRequest.find_message:type_name -> rookery.node.v1.FindMessage
+	128, // 167: rookery.node.v1.GroupRequest.remove_message:type_name -> rookery.node.v1.RemoveMessage
+	122, // 168: rookery.node.v1.GroupRequest.read_history:type_name -> rookery.node.v1.ReadHistory
+	125, // 169: rookery.node.v1.GroupRequest.read_latest:type_name -> rookery.node.v1.ReadLatest
+	123, // 170: rookery.node.v1.GroupRequest.clear_history:type_name -> rookery.node.v1.ClearHistory
+	173, // 171: rookery.node.v1.GroupRequest.list_bans:type_name -> rookery.node.v1.ListBans
+	174, // 172: rookery.node.v1.GroupRequest.lift_ban:type_name -> rookery.node.v1.LiftBan
+	175, // 173: rookery.node.v1.GroupRequest.list_invites:type_name -> rookery.node.v1.ListInvites
+	176, // 174: rookery.node.v1.GroupRequest.preview:type_name -> rookery.node.v1.PreviewInvite
+	122, // 175: rookery.node.v1.GroupRequest.read_own:type_name -> rookery.node.v1.ReadHistory
+	177, // 176: rookery.node.v1.GroupRequest.find_author:type_name -> rookery.node.v1.FindAuthor
+	66,  // 177: rookery.node.v1.GroupRequest.add_members:type_name -> rookery.node.v1.AddMembers
+	63,  // 178: rookery.node.v1.GroupRequest.close:type_name -> rookery.node.v1.CloseGroup
+	178, // 179: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	179, // 180: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	180, // 181: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	180, // 182: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	181, // 183: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	179, // 184: rookery.node.v1.AddMembers.members:type_name -> rookery.store.v1.GroupMember
+	94,  // 185: rookery.node.v1.Admissions.refusals:type_name -> rookery.node.v1.Admissions.Refusal
+	178, // 186: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	181, // 187: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	182, // 188: rookery.node.v1.GroupView.timers:type_name -> rookery.store.v1.GroupTimer
+	179, // 189: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 190: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	37,  // 191: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	146, // 192: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	146, // 193: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	26,  // 194: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	88,  // 195: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	90,  // 196: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	172, // 197: rookery.node.v1.UserDetails.profile:type_name -> rookery.store.v1.Profile
+	171, // 198: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	88,  // 199: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	37,  // 200: rookery.node.v1.Admissions.Refusal.fault:type_name -> rookery.node.v1.Fault
+	201, // [201:201] is the sub-list for method output_type
+	201, // [201:201] is the sub-list for method input_type
+	201, // [201:201] is the sub-list for extension type_name
+	201, // [201:201] is the sub-list for extension extendee
+	0,   // [0:201] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -9876,10 +9942,11 @@ func file_rookery_node_v1_node_proto_init() {
 		(*GroupRequest_ReadOwn)(nil),
 		(*GroupRequest_FindAuthor)(nil),
 		(*GroupRequest_AddMembers)(nil),
+		(*GroupRequest_Close)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[61].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[64].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[86].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[65].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[87].OneofWrappers = []any{
 		(*ManageUser_Inspect)(nil),
 		(*ManageUser_Password)(nil),
 		(*ManageUser_Unlink)(nil),
@@ -9892,7 +9959,7 @@ func file_rookery_node_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   94,
+			NumMessages:   95,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

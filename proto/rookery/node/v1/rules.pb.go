@@ -31,7 +31,9 @@ type GetRelation struct {
 	// keys asks for older_devices and encrypts.
 	Keys bool `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	// former_groups adds to groups those that the user has left.
-	FormerGroups  bool `protobuf:"varint,3,opt,name=former_groups,json=formerGroups,proto3" json:"former_groups,omitempty"`
+	FormerGroups bool `protobuf:"varint,3,opt,name=former_groups,json=formerGroups,proto3" json:"former_groups,omitempty"`
+	// former_after is the former_up_to of the previous answer, if any.
+	FormerAfter   string `protobuf:"bytes,4,opt,name=former_after,json=formerAfter,proto3" json:"former_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -87,6 +89,13 @@ func (x *GetRelation) GetFormerGroups() bool {
 	return false
 }
 
+func (x *GetRelation) GetFormerAfter() string {
+	if x != nil {
+		return x.FormerAfter
+	}
+	return ""
+}
+
 // Relation is empty if the user has no account.
 type Relation struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -110,7 +119,9 @@ type Relation struct {
 	// last_order is set if the asker is a group: its last entry that has reached the user.
 	LastOrder uint64 `protobuf:"varint,12,opt,name=last_order,json=lastOrder,proto3" json:"last_order,omitempty"`
 	// many_groups is set by a bot that is in too many groups to list them.
-	ManyGroups    bool `protobuf:"varint,13,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
+	ManyGroups bool `protobuf:"varint,13,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
+	// former_up_to is set if groups may lack former groups with a higher id.
+	FormerUpTo    string `protobuf:"bytes,14,opt,name=former_up_to,json=formerUpTo,proto3" json:"former_up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -234,6 +245,13 @@ func (x *Relation) GetManyGroups() bool {
 		return x.ManyGroups
 	}
 	return false
+}
+
+func (x *Relation) GetFormerUpTo() string {
+	if x != nil {
+		return x.FormerUpTo
+	}
+	return ""
 }
 
 // FindAuthor asks a group whether a user has written a message that the asker can read, or has received.
@@ -549,11 +567,12 @@ var File_rookery_node_v1_rules_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/node/v1/rules.proto\x12\x0frookery.node.v1\"^\n" +
+	"\x1brookery/node/v1/rules.proto\x12\x0frookery.node.v1\"\x81\x01\n" +
 	"\vGetRelation\x12\x16\n" +
 	"\x06groups\x18\x01 \x01(\bR\x06groups\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\bR\x04keys\x12#\n" +
-	"\rformer_groups\x18\x03 \x01(\bR\fformerGroups\"\xac\x03\n" +
+	"\rformer_groups\x18\x03 \x01(\bR\fformerGroups\x12!\n" +
+	"\fformer_after\x18\x04 \x01(\tR\vformerAfter\"\xce\x03\n" +
 	"\bRelation\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -573,7 +592,9 @@ const file_rookery_node_v1_rules_proto_rawDesc = "" +
 	"\n" +
 	"last_order\x18\f \x01(\x04R\tlastOrder\x12\x1f\n" +
 	"\vmany_groups\x18\r \x01(\bR\n" +
-	"manyGroups\"\\\n" +
+	"manyGroups\x12 \n" +
+	"\fformer_up_to\x18\x0e \x01(\tR\n" +
+	"formerUpTo\"\\\n" +
 	"\n" +
 	"FindAuthor\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x1e\n" +

@@ -48,6 +48,13 @@ func (m *GetRelation) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.FormerAfter) > 0 {
+		i -= len(m.FormerAfter)
+		copy(dAtA[i:], m.FormerAfter)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.FormerAfter)))
+		i--
+		dAtA[i] = 0x22
+	}
 	if m.FormerGroups {
 		i--
 		if m.FormerGroups {
@@ -110,6 +117,13 @@ func (m *Relation) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if len(m.FormerUpTo) > 0 {
+		i -= len(m.FormerUpTo)
+		copy(dAtA[i:], m.FormerUpTo)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.FormerUpTo)))
+		i--
+		dAtA[i] = 0x72
 	}
 	if m.ManyGroups {
 		i--
@@ -523,6 +537,10 @@ func (m *GetRelation) SizeVT() (n int) {
 	if m.FormerGroups {
 		n += 2
 	}
+	l = len(m.FormerAfter)
+	if l > 0 {
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -581,6 +599,10 @@ func (m *Relation) SizeVT() (n int) {
 	}
 	if m.ManyGroups {
 		n += 2
+	}
+	l = len(m.FormerUpTo)
+	if l > 0 {
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -782,6 +804,38 @@ func (m *GetRelation) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.FormerGroups = bool(v != 0)
+		case 4:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FormerAfter", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.FormerAfter = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -1172,6 +1226,38 @@ func (m *Relation) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ManyGroups = bool(v != 0)
+		case 14:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FormerUpTo", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.FormerUpTo = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -3671,11 +3671,13 @@ type GroupEvent struct {
 	Time  uint64                 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
 	// by is the user who made the change; empty for a change of owner after the
 	// owner has left.
-	By            string            `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	Change        GroupEvent_Change `protobuf:"varint,5,opt,name=change,proto3,enum=rookery.store.v1.GroupEvent_Change" json:"change,omitempty"`
-	Settings      *GroupSettings    `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
-	Members       []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
-	Channel       bool              `protobuf:"varint,8,opt,name=channel,proto3" json:"channel,omitempty"`
+	By       string            `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Change   GroupEvent_Change `protobuf:"varint,5,opt,name=change,proto3,enum=rookery.store.v1.GroupEvent_Change" json:"change,omitempty"`
+	Settings *GroupSettings    `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
+	Members  []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
+	Channel  bool              `protobuf:"varint,8,opt,name=channel,proto3" json:"channel,omitempty"`
+	// closed is set with DELETED if the members may still read the history.
+	Closed        bool `protobuf:"varint,9,opt,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3766,6 +3768,13 @@ func (x *GroupEvent) GetChannel() bool {
 	return false
 }
 
+func (x *GroupEvent) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
 // GroupRow is a group. It stays after deletion, so that the id is never reused.
 type GroupRow struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -3787,6 +3796,8 @@ type GroupRow struct {
 	Timers []*GroupTimer `protobuf:"bytes,10,rep,name=timers,proto3" json:"timers,omitempty"`
 	// remains is set while a deleted group keeps its log without content.
 	Remains *GroupRemains `protobuf:"bytes,11,opt,name=remains,proto3" json:"remains,omitempty"`
+	// closed is set with deleted while the group's member rows are those of its readers. From feature level 13.
+	Closed bool `protobuf:"varint,12,opt,name=closed,proto3" json:"closed,omitempty"`
 	// removed has a hash of the author and id of the latest removed messages, oldest first.
 	Removed []uint64 `protobuf:"varint,23,rep,packed,name=removed,proto3" json:"removed,omitempty"`
 	// has_bans is set from the first ban on. Without it, no bans are read.
@@ -3904,6 +3915,13 @@ func (x *GroupRow) GetRemains() *GroupRemains {
 		return x.Remains
 	}
 	return nil
+}
+
+func (x *GroupRow) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
 }
 
 func (x *GroupRow) GetRemoved() []uint64 {
@@ -4825,6 +4843,8 @@ type MembershipRow struct {
 	Until uint64 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
 	// reserved_until, Unix milliseconds, keeps a place for an addition under way.
 	ReservedUntil uint64 `protobuf:"varint,3,opt,name=reserved_until,json=reservedUntil,proto3" json:"reserved_until,omitempty"`
+	// closed is set with until if the group was closed.
+	Closed        bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4878,6 +4898,13 @@ func (x *MembershipRow) GetReservedUntil() uint64 {
 		return x.ReservedUntil
 	}
 	return 0
+}
+
+func (x *MembershipRow) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
 }
 
 // Fanout carries log entries from a group to its branch in one shard. It may be
@@ -5058,7 +5085,9 @@ type MembershipChange struct {
 	Group   string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	Account uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
 	// until is the order of the removal, or 0 for joining.
-	Until         uint64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	Until uint64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	// closed is set with until if the group was closed.
+	Closed        bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5112,6 +5141,13 @@ func (x *MembershipChange) GetUntil() uint64 {
 		return x.Until
 	}
 	return 0
+}
+
+func (x *MembershipChange) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
 }
 
 // DropOlderChanges tells an author to delete its copies that have Message.older_change.
@@ -6151,7 +6187,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"\x06MEMBER\x10\x00\x12\t\n" +
 	"\x05ADMIN\x10\x01\x12\t\n" +
-	"\x05OWNER\x10\x02\"\x9c\x03\n" +
+	"\x05OWNER\x10\x02\"\xb4\x03\n" +
 	"\n" +
 	"GroupEvent\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
@@ -6161,7 +6197,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06change\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupEvent.ChangeR\x06change\x12;\n" +
 	"\bsettings\x18\x06 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
 	"\amembers\x18\a \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x18\n" +
-	"\achannel\x18\b \x01(\bR\achannel\"q\n" +
+	"\achannel\x18\b \x01(\bR\achannel\x12\x16\n" +
+	"\x06closed\x18\t \x01(\bR\x06closed\"q\n" +
 	"\x06Change\x12\x16\n" +
 	"\x12CHANGE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aCREATED\x10\x01\x12\t\n" +
@@ -6169,7 +6206,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aREMOVED\x10\x03\x12\x10\n" +
 	"\fROLE_CHANGED\x10\x04\x12\v\n" +
 	"\aUPDATED\x10\x05\x12\v\n" +
-	"\aDELETED\x10\x06\"\xc8\x04\n" +
+	"\aDELETED\x10\x06\"\xe0\x04\n" +
 	"\bGroupRow\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
@@ -6182,7 +6219,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aleavers\x18\t \x03(\v2\x1d.rookery.store.v1.GroupLeaverR\aleavers\x124\n" +
 	"\x06timers\x18\n" +
 	" \x03(\v2\x1c.rookery.store.v1.GroupTimerR\x06timers\x128\n" +
-	"\aremains\x18\v \x01(\v2\x1e.rookery.store.v1.GroupRemainsR\aremains\x12\x18\n" +
+	"\aremains\x18\v \x01(\v2\x1e.rookery.store.v1.GroupRemainsR\aremains\x12\x16\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\x12\x18\n" +
 	"\aremoved\x18\x17 \x03(\x04R\aremoved\x12\x19\n" +
 	"\bhas_bans\x18\x15 \x01(\bR\ahasBans\x12\x10\n" +
 	"\x03key\x18\x1c \x01(\tR\x03key\x12=\n" +
@@ -6253,11 +6291,12 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x0fBranchMemberRow\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12-\n" +
 	"\x05spans\x18\x02 \x03(\v2\x17.rookery.store.v1.RangeR\x05spans\x12\x1c\n" +
-	"\tmentioned\x18\x1c \x01(\x04R\tmentioned\"j\n" +
+	"\tmentioned\x18\x1c \x01(\x04R\tmentioned\"\x82\x01\n" +
 	"\rMembershipRow\x12\x1c\n" +
 	"\tconfirmed\x18\x01 \x01(\bR\tconfirmed\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x04R\x05until\x12%\n" +
-	"\x0ereserved_until\x18\x03 \x01(\x04R\rreservedUntil\"g\n" +
+	"\x0ereserved_until\x18\x03 \x01(\x04R\rreservedUntil\x12\x16\n" +
+	"\x06closed\x18\x04 \x01(\bR\x06closed\"g\n" +
 	"\x06Fanout\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x121\n" +
 	"\aentries\x18\x02 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x14\n" +
@@ -6267,11 +6306,12 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\"`\n" +
 	"\rGroupProgress\x125\n" +
 	"\amembers\x18\x01 \x03(\v2\x1b.rookery.store.v1.WatermarkR\amembers\x12\x18\n" +
-	"\arepeats\x18\x02 \x01(\bR\arepeats\"X\n" +
+	"\arepeats\x18\x02 \x01(\bR\arepeats\"p\n" +
 	"\x10MembershipChange\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x04R\x05until\"W\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\x12\x16\n" +
+	"\x06closed\x18\x04 \x01(\bR\x06closed\"W\n" +
 	"\x10DropOlderChanges\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12/\n" +
 	"\x06orders\x18\x03 \x01(\v2\x17.rookery.store.v1.RangeR\x06orders\">\n" +
