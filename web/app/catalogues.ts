@@ -1,11 +1,32 @@
 // Compares the catalogues with the texts in the source. With --keys, it prints the English catalogue.
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import { languages, placeholder, type Catalogue } from "./src/text/catalogue.ts";
 
+const parse = (file: string) => ts.createSourceFile(file, readFileSync(file, "utf8"), ts.ScriptTarget.Latest, true);
+
+export function filesIn(...folders: string[]): string[] {
+  const paths = folders.map((name) => join(import.meta.dirname, name));
+  return paths.flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).sort().map((name) => join(folder, name)));
+}
+
+/** The app's modules that load together with main.tsx. */
+export function firstFiles(): string[] {
+  const files = new Set([join(import.meta.dirname, "src/main.tsx")]);
+  for (const file of files) {
+    for (const statement of parse(file).statements) {
+      const from = (ts.isImportDeclaration(statement) || ts.isExportDeclaration(statement)) && statement.moduleSpecifier;
+      if (!from || !ts.isStringLiteral(from)) continue;
+      const found = [".ts", ".tsx", "/index.ts"].map((ending) => join(file, "..", from.text + ending)).find(existsSync);
+      if (found?.startsWith(import.meta.dirname)) files.add(found);
+    }
+  }
+  return [...files];
+}
+
 /** Collects the texts of all calls of t, rich and plural. */
-export function extract(folders = ["src", "../worker/src"]): Catalogue {
+export function extract(files = filesIn("src", "../worker/src")): Catalogue {
   const english: Catalogue = {};
   const visit = (node: ts.Node): void => {
     if (ts.isCallExpression(node) && ts.isIdentifier(node.expression) && ["t", "rich", "plural"].includes(node.expression.text)) {
@@ -20,11 +41,7 @@ export function extract(folders = ["src", "../worker/src"]): Catalogue {
     }
     ts.forEachChild(node, visit);
   };
-  for (const folder of folders.map((name) => join(import.meta.dirname, name))) {
-    for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" }).sort()) {
-      if (/(?<!\.test|\brich)\.tsx?$/.test(name)) visit(ts.createSourceFile(name, readFileSync(join(folder, name), "utf8"), ts.ScriptTarget.Latest, true));
-    }
-  }
+  for (const file of files) if (/(?<!\.test|\brich)\.tsx?$/.test(file)) visit(parse(file));
   return english;
 }
 

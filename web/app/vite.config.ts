@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vite";
-import { smallCatalogues } from "./catalogue-plugin.ts";
+import { firstTexts, smallCatalogues } from "./catalogue-plugin.ts";
 import { elementLoader } from "./element-plugin.ts";
 import { smallEmoji } from "./emoji-plugin.ts";
 import { preloadMain } from "./preload-plugin.ts";
@@ -13,7 +13,7 @@ const source = (file: string) => fileURLToPath(new URL(`../client/src/${file}`, 
 export default defineConfig({
   // A proxy may serve the app under any path.
   base: "./",
-  plugins: [smallCatalogues(), smallEmoji(), elementLoader(), preloadMain(), serviceWorker()],
+  plugins: [firstTexts(), smallCatalogues(), smallEmoji(), elementLoader(), preloadMain(), serviceWorker()],
   resolve: { alias: { "@rookery/client/chats": source("chats/index.ts"), "@rookery/client": source("index.ts") } },
   build: {
     outDir: "../../transport/webapp/dist",

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { languages } from "../app/src/text/catalogue.js";
 import { password, viewports } from "./app-page.js";
 import { startBrowser, watchForProblems } from "./browser.js";
-import { startNode } from "./node.js";
+import { startNode, until } from "./node.js";
 
 test("languages", async (t) => {
   const node = await startNode({ args: ["--shards", "1"] });
@@ -16,7 +16,7 @@ test("languages", async (t) => {
   const context = await browser.newContext({ locale: "hi-IN", viewport: viewports.desktop, reducedMotion: "reduce", serviceWorkers: "block" });
   const problems = await watchForProblems(context, node.url);
   const catalogues: string[] = [];
-  context.on("request", (request) => catalogues.push(...(/(?<=\/assets\/)\w\w(?=-.*\.json$)/.exec(request.url()) ?? [])));
+  context.on("request", (request) => catalogues.push(...(/(?<=\/assets\/)(?:first-)?\w\w(?=-.{8}\.json$)/.exec(request.url()) ?? [])));
   const page = await context.newPage();
   const button = (name: string) => page.getByRole("button", { name, exact: true });
 
@@ -29,7 +29,7 @@ test("languages", async (t) => {
     await button("खाता बनाएँ").click();
     await page.getByText("अभी कोई चैट नहीं है").waitFor();
     assert.equal(await page.locator("html[lang=hi]").getAttribute("dir"), "ltr");
-    assert.deepEqual(catalogues, ["hi"]);
+    assert.deepEqual(catalogues, ["first-hi"]);
 
     const loads = await page.evaluate(() =>
       performance.getEntries().filter((entry) => entry instanceof PerformanceResourceTiming).map(({ name, encodedBodySize }) => ({ name, bytes: encodedBodySize })),
@@ -49,7 +49,16 @@ test("languages", async (t) => {
     const list = await page.getByRole("heading", { name: "الدردشات", exact: true }).boundingBox();
     assert.ok(list && list.x > viewports.desktop.width / 2, "the list of chats is on the right");
     assert.equal(await page.locator("html[lang=ar]").getAttribute("dir"), "rtl");
-    assert.deepEqual(catalogues, ["hi", "ar"]);
+    assert.deepEqual(catalogues, ["first-hi", "hi", "first-ar"]);
+  });
+
+  await t.test("a first visit stores the whole catalogue, so that every screen is translated offline", async (t) => {
+    const installed = await browser.newContext({ locale: "de-DE" });
+    t.after(() => installed.close());
+    const page = await installed.newPage();
+    await page.goto(node.url);
+    const stored = await until("the catalogue", () => page.evaluate(async () => (await caches.match("de"))?.text()));
+    assert.match(stored, /Verknüpfte Geräte/);
   });
 
   await t.test("the banner without a connection is one line on a small phone, in every language", async () => {

@@ -6,6 +6,7 @@ import { chatList } from "../state/chats";
 import { openChat, openChatId } from "../state/navigation";
 import { accountPrefix, client, online } from "../state/session";
 import { t } from "../text/language";
+import { loadAllTexts } from "../text/loaded";
 
 const supported = "serviceWorker" in navigator && "Notification" in globalThis;
 
@@ -41,6 +42,7 @@ export function installWorker(): void {
   registered = loaded.then(() => navigator.serviceWorker.register("sw.js"));
   // The app works without it, as in some private windows.
   registered.catch(() => (notifications.value = "unsupported"));
+  void navigator.serviceWorker.ready.then(loadAllTexts); // the worker stores every other file
 }
 
 /** Puts a number on the installed app's icon. A push sets it while the app is closed. */
