@@ -10,7 +10,7 @@ root="$(cd "$here/../.." && pwd)"
 
 NATS_VERSION="${NATS_VERSION:-v2.15.2}"
 NODES="${NODES:-1}"
-if [ "$NODES" != 1 ]; then # only JetStream runs as a cluster
+if [ "$NODES" != 1 ]; then # only jetstream-sync runs as a cluster, and not in offline-kill
   PEERS="${PEERS:-jetstream-sync}" SCENARIOS="${SCENARIOS:-phones}"
   PHONES="${PHONES:-200}" DELIVERIES="${DELIVERIES:-50}" # each of its consumers is a Raft group
 fi
@@ -18,12 +18,12 @@ PEERS="${PEERS:-nats jetstream jetstream-sync mosquitto ejabberd}"
 SCENARIOS="${SCENARIOS:-phones pairs offline offline-kill idle storm groups channel}"
 RUNS="${RUNS:-1}"
 USERS="${USERS:-2000}" WARM="${WARM:-3s}" DURING="${DURING:-20s}" # pairs; the times also for phones, groups, channel
-RATE="${RATE:-5000}" CHECKPOINTS="${CHECKPOINTS:-3}"             # pairs
-PHONES="${PHONES:-10000}" DELIVERIES="${DELIVERIES:-1500}"       # phones
-SEARCH="${SEARCH:-true}"                                         # phones
+RATE="${RATE:-5000}" CHECKPOINTS="${CHECKPOINTS:-3}"             # pairs; Rookery's window 8 lasts for at least so many checkpoints
+PHONES="${PHONES:-10000}" DELIVERIES="${DELIVERIES:-1500}"       # phones: connected users, and deliveries a second
+SEARCH="${SEARCH:-true}"                                         # phones: whether to find the highest rate
 RECIPIENTS="${RECIPIENTS:-2000}" MESSAGES="${MESSAGES:-100}"     # offline
 KILL_RECIPIENTS="${KILL_RECIPIENTS:-200}"                        # offline-kill
-KILL_AFTER="${KILL_AFTER:-0s}"                                   # peers only
+KILL_AFTER="${KILL_AFTER:-0s}"                                   # peers only: from the last acknowledgement to kill -9
 SESSIONS="${SESSIONS:-9500}" REST="${REST:-12s}"                 # idle, storm
 MEMBERS="${MEMBERS:-1000}" SUBSCRIBERS="${SUBSCRIBERS:-9500}"    # groups, channel
 DATA="${DATA:-}"                                                 # a folder on the disk to be measured

@@ -8,10 +8,11 @@ type Costs struct {
 	// RestCores is with the users connected and silent. It includes the server's heartbeats.
 	RestCores float64 `json:"restCores,omitempty"`
 	// DeliveryMicros is what is left of the traffic's CPU after the others, for each delivery.
+	// It bears their errors, and is the least exact.
 	DeliveryMicros   float64 `json:"deliveryMicros,omitempty"`
 	VisitMicros      float64 `json:"visitMicros,omitempty"`     // at which nothing waits
-	PushMicros       float64 `json:"pushMicros,omitempty"`      // beyond storing its message
-	HeartbeatMicros  float64 `json:"heartbeatMicros,omitempty"` // a ping and its pong
+	PushMicros       float64 `json:"pushMicros,omitempty"`      // beyond storing its message, to a push service without TLS
+	HeartbeatMicros  float64 `json:"heartbeatMicros,omitempty"` // a ping and its pong, at up to 1,000 a second
 	FloorVisitMicros float64 `json:"floorVisitMicros,omitempty"`
 }
 

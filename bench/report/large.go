@@ -1,25 +1,26 @@
 package report
 
-// Store is what the large scenario measures at one size.
+// Store is what the large scenario measures at one size. Figures of traffic are medians of the phases
+// without an erasure pass, unless their name begins with Pass.
 type Store struct {
 	Size       string  `json:"size,omitempty"` // as requested
-	TableBytes float64 `json:"tableBytes"`
+	TableBytes float64 `json:"tableBytes"`     // the store's real size after the first pass
 
-	MessageMicros      float64 `json:"messageMicros"`
-	DeliveryMicros     float64 `json:"deliveryMicros"`
-	AnonymousBytes     float64 `json:"anonymousBytes"`
-	FillAnonymousBytes float64 `json:"fillAnonymousBytes"`
-	RestartSeconds     float64 `json:"restartSeconds"`
+	MessageMicros      float64 `json:"messageMicros"`      // server CPU per accepted message
+	DeliveryMicros     float64 `json:"deliveryMicros"`     // server CPU per delivery
+	AnonymousBytes     float64 `json:"anonymousBytes"`     // peak of resident memory without mapped files
+	FillAnonymousBytes float64 `json:"fillAnonymousBytes"` // the same during the fill
+	RestartSeconds     float64 `json:"restartSeconds"`     // from start to ready, the median of three starts
 
 	// Of the pass that erases 1,000 messages.
-	PassBytes      float64 `json:"passBytes"`                // as the kernel counts them for the process
+	PassBytes      float64 `json:"passBytes"`                // as the kernel counts them for the process, which may be 2 MiB for one page
 	PassDiskBytes  float64 `json:"passDiskBytes,omitempty"`  // as the device does
 	PassTableBytes float64 `json:"passTableBytes,omitempty"` // as the node does
 	PassCPUSeconds float64 `json:"passCpuSeconds"`
 
 	DeliverP99Ms float64 `json:"deliverP99Ms"`
-	PassP99Ms    float64 `json:"passP99Ms"`
-	PassP99Ratio float64 `json:"passP99Ratio"`
+	PassP99Ms    float64 `json:"passP99Ms"`    // of deliveries during a pass
+	PassP99Ratio float64 `json:"passP99Ratio"` // PassP99Ms over DeliverP99Ms
 }
 
 // storePrefix and the size begin the name of a Store's figure.

@@ -20,9 +20,9 @@ type Chat struct {
 	Micros       float64 `json:"deliveryMicros"`
 	SentP99Ms    float64 `json:"sentP99Ms"` // see Phase.Accepted
 	DeliverP99Ms float64 `json:"deliverP99Ms"`
-	WokeShare    float64 `json:"wokeShare,omitempty"` // see Phase.Woke
-	Activations  float64 `json:"activations,omitempty"`
-	Entries      float64 `json:"entries,omitempty"`
+	WokeShare    float64 `json:"wokeShare,omitempty"`   // see Phase.Woke
+	Activations  float64 `json:"activations,omitempty"` // actors loaded, including senders, groups and branches
+	Entries      float64 `json:"entries,omitempty"`     // of Raft, counted once for all replicas
 	Mutations    float64 `json:"mutations,omitempty"`
 }
 

@@ -48,8 +48,8 @@ type Result struct {
 	ReceiptMs  *latency.Quantiles `json:"receiptMs,omitempty"`
 	DiskSyncMs *DiskSync          `json:"diskSyncMs,omitempty"`
 
-	StoreRate           float64 `json:"storeRate,omitempty"`
-	DrainRate           float64 `json:"drainRate,omitempty"`
+	StoreRate           float64 `json:"storeRate,omitempty"` // offline: messages a second that are stored
+	DrainRate           float64 `json:"drainRate,omitempty"` // and then delivered
 	DeliveriesPerSecond float64 `json:"deliveriesPerSecond,omitempty"`
 
 	// waiting: anonymous memory of all nodes as a line through two sizes
@@ -59,21 +59,21 @@ type Result struct {
 	// offline and recover
 	WaitingAnonymousBytes float64 `json:"waitingAnonymousBytes,omitempty"` // just before the drain
 	MaxAnonymousBytes     float64 `json:"maxAnonymousBytes,omitempty"`
-	DrainStallMs          float64 `json:"drainStallMs,omitempty"`
+	DrainStallMs          float64 `json:"drainStallMs,omitempty"` // longest wait for a pong during the drain
 
 	Sessions              int     `json:"sessions,omitempty"`
-	BytesPerSession       float64 `json:"bytesPerSession,omitempty"`
-	HeapBytesPerSession   float64 `json:"heapBytesPerSession,omitempty"`
+	BytesPerSession       float64 `json:"bytesPerSession,omitempty"`     // resident growth, after hibernation, twice --rest, two collections and --rest again
+	HeapBytesPerSession   float64 `json:"heapBytesPerSession,omitempty"` // its part in Go's heap
 	OtherBytesPerSession  float64 `json:"otherBytesPerSession,omitempty"`
-	KernelBytesPerSession float64 `json:"kernelBytesPerSession,omitempty"`
+	KernelBytesPerSession float64 `json:"kernelBytesPerSession,omitempty"` // half the growth of kernel memory, since both ends are local
 	// Resident splits BytesPerSession.
 	Resident *Resident `json:"resident,omitempty"`
 
 	MaxPauseMs             float64 `json:"maxPauseMs,omitempty"`
-	MaxStallMs             float64 `json:"maxStallMs,omitempty"`
+	MaxStallMs             float64 `json:"maxStallMs,omitempty"`   // longest wait for a pong, pinging every 5 ms
 	EmptyStallMs           float64 `json:"emptyStallMs,omitempty"` // the same without any sessions
 	BytesWrittenPerMessage float64 `json:"bytesWrittenPerMessage,omitempty"`
-	RecoverSeconds         float64 `json:"recoverSeconds,omitempty"`
+	RecoverSeconds         float64 `json:"recoverSeconds,omitempty"` // storm: from the cut to the last drained; recover: from start to ready
 
 	// million, whose sessions were all connected at once
 	SessionsReached        float64 `json:"sessionsReached,omitempty"`        // those that got their message
@@ -324,10 +324,10 @@ type Phase struct {
 
 	ResidentBytes          int64   `json:"residentBytes,omitempty"`
 	MaxAnonymousBytes      int64   `json:"maxAnonymousBytes,omitempty"` // peak of resident memory without mapped files
-	BytesWritten           int64   `json:"bytesWritten,omitempty"`
+	BytesWritten           int64   `json:"bytesWritten,omitempty"`      // to the block device, from /proc/PID/io
 	BytesWrittenPerMessage float64 `json:"bytesWrittenPerMessage,omitempty"`
 	LogBytes               float64 `json:"logBytes,omitempty"`
-	Syncs                  float64 `json:"syncs,omitempty"`
+	Syncs                  float64 `json:"syncs,omitempty"` // of the log and the store
 	SyncMeanMs             float64 `json:"syncMeanMs,omitempty"`
 	Checkpoints            float64 `json:"checkpoints"`
 	Activations            float64 `json:"activations,omitempty"` // actors loaded from the store

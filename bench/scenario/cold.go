@@ -11,6 +11,13 @@ import (
 )
 
 // Cold compares direct messages between hibernating users with those between active users.
+//
+// It waits until every user hibernates and a checkpoint has moved all rows to Badger. Then it sends two
+// rounds of one message for each pair of users: the first is cold, the second hot. A cold message activates
+// the recipient, and the sender for the receipt. The CPU of a message includes its acks.
+//
+// --self sets --hibernate-after=15s and checkpoints every second, so that each round pays for its own rows.
+// A node that is started by hand needs the same flags, and no other work.
 type Cold struct {
 	Users int
 	Rate  float64

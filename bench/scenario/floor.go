@@ -16,6 +16,10 @@ import (
 )
 
 // Floor is the direct phase and the visits of Phones against a relay, which does only what no durable server can avoid.
+//
+// The relay exchanges the same frames on as many sockets, and makes one append and one fdatasync before each
+// round of answers. Like a node, the relay lets the frames of many clients gather for 1 ms. It has no
+// accounts, tokens, idempotency, store or push.
 type Floor struct{ phones Phones }
 
 // Name of the scenario.

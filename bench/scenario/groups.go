@@ -16,7 +16,19 @@ import (
 )
 
 // Groups measures the cost of a group message for active, hibernating and offline members, and
-// that of a channel's post.
+// that of a channel's post. Each member has one device, one member of each group sends, and nobody sends
+// read marks. The phases are:
+//
+//   - hibernating: one message to each group, whose members are connected but hibernating. The figure
+//     includes the activation of the group itself.
+//   - active: --rate messages/s to each group, and then 10 messages/s for the time until the last member has
+//     a message. The cost falls as the rate rises, because one ack then covers several messages.
+//   - offline: --rate messages/s to a group with only the sender connected. The figure covers only the sending.
+//   - channel: 10 posts/s to a channel, with every subscriber connected.
+//   - pairs: as the scenario pairs with window 8, to compare with.
+//
+// --self sets --hibernate-after=3s, and lifts accept-rate and group-deliveries. All users, 18,500 by
+// default, must fit into the descriptors of one process.
 type Groups struct {
 	Phases      string
 	Subscribers int

@@ -10,7 +10,18 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// History measures what the setting history costs.
+// History measures what the setting history costs. It runs the mixed traffic of Phones on an empty node
+// without history, and on one with history. It fills a third node with conversations of one message,
+// short ones of 1,000, and a long one of 100,000. Each ratio is one of medians. The figures and their targets:
+//
+//   - historyCpu, 1.3: the CPU of a delivery with history, over that without.
+//   - historyPage, 2: the time for a page of 50 over the whole long conversation, over that in short ones.
+//   - historyWake, 1: the time of a user's first request after a restart, with a short conversation, over
+//     that with one message. historyWakeLong is the same for the long conversation, from only ten requests.
+//   - historyBytes, 300 with a payload of 100: the store's tables, for each message in each of its two histories.
+//
+// Times include HTTP on loopback. The tables are not compacted first, so they may hold obsolete rows.
+// User ids have about 18 characters.
 type History struct {
 	Short, Long, Pairs int
 	phones             Phones

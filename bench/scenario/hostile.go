@@ -17,6 +17,14 @@ import (
 )
 
 // Hostile measures users who send at a steady rate while the node is under attack.
+//
+// The attacker shares the node's CPUs, so each round pairs an attack with a control: the same process burns
+// the same CPU time without contacting the node. Both run under SCHED_IDLE, in alternating order, and the
+// first 0.7 s of each is ignored. This cannot model an attacker with more CPU than is left over. Short
+// phases mostly measure the bursts that rate limits allow, so the steady state needs a longer --during.
+//
+// The scenario times deliveries, 25 new connections a second from other networks, and three registrations a
+// second during password attacks. A client that is not served in 2 s counts as shut out.
 type Hostile struct {
 	Users     int
 	Rate      float64

@@ -14,7 +14,18 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Large runs the traffic of Phones on stores of several sizes.
+// Large fills an empty node to several sizes, and runs the mixed traffic of Phones on each. The run needs
+// 2.5 times the largest size plus 2 GB of free space.
+//
+// Each GB of the store has about 24,000 offline users, 48,000 conversations and 240,000 waiting messages
+// of 4,000 bytes. A store of short messages has far more rows. Three steps follow the fill. Each begins
+// with kill -9, and a start with the node's files dropped from the page cache:
+//
+//  1. The oldest 1,000 messages, which are spread over the store, are acked. One pass erases them on the idle node.
+//  2. Five phases of traffic run without a pass.
+//  3. Traffic runs while a pass erases what those phases left, for the length of five phases at most.
+//
+// Whatever the node reads returns to the page cache, so the run does not show a store that is larger than memory.
 type Large struct {
 	Sizes         string
 	Waiting       int

@@ -22,6 +22,10 @@ const (
 
 // Media compares downloads and uploads with the plainest way to move the same bytes, and measures
 // what transfers cost in memory and in the latency of messages.
+//
+// Files have 16 MiB, and downloads come from the page cache. bytesPerTransfer is the node's greatest
+// resident growth for each transfer at 1 Mbit/s, without the kernel's socket buffers. The node must be on
+// the same machine, and its disk needs room for 7 s of writing at full speed.
 type Media struct {
 	Users, Streams, Transfers int
 	Rate                      float64

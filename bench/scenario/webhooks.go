@@ -20,7 +20,8 @@ import (
 )
 
 // Webhooks measures what an event for every message costs, with a receiver that works and with
-// one that is dead.
+// one that is dead. A phase without webhooks comes first, to compare with. Resident memory includes the
+// store's write buffers and mapped files, which fill as the backlog goes to disk.
 type Webhooks struct {
 	Users        int
 	Rate         float64

@@ -106,7 +106,14 @@ const (
 	EarlyReceipts  = 16          // senders that get an early receipt for one deferred ack; the rest get theirs when it is applied
 )
 
-// The longest times that work waits for other work. docs/internals/delays.md says what each wait saves.
+// The longest times that work waits for other work. Only GatherDelay and LazyDelay can delay a sent or a delivery.
+//
+// GatherDelay saves rounds of the loop, and LinkDelay a write to the link. LazyDelay, ReceiptDelay, RideDelay
+// and JoinWindow save a log entry or a sync. AckDeferral saves storing, confirming and deleting an update in
+// the outbox, and BookkeepingDelay a write for each message.
+//
+// AckDeferral, BookkeepingDelay and the waits inside an actor end only when the shard checks its timers, which
+// a loop with sessions does every 50 to 100 ms. An actor's timer also has a resolution of 64 ms.
 const (
 	GatherDelay      = time.Millisecond                    // a frame, on a loop with many active clients
 	LinkDelay        = 20 * time.Millisecond               // an ack or a receipt, for another message to the same node

@@ -11,8 +11,8 @@ var ErrNoActor = errors.New("there is no such user, group or other actor")
 // The states of an Actor.
 const (
 	Active      = "active"
-	Loading     = "loading"
-	Restarting  = "restarting"
+	Loading     = "loading"    // waits for the disk
+	Restarting  = "restarting" // after a panic
 	Hibernated  = "hibernated"
 	Quarantined = "quarantined"
 )
@@ -23,26 +23,26 @@ type Actor struct {
 	Term     uint64    `json:"term"`
 	State    string    `json:"state"`
 	Sessions []Session `json:"sessions"`
-	Inputs   int       `json:"waitingInputs"`
-	Entries  Size      `json:"entries"` // of its mailbox or log
-	Size     Size      `json:"size"`
+	Inputs   int       `json:"waitingInputs"` // queued in memory
+	Entries  Size      `json:"entries"`       // of its mailbox or log
+	Size     Size      `json:"size"`          // of all that the actor stores
 	// ReadError says why Entries and Size are incomplete.
 	ReadError string `json:"readError,omitempty"`
-	LastFault *Fault `json:"lastFault,omitempty"`
+	LastFault *Fault `json:"lastFault,omitempty"` // if this leader has seen one
 }
 
 // Session is a connection or a long poll that is attached to an actor.
 type Session struct {
 	Conn      uint64 `json:"-"`
 	Node      uint16 `json:"node"`
-	Transport string `json:"transport"`
+	Transport string `json:"transport"` // websocket, stream or poll
 }
 
 // Size counts rows, and the bytes of their keys and values.
 type Size struct {
 	Rows  int  `json:"rows"`
 	Bytes int  `json:"bytes"`
-	More  bool `json:"more,omitempty"` // counting stopped at a limit
+	More  bool `json:"more,omitempty"` // counting stopped: at 50,000 rows or 32 MiB, or for a branch at 3,125 rows or 2 MiB
 }
 
 // Fault is an actor's last failure. The fields after At belong to a quarantine.
@@ -51,7 +51,7 @@ type Fault struct {
 	At      time.Time `json:"at"`
 	Since   time.Time `json:"since,omitzero"`
 	RetryAt time.Time `json:"retryAt,omitzero"`
-	Parked  int       `json:"parked"`
+	Parked  int       `json:"parked"` // updates from other actors
 	Dropped int       `json:"dropped"`
 }
 

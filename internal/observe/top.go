@@ -12,7 +12,7 @@ type Top struct {
 	Nodes   []Load   `json:"nodes"`
 	Shards  []Load   `json:"shards"`
 	Actors  []Load   `json:"actors"`
-	Senders []Sender `json:"senders"`
+	Senders []Sender `json:"senders"` // summed over each node's first 100
 	// Partial means that a node had more than limits.TopActors. The sums of shards and nodes are complete.
 	Partial    bool      `json:"partial"`
 	Unanswered []Failure `json:"unanswered"`
@@ -28,10 +28,10 @@ type Place struct {
 
 // Work is what actors have done.
 type Work struct {
-	Steps    int           `json:"steps"`
-	LoopTime time.Duration `json:"loopTimeNs"`
-	Bytes    int           `json:"bytesWritten"`
-	Refusals int           `json:"refusals"`
+	Steps    int           `json:"steps"`        // inputs handled
+	LoopTime time.Duration `json:"loopTimeNs"`   // of steps, loads and queries; without sockets, Raft and the store's readers
+	Bytes    int           `json:"bytesWritten"` // to the shard's log, before replication
+	Refusals int           `json:"refusals"`     // errors answered, and inputs that a full queue or a quarantine refused; without those of gateways
 }
 
 func (w Work) plus(more Work) Work {

@@ -1,6 +1,6 @@
 // Package e2ee is the end-to-end encryption of one device, without I/O. The Go SDK links it, and
 // the TypeScript SDK loads it as WebAssembly. docs/internals/encryption.md specifies the protocol.
-// README.md says who is trusted for what, and names the function in rules_*.go that decides it.
+// README.md says who is trusted for what, and each rules_*.go file begins with its rules and their reasons.
 //
 // A Machine sits between an SDK's outbox and inbox and its connection. It is not safe for
 // concurrent use. After each method, the SDK calls Flush and carries out the Effects:

@@ -8,7 +8,21 @@ import (
 	"github.com/google/uuid"
 )
 
-// These rules decide who may edit or delete a message. README.md gives an overview.
+// These rules decide who may edit or delete a message.
+//
+// Start at judgeChange. The application lets only an Encrypted message change another, and only
+// a message of the same sender unless RemovedBy is set.
+//
+//   - Deleting another's message needs a reach that covers it, and the role in the server's list if the
+//     server gives one (deletesInGroup, deletionCounts, mayDelete, admins.reaches). The server can end a
+//     role, and cannot give a reach.
+//   - A former admin's deletion counts only for the target that its entry named (entry.reachedBeforeDemotion,
+//     namesTarget). The former admin could put another deletion into a repair.
+//   - A former member obeys the admins that it knew (formerDeletion, belongsTo, takesDirectDeletion,
+//     mayDeleteDirectly). A former member gets no list.
+//   - A new account key cannot change earlier messages until it is verified, or an earlier device uses it
+//     (changesEarlierKey, protects, authors, isAuthor). The server can reset a key.
+//   - A backdated timer is Unverified (isBackdatedTimer). The server chooses the timer's time.
 
 // judgeChange returns the protection of a decrypted message, which is lower if the message changes others
 // without the right. removedBy is its sender if it is an admin's deletion.

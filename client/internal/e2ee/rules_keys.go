@@ -8,7 +8,20 @@ import (
 	"maunium.net/go/mautrix/crypto/goolm/crypto"
 )
 
-// These rules decide which account keys and devices are trusted. README.md gives an overview.
+// These rules decide which account keys and devices are trusted.
+//
+//   - A device counts if the pinned key has signed it, and a prekey if the device has (trusts, checkDevice,
+//     signedPrekey). A password is enough to link a device.
+//   - A pinned key stays while it has signed any linked device (keyToPin, holdsKeyOf). A takeover must unlink
+//     all those devices, which is reported.
+//   - A message can bring a first key, but never replaces one (judgeSigner, namesPeerKey). Only a change in
+//     the directory is checked and reported.
+//   - The oldest device with keys makes the account key, unless one is signed (isFirstDevice). Two new
+//     devices must agree. A reset publishes its key before it unlinks, so that a device stays signed.
+//   - A sibling can hand over only the pinned key, and the vault only one that has not been reset
+//     (takesSiblingsKey, takesVaultsKey). Contacts would trust no other key.
+//   - A verified pin outranks a first contact, and sends wait for a backlog that may have one
+//     (takesVaultsPin, mayContradictPin). A person has compared the verified key.
 
 // trusts reports whether the pinned account key signed the device.
 func (p peerRecord) trusts(d deviceRecord) bool { return p.Key != nil && bytes.Equal(d.Signer, p.Key) }

@@ -6,7 +6,22 @@ import (
 	"slices"
 )
 
-// These rules decide what a received message is taken for. README.md gives an overview.
+// These rules decide what a received message is taken for.
+//
+//   - Plaintext in an encrypted conversation is Downgraded, and stored deletions and timers are dropped
+//     (isEncrypted, isSealed, forOtherDevices, Judge). The server can write plaintext.
+//   - The encrypted header must match the session and the entry (fitsSession, fitsSenderKey, fitsEntry,
+//     isAnsweredBy). The server can relabel a message.
+//   - A message is accepted once (isReplay, isNewSignal). A repair or a new session passes the ratchet.
+//   - What has passed the server as a key carries no content (isDisguised, isKeyOnly, passesBlock). Such a
+//     message has avoided blocks and moderation.
+//   - Each field of a control has its own senders (rightsOf). README.md says who is trusted for what.
+//   - A device confirms a message or a change if its ack proves nothing (mustConfirm). An unapproved device
+//     acks too.
+//   - Whatever an application has sent is reported if it cannot be read, and a key is not (isReportable,
+//     owesReport). An edit that is lost leaves two versions of a chat.
+//   - A stranger's invisible message gets no answer (isStranger, mayAnswer). An answer would show who is
+//     online.
 
 func (ib *inbox) isEncrypted(c Conversation) bool {
 	// Apps key a conversation by its id alone, so the server must gain nothing by putting it in the other field.

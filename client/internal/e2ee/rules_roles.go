@@ -6,8 +6,24 @@ import (
 	"time"
 )
 
-// These rules decide who is a member or an admin of a group. README.md gives an overview.
+// These rules decide who is a member or an admin of a group.
 // An admin's reach is the time of the oldest message that it may delete.
+//
+//   - A later reader is unannounced until another member, or for a contact this user, names it inside the
+//     encryption (isUnannounced, mayAnnounce, mayBeAnnounced, accepts). The server can add anyone.
+//   - A member who proves that it has the secret of this user's invitation is announced (provesInvitation).
+//     The server knows the code, but not the secret; the proof names the member and its account key, so it
+//     cannot be copied.
+//   - An unannounced member has no reach, and gains none for entries from before its announcement (reachOf,
+//     waitsUnannounced, followsAnnouncement). The server can add anyone.
+//   - The first admins reach every message; one whom the server lists later, only newer ones (listedReach,
+//     takesSiblingsAdmins). The server must not erase a history.
+//   - An announced promotion passes on the promoter's reach, but undoes no later demotion (promotedReach,
+//     mayNameSuccessor). The server can deliver the promotion late.
+//   - A role ends at once, and that is remembered (losesRole, recordsDemotion). The server must not give the
+//     role back.
+//   - An entry from before a demotion keeps the reach (mayBeDeletion, keepsReach, formerReach). The entry may
+//     be decrypted only after the demotion.
 
 // isUnannounced reports whether only the server says that a user is a member.
 func (ro *rosters) isUnannounced(group, user string) bool {

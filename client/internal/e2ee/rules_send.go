@@ -5,7 +5,28 @@ import (
 	"slices"
 )
 
-// These rules decide whether a message is encrypted, and who gets it. README.md gives an overview.
+// These rules decide whether a message is encrypted, and who gets it.
+//
+//   - Any sign of keys means encryption for good, and a refused lookup never means plaintext (encrypts,
+//     memberEncrypts, statusIsPlain, withheld, unlisted, isChannel). The server can hide keys.
+//   - Where encryption is forbidden, the user must agree to plaintext (wouldEncrypt). The ban is only the
+//     server's word.
+//   - That agreement does not cover a message that was written before it (agreement.excludes). The message's
+//     author saw a lock.
+//   - Content and keys go only to approved devices, under an accepted key (recipients, addresses, hasOnlyIDs,
+//     keyChangedInOutbox, forwardsKeys). README.md says who is trusted for what.
+//   - A user without keys, or with an unapproved device, is looked up again for a message (freshForPlaintext
+//     (directory.go), checkApprovals (send.go)). Neither first keys nor an approval make the server refuse
+//     the message.
+//   - A group does not wait for a quarantined member whose key is pinned (keyMayFollow). That member's sender
+//     key waits instead, until its devices are confirmed.
+//   - A session is used for sending in one run only (maySend). The store may be an old copy.
+//   - A sender key is replaced when one of its holders may have gone (heldOutside,
+//     groupState.devicesChanged). Whoever has left must not read on.
+//   - A message is repeated only for a user and key that it was meant for, unless its sender says so
+//     (takesRequest, entitled, goesWith). A reset or a join must not open the past.
+//   - The sender is told if no device of a user can read a message (mayBeRead). The message's tick would be
+//     false.
 
 // encrypts reports whether a user expects encryption. That includes one who is logged out or is just
 // logging in, and one whose devices have keys but no valid certificate. It depends only on stored records,

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Urgency says who waits for a write. docs/internals/delays.md gives the reasons for the times.
+// Urgency says who waits for a write. Package limits gives the reasons for the times.
 type Urgency uint8
 
 const (
