@@ -2613,6 +2613,7 @@ paths:
       security: [{ apiKey: [] }]
       parameters:
         - { name: media, in: query, description: "First bans the user and deletes all its uploads. After 503, repeat the call.", schema: { type: boolean, default: false } }
+        - { name: purge, in: query, description: "Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call.", schema: { type: boolean, default: false } }
       responses:
         "204": { description: "Deleted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -3596,13 +3597,34 @@ paths:
       tags: [server]
       operationId: serverDeleteGroup
       summary: Delete a group
-      description: It also erases the history of a group whose last member has left.
+      description: It also erases the history of a group that is closed, or whose last member has left.
       security: [{ apiKey: [] }]
       responses:
         "204": { description: "Deleted." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/server/groups/{group}/close:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    post:
+      tags: [server]
+      operationId: serverCloseGroup
+      summary: Close a group
+      description: The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe.
+      security: [{ apiKey: [] }]
+      responses:
+        "200":
+          description: The closed group.
+          content: { application/json: { schema: { $ref: "#/components/schemas/GroupWithoutRole" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The group is a channel or is encrypted, or the server keeps no history.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -4766,6 +4788,7 @@ components:
         pastVisible: { $ref: "#/components/schemas/PastVisible" }
         data: { $ref: "#/components/schemas/Data" }
         key: { type: string, description: "The application's key. Only for a backend." }
+        closed: { type: boolean, description: "Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`." }
         memberCount: { type: integer, minimum: 1 }
         order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
         encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent where `epoch` is. }
@@ -4830,6 +4853,7 @@ components:
             members: { type: array, items: { $ref: "#/components/schemas/Member" } }
         updated: { $ref: "#/components/schemas/GroupSettings" }
         deleted: { type: object }
+        closed: { type: boolean, description: "Set beside `deleted` if the group was closed, and can still be read." }
     WebhookEvent:
       description: The body of a webhook's request (docs/reference/webhooks.md), or of the before-send hook's.
       type: object
@@ -4957,7 +4981,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, device_lost, other_server, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, file_lost, overloaded, vault_changed, vault_full]
+          examples: [unknown_field, token_expired, device_unlinked, device_lost, other_server, banned, invite_required, registration_closed, registration_refused, refused, unchecked, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, group_closed, identity_changed, too_many_prekeys, too_many_lookups, too_many_uploads, media_quota, disk_full, file_lost, overloaded, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

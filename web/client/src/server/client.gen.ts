@@ -43,7 +43,7 @@ export class ServerClient extends Transport {
       path: "/users/{id:id}",
       params,
       ids: { id },
-      query: ["media"],
+      query: ["media", "purge"],
     }, options);
   }
 
@@ -350,12 +350,22 @@ export class ServerClient extends Transport {
     }, options);
   }
 
-  /** Delete a group. It also erases the history of a group whose last member has left. */
+  /** Delete a group. It also erases the history of a group that is closed, or whose last member has left. */
   deleteGroup(group: string, options?: CallOptions): Promise<void> {
     return this.call({
       method: "DELETE",
       path: "/groups/{group}",
       ids: { group },
+    }, options);
+  }
+
+  /** Close a group. The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe. */
+  closeGroup(group: string, options?: CallOptions): Promise<m.Group> {
+    return this.call({
+      method: "POST",
+      path: "/groups/{group}/close",
+      ids: { group },
+      output: { order: "uint64", epoch: "uint64", timers: { time: "uint64" } },
     }, options);
   }
 

@@ -148,6 +148,8 @@ export interface GroupEvent {
   roleChanged?: RolesChanged;
   updated?: GroupSettings;
   deleted?: Record<string, unknown>;
+  /** Set beside `deleted` if the group was closed, and can still be read. */
+  closed?: boolean;
 }
 
 /** A message in a channel. */
@@ -350,6 +352,8 @@ export interface Group {
   data?: Record<string, unknown>;
   /** The application's key. Only for a backend. */
   key?: string;
+  /** Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`. */
+  closed?: boolean;
   memberCount: number;
   /** The order of the last message or event. */
   order: bigint;
@@ -528,6 +532,8 @@ export interface WebhookGroupChange {
   roleChanged?: RolesChanged;
   updated?: GroupSettings;
   deleted?: Record<string, unknown>;
+  /** Set beside `deleted` if the group was closed, and can still be read. */
+  closed?: boolean;
 }
 
 export interface ListUsersParams {
@@ -549,6 +555,8 @@ export interface PutUserParams {
 export interface DeleteUserParams {
   /** First bans the user and deletes all its uploads. After 503, repeat the call. */
   media?: boolean;
+  /** Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call. */
+  purge?: boolean;
 }
 
 export interface BanParams {

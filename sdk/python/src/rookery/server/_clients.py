@@ -65,16 +65,18 @@ class ServerClient(BlockingTransport):
         id: str | UUID,
         *,
         media: bool | None = None,
+        purge: bool | None = None,
     ) -> None:
         """Delete a user and its waiting messages.
 
         Args:
             media: First bans the user and deletes all its uploads. After 503, repeat the call.
+            purge: Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call.
         """
         self._call(NoneType, Request(
             "DELETE", "/users/{id:id}",
             path={"id": id},
-            query={"media": media},
+            query={"media": media, "purge": purge},
         ))
 
     def ban(
@@ -560,9 +562,19 @@ class ServerClient(BlockingTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. It also erases the history of a group whose last member has left."""
+        """Delete a group. It also erases the history of a group that is closed, or whose last member has left."""
         self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
+            path={"group": group},
+        ))
+
+    def close_group(
+        self,
+        group: str,
+    ) -> m.Group:
+        """Close a group. The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe."""
+        return self._call(m.Group, Request(
+            "POST", "/groups/{group}/close",
             path={"group": group},
         ))
 
@@ -801,16 +813,18 @@ class AsyncServerClient(AsyncTransport):
         id: str | UUID,
         *,
         media: bool | None = None,
+        purge: bool | None = None,
     ) -> None:
         """Delete a user and its waiting messages.
 
         Args:
             media: First bans the user and deletes all its uploads. After 503, repeat the call.
+            purge: Also starts a purge of the user's messages and uploads, without a ban. The account may be deleted already. After 503, repeat the call.
         """
         await self._call(NoneType, Request(
             "DELETE", "/users/{id:id}",
             path={"id": id},
-            query={"media": media},
+            query={"media": media, "purge": purge},
         ))
 
     async def ban(
@@ -1296,9 +1310,19 @@ class AsyncServerClient(AsyncTransport):
         self,
         group: str,
     ) -> None:
-        """Delete a group. It also erases the history of a group whose last member has left."""
+        """Delete a group. It also erases the history of a group that is closed, or whose last member has left."""
         await self._call(NoneType, Request(
             "DELETE", "/groups/{group}",
+            path={"group": group},
+        ))
+
+    async def close_group(
+        self,
+        group: str,
+    ) -> m.Group:
+        """Close a group. The group leaves its members' lists, and nobody can write to it. Its members and the backend can still read its history. Repeating the call is safe."""
+        return await self._call(m.Group, Request(
+            "POST", "/groups/{group}/close",
             path={"group": group},
         ))
 

@@ -177,6 +177,8 @@ class GroupEvent(Model):
     role_changed: RolesChanged | None = None
     updated: GroupSettings | None = None
     deleted: dict[str, Any] | None = None
+    closed: bool = False
+    """Set beside `deleted` if the group was closed, and can still be read."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -405,6 +407,8 @@ class Group(Model):
     """An application's own JSON, at most 4 KiB and 16 levels deep. It is replaced as a whole, and `{}` removes it."""
     key: str | None = None
     """The application's key. Only for a backend."""
+    closed: bool = False
+    """Set once a backend has closed the group. A change then gets 409 with the reason `group_closed`."""
     member_count: int
     order: int
     """The order of the last message or event."""
@@ -605,6 +609,8 @@ class WebhookGroupChange(Model):
     role_changed: RolesChanged | None = None
     updated: GroupSettings | None = None
     deleted: dict[str, Any] | None = None
+    closed: bool = False
+    """Set beside `deleted` if the group was closed, and can still be read."""
 
 
 WebhookData = WebhookMessage | WebhookReceipt | WebhookUser | WebhookDevice | WebhookGroupChange | Report | dict[str, Any]
