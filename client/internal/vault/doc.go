@@ -1,6 +1,6 @@
 // Package vault keeps a user's account key and chat history on the server, encrypted under a
 // recovery key. It does no I/O. The Go SDK links it, and the TypeScript SDK loads it in the same
-// WebAssembly module as package e2ee. docs/internals/encryption.md specifies the format.
+// WebAssembly module as package e2ee. docs/internals/encryption.md specifies the keys and the header.
 //
 // A Machine belongs to one e2ee.Machine, and neither is safe for concurrent use. The SDK calls
 // FlushWith in place of the other's Flush, and carries out the effects as package e2ee demands. So the
@@ -19,4 +19,29 @@
 //
 // A device does not keep the history. For each file of the vault it keeps an index, which tells it
 // whether the vault has a message, and which files a deletion concerns.
+//
+// # The manifest
+//
+// The manifest is JSON. Its bytes are base64, and its times are Unix milliseconds.
+//
+//   - vault is a random name, which changes when the vault is overwritten.
+//   - serial rises with each write, and generation with each data key.
+//   - holders are the numbers of the devices that may have the data key.
+//   - secrets has the account key, pinned and verified keys, encrypted groups and accepted contacts.
+//     Above 16 KiB, secretsFile names a file with them.
+//   - files are the history files: id, key, size of the text, number of messages, and when the first message expires.
+//   - mediaFrom is the server's clock before which the files of messages are no longer listed.
+//   - evicted counts the messages that have left at the limit, and lost those that have left with missing files.
+//   - savedAt is the time of the write, and paidUntil the time up to which uploads have used their allowance.
+//
+// # History files
+//
+// Each file has at most 512 KiB of lines. Files may overlap, so a reader sorts the lines and keeps one for
+// each conversation, sender and id. A line with the field note is not a message. The notes are:
+//
+//   - message: the message replyTo must stay out of the vault.
+//   - chat, oldest: the conversation up to time must stay out, except its last timer, because the user has
+//     cleared the conversation or the vault was full.
+//   - cannotRead, canRead: whether the user in unreadableFor can read the message replyTo. canRead is final.
+//   - mark: the mark named replyTo has the value order. The highest value counts.
 package vault

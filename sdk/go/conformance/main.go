@@ -1,4 +1,4 @@
-// Command conformance is the Go SDK's driver. sdk/conformance/README.md has its protocol.
+// Command conformance is the Go SDK's driver. web/test/conformance/driver.ts has its protocol.
 package main
 
 import (

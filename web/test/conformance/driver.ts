@@ -1,4 +1,58 @@
-// Runs an SDK's driver, whose protocol is in sdk/conformance/README.md.
+// Runs an SDK's driver, which sdk/conformance/README.md introduces.
+//
+// # Commands
+//
+// Commands come one at a time, and open is the first. If the SDK reports an error, the answer is its code and reason as
+// the server spells them. The SDK's own codes are other_user, store_locked and may_hold_location.
+//
+// - open (see below): opens the client and starts to receive; must not wait for a connection. Answers {}.
+// - send (to, text): sends to a user or a group, and waits for the server. Answers {"id"}.
+// - queue (to, text): queues the message, also offline. Answers {"id"}.
+// - sendFile (to, path, photo): uploads the file under its own name, and sends it; as a document unless photo is true.
+//   Answers {"id"}.
+// - createGroup (name, members, encrypted): creates a group. Answers {"id"}.
+// - remove (to, id): removes a message for everyone. Answers {}.
+// - logout (discard): logs out. Answers {}.
+// - close (no fields): closes the client; the exit status then does not count. Answers {}.
+//
+// The fields of open are:
+//
+// - url, user: the node, and an account that exists; with a token, user may be empty.
+// - store: the path of the store, whose parent directory exists; empty for none.
+// - encrypt: whether to encrypt end to end.
+// - password, allowPlaintext: optional.
+// - tokenFile: optional: the client has a token source, which reads this file at each call and returns all of it.
+// - issuer: optional: that file has an issuer token instead.
+// - stallOn: optional: after printing the message with this text, the handler never finishes. Commands still work.
+//
+// The driver also limits the wait between reconnections (maxBackoff) to one second, if its SDK has that option.
+//
+// # A bot
+//
+// The command run comes in place of open, and no command follows it. Its fields are url, user, password, store, encrypt
+// and failOn. The account may not exist, and the node may be down. The driver answers {"ok": {}} at once, and calls its
+// SDK's run. For each text, the handler:
+//
+// 1. prints the message event. For the text profile, it first fetches the sender's profile;
+// 2. replies with echo:  and the text, and waits for that. For the text stream, it passes the pieces echo, :  and
+//    stream, and for empty none;
+// 3. fails with the error the handler fails on purpose, if the text equals failOn.
+//
+// The SDK's log must reach stderr, and say which message is set aside or is dropped. After SIGTERM the driver exits
+// with status 0, or 143 on the JVM. If run fails, it exits with status 1.
+//
+// # Events
+//
+// The handler prints these events, and ignores all others. They may come at any time. A field without a value is absent
+// or null.
+//
+// - message: id, from (a user), conversation (a user's or group's id), encrypted (true only for the protection
+//   encrypted), and text or file.
+// - settled: id of a queued message, and its error code if it was refused.
+// - stopped: the reason for which the client has stopped by itself.
+//
+// For a message with a file, the handler first downloads it. file is then {"name", "data"}, with the bytes in standard
+// base64.
 
 import assert from "node:assert/strict";
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";

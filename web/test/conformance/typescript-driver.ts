@@ -1,4 +1,4 @@
-// The TypeScript SDK's driver. sdk/conformance/README.md has its protocol.
+// The TypeScript SDK's driver. web/test/conformance/driver.ts has its protocol.
 
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";

@@ -1,5 +1,6 @@
 // A history of any length moves as numbered parts: first all messages, then the files. Each part is a history file of
 // its own, which `rookery chat` can import. docs/internals/encryption.md has the format.
+// The parts with files repeat each message whose file the sender has. The receiver confirms with the mark `imported`.
 import type { Media } from "@rookery/client";
 import type { Message } from "../../../client/src/internal";
 import type { Leftover, Stage } from "./leftovers";

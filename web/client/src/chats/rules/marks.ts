@@ -1,5 +1,16 @@
 // Pins, stars and the other marks that the user's devices share. A mark is a number that only grows, so
 // devices agree whatever the order in which they hear of changes. docs/reference/content.md has the format.
+//
+// The marks of any chat:
+// - pin, archive, unread and star:MESSAGE are the user's choices.
+// - request says that a stranger has added the user to a group. Reading or writing raises the value by 1.
+// - delivered, read and undelivered:FIRST occur only in the header of a history file. The value is the last order that the receipt covers.
+//
+// The marks of the user's own conversation:
+// - lists:DEVICE says that the device has changed contacts, blocks or mutes, so that the others fetch those lists.
+// - ask:DEVICE asks for all marks except ask.
+// - imported:TRANSFER counts the parts of a history that the new device has stored.
+// - stopped:TRANSFER says that the sender has stopped copying that history.
 import { isGroup } from "../../ids.js";
 import type { Content, Message as Accepted } from "../../types.js";
 import type { Chat, Marks, Records } from "./rows.js";
