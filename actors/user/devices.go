@@ -183,7 +183,7 @@ func (ds *devices) event(e *storepb.DeviceEvent) *storepb.Entry {
 func (ds *devices) unlink(d *device) []actor.Attachment {
 	ds.u.convs.loadFor(ds.u.index.items)
 	ds.list = slices.DeleteFunc(ds.list, func(x *device) bool { return x == d })
-	ds.end(d)
+	ds.end(d, "this device was unlinked")
 	ds.dropUnwanted(ds.u.acks.keepAcks())
 	if len(ds.list) > 0 {
 		ds.u.index.append(ds.event(&storepb.DeviceEvent{Unlinked: []uint32{d.number()}}), 0, nil)
@@ -209,9 +209,9 @@ func (ds *devices) dropUnwanted(peers []string) {
 }
 
 // end closes the sessions of an unlinked device, and deletes its rows.
-func (ds *devices) end(d *device) {
+func (ds *devices) end(d *device, why string) {
 	for _, a := range [...]actor.Attachment{d.att, d.next} {
-		ds.u.sessions.kick(a, closeUnlinked, "this device was unlinked")
+		ds.u.sessions.kick(a, closeUnlinked, why)
 	}
 	ds.u.polls.wake(func(p actor.Attachment) bool { return p.Device == d.number() })
 	for _, kind := range []mailbox.Kind{mailbox.Device, mailbox.Cursor, mailbox.Seen} {

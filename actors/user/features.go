@@ -180,7 +180,7 @@ func (u *State) admit(ask *nodepb.Ask, from plug.Caller) *nodepb.Fault {
 	case ask.GetServer():
 		return u.refuseServer(ask, from)
 	case !u.exists() || ask.GetAsker() != u.id || !d.fitsToken(ask.GetLinked()):
-		return fault.Unlinked()
+		return u.unlinked()
 	case u.account.GetBanned():
 		return fault.Banned(u.account.GetBannedUntil())
 	default:

@@ -31,7 +31,7 @@ func (ss *sessions) attach(m *nodepb.Attach) {
 	refuse := func(f *nodepb.Fault) { ss.u.reply(o.GetConn(), &nodepb.Attached{Tag: m.GetTag(), Error: f}) }
 	d := ss.u.devices.get(o.GetDevice())
 	if !ss.u.exists() || !d.fitsToken(m.GetLinked()) {
-		refuse(fault.Unlinked())
+		refuse(ss.u.unlinked())
 		return
 	}
 	if ss.u.account.GetBanned() {

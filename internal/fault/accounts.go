@@ -19,6 +19,13 @@ func Banned(until uint64) *nodepb.Fault {
 	return New(Unauthenticated, ReasonBanned, BannedPrefix+" until %s", end.Format(time.RFC3339))
 }
 
+// DeletedText is the text of AccountDeleted, and the reason in a close frame. Apps compare it.
+const DeletedText = "the account is deleted"
+
+// AccountDeleted is Unlinked for a device of a deleted account. The reason is the same, because clients
+// erase their chats for it.
+func AccountDeleted() *nodepb.Fault { return New(Unauthenticated, ReasonDeviceUnlinked, DeletedText) }
+
 // NameTaken is the error for registering an id that has an account.
 func NameTaken() *nodepb.Fault { return New(AlreadyExists, "", "user: the name is taken") }
 

@@ -13,7 +13,7 @@ var destructiveInputs = map[string]destructive.Inputs{
 
 	"DELETE /v1/conversations/{conversation}/messages/{message}": {Flags: []string{"media"}, Parameters: []string{"editBy"}},
 
-	"DELETE /v1/server/users/{id}":                    {Flags: []string{"media"}},
+	"DELETE /v1/server/users/{id}":                    {Flags: []string{"media", "purge"}},
 	"PUT /v1/server/users/{id}/ban":                   {Body: true},
 	"DELETE /v1/server/groups/{group}/members/{user}": {Flags: []string{"ban"}},
 	"DELETE /v1/server/media/{id}":                    {Flags: []string{"idOnly"}},
