@@ -9,7 +9,7 @@ const (
 
 	RuleChecks     = 4096            // frames that wait for the rules on one loop
 	RuleChecksEach = 512             // of one session
-	FormerGroups   = 8192            // of one user, that are searched for one that it has shared with another
+	FormerGroups   = 8192            // of one user, that are searched for one that it has shared with another; an export reads so many at once
 	RuleTimeout    = 2 * time.Second // for one check
 
 	// KeysUpdate is how long after its hello an updated SDK may take to replace the keys of release 0.2.
