@@ -45,6 +45,7 @@ const (
 	ReasonInviteRequired     = "invite_required"
 	ReasonTooManyMembers     = "too_many_members"
 	ReasonTooManyGroups      = "too_many_groups"
+	ReasonGroupClosed        = "group_closed"
 	ReasonOutcomeUnknown     = "outcome_unknown"
 	ReasonQuarantined        = "quarantined" // one user or group is out of service; its messages wait
 )

@@ -56,6 +56,8 @@ type Group struct {
 	// PastVisible lets new members read the history from before they joined.
 	PastVisible bool
 	Data        Data
+	// Closed is true once a backend has closed the group. It is then in no list, and can only be read.
+	Closed bool
 }
 
 // GroupDraft is a group to be created. Only Name is needed.
@@ -117,6 +119,7 @@ type groupAnswer struct {
 	Encrypted   bool       `json:"encrypted"`
 	PastVisible bool       `json:"pastVisible"`
 	Data        Data       `json:"data"`
+	Closed      bool       `json:"closed"`
 }
 
 const typeChannel = "CHANNEL"
@@ -124,7 +127,7 @@ const typeChannel = "CHANNEL"
 func (a groupAnswer) group() Group {
 	return Group{
 		ID: a.Group, MemberCount: a.MemberCount, Order: a.Order, Role: a.Role, Channel: a.Type == typeChannel, Encrypted: a.Encrypted,
-		PastVisible: a.PastVisible, Data: a.Data,
+		PastVisible: a.PastVisible, Data: a.Data, Closed: a.Closed,
 		GroupSettings: GroupSettings{Name: a.Name, Description: a.Description, Icon: a.Icon, WhoMaySend: a.WhoMaySend, WhoMayAdd: a.WhoMayAdd},
 	}
 }

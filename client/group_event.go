@@ -28,6 +28,8 @@ type GroupEvent struct {
 	// Channel is true if the group is a channel. Its members hear of changes of their own
 	// membership only, with Order 0. Subscribers also get GroupUpdated, with Seq 0.
 	Channel bool
+	// Closed is true with GroupDeleted if a backend has closed the group. Its members can still get it and read its history.
+	Closed bool
 }
 
 func (*GroupEvent) event() {}
@@ -47,7 +49,7 @@ const (
 	RolesChanged
 	// GroupUpdated: the settings changed.
 	GroupUpdated
-	// GroupDeleted: the group no longer exists.
+	// GroupDeleted: the group no longer exists, or is Closed.
 	GroupDeleted
 )
 
@@ -82,7 +84,7 @@ func groupEventOf(e *clientpb.GroupEvent) *GroupEvent {
 		out.Change, out.Settings, out.Data = GroupUpdated, settingsOf(c.Updated), Data(c.Updated.GetDataJson())
 		out.PastVisible = c.Updated.GetPastVisible()
 	case *clientpb.GroupEvent_Deleted_:
-		out.Change = GroupDeleted
+		out.Change, out.Closed = GroupDeleted, e.GetClosed()
 	}
 	return out
 }

@@ -46,6 +46,7 @@ func (w *walk) groupConflicts(t *testing.T, key, alice, bob, carol string) {
 	w.ask(t, 409, "PUT /v1/server/group-keys/three", key, `{"owner":"alice",`+three)
 
 	group := w.createGroup(t, alice, `{"members":["bob"]}`)
+	w.ask(t, 409, "POST /v1/server/groups/"+group+"/close", key, "") // without history
 	const invites = 64
 	var code string
 	for range invites {

@@ -19,6 +19,9 @@ func (w *walk) kept(t *testing.T) {
 		r.formerAuthors()
 		r.formerAdmin()
 		r.quotes()
+		if history != "off" {
+			r.closedGroup()
+		}
 	}
 	ruled{w, t, map[string]string{"backend": w.server.apiKey()}}.timedBans()
 }
@@ -100,6 +103,17 @@ func (r ruled) formerAuthors() {
 	r.exported("ben")
 	r.gets("look_up", "cat", "GET /users/ben", "")
 	r.gets("look_up", "ben", "GET /users/ann", "")
+}
+
+func (r ruled) closedGroup() {
+	r.add("fay")
+	group := r.group(`{"owner":"dan","members":["fay"]}`)
+	r.say("fay", group, "by fay")
+	r.has(r.may("backend", "POST /server"+group+"/close", ""), "closed:true")
+	r.has(r.may("fay", "GET "+group, ""), "closed:true")
+	r.has(r.may("backend", "GET /server"+group+"/history", ""), "closed:true")
+	r.exported("fay", "by fay")
+	r.may("backend", "DELETE /server/users/fay?purge=true", "")
 }
 
 func (r ruled) formerAdmin() {

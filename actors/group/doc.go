@@ -29,6 +29,7 @@
 // With history on, the group also keeps each entry in package history (past.go). A removal is an
 // entry that deletes earlier ones from every copy of the log (removal.go). For those of a backend,
 // a deleted group keeps its log without content for one time to live (remains.go, removal_deleted.go).
+// A closed group is a deleted one whose last members may still read its history (closed.go).
 //
 // A timer does not end the delivery to a device. The group empties its own entry of a message that has
 // disappeared (disappearing.go), and each branch deletes its copy once no member with a device waits for it.

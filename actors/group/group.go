@@ -32,6 +32,7 @@ type group struct {
 
 	// Stored, and empty in a channel.
 	members  memberList
+	readers  memberList // in place of members once the group is closed
 	fanout   fanout
 	progress progress
 
@@ -87,7 +88,11 @@ func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Atta
 		return g, errors.Join(err, g.channel.Load(rows, followers))
 	}
 
-	err = errors.Join(err, g.fanout.load(rows), g.members.load(rows), g.loadProgress(rows))
+	list := &g.members
+	if g.row.GetClosed() {
+		list = &g.readers
+	}
+	err = errors.Join(err, g.fanout.load(rows), list.load(rows), g.loadProgress(rows))
 	g.fanout.resume(g.log.Last)
 	if len(g.row.GetLeavers()) > 0 {
 		g.receiptsAt = core.AtOnce // a restore may have lost the question
@@ -183,6 +188,7 @@ func (t *step) tick() {
 	o.Lazy = true
 	t.fanout.tick(o, t.log.Last)
 	t.past().change((*history.Writer).Expire)
+	t.endClosed()
 	t.rewrites.expire(t)
 
 	if core.Due(t.receiptsAt, o.Ctx.Now) {
@@ -274,7 +280,7 @@ func (t *step) event(
 	e, time := t.next(0, 0)
 	e.Body = &storepb.Entry_GroupEvent{GroupEvent: &storepb.GroupEvent{
 		Group: t.id, Order: e.GetSeq(), Time: time, By: by, Change: change,
-		Settings: settings, Members: members, Channel: t.channel != nil,
+		Settings: settings, Members: members, Channel: t.channel != nil, Closed: t.row.GetClosed(),
 	}}
 
 	t.log.Append(&t.output, e)

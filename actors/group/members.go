@@ -56,6 +56,12 @@ func (g *group) capacity() int {
 
 func (t *step) putMember(m *storepb.GroupMemberRow) { t.roster.Put(&t.output, m) }
 
+func (t *step) deleteRows(members memberList) {
+	for _, m := range members {
+		t.output.Put(core.MemberRow, m.GetMember().GetUser(), nil)
+	}
+}
+
 // newMember returns a member that is not added yet. Events share members with rows,
 // so a member is never changed, only replaced.
 func (g *group) newMember(user string, account uint64, role storepb.GroupMember_Role) *storepb.GroupMember {
@@ -155,8 +161,10 @@ func (t *step) delete(by string, how ending) {
 	order := t.event(by, storepb.GroupEvent_DELETED, nil)
 	row := deletedRow(t) // while the group has its members
 
-	for _, m := range t.members {
-		t.output.Put(core.MemberRow, m.GetMember().GetUser(), nil)
+	if row.GetClosed() {
+		t.readers = t.members
+	} else {
+		t.deleteRows(t.members)
 	}
 	t.members = nil
 	t.forgetProgress()

@@ -14,10 +14,13 @@ func serverMember() *storepb.GroupMemberRow {
 	return &storepb.GroupMemberRow{Member: &storepb.GroupMember{Role: roleServer}, Joined: 1}
 }
 
-// asker returns the member who makes a request, or nil.
+// asker returns the member or reader who makes a request, or nil.
 func (g *group) asker(ask *nodepb.Ask) *storepb.GroupMemberRow {
 	if ask.GetServer() && ask.GetAsker() == "" {
 		return serverMember()
+	}
+	if g.row.GetClosed() {
+		return g.reader(ask.GetAsker(), ask.GetGroup().GetAccount())
 	}
 	return g.memberOf(ask.GetAsker(), ask.GetGroup().GetAccount())
 }

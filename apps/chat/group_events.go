@@ -127,6 +127,9 @@ func describe(e *client.GroupEvent) string {
 	case client.GroupUpdated:
 		return by + " changed the " + noun + ": " + describeSettings(e.Settings, e.PastVisible)
 	case client.GroupDeleted:
+		if e.Closed {
+			return "the group was closed"
+		}
 		return "the " + noun + " was deleted"
 	default:
 		return "the group changed"

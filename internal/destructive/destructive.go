@@ -17,7 +17,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-var routes = regexp.MustCompile(`^DELETE |^(PUT|POST) .*(/ban|/purge|/dismiss|/password|/blocks/\{user\}|/settings/\{name\}|:drop|:revoke)$`)
+var routes = regexp.MustCompile(`^DELETE |^(PUT|POST) .*(/ban|/close|/purge|/dismiss|/password|/blocks/\{user\}|/settings/\{name\}|:drop|:revoke)$`)
 
 // Is reports whether the route with a ServeMux pattern deletes, removes or bans.
 func Is(pattern string) bool { return routes.MatchString(pattern) }

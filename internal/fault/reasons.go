@@ -48,6 +48,9 @@ const (
 	ReasonMemberLimit = "too_many_members"
 	// failed_precondition: The user is in too many groups. Leave a group.
 	ReasonGroupLimit = "too_many_groups"
+	// permission_denied: The send is to a closed group. Drop the message.
+	// failed_precondition: The group is closed. Only get the group, its members and its history.
+	ReasonGroupClosed = "group_closed"
 	// failed_precondition: There are too many subscriptions to channels. Unsubscribe from a channel.
 	ReasonSubscriptionLimit = "too_many_subscriptions"
 	// failed_precondition: The device already has another identity (docs/reference/prekeys.md). Upload its first identity, or link a new device.

@@ -175,6 +175,7 @@ types:
       encrypted: bool
       pastVisible: bool
       data: json?
+      closed: bool=; A backend has closed the group, which can now only be read.
   CreatedGroup: {doc: A new group., fields: {group: Group, notAdded: "NotAdded[]"}}
   NotAdded: {doc: A user who could not be added., fields: {user: string, code: string, reason: string}}
   GroupReceipts: {doc: The members who have received and read a message., fields: {delivered: "string[]", read: "string[]"}}
@@ -253,8 +254,8 @@ unions:
       Settled: {doc: The result of a message for which no call waits., fields: {id: string, to: string, sent: "Sent?", error: "Failure?"}}
       Delayed: {doc: The server has refused a message for now. The client sends it again., fields: {id: string, to: string, error: Failure, retryAt: time}}
       GroupChanged:
-        doc: A change of a group, in the order of its messages.
-        fields: {group: string, change: GroupChange, by: string, members: "Member[]", seq: int, order: int, time: time, channel: bool, settings: "GroupSettings?", data: "json?", pastVisible: bool=}
+        doc: A change of a group, in the order of its messages. A deleted group that is closed can still be read.
+        fields: {group: string, change: GroupChange, by: string, members: "Member[]", seq: int, order: int, time: time, channel: bool, settings: "GroupSettings?", data: "json?", pastVisible: bool=, closed: bool=}
       Typing:
         doc: A user has started or stopped typing. A draft is the whole text so far of the message with the id.
         fields: {sender: Device, conversation: string, active: bool, id: "string?", draft: "string?"}

@@ -11,6 +11,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/rookery-im/rookery/internal/destructive"
+	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/media"
 	"github.com/rookery-im/rookery/transport/api/rest"
@@ -156,5 +157,16 @@ func TestSearchSaysWhatItCannotRead(t *testing.T) {
 		if got := w.do("GET", "/v1/search?q=bicycle&conversation="+group, ""); got.Code != want {
 			t.Errorf("%s: %d %s", group, got.Code, got.Body)
 		}
+	}
+}
+
+// Until an upgrade is finalized, a node of the last release could take a closed group's readers for members.
+func TestClosingNeedsTheLevel(t *testing.T) {
+	w := newWorld(t, func(c *Config) {
+		c.APIKeys, c.Level = anyKey{}, func() feature.Level { return feature.ClosedGroups - 1 }
+	})
+	got := w.do(http.MethodPost, "/v1/server/groups/g_1/close", "", "Authorization:", withAPIKey)
+	if got.Code != http.StatusConflict || !strings.Contains(got.Body.String(), "upgrade finalize") || len(w.asked) > 0 {
+		t.Errorf("%d %s after asking %v", got.Code, got.Body, w.asked)
 	}
 }

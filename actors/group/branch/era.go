@@ -59,7 +59,7 @@ func (b *branch) keepOnly(o *core.Output, members []*storepb.GroupMember) (missi
 			return m.GetUser() == user && m.GetAccount() == account
 		})
 		if i < 0 {
-			b.endSpan(o, user, b.log.Last)
+			b.endSpan(o, user, b.log.Last, false)
 		} else {
 			members = slices.Delete(members, i, i+1)
 		}

@@ -114,14 +114,14 @@ func changesMembers(e *storepb.GroupEvent, shard uint32) bool {
 func (b *branch) applyEvent(o *core.Output, e *storepb.GroupEvent, shard uint32) {
 	if e.GetChange() == storepb.GroupEvent_DELETED {
 		for _, user := range b.current {
-			b.endSpan(o, user, e.GetOrder())
+			b.endSpan(o, user, e.GetOrder(), e.GetClosed())
 		}
 	}
 	for _, m := range e.GetMembers() {
 		switch {
 		case m.GetShard() != shard:
 		case e.GetChange() == storepb.GroupEvent_REMOVED:
-			b.endSpan(o, m.GetUser(), e.GetOrder())
+			b.endSpan(o, m.GetUser(), e.GetOrder(), false)
 		default:
 			b.beginSpan(o, m, e.GetOrder())
 		}
@@ -137,22 +137,21 @@ func (b *branch) beginSpan(o *core.Output, who *storepb.GroupMember, order uint6
 		b.members.Set(who.GetUser(), m)
 	}
 	m.row.Spans = core.AppendLatest(m.row.Spans, &storepb.Range{First: order}, keptSpans)
-	b.saveMember(o, who.GetUser(), 0)
+	b.saveMember(o, who.GetUser(), &storepb.MembershipChange{})
 }
 
-func (b *branch) endSpan(o *core.Output, user string, order uint64) {
+func (b *branch) endSpan(o *core.Output, user string, order uint64, closed bool) {
 	// A restore may replay a removal whose addition has expired.
 	if m := b.members.Get(user); m != nil && m.open() != nil {
 		m.open().Last, m.checked = order, false
-		b.saveMember(o, user, order)
+		b.saveMember(o, user, &storepb.MembershipChange{Until: order, Closed: closed})
 	}
 }
 
-// saveMember stores a member's spans, and tells the user that it joined (until is 0) or left.
-func (b *branch) saveMember(o *core.Output, user string, until uint64) {
+// saveMember stores a member's spans, and tells the user that it joined or left. It completes the change.
+func (b *branch) saveMember(o *core.Output, user string, change *storepb.MembershipChange) {
 	row := b.members.Get(user).row
 	o.Put(core.MemberRow, user, row)
-	o.Effect(actor.Relay{Step: &storepb.Step{To: user, Body: &storepb.Step_MembershipChange{
-		MembershipChange: &storepb.MembershipChange{Group: b.group, Account: row.GetAccount(), Until: until},
-	}}})
+	change.Group, change.Account = b.group, row.GetAccount()
+	o.Effect(actor.Relay{Step: &storepb.Step{To: user, Body: &storepb.Step_MembershipChange{MembershipChange: change}}})
 }

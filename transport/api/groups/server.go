@@ -1,7 +1,10 @@
 package groups
 
 import (
+	"net/http"
+
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -20,6 +23,7 @@ func (a *API) ServerRoutes() rest.Routes {
 		"GET " + group:                        forGroup(getGroup),
 		"PATCH " + group:                      forGroup(a.patchGroup),
 		"DELETE " + group:                     forGroup(deleteGroup),
+		"POST " + group + "/close":            forGroup(closeGroup),
 		"GET " + group + "/members":           forGroup(listMembers),
 		"POST " + group + "/members":          forGroup(addMembers),
 		"PUT " + group + "/members/{user}":    forGroup(setMember),
@@ -33,6 +37,18 @@ func (a *API) ServerRoutes() rest.Routes {
 		"GET " + group + "/messages":          forGroup(groupHistory),
 		"GET " + group + "/receipts":          forGroup(groupReceipts),
 	})
+}
+
+// closeGroup: POST /v1/server/groups/{group}/close.
+func closeGroup(g *groupCall) (rest.Reply, *nodepb.Fault) {
+	if f := g.Level().Require(feature.ClosedGroups, "closing a group"); f != nil {
+		return rest.Reply{}, f
+	}
+	view, f := viewGroup(g, rest.Writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Close{Close: &nodepb.CloseGroup{}}})
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return rest.Object(http.StatusOK, view)
 }
 
 // readWithCaller runs read, which fills in the fields. For a backend they have one more, the

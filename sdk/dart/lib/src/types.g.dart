@@ -1039,7 +1039,7 @@ final class GroupSettings extends Value {
 
 /// A group or a channel.
 final class Group extends Value {
-  const Group({required this.id, required this.name, required this.description, required this.icon, required this.whoMaySend, required this.whoMayAdd, required this.memberCount, required this.order, required this.role, required this.channel, required this.encrypted, required this.pastVisible, this.data});
+  const Group({required this.id, required this.name, required this.description, required this.icon, required this.whoMaySend, required this.whoMayAdd, required this.memberCount, required this.order, required this.role, required this.channel, required this.encrypted, required this.pastVisible, this.data, this.closed = false});
 
   factory Group.fromJson(Object? json) => Group(
     id: asString(asObject(json)['id']),
@@ -1055,6 +1055,7 @@ final class Group extends Value {
     encrypted: asBool(asObject(json)['encrypted']),
     pastVisible: asBool(asObject(json)['pastVisible']),
     data: optional(asObject(json)['data'], asJson),
+    closed: optional(asObject(json)['closed'], asBool) ?? false,
   );
 
   final String id;
@@ -1072,6 +1073,8 @@ final class Group extends Value {
   final bool encrypted;
   final bool pastVisible;
   final Map<String, Object?>? data;
+  /// A backend has closed the group, which can now only be read.
+  final bool closed;
 
   @override
   Map<String, Object?> toJson() => {
@@ -1088,6 +1091,7 @@ final class Group extends Value {
     'encrypted': encrypted,
     'pastVisible': pastVisible,
     if (data case final data?) 'data': data,
+    'closed': closed,
   };
 
   @override
@@ -2098,9 +2102,9 @@ final class Delayed extends RookeryEvent {
   String toString() => 'Delayed(id: $id, to: $to, error: $error)';
 }
 
-/// A change of a group, in the order of its messages.
+/// A change of a group, in the order of its messages. A deleted group that is closed can still be read.
 final class GroupChanged extends RookeryEvent {
-  const GroupChanged({required this.group, required this.change, required this.by, required this.members, required this.seq, required this.order, required this.time, required this.channel, this.settings, this.data, this.pastVisible = false});
+  const GroupChanged({required this.group, required this.change, required this.by, required this.members, required this.seq, required this.order, required this.time, required this.channel, this.settings, this.data, this.pastVisible = false, this.closed = false});
 
   factory GroupChanged.fromJson(Object? json) => GroupChanged(
     group: asString(asObject(json)['group']),
@@ -2114,6 +2118,7 @@ final class GroupChanged extends RookeryEvent {
     settings: optional(asObject(json)['settings'], GroupSettings.fromJson),
     data: optional(asObject(json)['data'], asJson),
     pastVisible: optional(asObject(json)['pastVisible'], asBool) ?? false,
+    closed: optional(asObject(json)['closed'], asBool) ?? false,
   );
 
   final String group;
@@ -2127,6 +2132,7 @@ final class GroupChanged extends RookeryEvent {
   final GroupSettings? settings;
   final Map<String, Object?>? data;
   final bool pastVisible;
+  final bool closed;
 
   @override
   Map<String, Object?> toJson() => {
@@ -2142,6 +2148,7 @@ final class GroupChanged extends RookeryEvent {
     if (settings case final settings?) 'settings': settings.toJson(),
     if (data case final data?) 'data': data,
     'pastVisible': pastVisible,
+    'closed': closed,
   };
 
   @override

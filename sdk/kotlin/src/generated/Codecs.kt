@@ -300,6 +300,7 @@ internal fun asGroup(v: Any?): Group {
         asBool(o["encrypted"]),
         asBool(o["pastVisible"]),
         o["data"]?.let { asJson(it) },
+        asBool(o["closed"]),
     )
 }
 
@@ -652,6 +653,7 @@ internal fun asGroupChanged(v: Any?): GroupChanged {
         o["settings"]?.let { asGroupSettings(it) },
         o["data"]?.let { asJson(it) },
         asBool(o["pastVisible"]),
+        asBool(o["closed"]),
     )
 }
 
@@ -817,7 +819,7 @@ internal fun encode(v: Any): Any = when (v) {
     is Timers -> Fields().with("changes", v.changes).with("encryptedAt", v.encryptedAt)
     is Member -> Fields().with("user", v.user).with("role", v.role)
     is GroupSettings -> Fields().with("name", v.name).with("description", v.description).with("icon", v.icon).with("whoMaySend", v.whoMaySend).with("whoMayAdd", v.whoMayAdd)
-    is Group -> Fields().with("id", v.id).with("name", v.name).with("description", v.description).with("icon", v.icon).with("whoMaySend", v.whoMaySend).with("whoMayAdd", v.whoMayAdd).with("memberCount", v.memberCount).with("order", v.order).with("role", v.role).with("channel", v.channel).with("encrypted", v.encrypted).with("pastVisible", v.pastVisible).with("data", v.data)
+    is Group -> Fields().with("id", v.id).with("name", v.name).with("description", v.description).with("icon", v.icon).with("whoMaySend", v.whoMaySend).with("whoMayAdd", v.whoMayAdd).with("memberCount", v.memberCount).with("order", v.order).with("role", v.role).with("channel", v.channel).with("encrypted", v.encrypted).with("pastVisible", v.pastVisible).with("data", v.data).unlessEmpty("closed", v.closed)
     is CreatedGroup -> Fields().with("group", v.group).with("notAdded", v.notAdded)
     is NotAdded -> Fields().with("user", v.user).with("code", v.code).with("reason", v.reason)
     is GroupReceipts -> Fields().with("delivered", v.delivered).with("read", v.read)

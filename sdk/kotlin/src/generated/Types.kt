@@ -401,6 +401,8 @@ public data class Group(
     val encrypted: Boolean,
     val pastVisible: Boolean,
     val data: JsonObject? = null,
+    /** A backend has closed the group, which can now only be read. */
+    val closed: Boolean = false,
 )
 
 /** A new group. */
@@ -707,7 +709,7 @@ public data class Delayed(
     val retryAt: Instant,
 ) : Event()
 
-/** A change of a group, in the order of its messages. */
+/** A change of a group, in the order of its messages. A deleted group that is closed can still be read. */
 public data class GroupChanged(
     val group: String,
     val change: GroupChange,
@@ -720,6 +722,7 @@ public data class GroupChanged(
     val settings: GroupSettings? = null,
     val data: JsonObject? = null,
     val pastVisible: Boolean = false,
+    val closed: Boolean = false,
 ) : Event()
 
 /** A user has started or stopped typing. A draft is the whole text so far of the message with the id. */

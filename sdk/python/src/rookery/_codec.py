@@ -233,6 +233,7 @@ def decode_group(j: Any) -> m.Group:
         encrypted=j["encrypted"],
         past_visible=j["pastVisible"],
         data=j.get("data"),
+        closed=j.get("closed", False),
     )
 
 
@@ -543,6 +544,7 @@ def decode_group_changed(j: Any) -> m.GroupChanged:
         settings=None if j.get("settings") is None else decode_group_settings(j["settings"]),
         data=j.get("data"),
         past_visible=j.get("pastVisible", False),
+        closed=j.get("closed", False),
     )
 
 

@@ -385,6 +385,8 @@ class Group:
     past_visible: bool
     _: KW_ONLY
     data: dict[str, Any] | None = None
+    closed: bool = False
+    """A backend has closed the group, which can now only be read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -738,7 +740,7 @@ class Delayed:
 
 @dataclass(frozen=True, slots=True)
 class GroupChanged:
-    """A change of a group, in the order of its messages."""
+    """A change of a group, in the order of its messages. A deleted group that is closed can still be read."""
 
     group: str
     change: GroupChange
@@ -752,6 +754,7 @@ class GroupChanged:
     settings: GroupSettings | None = None
     data: dict[str, Any] | None = None
     past_visible: bool = False
+    closed: bool = False
 
 
 @dataclass(frozen=True, slots=True)

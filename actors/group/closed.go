@@ -1,0 +1,83 @@
+package group
+
+import (
+	"github.com/rookery-im/rookery/actors/group/core"
+	"github.com/rookery-im/rookery/internal/fault"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// A closed group is an abandoned group (abandoned.go) that keeps its settings, and whose last members keep
+// their rows as readers. Readers are not in the roster, so every other rule takes them for former members.
+
+// close ends the group for writing, and frees its members' places.
+func (t *step) close(me *storepb.GroupMemberRow) (*nodepb.Answer, *nodepb.Fault) {
+	if why := t.whyNotClosable(); why != "" {
+		return nil, fault.New(fault.FailedPrecondition, "", "group: %s", why)
+	}
+	t.row.Closed = true
+	t.delete("", keepHistory)
+	return t.closedView(me), nil
+}
+
+func (t *step) whyNotClosable() string {
+	switch {
+	case t.channel != nil:
+		return "a channel cannot be closed; delete it instead"
+	case t.row.GetEncryptedAt() != 0:
+		return "an encrypted group cannot be closed, because its members could no longer exchange keys or delete messages; delete it instead"
+	case !t.output.Ctx.History.On():
+		return "a closed group is read from the history, and this server keeps none; its operator can turn on the setting history"
+	}
+	return ""
+}
+
+// reader returns the row of an account that was a member when the group was closed, or nil.
+func (g *group) reader(user string, account uint64) *storepb.GroupMemberRow {
+	if m := g.readers.Member(user); m != nil && m.GetMember().GetAccount() == account {
+		return m
+	}
+	return nil
+}
+
+// closedRequest takes the requests that only a closed group has among the abandoned ones. Without an answer
+// or a fault, the answer comes later.
+func (t *step) closedRequest(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+	if m := ask.GetUsesMedia(); m != nil {
+		return t.usesMedia(m.GetId())
+	}
+	me := t.asker(ask)
+	if me == nil {
+		return nil, notMember("group")
+	}
+
+	switch b := ask.GetGroup().GetBody().(type) {
+	case *nodepb.GroupRequest_Create, *nodepb.GroupRequest_Get, *nodepb.GroupRequest_Close:
+		return t.closedView(me), nil
+	case *nodepb.GroupRequest_ListMembers:
+		return t.listMembers(t.readers, b.ListMembers), nil
+	case *nodepb.GroupRequest_ReadHistory, *nodepb.GroupRequest_ReadLatest, *nodepb.GroupRequest_ClearHistory:
+		return t.past().request(me, ask)
+	}
+	return nil, fault.New(fault.FailedPrecondition, fault.ReasonGroupClosed,
+		"group: is closed; you can only get the group, its members and its history")
+}
+
+func (t *step) closedView(me *storepb.GroupMemberRow) *nodepb.Answer {
+	answer := t.view(me)
+	v := answer.GetGroup()
+	v.Closed, v.MemberCount = true, uint32(len(t.readers))
+	v.Order = t.row.GetRemains().GetLast() - 1 // the closing event; see deletedRow
+	return answer
+}
+
+// endClosed makes a closed group a deleted one once its history is gone.
+func (t *step) endClosed() {
+	if !t.row.GetClosed() || t.abandoned() {
+		return
+	}
+	t.deleteRows(t.readers)
+	t.readers = nil
+	t.row = bareRow(t.row, t.row.GetRewrites(), t.row.GetRemains())
+	t.output.Put(core.GroupRow, "", t.row)
+}
