@@ -29,16 +29,31 @@ func TestIssuerToken(t *testing.T) {
 	keys := filepath.Join(dir, "keys")
 	check(os.WriteFile(keys, fmt.Appendf(nil, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, encode(public)), 0o600), nil)
 	n := newNode(t, "--issuer", "acme", "--issuer-keys", keys)
-	token := func(user string) string {
-		text := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode(fmt.Appendf(nil, `{"iss":"acme","sub":%q,"exp":%d}`, user, time.Now().Add(time.Hour).Unix()))
+	sign := func(claims string) string {
+		text := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode(fmt.Appendf(nil, `{"iss":"acme",%s,"exp":%d}`, claims, time.Now().Add(time.Hour).Unix()))
 		return text + "." + encode(ed25519.Sign(private, []byte(text)))
 	}
+	token := func(user string) string { return sign(fmt.Sprintf(`"sub":%q`, user)) }
 	config := func(token string) client.Config {
 		store, err := client.OpenFileStore(filepath.Join(dir, "store"))
 		check(err, nil)
 		return client.Config{URL: n.url(), Store: store, IssuerToken: func(context.Context) (string, error) { return token, nil }}
 	}
 	check(open(t, config(token("bob"))).Close(), nil)
+
+	// A user can often choose a claim such as the nickname. The device of Eve's token need not exist.
+	source := func(claims string) client.Config {
+		cfg := config(sign(claims))
+		cfg.TokenSource, cfg.IssuerToken = cfg.IssuerToken, nil
+		return cfg
+	}
+	_, err = client.Open(t.Context(), config(sign(`"sub":"eve","nickname":"bob"`)))
+	check(err, client.ErrOtherUser)
+	_, err = client.Open(t.Context(), source(`"sub":"eve","nickname":"bob","device":1`))
+	check(err, client.ErrOtherUser)
+	check(open(t, config(token("bob"))).Close(), nil)
+	check(open(t, source(`"sub":"bob","device":1`)).Close(), nil)
+
 	_, err = client.Open(t.Context(), config("an error page"))
 	check(err, client.ErrUnauthenticated)
 	failing := config("")

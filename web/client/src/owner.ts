@@ -2,14 +2,30 @@
 
 import { base64Decode } from "@bufbuild/protobuf/wire";
 import { utf8 } from "./content.js";
-import { RookeryError } from "./errors.js";
-import { toHex } from "./ids.js";
+import { hasCode, RookeryError } from "./errors.js";
+import { jsonRequest, type Http } from "./http.js";
+import { toHex, userSegment } from "./ids.js";
+
+/** A number that no device has. */
+const noDevice = 2 ** 32 - 1;
 
 /** These never name a user, though they may equal an id such as "1". */
 const notUserClaims = ["iss", "aud", "dev", "device", "ver"];
 
 export function otherOwner(owner: string, code = "invalid_argument"): RookeryError {
   return new RookeryError(code, `user: the store belongs to ${owner}; log out first, or use another store`, { reason: "other_user" });
+}
+
+/** Makes a call that the server allows only to the owner, and that changes nothing. The server checks the user before the device, so the refusal of a device confirms the user too. */
+export async function confirmOwner(http: Http, token: string, owner: string, isIssuerToken: boolean): Promise<void> {
+  const options = { headers: { Authorization: `Bearer ${token}` } };
+  const request = isIssuerToken
+    ? jsonRequest("POST", "/v1/tokens", { user: owner, device: noDevice }, options)
+    : jsonRequest("GET", `/v1/users/${userSegment(owner)}/blocks?limit=1`, undefined, options);
+  await http.send(request).catch((e: unknown) => {
+    if (e instanceof RookeryError && (e.reason === "device_unlinked" || e.reason === "banned")) return;
+    throw hasCode(e, "permission_denied") ? otherOwner(owner) : e;
+  });
 }
 
 /** Refuses a JWT that cannot be the owner's. The server takes the id from one claim, as it is or hashed, and the client does not know from which. */
