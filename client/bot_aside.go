@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,7 +20,6 @@ const (
 	asideSmallest = 4 << 10 // what a message counts as at least, which also limits their number
 
 	keyAside = core.KeyBot + "aside/" // + 16 decimal digits: JSON of task
-	keyTimer = core.KeyBot + "timer/" // + user: decimal seconds of the direct chat's timer
 )
 
 // task is a message with what its attempts so far have left behind. The exported fields are stored.
@@ -59,7 +59,6 @@ type aside struct {
 	turns    []Conversation           // the keys of tasks; the one whose last turn is longest ago comes first
 	busy     map[Conversation]bool    // the handler is at work there
 	restored map[string]*task         // what the store had at the start; the server delivers the unacked ones again
-	timers   map[string]uint32        // by user; the server cannot see them once a chat is encrypted
 	unacked  []uint64                 // tickets
 	lastDone uint64                   // the highest ticket of a message that is done
 	size     int
@@ -72,12 +71,9 @@ func loadAside(c *Client) (*aside, error) {
 	if _, err := c.request(context.Background(), request{inspect: func(m *core.Machine) { records = m.BotRecords() }}); err != nil {
 		return nil, err
 	}
-	a := &aside{client: c, tasks: map[Conversation][]*task{}, busy: map[Conversation]bool{}, restored: map[string]*task{}, timers: map[string]uint32{}}
+	a := &aside{client: c, tasks: map[Conversation][]*task{}, busy: map[Conversation]bool{}, restored: map[string]*task{}}
 	for _, key := range slices.Sorted(maps.Keys(records)) {
-		if user, ok := strings.CutPrefix(key, keyTimer); ok {
-			seconds, _ := strconv.ParseUint(string(records[key]), 10, 32)
-			a.timers[user] = uint32(seconds)
-		} else if number, ok := strings.CutPrefix(key, keyAside); ok {
+		if number, ok := strings.CutPrefix(key, keyAside); ok {
 			t := &task{key: key}
 			if json.Unmarshal(records[key], t) != nil || t.Message == nil {
 				return nil, fmt.Errorf("%w: record %q", ErrStoreDamaged, key)
@@ -141,8 +137,8 @@ func (a *aside) add(t *task, pause time.Duration) bool {
 
 	if m := t.Message; isDeletionOrTimer(m) {
 		t.Timer = new(uint32(0))
-	} else if m.Protection != Plain && m.Conversation.User != "" {
-		t.Timer = new(a.timers[m.Conversation.User])
+	} else if isEncryptedDirect(m) {
+		t.Timer = cmp.Or(a.notedTimer(m), new(uint32(0)))
 	}
 	a.count++
 	t.key, t.Since, t.dueAt = fmt.Sprintf("%s%016d", keyAside, a.count), time.Now(), time.Now().Add(pause)
@@ -225,6 +221,21 @@ func isDeletionOrTimer(m *Message) bool {
 	return content.GetDelete() != nil || content.GetTimer() != nil
 }
 
+func isEncryptedDirect(m *Message) bool { return m.Protection != Plain && m.Conversation.User != "" }
+
+// notedTimer returns the timer of a message in an encrypted direct chat, or nil.
+func (a *aside) notedTimer(m *Message) *uint32 {
+	if !isEncryptedDirect(m) || isDeletionOrTimer(m) {
+		return nil
+	}
+	found := make(chan *uint32, 1)
+	inspect := func(machine *core.Machine) { found <- machine.DirectTimer(m.Conversation.User, uint64(m.Time)) }
+	if _, err := a.client.request(context.Background(), request{inspect: inspect}); err != nil {
+		return nil
+	}
+	return <-found
+}
+
 // apply obeys a deletion, and notes a direct chat's timer.
 func (a *aside) apply(m *Message) {
 	if !isDeletionOrTimer(m) {
@@ -235,8 +246,7 @@ func (a *aside) apply(m *Message) {
 	isTrusted, user := m.Protection == Plain || m.Protection == Encrypted, m.Conversation.User
 	if content, _ := m.Content(); content.GetTimer() != nil {
 		if isTrusted && user != "" {
-			a.timers[user] = content.GetTimer().GetSeconds()
-			_ = a.write(Record{Key: keyTimer + user, Value: fmt.Append(nil, a.timers[user])})
+			_ = a.client.submit(context.Background(), "run", core.KeepTimer{User: user, Seconds: content.GetTimer().GetSeconds(), Time: uint64(m.Time)})
 		}
 		return
 	}
@@ -294,7 +304,7 @@ func (a *aside) next() (head, due *task) {
 func (a *aside) update(t *task, timer *uint32, replies []string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	isNews := len(replies) > len(t.Replies) || t.Timer == nil && timer != nil && *timer > 0
+	isNews := len(replies) > len(t.Replies) || timer != nil && *timer != *cmp.Or(t.Timer, new(uint32(0)))
 	t.Timer, t.Replies = timer, replies
 	return a.hasLocked(t) && (!isNews || a.write(t.record()) == nil)
 }

@@ -249,6 +249,7 @@ func TestAsideInAnEncryptedChat(t *testing.T) {
 		a.apply(message(Encrypted, KindControl, `{"timer":{"seconds":60}}`))
 		a, _ = loadAside(c)
 		a.apply(message(Downgraded, KindControl, `{"timer":{"seconds":1}}`))
+		<-time.After(time.Second) // a timer applies to later messages
 		a.add(&task{Message: message(Encrypted, KindText, "secret")}, 0)
 		a.apply(message(Downgraded, KindControl, `{"delete":{}}`))
 		for _, want := range []string{"secret", ""} {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -87,8 +88,9 @@ func (b *bot) retry(t *task) bool {
 
 // timerOf returns nil if the server does not answer.
 func (b *bot) timerOf(t *task) *uint32 {
-	if t.Timer != nil {
-		return t.Timer
+	// The answer to the bot's own change of the timer can arrive after a later message.
+	if known := cmp.Or(b.aside.notedTimer(t.Message), t.Timer); known != nil {
+		return known
 	}
 	timers, err := b.client.Timers(b.accepting, t.Message.Conversation)
 	if err != nil {

@@ -1,12 +1,15 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rookery-im/rookery/client"
 	"github.com/rookery-im/rookery/internal/waittest"
@@ -138,4 +141,35 @@ func TestRedeployedBot(t *testing.T) {
 		return client.Open(ctx, cfg)
 	})
 	waittest.Until(t, "both copies warn", func() bool { return bot.logged(overlap) && second.logged(overlap) })
+}
+
+// No message brings a device's own timer back, and the server cannot see it in an encrypted chat.
+func TestBotObeysItsOwnTimer(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	ann := openSecure(t, n.person("ann"))
+	ann.status()
+	cfg := n.person("bot")
+	cfg.Store, cfg.Encrypt, cfg.Logger = client.NewMemoryStore(), true, slog.New(slog.DiscardHandler)
+	bot := open(t, cfg)
+	timer, err := client.TimerDraft(client.With("ann"), time.Minute)
+	must(t, err)
+	_, err = bot.Send(t.Context(), timer)
+	must(t, err)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		_ = bot.Run(t.Context(), func(context.Context, *client.Incoming) error { return errors.New("the database is down") })
+	})
+
+	ann.say(client.With("bot"), "secret")
+	waittest.For(t, "the message is set aside with its timer", func() error {
+		records, err := cfg.Store.Load(t.Context())
+		for _, r := range records {
+			if strings.HasPrefix(r.Key, "bot/aside/") && strings.Contains(string(r.Value), `"timer":60`) {
+				return nil
+			}
+		}
+		return cmp.Or(err, errors.New("no record has the timer"))
+	})
 }

@@ -153,6 +153,9 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 	case KeepForBot:
 		m.inbox.keepForBot(in.Records)
 		m.env.do(Done{})
+	case KeepTimer:
+		m.inbox.keepTimer(in)
+		m.env.do(Done{})
 	case Read:
 		m.reads.read(in)
 	case Typing:

@@ -453,6 +453,7 @@ func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
 	result.noteRewrite(e.send)
 	if o.env.cfg.Cipher != nil {
 		o.env.cfg.Cipher.Settle(cmp.Or(result.Rewritten, e.send), result)
+		o.inbox.keepOwnTimer(cmp.Or(result.Rewritten, e.send), result.Sent)
 	}
 	o.env.purgeIfDeletion(e.send)
 	if e.own {

@@ -3,12 +3,14 @@
 import { decodeRow, encodeRow } from "./chats/storage/encoding.js";
 import { isGroup } from "./ids.js";
 import type { Log } from "./log.js";
-import { get, keys, type Store } from "./store.js";
+import { keys, timerRecord, type Store } from "./store.js";
 import type { Conversation, Message } from "./types.js";
 
 const capacity = 64 << 20;
 /** What a message counts as at least, which also limits their number. */
 const smallestSize = 4 << 10;
+/** How many changes of a direct chat's timer stay noted. */
+const timersKept = 16;
 const [shortestPause, shortestPauseBehind, longestPause] = [1000, 10_000, 900_000];
 
 /** A message with what its attempts so far have left behind. */
@@ -40,6 +42,10 @@ export function nameOf({ id, conversation }: Message): string {
 
 function identityOf({ conversation, from, id }: Message): string {
   return `${conversation} ${from.user} ${id}`;
+}
+
+function isEncryptedDirect({ conversation, protection }: Message): boolean {
+  return protection !== undefined && !isGroup(conversation);
 }
 
 function sizeOf(entries: Entry[]): number {
@@ -98,10 +104,9 @@ export class Aside {
       await this.remove([oldest]);
     }
 
-    const { conversation, protection } = task.message;
-    const timer = protection && !isGroup(conversation) ? Number((await get(this.#store, keys.botTimer + conversation)) ?? 0) : undefined;
+    const timer = (await this.notedTimer(task.message)) ?? (isEncryptedDirect(task.message) ? 0 : undefined);
     const key = keys.aside + String(++this.#count).padStart(16, "0");
-    const saved = { ...task, since: Date.now(), timer: ["delete", "timer"].includes(task.message.content.type) ? 0 : timer };
+    const saved = { ...task, since: Date.now(), timer };
     const value = encodeRow(saved);
     await this.#store.write({ [key]: value }, true);
     this.#insert({ ...saved, key, size: Math.max(value.length, smallestSize), dueAt: Date.now() + pause, failures: 0 });
@@ -113,11 +118,21 @@ export class Aside {
     if (this.has(message)) await this.#store.write({ [key]: encodeRow({ message, replies, since, timer }) }, true);
   }
 
-  /** Obeys a deletion, and notes a direct chat's timer, which the server cannot see once the chat is encrypted. */
-  async apply({ conversation, from, content, replyTo, protection, removedBy }: Message): Promise<void> {
+  /** Returns the seconds after which a message disappears, if the bot knows them without the server. */
+  async notedTimer(message: Message): Promise<number | undefined> {
+    if (["delete", "timer"].includes(message.content.type)) return 0;
+    if (!isEncryptedDirect(message)) return undefined;
+    const prefix = `${keys.botTimer}${message.conversation}/`;
+    const change = (await this.#store.list(prefix)).findLast(([key]) => key < prefix + message.clock);
+    return change && Number(change[1]);
+  }
+
+  /** Obeys a deletion, and notes a direct chat's timer. */
+  async apply({ conversation, clock, from, content, replyTo, protection, removedBy }: Message): Promise<void> {
     const isTrusted = protection === undefined || protection === "encrypted";
     if (content.type === "timer" && isTrusted && !isGroup(conversation)) {
-      await this.#store.write({ [keys.botTimer + conversation]: content.seconds ? String(content.seconds) : undefined }, true);
+      const oldest = (await this.#store.list(`${keys.botTimer}${conversation}/`)).slice(0, 1 - timersKept);
+      await this.#store.write({ ...Object.fromEntries(oldest.map(([key]) => [key, undefined])), ...timerRecord(conversation, clock, content.seconds) }, true);
     }
     if (content.type !== "delete") return;
 

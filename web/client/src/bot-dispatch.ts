@@ -218,7 +218,8 @@ export class Bot implements Handler {
   async #retry(entry: Entry): Promise<boolean> {
     const { message } = entry;
     const [timer, replies] = [entry.timer, [...entry.replies]];
-    entry.timer ??= await this.#timerOf(message);
+    // The answer to the bot's own change of the timer can arrive after a later message.
+    entry.timer = (await this.#aside.notedTimer(message)) ?? timer ?? (await this.#timerOf(message));
     if (entry.timer) await this.#expire();
     if (this.#stop.signal.aborted || !this.#aside.has(message)) return true;
 
@@ -230,7 +231,7 @@ export class Bot implements Handler {
     if (Date.now() - entry.since >= lifetime && entry.failures >= fewestRetries && !(await this.#isAway(message.conversation))) {
       this.#log.error(`${nameOf(message)} is dropped, because its handler has failed for a day`);
       await this.#aside.remove([entry]);
-    } else if (entry.replies.length > replies.length || (entry.timer && !timer)) {
+    } else if (entry.replies.length > replies.length || (entry.timer ?? 0) !== (timer ?? 0)) {
       await this.#aside.save(entry);
     }
     return false;

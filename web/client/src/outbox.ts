@@ -4,12 +4,13 @@ import { present } from "./content.js";
 import { conversationOf, stampOf } from "./convert.js";
 import { peerOf, plaintextOf, sealedSend } from "./envelopes.js";
 import { isQuarantined, problem, problemOf, type Problem } from "./errors.js";
-import { SendSchema, type Send, type Sent } from "./gen/rookery/client/v1/client_pb.js";
+import { Kind, SendSchema, type Send, type Sent } from "./gen/rookery/client/v1/client_pb.js";
+import { isGroup } from "./ids.js";
 import type { Context, Inbox } from "./inbox.js";
 import { outgoingOf, type OutboxRecord } from "./outbox-record.js";
 import { isSealed } from "./plaintext.js";
 import type { Session } from "./socket.js";
-import type { Changes } from "./store.js";
+import { timerRecord, type Changes } from "./store.js";
 import { backoff, Timer } from "./timer.js";
 import type { Conversation, Device, StoredEvent } from "./types.js";
 
@@ -324,6 +325,11 @@ export class Outbox {
       void this.#context.write(changes, true).then((written) => written && leave());
       this.#report(entry);
       return changes;
+    }
+    if (record.sent && !record.own && send.kind === Kind.CONTROL) {
+      // No message brings this device's own timer back, and a bot needs it for what it sets aside.
+      const { conversation, content } = outgoingOf(record);
+      if (content.type === "timer" && !isGroup(conversation)) Object.assign(changes, timerRecord(conversation, record.sent.clock, content.seconds));
     }
     // The report leads to the record's deletion, so it waits for the cipher's turn to write.
     const stored = (): void => {

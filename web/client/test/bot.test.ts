@@ -345,7 +345,7 @@ test("a message that is set aside leaves the store when it is deleted, or disapp
 });
 
 function stored(id: string, content: Content, protection?: Protection, user = "bob"): Message {
-  return { id, conversation: user, from: { user, device: 1 }, order: 1, time: 0, clock: "", replyTo: "secret", content, protection };
+  return { id, conversation: user, from: { user, device: 1 }, order: 1, time: 0, clock: content.type === "timer" ? "1" : "2", replyTo: "secret", content, protection };
 }
 
 test("in an encrypted chat, only the author's encrypted timers and deletions apply to what is set aside", async () => {
