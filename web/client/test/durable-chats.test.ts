@@ -38,9 +38,9 @@ async function run(t: TestContext, user: string, { encrypt, ...options }: ChatsO
 }
 
 /** Returns the sender's program, once the recipient has read one encrypted message and logged out. */
-async function meetAndLogOut(t: TestContext, from: string, to: string, options: ChatsOptions = {}) {
+async function meetAndLogOut(t: TestContext, from: string, to: string) {
   await signUp(from, to);
-  const [sender, recipient] = [await run(t, from, { encrypt: true, ...options }), await run(t, to, { encrypt: true })];
+  const [sender, recipient] = [await run(t, from, { encrypt: true }), await run(t, to, { encrypt: true })];
   const key = await recipient.client.recovery.createKey();
   await sender.chats.timeline(to).send("hello");
   await until("the first message", () => recipient.last(from)?.protection === "encrypted");
@@ -84,13 +84,6 @@ test("messages that are written while their recipient logs in keep their order",
   const shown = () => jon.chats.timeline("ida").getSnapshot().messages.flatMap(({ text }) => (texts.includes(text) ? text : []));
   await until("the messages", () => shown().length === 3);
   assert.deepEqual(shown(), texts);
-});
-
-test("with the chats in memory, that message fails openly", async (t) => {
-  const { chats, last } = await meetAndLogOut(t, "cat", "dan", { database: false });
-  await chats.timeline("dan").send("when you are back");
-  await until("the failure", () => last("dan")?.tick === "failed");
-  assert.equal(last("dan")?.error?.reason, "no_readable_device");
 });
 
 test("a lost device's successor keeps the chats, an unlinked one's does not, and the name's next owner sees none", async (t) => {

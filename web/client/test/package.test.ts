@@ -235,12 +235,12 @@ test("the first guide's client shows what the guide says", async (t) => {
   await until("the guide's output", () => printed.includes(output));
 });
 
-test("openChats of another copy of the package keeps the chats in memory only if asked", async (t) => {
+test("openChats of another copy of the package is refused, because it cannot reach the store", async (t) => {
   const node = await startNode({ args });
   t.after(() => node.stop());
   const client = await signUp(t, node.url, "alice", join(folder, "two-copies"));
   await assert.rejects(openChats(client), { code: "invalid_argument", message: /two copies/ });
-  await openChats(client, { database: false });
+  await assert.rejects(openChats(client, { database: false }), { code: "invalid_argument", message: /two copies/ });
 });
 
 /** Copies examples/react to where it finds the packed SDK, and links its other dependencies from the workspace. */

@@ -3,7 +3,7 @@ import type { Content, Conversation, Group, GroupChange, MediaType, Protection, 
 import type { TransferOptions, UploadOptions } from "../types.js";
 
 export interface ChatsOptions {
-  /** Begins the names of the IndexedDB databases; `rookery-chats` by default. Without IndexedDB, the chats are in the client's store. With false, they are in memory. */
+  /** Begins the names of the IndexedDB databases; `rookery-chats` by default. Without IndexedDB, the chats are in the client's store. With false, which needs a `memoryStore`, they are in memory. */
   database?: string | false;
   /** Lets a client without encryption send messages to chats that others encrypt. The server can read those messages. */
   allowPlaintext?: boolean;

@@ -84,7 +84,7 @@ export class Model implements Author {
   async #write<T>(work: (writer: Writer) => T | Promise<T>): Promise<T> {
     if (this.#closed) throw new RookeryError("closed", "the client is closed");
     const [result, ids] = await this.storage.write(async (tables) => {
-      const writer = new Writer(tables, this.me, this.serverTime, this.storage.endsEarly);
+      const writer = new Writer(tables, this.me, this.serverTime);
       return [await work(writer), await writer.finish()] as const;
     });
     if (ids.length > 0 && !this.#closed) {

@@ -5,7 +5,7 @@ import { noteRemovals, startExpiry } from "./deleting.js";
 import type { Model } from "./model.js";
 import { startDismissing } from "./reading.js";
 import { changeMark } from "./rules/marks.js";
-import { record, recordedTypes } from "./rules/record.js";
+import { record } from "./rules/record.js";
 import type { Chat, Message, Records } from "./rules/rows.js";
 import { failOrphans, recordOutbox } from "./rules/unsent.js";
 import { noteStoredCiphertext } from "./sending/plaintext.js";
@@ -30,10 +30,8 @@ export async function start(model: Model, onStored: OnStored): Promise<Started> 
 
   const sender = new Sender(model);
   const sync = new Sync(model, (group) => sender.queue.offerTimer(group));
-  const handled = model.storage.endsEarly ? hearOtherTabs(model) : undefined;
   receivers.delete(model.client); // the claim of openChats would refuse this handler too
   model.client.receiveBatch(async (events) => {
-    for (const event of events) handled?.add(event);
     const unread = await inTurn(model, () => storeEvents(model, events));
     sync.follow(events);
     await onStored(events, unread);
@@ -49,17 +47,6 @@ async function showOutbox(model: Model): Promise<void> {
   if (model.client.outbox.length === 0) return;
   await model.write((writer) => recordOutbox(writer, model.client.outbox));
   await model.refresh();
-}
-
-/** Tabs share no chats in memory, so each records what the connected one has handled. The result takes this tab's own events. */
-function hearOtherTabs(model: Model): WeakSet<StoredEvent> {
-  const handled = new WeakSet<StoredEvent>();
-  for (const type of recordedTypes) {
-    model.client.on(type, (event) => {
-      if (!handled.has(event)) model.attempt(model.write((writer) => record(writer, [event], "live")));
-    });
-  }
-  return handled;
 }
 
 /** New events and a restored history take turns. A repaired edit could otherwise come before its target, and be dropped. */

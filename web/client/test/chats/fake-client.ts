@@ -109,12 +109,7 @@ export class FakeClient {
   async deliver(...events: sdk.StoredEvent[]) {
     const copies = structuredClone(events);
     await this.#handler?.(copies);
-    await this.hear(...copies);
-  }
-
-  /** Every tab hears the events that one has handled. */
-  async hear(...events: sdk.StoredEvent[]) {
-    for (const event of events) {
+    for (const event of copies) {
       if (event.type === "sent" || event.type === "failed")
         this.outbox = this.outbox.filter(({ id }) => id !== event.message.id);
       this.#emit(event);

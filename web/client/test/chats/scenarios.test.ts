@@ -16,10 +16,6 @@ after(() => rmSync(root, { recursive: true, force: true }));
 
 const setups: Record<string, () => Setup> = {
   "a memory store": () => ({ newClient: () => new FakeClient(memoryStore()) }),
-  "a lasting store and no database": () => ({
-    newClient: () => new FakeClient(ownStore()),
-    options: { database: false },
-  }),
   "a store with tabs"() {
     const store = ownStore(memoryStore(), tabsInMemory());
     return { newClient: () => new FakeClient(store), lasts: true, shared: true };

@@ -139,8 +139,8 @@ test("the stored records with an index open, and are not indexed again", async (
 });
 
 /** Returns a store whose chats have a message that waits for a logged-out user. */
-async function withWaitingMessage(t: TestContext, store: Store = ownStore(), options: ChatsOptions = {}) {
-  const tab = await open(t, store, {}, options);
+async function withWaitingMessage(t: TestContext, store: Store = ownStore()) {
+  const tab = await open(t, store);
   await tab.chats.timeline("bob").send("later").then(settled);
   await tab.client.deliver({ type: "failed", message: tab.client.outbox[0], error: loggedOut });
   return { ...tab, store };
@@ -202,28 +202,8 @@ test("where everything is in memory, a message waits, and closing reports it", a
   );
 });
 
-test("without a database, neither a message, a change nor a file waits", async (t) => {
-  const { client, chats, errors } = await withWaitingMessage(t, ownStore(), { database: false });
-  const change = { conversation: "bob", id: "e", replyTo: "m", content: { type: "delete" }, queuedAt: 1 } as const;
-  await client.deliver({ type: "failed", message: change, error: loggedOut });
-  assert.deepEqual(
-    errors.map(({ cause }) => cause),
-    [change],
-  );
-
-  Object.assign(client, offline, { media: { upload: () => Promise.reject({ reason: "no_network" }) } });
-  await chats.timeline("cat").sendFile(new Blob(["a file"]), document);
-  assert.deepEqual(await shown(chats, "bob"), ["later failed no_readable_device"]);
-  assert.deepEqual(await shown(chats, "cat"), ["failed no_network"]);
-});
-
-test("without a database, a second tab shows what the connected one has handled", async (t) => {
-  const store = ownStore(memoryStore(), tabsInMemory());
-  const { client, chats } = await open(t, store, {}, { database: false });
-  const id = await chats.timeline("ann").send("mine");
-  const message = { ...client.outbox[0], ...stamp(2), id, order: 1, from: { user: "me", device: 1 } };
-  await client.hear(says("ann", 1), { type: "sent", message });
-  assert.deepEqual(await shown(chats, "ann"), ["ann 1", "mine sent"]);
+test("a store that lasts refuses chats in memory", async (t) => {
+  await assert.rejects(open(t, ownStore(), {}, { database: false }), { code: "invalid_argument", message: /database/ });
 });
 
 test("a message that is only in the outbox shows at the start, and once", async (t) => {

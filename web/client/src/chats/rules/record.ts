@@ -21,19 +21,6 @@ export async function record(records: Records, events: StoredEvent[], source: So
   return unread;
 }
 
-/** The events that `record` does not ignore. */
-export const recordedTypes = [
-  "message",
-  "sent",
-  "failed",
-  "receipt",
-  "readability",
-  "group",
-  "trust",
-  "readers",
-  "vault",
-] as const;
-
 async function recordOther(records: Records, event: StoredEvent, source: Source): Promise<unknown> {
   switch (event.type) {
     case "sent":

@@ -265,8 +265,6 @@ export interface CallRecord {
 /** What a rule can do: one transaction on the chats of the user `me`. */
 export interface Records {
   readonly me: string;
-  /** As in `Storage`. */
-  readonly endsEarly?: boolean;
   /** The server's time at a time of the device, or now. */
   serverTime(local?: number): number;
   /** The caller may change the result, which is saved at the end. */

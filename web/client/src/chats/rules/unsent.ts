@@ -105,7 +105,7 @@ export async function recordRefusal(records: Records, outgoing: Outgoing, error:
   if (stored?.order) return; // the server has accepted an earlier attempt
   const message = stored ?? waitingMessage(records, outgoing);
 
-  if (waitsForRecipient(outgoing, error) && !records.endsEarly) {
+  if (waitsForRecipient(outgoing, error)) {
     (await records.chat(outgoing.conversation)).absence ??= {};
     await (message ? records.put({ ...message, state: "held" }) : holdChange(records, outgoing));
   } else if (message) {

@@ -22,8 +22,7 @@ export function reportFailedChanges(model: Model): void {
   }
 
   model.client.on("failed", ({ message, error }) => {
-    const waits = waitsForRecipient(message, error) && !model.storage.endsEarly;
-    if (isAmendment(message.content) && !waits) reportFailedChange(model, message, error);
+    if (isAmendment(message.content) && !waitsForRecipient(message, error)) reportFailedChange(model, message, error);
   });
   model.loaded.add((rows) => {
     for (const { id, refusedChanges } of rows) if (refusedChanges?.length) model.attempt(reportRefused(id));

@@ -141,7 +141,7 @@ export class Held {
     if (message?.state !== "held" || !isContent(message.body) || queued) return true;
 
     const { body, replyTo, mentions } = message;
-    const mustWait = () => isFile(body) && !model.online && !model.storage.endsEarly;
+    const mustWait = () => isFile(body) && !model.online;
     if (mustWait()) return false;
     try {
       await checkPlaintext(model, conversation, body); // before a file is uploaded

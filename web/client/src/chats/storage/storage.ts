@@ -39,8 +39,6 @@ export interface Tables {
 export type Written = string[] & { messages?: Map<string, string[]> };
 
 export interface Storage {
-  /** Set if the chats end with the program, and the client's store does not. Nothing may then wait in them for long. */
-  readonly endsEarly?: boolean;
   read<T>(work: (tables: Tables) => Promise<T>): Promise<T>;
   /** Resolves once the work is as durable as this storage gets. */
   write<T>(work: (tables: Tables) => Promise<T>): Promise<T>;

@@ -18,7 +18,6 @@ export class Writer implements Records {
     tables: Tables,
     readonly me: string,
     readonly serverTime: (local?: number) => number,
-    readonly endsEarly = false,
   ) {
     const note = (chat: string, id: string) => this.#changed.set(chat, (this.#changed.get(chat) ?? new Set()).add(id));
     this.tables = {
