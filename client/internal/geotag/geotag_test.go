@@ -145,7 +145,8 @@ func TestOtherFilesAreReportedOrUnchanged(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for i, data := range [][]byte{fixture(t, "photo.tiff"), fixture(t, "place.webm"), fixture(t, "photo.heic")[:600], fixture(t, "xyz.mov")[:60]} {
+	withTextTrack := bytes.Replace(fixture(t, "plain.webm"), []byte("\x86\x85V_VP9"), []byte("\x86\x8bS_TEXT/UTF8"), 1)
+	for i, data := range [][]byte{fixture(t, "photo.tiff"), fixture(t, "place.webm"), withTextTrack, fixture(t, "photo.heic")[:600], fixture(t, "xyz.mov")[:60]} {
 		if _, err := stripped(t, data); !errors.Is(err, ErrCannotStrip) {
 			t.Errorf("file %d: %v", i, err)
 		}

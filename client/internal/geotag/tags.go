@@ -27,13 +27,19 @@ var (
 		placeWord + `\w*[\x00 :=]+[-+NS]?\d{1,3}\.\d{3}`,
 	}, "|"))
 
+	// textTrack finds the CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route.
+	textTrack = regexp.MustCompile(`(?s)\x86.(S_TEXT/|D_WEBVTT/)`)
+
 	// barePlaceTag is for formats that write names as they write values. It takes a string that is only such a name.
 	barePlaceTag = regexp.MustCompile(`[\x00-\x1f][^A-Z]?(\w+[_.:/]|GPS|GEO)*` + placeWord + `(INATES|[_.:/-][\w.:/-]+)?[\x00-\x1f]`)
 )
 
-// hasLocationTag searches the ends of a recording. bareNames chooses barePlaceTag too.
+// hasLocationTag searches the ends of a recording for a location's tag, or a track that may hold one. bareNames chooses barePlaceTag too.
 func (f *file) hasLocationTag(bareNames bool) bool {
 	text := f.readEnds()
+	if strings.HasPrefix(text, "\u001a\u0045\u00df\u00a3") && textTrack.MatchString(text) {
+		return true
+	}
 	if !anyPlaceWord.MatchString(text) {
 		return false
 	}

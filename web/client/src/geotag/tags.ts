@@ -5,6 +5,8 @@ import { read, textAt } from "./bytes.js";
 
 const searchedBytes = 1 << 20;
 const placeWord = /LOCATION|LATITUDE|GPSCOORD|GPSPOSITION/gi;
+/** The CodecID of a Matroska track of subtitles or metadata, where dashboard cameras write their route. */
+const textTrack = /^\x1a\x45\xdf\xa3.*?\x86.(S_TEXT|D_WEBVTT)\//s;
 const contextChars = 80;
 
 /** What stands before and after such a word in the name of a tag. In a title, it counts only before a coordinate. */
@@ -22,6 +24,7 @@ export async function hasLocationTag(file: Blob): Promise<boolean> {
   const tail = file.slice(Math.max(searchedBytes, file.size - searchedBytes));
   const ends = await read(new Blob([file.slice(0, searchedBytes), tail]));
   const text = textAt(ends, 0, ends.length).replace(/(?:[ -~]\0){3,256}/g, (utf16) => utf16.replaceAll("\0", ""));
+  if (textTrack.test(text)) return true;
   for (const { 0: word, index } of text.matchAll(placeWord)) {
     const left = text.slice(Math.max(0, index - contextChars), index);
     const right = text.slice(index + word.length, index + contextChars);
