@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { rename, rm } from "node:fs/promises";
+import { readFile, rename, rm } from "node:fs/promises";
 import { after, test } from "node:test";
 import type { FrameLocator, Page } from "playwright-core";
 import { AppPage } from "./app-page.js";
@@ -40,6 +40,7 @@ const composer = (chat: FrameLocator) => chat.getByRole("textbox", { name: "Mess
 const shows = (chat: FrameLocator, text: string) => chat.getByRole("log").getByText(text, { exact: true }).waitFor();
 const holds = (page: Page, condition: string) => until(condition, () => page.evaluate(condition));
 const links = (user: string) => site.linked.filter((linked) => linked === user).length;
+const devicesOf = async (user: string): Promise<unknown[]> => (await api("GET", `/users/${user}`)).devices;
 const bobSays = (user: string, text: string) => api("POST", "/messages", { from: "bob", to: { user }, id: randomUUID(), payload: btoa(text) });
 
 async function say(chat: FrameLocator, text: string): Promise<void> {
@@ -213,6 +214,7 @@ scenario("logout: neither files that hang nor a database that stays open keep th
   await page.clock.fastForward(5000);
   assert.deepEqual(await holds(page, "window.result"), { linkedDevice: 1 });
   assert.equal(await messages(), 0);
+  await until("the unlinking", async () => (await devicesOf("ole")).length === 0);
   await page.evaluate("held.close()");
   await until("the deletion", async () => (await traces(page, " ole ")).length === 0);
 });
@@ -224,12 +226,48 @@ scenario("logout: a tab that closes or crashes meanwhile leaves nothing", "quin"
     if (crash) await tab.addInitScript(`addEventListener("pagehide", (event) => event.stopImmediatePropagation())`);
     await open(tab, { user: "quin" });
     await tab.evaluate(`chat.send("private", "bob")`);
-    await tab.route("**/v1/devices/*", () => undefined);
-    await Promise.all([tab.waitForRequest("**/v1/devices/*"), tab.evaluate("void chat.logout({ force: true }); indexedDB.databases()")]);
+    await tab.evaluate(`{
+      const frame = chat.shadowRoot.querySelector("iframe").contentWindow;
+      const { fetch } = frame;
+      frame.fetch = (url, request) => (request?.method === "DELETE" ? new Promise(() => (window.hangs = true)) : fetch(url, request));
+    }`);
+    await tab.evaluate("void chat.logout({ force: true }); indexedDB.databases()");
+    await holds(tab, "window.hangs");
     assert.equal(await tab.locator("iframe").isVisible(), false);
     await tab.goto(`${site.url}/${crash ? "copy" : "bare"}`);
     await until("the erasure", async () => (await traces(page, crash ? "quin" : " quin rookery-history")).length === 0);
+    await until("the unlinking", async () => (await devicesOf("quin")).length === 0);
   }
+});
+
+scenario("logout: a device that getToken returns afterwards is unlinked", "ray", async (page) => {
+  await page.goto(site.url);
+  await page.evaluate(`window.chat = add({ user: "ray", getToken: (request) => getToken(request).then((login) => new Promise((done) => (window.answer = () => done(login)))) })`);
+  await holds(page, "Boolean(window.answer)");
+  await page.evaluate("chat.logout({ force: true }).then(answer)");
+  await until("the unlinking", async () => (await devicesOf("ray")).length === 0);
+});
+
+scenario("logout: pictures stay between visits, and go with the chats", "sue", async (page, chat) => {
+  await api("PUT", "/users/pictured", {});
+  const headers = { Authorization: `Bearer ${(await api("POST", "/users/pictured/devices", {})).token}` };
+  const body = await readFile(new URL("../../client/internal/picture/testdata/animated.webp", import.meta.url));
+  const upload = await fetch(`${site.node.url}/v1/media?type=image`, { method: "POST", headers: { ...headers, "Content-Type": "image/webp" }, body });
+  const { id } = (await upload.json()) as { id: string };
+  assert.ok((await fetch(`${site.node.url}/v1/users/pictured`, { method: "PATCH", headers, body: JSON.stringify({ picture: id }) })).ok);
+  const visit = async (): Promise<void> => {
+    await open(page, { user: "sue", conversation: "pictured" });
+    await chat.locator("img[src^=blob]").first().waitFor();
+  };
+
+  await visit();
+  await holds(page, `caches.match("${site.node.url}/v1/media/${id}").then(Boolean)`);
+  const downloads: string[] = [];
+  page.on("request", (request) => request.url().includes(id) && downloads.push(request.url()));
+  await visit();
+  assert.deepEqual(downloads, []);
+  await page.evaluate("chat.logout()");
+  assert.deepEqual(await traces(page, " sue "), []);
 });
 
 scenario("logout: an old copy of the script chats, unlinks, and starts again at the next login", "pia", async (page, chat) => {

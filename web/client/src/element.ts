@@ -22,7 +22,7 @@ export type Renderer = (message: CustomMessage, signal: AbortSignal) => Node | s
 export type Renderers = Record<string, Renderer>;
 
 export interface LoggedOut {
-  /** The device that could not be unlinked, if any. Its tokens are erased. */
+  /** The device that may still be linked, if any. Its tokens are erased. */
   linkedDevice?: number;
 }
 

@@ -148,7 +148,7 @@ export async function download(login: Login, id: string, most: number, hash: str
       signal,
       timeoutMs,
       repeatable: true,
-      noStore: hash !== undefined, // a message's file, and not a profile's picture
+      noStore: true,
       read(response, progressed) {
         // Another node may answer the same request after the first sent a part. A proxy may ignore the range.
         [parts, offset] = response.status === 206 ? [parts.slice(0, count), start] : [[], 0];

@@ -1,6 +1,7 @@
 // With default options, a store stays one account's, and a logout or a close loses nothing silently.
 
 import assert from "node:assert/strict";
+import { generateKeyPairSync, sign } from "node:crypto";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -103,6 +104,63 @@ test("without a user, a store does not open while the token source fails", async
   const tokenSource = () => Promise.reject(new Error("the backend is down"));
   await assert.rejects(open(t, { store, tokenSource }), { code: "network", message: /the backend is down/ });
   assert.equal((await open(t, { store, tokenSource, user: "eve" })).device, 1);
+});
+
+test("a token with another claim that equals the owner's id opens no store", async (t) => {
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
+  const keyFile = join(root, "issuer-keys");
+  await writeFile(keyFile, JSON.stringify({ keys: [publicKey.export({ format: "jwk" })] }));
+  const { url, stop } = await startNode({ args: ["--shards", "1", "--issuer", "acme", "--issuer-keys", keyFile] });
+  t.after(stop);
+  const mint = (claims: object): string => {
+    const parts = [{ alg: "EdDSA" }, { iss: "acme", exp: Math.floor(Date.now() / 1000) + 3600, ...claims }];
+    const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+    return `${text}.${sign(null, Buffer.from(text), privateKey).toString("base64url")}`;
+  };
+  const store = memoryStore();
+  const [bob, eve] = [{ sub: "bob" }, { sub: "eve", nickname: "bob" }];
+  const sourceOf = (claims: object) => () => Promise.resolve(mint({ ...claims, device: 1 }));
+  await (await open(t, { url, store, issuerToken: mint(bob) })).close();
+
+  await assert.rejects(open(t, { url, store, issuerToken: mint(eve) }), { reason: "other_user" });
+  await assert.rejects(open(t, { url, store, tokenSource: sourceOf(eve) }), { reason: "other_user" });
+  for (const login of [{ issuerToken: mint(bob) }, { tokenSource: sourceOf(bob) }]) await (await open(t, { url, store, ...login })).close();
+
+  // Nor does a renewal take such a token.
+  await (await open(t, { url, issuerToken: mint(eve) })).close();
+  const stale = await open(t, { url, credentials: { user: "bob", device: 1, token: "stale" }, tokenSource: sourceOf(eve) });
+  await assert.rejects(stale.account.devices(), { reason: "other_user" });
+});
+
+test("a picture stays out of the HTTP cache, which no logout can erase", async (t) => {
+  const client = await signUp(t, "pat");
+  const id = await client.media.uploadPicture(await readFile(new URL("../../../client/internal/picture/testdata/animated.webp", import.meta.url)));
+  const { mock } = t.mock.method(globalThis, "fetch");
+  await client.media.downloadPicture(id);
+  assert.equal(mock.calls.find(({ arguments: [url] }) => (url as string).includes(id))?.arguments[1]?.cache, "no-store");
+});
+
+test("a token source does not take a store to another server", async (t) => {
+  await Promise.all([node, other].map(({ url }) => register({ url, user: "moved", password })));
+  const [credentials, { token }] = [await link("moved"), await link("moved", other)];
+  const client = await open(t, { url: other.url, credentials, tokenSource: () => Promise.resolve(token) });
+  await assert.rejects(client.account.devices(), { reason: "other_server" });
+});
+
+test("a bot's own timer applies to what it sets aside in an encrypted direct chat", async (t) => {
+  const store = memoryStore();
+  const [person, bot] = [await signUp(t, "tim", { store: memoryStore(), encrypt: true }), await signUp(t, "tims-bot", { store, encrypt: true })];
+  person.receive(() => undefined);
+  await Promise.all([person.encryption.status(), bot.encryption.status()]);
+  await bot.send("tim", { type: "timer", seconds: 3600 });
+  await person.send("tims-bot", "secret");
+  await bot.send("tim", { type: "timer", seconds: 0 });
+
+  const running = bot.run(() => Promise.reject(new Error("the database is down")));
+  const [, saved] = await until("the failures", async () => (await store.list("chats/bot/aside/")).at(0));
+  await bot.close();
+  await running;
+  assert.match(saved, /"timer":3600\b/);
 });
 
 test("new credentials replace a device that has keys only once that is unlinked", async (t) => {

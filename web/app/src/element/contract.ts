@@ -1,6 +1,7 @@
 // What the loader of <rookery-chat> and its frame share. The types that a page uses belong to the npm package.
 // Sites and browsers keep copies of the loader, so it may be older or newer than the app. Add only optional members to Host and Embedded.
 import type { ChatElement, Custom } from "../../../client/src/element.js";
+import type { Credentials } from "../../../client/src/login.js";
 
 export type { ChatElement, Custom, CustomMessage, GetToken, LoggedOut, Renderer, Renderers } from "../../../client/src/element.js";
 
@@ -14,6 +15,8 @@ export interface Host {
   language: string | undefined;
   /** Empty for the inbox. */
   conversation: string;
+  /** The app sets this to the answer of `getToken`, until the store has the device. A logout meanwhile unlinks that device. */
+  linking?: Promise<Credentials | undefined>;
   attach: (app: Embedded) => void;
   emit: (name: string, detail: unknown) => void;
   /** Tells the page of an error. */

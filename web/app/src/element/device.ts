@@ -4,16 +4,19 @@ import { mayInherit, newChat, readMessages, saveChat, storeNames, tablesOf } fro
 import { storage } from "../history/database";
 import { draftPrefix } from "../state/drafts";
 import { lostDevice } from "../state/lostDevice";
+import { erasePictures } from "../state/pictureCache";
 import { accountPrefix, deletionsKey, eraseAccount, followClient, isUnlinked, store } from "../state/session";
 import type { Host } from "./contract";
 
 const tokenTimeoutMs = 30_000;
 
-async function fetchCredentials({ element, user }: Host): Promise<Credentials> {
+async function fetchCredentials(host: Host): Promise<Credentials> {
+  const { element, user } = host;
   let answer: Partial<Credentials & { detail: unknown }> | undefined;
   try {
     const late = new Promise<never>((_, reject) => setTimeout(reject, tokenTimeoutMs, `no answer within ${tokenTimeoutMs / 1000} s`));
-    answer = await Promise.race([element.getToken?.({ user }), late]);
+    host.linking = element.getToken?.({ user }); // the page's own promise, because a removed frame settles none
+    answer = await Promise.race([host.linking, late]);
   } catch (error) {
     throw new RookeryError("token", `the function getToken failed: ${String(error)}`);
   }
@@ -50,6 +53,7 @@ async function eraseDelivered(): Promise<void> {
       await saveChat(tables, { ...newChat(message.chat), stranger: false, timers: chat?.timers ?? [] });
     }
   });
+  await erasePictures();
   for (const area of [localStorage, sessionStorage]) {
     for (const key of Object.keys(area)) {
       if (key.startsWith(accountPrefix) && !key.startsWith(draftPrefix)) area.removeItem(key);
@@ -83,6 +87,7 @@ export async function openDevice(host: Host): Promise<"stored" | "new"> {
       return open(credentials);
     });
   });
+  host.linking = undefined;
   followClient(linked ?? (await open()));
   return linked ? "new" : "stored";
 }

@@ -1,5 +1,6 @@
 // Erases one user's data without the app, whose files may be out of reach. It is part of the loader.
 // It goes by the prefix that `scoped` gives every name, so that an old loader also erases what a newer app has stored.
+import type { Credentials } from "../../../client/src/login.js";
 
 /** How long to wait for the deletion of a database that is already empty. */
 const deletionWaitMs = 1000;
@@ -19,8 +20,22 @@ export function eraseKeys(storage: Storage, prefix: string): void {
   for (const key of Object.keys(storage)) if (key.startsWith(prefix)) storage.removeItem(key);
 }
 
-/** Returns the device's number, if this was the SDK's store and had one. */
-async function emptyAndClose(db: IDBDatabase): Promise<number | undefined> {
+function loginIn(record: unknown): Credentials | undefined {
+  return typeof record === "string" ? (JSON.parse(record) as Credentials) : undefined;
+}
+
+/** Returns the login, if this is the SDK's store and has one. */
+async function readLogin(name: string): Promise<Credentials | undefined> {
+  const opening = indexedDB.open(name);
+  opening.onupgradeneeded = () => opening.transaction?.abort(); // the database was deleted meanwhile
+  const db = await resultOf(opening);
+  const record = db.objectStoreNames.contains("records") ? db.transaction("records").objectStore("records").get("login") : undefined;
+  db.close(); // which lets the transaction finish
+  return record && loginIn(await resultOf(record));
+}
+
+/** Returns the login, if this was the SDK's store and had one. */
+async function emptyAndClose(db: IDBDatabase): Promise<Credentials | undefined> {
   const tables = [...db.objectStoreNames];
   const tx = tables.length > 0 ? db.transaction(tables, "readwrite", { durability: "strict" }) : undefined;
   db.close(); // which lets the transaction finish
@@ -31,11 +46,11 @@ async function emptyAndClose(db: IDBDatabase): Promise<number | undefined> {
     tx.oncomplete = resolve;
     tx.onabort = () => reject(tx.error ?? new Error("the transaction was aborted"));
   });
-  return typeof login?.result === "string" ? (JSON.parse(login.result) as { device: number }).device : undefined;
+  return loginIn(login?.result);
 }
 
 /** A tab that keeps a database open delays its deletion, but cannot keep it from being emptied. */
-async function eraseDatabase(name: string): Promise<number | undefined> {
+async function eraseDatabase(name: string): Promise<Credentials | undefined> {
   const emptied = resultOf(indexedDB.open(name)).then(emptyAndClose);
   const deleted = resultOf(indexedDB.deleteDatabase(name));
   const waited = emptied.then(() => new Promise((resolve) => setTimeout(resolve, deletionWaitMs)));
@@ -49,21 +64,24 @@ async function eraseCaches(prefix: string): Promise<void> {
   for (const name of names) if (name.startsWith(prefix)) await caches.delete(name);
 }
 
-/** Erases all whose name has the prefix, and returns the number of the device whose tokens were among it. */
-export async function erase(prefix: string): Promise<number | undefined> {
+/** Erases all whose name has the prefix, and returns the login that was among it. */
+export async function erase(prefix: string): Promise<Credentials | undefined> {
   for (const storage of [localStorage, sessionStorage]) eraseKeys(storage, prefix);
   const names = await databasesOf(prefix);
-  const devices = await Promise.all(names.map(eraseDatabase));
+  const logins = await Promise.all(names.map(eraseDatabase));
   await eraseCaches(prefix);
   eraseKeys(localStorage, prefix); // another tab may have written before it stopped
-  return devices.find(Boolean);
+  return logins.find(Boolean);
 }
 
-/** Erases the tokens and messages if the page closes before the signal. A closing page cannot await, so this reads the names now. */
-export async function eraseOnExit(prefix: string, signal: AbortSignal): Promise<void> {
+/** Erases the tokens and messages, and unlinks the device, if the page closes before the signal. A closing page cannot await, so this reads now. */
+export async function eraseOnExit(prefix: string, unlink: (login: Credentials) => void, signal: AbortSignal): Promise<void> {
   const names = await databasesOf(prefix);
   addEventListener("pagehide", () => {
     for (const name of names) indexedDB.deleteDatabase(name);
     for (const storage of [localStorage, sessionStorage]) eraseKeys(storage, prefix);
   }, { signal });
+
+  const login = (await Promise.all(names.map((name) => readLogin(name).catch(() => undefined)))).find(Boolean);
+  if (login) addEventListener("pagehide", () => unlink(login), { signal });
 }

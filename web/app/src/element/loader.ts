@@ -2,6 +2,7 @@
 // module state, dialogs, styles and viewport, and lets it call the page's functions. It may share only types with the app.
 import type { ChatElement, Custom, Embedded, GetToken, Host, HostedFrame, LoggedOut, Notice, Renderers } from "./contract";
 import { erase, eraseKeys, eraseOnExit } from "./erase";
+import { unlink } from "./unlink";
 
 const tag = "rookery-chat";
 const url = serverUrl();
@@ -130,14 +131,15 @@ class RookeryChat extends HTMLElement implements ChatElement {
     });
   }
 
-  /** Stops the user's elements in all tabs, and returns the device that stays linked. */
+  /** Stops the user's elements in all tabs, and returns the device that may stay linked. */
   static #erase(user: string, caller?: RookeryChat): Promise<number | undefined> {
     logouts.postMessage(user);
     leavingHere.add(user);
     const erased = erasing.then(async () => {
-      const device = await within(eraseTimeoutMs, erase(prefixOf(user)));
+      const login = await within(eraseTimeoutMs, erase(prefixOf(user)));
+      if (login) unlink(url, login);
       localStorage.removeItem(leavingPrefix + user);
-      return device;
+      return login?.device;
     }).finally(() => leavingHere.delete(user));
     erasing = erased.catch(() => undefined);
     RookeryChat.#stopAll(user, caller, !caller); // after an interrupted logout, a new element may belong to the next login
@@ -148,6 +150,7 @@ class RookeryChat extends HTMLElement implements ChatElement {
   static #stopAll(user: string, caller?: RookeryChat, onlyRunning = false): void {
     for (const element of [...RookeryChat.#inPage]) {
       if (element.user !== user || element.#loggedOut || (onlyRunning && !element.#run)) continue;
+      Promise.resolve(element.#run?.host.linking).then((login) => login?.user === user && unlink(url, login)).catch(() => undefined);
       const error = failure("unauthenticated", "This device was logged out.");
       element.#show(error, element.#run?.app?.logoutNotice);
       if (element !== caller) element.#report(error);
@@ -219,7 +222,7 @@ class RookeryChat extends HTMLElement implements ChatElement {
     ifStorageWorks(() => localStorage.setItem(leavingPrefix + user, ""));
     const finished = new AbortController();
     addEventListener("pagehide", () => logouts.postMessage(user), { signal: finished.signal });
-    eraseOnExit(prefixOf(user), finished.signal).catch(() => undefined); // the erasure below reports the cause
+    eraseOnExit(prefixOf(user), (login) => unlink(url, login), finished.signal).catch(() => undefined); // the erasure below reports the cause
     try {
       await within(unlinkTimeoutMs, unlinked).catch(() => undefined);
       return { linkedDevice: await RookeryChat.#erase(user, this) };

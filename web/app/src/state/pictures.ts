@@ -1,5 +1,6 @@
 import { useEffect } from "preact/hooks";
 import { keyedSignals } from "./keyed";
+import { cachedPicture } from "./pictureCache";
 import { client, online } from "./session";
 
 const urls = keyedSignals<string | undefined>(() => undefined);
@@ -9,14 +10,12 @@ const requested = new Set<string>();
 export function usePicture(id: string | undefined): string | undefined {
   const connected = online.value;
   useEffect(() => {
-    if (!id?.startsWith("m_") || requested.has(id)) return;
+    if (!id?.startsWith("m_") || requested.has(id) || client().state.status === "closed") return;
     requested.add(id);
-    client()
-      .media.downloadPicture(id)
-      .then(
-        (blob) => (urls(id).value = URL.createObjectURL(blob)),
-        () => requested.delete(id),
-      );
+    cachedPicture(id, () => client().media.downloadPicture(id)).then(
+      (blob) => (urls(id).value = URL.createObjectURL(blob)),
+      () => requested.delete(id),
+    );
   }, [id, connected]);
   return id ? urls(id).value : undefined;
 }
