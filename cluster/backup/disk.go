@@ -29,8 +29,8 @@ type Disk struct {
 	// Present is called once, when the directory is first known to be on its disk.
 	Present func()
 
-	present sync.Once
-	mu      sync.Mutex // guards Marked, and keeps a file system that hangs from taking a thread for each check
+	present, made sync.Once
+	turn          chan struct{} // guards Marked, and keeps a file system that hangs from taking a thread for each check
 }
 
 // check fails if the directory is not the one that the node has used. At the first use it marks it.
@@ -39,9 +39,17 @@ func (d *Disk) check(ctx context.Context) error {
 	if d == nil {
 		return nil
 	}
+	d.made.Do(func() { d.turn = make(chan struct{}, 1) })
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
 	_, err := onDisk(ctx, d.Dir, func() (any, error) {
-		d.mu.Lock()
-		defer d.mu.Unlock()
+		select {
+		case d.turn <- struct{}{}:
+			defer func() { <-d.turn }()
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+
 		_, err := os.Stat(d.Dir.path(markerName))
 		switch missing := errors.Is(err, fs.ErrNotExist); {
 		case missing && d.Marked:
