@@ -138,7 +138,11 @@ func (e *Effective) Check(isReload bool) error {
 func (e *Effective) asFlags() (flags []string, hasOwnPipe bool) {
 	for _, s := range Settings() {
 		texts, isGiven := e.texts[s.Name]
-		if !isGiven || s.notInFile || e.repeatsDefault(s) || s.Scope == Machine && lines(s, &e.Config)+s.Default() == "" {
+		if !isGiven || s.notInFile {
+			continue
+		}
+		isLeftEmpty := s.Scope == Machine && lines(s, &e.Config)+s.Default() == ""
+		if isLeftEmpty || e.repeatsDefault(s) {
 			continue
 		}
 		text := strings.Join(texts, ",")

@@ -171,7 +171,9 @@ func (c *Config) checkVacant(data *datadir.Dir) error {
 	p := c.Place
 	_, port := agent.SplitHost(p.Peer)
 	creates := data.New() && data.Number() == 0 && len(p.Join) == 0
-	if hasTLS := p.ownCA || p.SecretFile != "" || p.Cert != ""; !creates || !hasTLS || port == "" || port == "0" {
+	hasTLS := p.ownCA || p.SecretFile != "" || p.Cert != ""
+	hasFixedPort := port != "" && port != "0"
+	if !creates || !hasTLS || !hasFixedPort {
 		return nil
 	}
 	c.Log.Info("checking that no cluster has a member at this address before creating one", "peer", p.Peer)

@@ -118,7 +118,8 @@ func (c S3Config) check(check func(ok bool, settings, problem string, args ...an
 		return
 	}
 	u, err := url.Parse(c.Endpoint)
-	check(err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https") && strings.Trim(u.Path, "/") == "",
+	isWebAddress := err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+	check(isWebAddress && strings.Trim(u.Path, "/") == "",
 		"media-store,media-s3-endpoint", "a bucket needs the URL of its service, without a path, such as https://s3.eu-west-1.amazonaws.com")
 	check(c.AccessKeyFile != "" && c.SecretFile != "", "media-store,media-s3-access-key-file,media-s3-secret-file",
 		"a bucket needs both files; credentials are never taken from the environment")

@@ -53,8 +53,10 @@ func overlap(a, b string) bool {
 	}
 	hostA, portA := agent.SplitHost(a)
 	hostB, portB := agent.SplitHost(b)
-	sameHost := hostA == hostB || agent.IsLoopback(a) && hostB == "localhost" || agent.IsLoopback(b) && hostA == "localhost"
-	return portA != "" && portA != "0" && portA == portB && (sameHost || isWildcard(hostA) || isWildcard(hostB))
+	isAlias := agent.IsLoopback(a) && hostB == "localhost" || agent.IsLoopback(b) && hostA == "localhost"
+	hostsOverlap := hostA == hostB || isAlias || isWildcard(hostA) || isWildcard(hostB)
+	hasFixedPort := portA != "" && portA != "0"
+	return hasFixedPort && portA == portB && hostsOverlap
 }
 
 // tryListening listens on an address. If the running node may hold its port, it tries only the host.
