@@ -92,7 +92,7 @@ test("data that no track refers to goes, however long it is, and every sample st
 test("what cannot be cleaned is refused, and other files are not", async () => {
   const refused = (file: string, type?: string) => assert.rejects(prepareFile(blob(file, type)), { code: "may_hold_location" });
   for (const name of ["camera.avi", "camera.mts", "memo.mp3", "memo.opus", "photo.tiff", "place.webm"]) await refused(fixture(name));
-  await refused(Buffer.from(Buffer.from(fixture("plain.webm")).toString("latin1").replace("\x86\x85V_VP9", "\x86\x8bS_TEXT/UTF8"), "latin1"));
+  await refused(fixture("plain.webm").replace("\x86\x85V_VP9", "\x86\x8bS_TEXT/UTF8"));
   for (const type of ["video/x-new", "image/x-new"]) await refused("a format of the future", type);
   assert.equal((await prepareFile(blob("<svg/>", "image/svg+xml"))).type, "document");
 
