@@ -3440,7 +3440,7 @@ paths:
       responses:
         "200":
           description: The group that has the key.
-          content: { application/json: { schema: { $ref: "#/components/schemas/GroupWithoutRole" } } }
+          content: { application/json: { schema: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [notAdded] }] } } }
         "201":
           description: The group as its owner sees it.
           content: { application/json: { schema: { allOf: [{ $ref: "#/components/schemas/Group" }, { required: [notAdded] }] } } }
@@ -4798,7 +4798,7 @@ components:
         role: { $ref: "#/components/schemas/Role", description: Your own. A backend has none. }
         notAdded:
           type: array
-          description: Only in the response that creates the group. The requested users who are not members.
+          description: Only in the response to a creation, also a repeated one. The requested users who are not members.
           items: { $ref: "#/components/schemas/NotAdded" }
     NotAdded:
       type: object

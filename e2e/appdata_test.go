@@ -32,7 +32,10 @@ func checkGroupKeys(t *testing.T, nodes ...backend) {
 			created > 1 || created+undecided == 0 || strings.Count(all, id)+undecided != len(answers) {
 			t.Errorf("found %v after\n%s", found, all)
 		}
-		b.call(200, "PUT "+key, `{"owner":"nobody"}`)
+		again := b.call(200, "PUT "+key, fmt.Sprintf(`{"owner":"nobody","members":[%q,"absent"]}`, owner))
+		if got := fmt.Sprint(again["notAdded"]); got != "[map[user:absent]]" {
+			t.Errorf("a repeated call has notAdded %s", got)
+		}
 		b.call(204, "DELETE /groups/"+id, "")
 	}
 }

@@ -98,7 +98,7 @@ func TestServerAPIOnACluster(t *testing.T) {
 	for _, to := range append(users, group) {
 		ids[to] = first.send(200, "shop", to, "welcome, "+to)["id"]
 	}
-	shop.expect(group, "1 shop created", "2 shop: welcome, "+group)
+	shop.expect(group, "1 created", "2 shop: welcome, "+group)
 	shop.gets(" /v1/messages?conversation=user:frank", `"from":{"user":"shop"}`)
 	checkGroupKeys(t, first, second, third)
 	checkDataAndDrafts(t, first, c.nodes[1])
@@ -115,7 +115,7 @@ func TestServerAPIOnACluster(t *testing.T) {
 	third.send(200, "shop", "alice", "second")
 	alice := c.nodes[1].groupDevice(t, third.link("alice")).byWebSocket()
 	alice.expect(directMessages, "1 shop: welcome, alice", "2 shop: second")
-	alice.expect(group, "1 shop created", "2 shop: welcome, "+group)
+	alice.expect(group, "1 created", "2 shop: welcome, "+group)
 
 	c.nodes[0].restart()
 	first.call(200, "GET /users/alice", "")
@@ -193,7 +193,7 @@ func TestServerAPI(t *testing.T) {
 		b.call(204, "POST"+group+"/join", fmt.Sprintf(`{"user":"dave","code":%q}`, b.call(201, "POST"+group+"/invites", "")["code"]))
 		b.call(204, "PUT"+group+"/members/bob", `{"role":"OWNER"}`)
 		b.call(204, "DELETE"+group+"/members/bob", "")
-		alice.expect(id, "1 alice created", "2 added carol", "3 carol: from an admin", "4 updated Team", "5 dave added dave",
+		alice.expect(id, "1 created", "2 added carol", "3 carol: from an admin", "4 updated Team", "5 dave added dave",
 			"6 alice roleChanged bob=OWNER alice=ADMIN", "7 removed bob", "8 roleChanged alice=OWNER")
 		alice.ack()
 		eventually(t, "the backend sees who has the message", func() error {

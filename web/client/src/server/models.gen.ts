@@ -367,7 +367,7 @@ export interface Group {
   timers?: TimerChange[];
   /** Your own. A backend has none. */
   role?: Role;
-  /** Only in the response that creates the group. The requested users who are not members. */
+  /** Only in the response to a creation, also a repeated one. The requested users who are not members. */
   notAdded?: NotAdded[];
 }
 

@@ -423,7 +423,7 @@ class Group(Model):
     role: Role | None = None
     """Your own. A backend has none."""
     not_added: list[NotAdded] = field(default_factory=list)
-    """Only in the response that creates the group. The requested users who are not members."""
+    """Only in the response to a creation, also a repeated one. The requested users who are not members."""
 
 
 CreateGroupType = Literal["GROUP", "CHANNEL"]
