@@ -112,8 +112,8 @@ func tsClient(a *api) string {
 import type * as m from "./models.gen.js";
 import { type CallOptions, Transport } from "./transport.js";
 
-/** The server API. Its key can act as any user, so keep it out of browsers and apps. */
-export class ServerClient extends Transport {
+/** One method for each call of the server API. */
+export class ServerCalls extends Transport {
 ` + strings.Join(methods, "\n") + "}\n"
 }
 

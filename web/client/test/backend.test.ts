@@ -9,7 +9,8 @@ import { after, before, test, type TestContext } from "node:test";
 import { inspect } from "node:util";
 import { Webhook } from "standardwebhooks";
 import { createApiKey, startNode, type TestNode } from "../../test/node.js";
-import { allow, ServerClient, WebhookVerifier } from "../src/server/index.js";
+import { Client } from "../src/index.js";
+import { allow, contentOf, ServerClient, WebhookVerifier } from "../src/server/index.js";
 
 let node: TestNode, key: string, server: ServerClient;
 
@@ -57,6 +58,29 @@ test("a file is uploaded and downloaded, even if it is JSON", async () => {
   const media = await server.uploadMedia(new Blob(["[1]"], { type: "application/json" }), { user: "+49", name: "a b+c.json" });
   assert.deepEqual([media.size, media.name, media.contentType], [3n, "a b+c.json", "application/json"]);
   assert.equal(await (await server.downloadMedia(media.id)).text(), "[1]");
+});
+
+test("a backend sends and reads content as a client does, and decrypts a client's file", async (t) => {
+  await server.putUser("courier");
+  const { group } = await server.putGroupKey("content", { owner: "alice", members: ["courier"] });
+  const courier = await Client.open({ url: node.url, credentials: () => server.linkDevice("courier") });
+  t.after(() => courier.close());
+  const proof = await courier.media.upload(new Blob(["x".repeat(70_000)]), { type: "document" });
+  await courier.send(group, proof);
+
+  const received = contentOf((await server.groupHistory(group)).messages.at(-1)?.deliver ?? {});
+  assert.ok(received.type === "document");
+  assert.equal(await (await server.downloadMedia(received.media)).text(), "x".repeat(70_000));
+  await assert.rejects(server.downloadMedia({ ...received.media, sha256: "0".repeat(64) }), { code: "media_damaged" });
+  await assert.rejects(server.downloadMedia({ ...received.media, key: new Uint8Array(32) }), { code: "media_damaged" });
+
+  const [from, to] = ["alice", { group }];
+  const contents = [proof, { type: "location", latitude: 52.5, longitude: 13.4 }, { type: "text", text: "Placed", custom: { type: "status", data: { n: 1 } } }] as const;
+  for (const content of contents) await server.send({ from, to, content });
+  const { events } = await courier.history.page(group, { limit: 3 });
+  assert.deepEqual(events.map((event) => event.type === "message" && event.message.content), contents);
+  await assert.rejects(server.send({ from, to, content: "one", payload: "another" }), /content: excludes/);
+  await assert.rejects(server.send({ from, to, content: { type: "delete" } }), /replyTo/);
 });
 
 test("an id never names another user or another call", async () => {

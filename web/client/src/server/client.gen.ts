@@ -3,8 +3,8 @@
 import type * as m from "./models.gen.js";
 import { type CallOptions, Transport } from "./transport.js";
 
-/** The server API. Its key can act as any user, so keep it out of browsers and apps. */
-export class ServerClient extends Transport {
+/** One method for each call of the server API. */
+export class ServerCalls extends Transport {
   /** List the users. */
   listUsers(params?: m.ListUsersParams, options?: CallOptions): Promise<m.ListUsersResult> {
     return this.call({
