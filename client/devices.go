@@ -10,6 +10,10 @@ import (
 
 // login links a new device.
 func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
+	if cfg.Credentials != nil {
+		return linkedByBackend(ctx, cfg)
+	}
+
 	var t tokenAnswer
 	// A node of release 0.8 gives what waits only on request. Later nodes ignore both backlog fields.
 	in := map[string]any{"deviceName": cfg.DeviceName, "replaceOldest": cfg.ReplaceOldest, "backlog": true, "encryptedBacklog": cfg.Encrypt}

@@ -6,8 +6,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,4 +72,42 @@ func TestIssuerToken(t *testing.T) {
 	check(bob.Close(), nil)
 	_, err = client.Open(t.Context(), config(token("alice")))
 	check(err, client.ErrPermissionDenied)
+}
+
+// A device that the backend has linked is asked for once, and only a device of the user is stored.
+func TestCredentials(t *testing.T) {
+	t.Parallel()
+	n, path := newNode(t), filepath.Join(t.TempDir(), "store")
+	n.person("bob")
+	response, err := http.Post(n.url()+"/v1/devices", "application/json", strings.NewReader(`{"user":"bob","password":"correct horse"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	linked, _ := io.ReadAll(response.Body)
+
+	calls := 0
+	config := func(user, answer string) client.Config {
+		store, err := client.OpenFileStore(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return client.Config{URL: n.url(), User: user, Store: store, Credentials: func(context.Context) (string, error) {
+			calls++
+			return answer, nil
+		}}
+	}
+	for user, answer := range map[string]string{"bob": `{"code":"not_found"}`, "alice": string(linked)} {
+		if _, err := client.OpenOrRegister(t.Context(), config(user, answer)); !errors.Is(err, client.ErrUnauthenticated) {
+			t.Fatalf("wrong credentials for %s: %v", user, err)
+		}
+	}
+
+	calls = 0
+	for range 2 {
+		bob := open(t, config("bob", string(linked)))
+		if _, err := bob.Devices(t.Context()); errors.Join(err, bob.Close()) != nil || calls != 1 {
+			t.Fatalf("after %d calls: %v", calls, err)
+		}
+	}
 }

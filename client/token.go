@@ -2,10 +2,12 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/client/internal/core"
@@ -33,6 +35,23 @@ func (t tokenAnswer) core() core.Token {
 		in.Life = t.ExpiresAt.Sub(t.now)
 	}
 	return in
+}
+
+// linkedByBackend asks the program for a device. A backend's error is JSON too, and must not be stored as one.
+func linkedByBackend(ctx context.Context, cfg Config) (core.Token, error) {
+	text, err := cfg.Credentials(ctx)
+	if err != nil {
+		return core.Token{}, fmt.Errorf("get credentials: %w", err)
+	}
+
+	t := tokenAnswer{now: time.Now()}
+	if json.Unmarshal([]byte(text), &t) != nil || t.Device == 0 || t.Token == "" || t.Refresh == "" {
+		return core.Token{}, fmt.Errorf("%w: the credentials must be JSON with user, device, token and refreshToken", ErrUnauthenticated)
+	}
+	if !strings.EqualFold(t.User, cfg.User) {
+		return core.Token{}, fmt.Errorf("%w: the credentials are those of %q, but the user is %s", ErrUnauthenticated, t.User, cfg.User)
+	}
+	return t.core(), nil
 }
 
 // getToken gets a token for the core, by the method that the core chose.

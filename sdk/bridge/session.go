@@ -16,8 +16,8 @@ import (
 // config is the schema's Config. Its own fields hide the SDK's of the same names.
 type config struct {
 	client.Config
-	Store, CAFile            string
-	TokenSource, IssuerToken bool
+	Store, CAFile                         string
+	TokenSource, IssuerToken, Credentials bool
 }
 
 // session is one handle. Its exported methods are internal calls of the schema.
@@ -71,6 +71,9 @@ func (s *session) clientConfig() (client.Config, error) {
 		cfg.TokenSource = s.askForToken
 	} else if s.config.IssuerToken {
 		cfg.IssuerToken = s.askForToken
+	}
+	if s.config.Credentials {
+		cfg.Credentials = s.askForToken
 	}
 	cfg.Logger = s.log()
 

@@ -16,7 +16,7 @@ type tokenAnswer struct {
 	Refused      bool
 }
 
-// askForToken is the SDK's TokenSource or IssuerToken.
+// askForToken is the SDK's TokenSource, IssuerToken or Credentials.
 func (s *session) askForToken(ctx context.Context) (string, error) {
 	answered := make(chan tokenAnswer, 1)
 	s.mu.Lock()

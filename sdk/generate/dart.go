@@ -52,9 +52,9 @@ func dartTypes(s *schema.Schema) string {
 		case "Failure":
 			parent += " implements Exception"
 			t.Value.Fields[dartIndex(t.Value.Fields, "code")].Value.Type = "ErrorCode"
-		case "Config": // these two are callbacks of RookeryClient.open
+		case "Config": // these are callbacks of RookeryClient.open
 			t.Value.Fields = slices.DeleteFunc(t.Value.Fields, func(f schema.Entry[schema.Field]) bool {
-				return f.Name == "tokenSource" || f.Name == "issuerToken"
+				return isCallback(f.Name)
 			})
 		}
 		d.record(dartName(t.Name), parent, "", t.Value)

@@ -90,7 +90,7 @@ func kotlinVariant(v schema.Entry[schema.Record]) string {
 
 func (w *kotlinWriter) record(name, union string, r schema.Record) {
 	fields := slices.DeleteFunc(kotlinOrder(r.Fields), func(f schema.Entry[schema.Field]) bool {
-		return name == "Config" && (f.Name == "tokenSource" || f.Name == "issuerToken") // Client.open takes functions
+		return name == "Config" && isCallback(f.Name) // Client.open takes functions
 	})
 	parent, pairs := "", kotlinPairs(fields, "v.")
 	if union != "" {

@@ -63,3 +63,8 @@ func pascal(name string) string {
 	}
 	return out.String()
 }
+
+// isCallback reports whether a field of Config is a function in the SDKs, and a flag in the C library.
+func isCallback(field string) bool {
+	return field == "tokenSource" || field == "issuerToken" || field == "credentials"
+}

@@ -305,7 +305,7 @@ func (p *pythonFile) signature(start, prefix string, c schema.Call, extra ...str
 	for _, f := range slices.Concat(required, optional) {
 		annotation, value := pythonType(f.Value, "m."), pythonDefault(" = ", f.Value)
 		switch {
-		case f.Name == "tokenSource" || f.Name == "issuerToken":
+		case isCallback(f.Name):
 			annotation, value = "v."+prefix+"TokenSource | None", " = None"
 		case f.Value.Type == "Content":
 			annotation = "str | " + annotation

@@ -57,6 +57,7 @@ types:
       encrypt: bool=; Encrypts end to end wherever the other side has keys. It needs a store.
       tokenSource: bool=; The application supplies the tokens of a device that is already linked.
       issuerToken: bool=; The application supplies an identity provider's token in place of the password.
+      credentials: bool=; The application supplies its backend's answer to linking a device, as JSON text, if the store has no device.
       deviceName: string=
       clientName: string=; The program's name and version, in at most 64 bytes.
       backlog: bool=; Is ignored.

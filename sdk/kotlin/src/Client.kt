@@ -102,14 +102,22 @@ public class Client private constructor(override val session: Session) : Calls()
             handler: MessageHandler,
         ): Unit = create(config, issuerToken, tokenSource).runBot(handler)
 
+        /** Is [open] without a password. If the store has no device, [credentials] returns your backend's answer to linking one, as JSON text. */
+        public suspend fun openLinked(config: Config, credentials: TokenSource): Client =
+            create(config, null, null, credentials).apply { closeOnFailure { session.call("connect", Fields()) {} } }
+
+        /** Is [run] with the [credentials] of [openLinked]. */
+        public suspend fun runLinked(config: Config, credentials: TokenSource, handler: MessageHandler): Unit =
+            create(config, null, null, credentials).runBot(handler)
+
         /** Creates the account of [config], with a display [name]. */
         public suspend fun register(config: Config, name: String = ""): Unit =
             create(config, null, null).use { it.session.call("register", Fields().unlessEmpty("name", name)) {} }
 
-        private suspend fun create(config: Config, issuerToken: TokenSource?, tokenSource: TokenSource?): Client {
+        private suspend fun create(config: Config, issuerToken: TokenSource?, tokenSource: TokenSource?, credentials: TokenSource? = null): Client {
             withContext(Dispatchers.IO) { Library.ensureLoaded() }
             val fields = (encode(config) as Fields).with("issuerToken", issuerToken != null).with("tokenSource", tokenSource != null)
-            return Client(Session(Library.open(fields), tokenSource ?: issuerToken))
+            return Client(Session(Library.open(fields.with("credentials", credentials != null)), tokenSource ?: issuerToken ?: credentials))
         }
     }
 }

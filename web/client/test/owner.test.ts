@@ -18,6 +18,20 @@ test("any claim may name the user, as it is or hashed", async () => {
   await assert.rejects(checkToken(jwt('{"sub":"2","dev":1}'), "1"), { reason: "other_user" });
 });
 
+test("a function for credentials is asked only without a device, and a wrong answer is not stored", async (t) => {
+  setUp(t);
+  const [store, linked] = [memoryStore(), { user: "ann", device: 1, token: "t" }];
+  const open = (user: string, credentials: () => typeof linked) => Client.open({ url: "http://127.0.0.1:1", store, logger: false, user, credentials });
+  await assert.rejects(open("ann", () => ({ code: "not_found" }) as never), /must return the answer of linkDevice/);
+  await assert.rejects(open("ben", () => linked), /a device of ann, but user is ben/);
+  await assert.rejects(open("ann", () => assert.fail("the backend is down")), /the backend is down/);
+  assert.deepEqual(await store.list(""), []);
+
+  await (await open("ann", () => linked)).close();
+  await (await open("ann", () => assert.fail("asked again"))).close();
+  await assert.rejects(open("ben", () => assert.fail("asked for another user")), { reason: "other_user" });
+});
+
 test("a token source that changes its user closes the client, and the store keeps its login", async (t) => {
   const [{ open, pass }, store] = [setUp(t), memoryStore()];
   await (await open(store)).close();

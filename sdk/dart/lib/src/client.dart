@@ -44,16 +44,19 @@ interface class RookeryClient extends RookeryCalls {
   ///
   /// In place of a password, [tokenSource] supplies the tokens of a device that
   /// is already linked, or [issuerToken] those of an identity provider.
+  /// [credentials] returns your backend's answer to linking a device, as JSON
+  /// text, and is called only if the store has no device.
   static Future<RookeryClient> open(
     RookeryConfig config, {
     TokenSource? tokenSource,
     TokenSource? issuerToken,
+    TokenSource? credentials,
     Duration? timeout,
     Cancellation? cancellation,
   }) async {
     final session = await _start(
-      _settings(config, tokenSource, issuerToken),
-      tokenSource ?? issuerToken,
+      _settings(config, tokenSource, issuerToken, credentials),
+      tokenSource ?? issuerToken ?? credentials,
       (session) => session.call(
         'connect',
         {},
@@ -74,17 +77,18 @@ interface class RookeryClient extends RookeryCalls {
   /// After Ctrl-C, SIGTERM or [cancellation], it gives running handlers two
   /// seconds, closes the client and returns. Unfinished messages come again.
   /// It also returns after [close]. Any other end, such as a wrong password, is
-  /// a [RookeryException]. [open] describes [tokenSource] and [issuerToken].
+  /// a [RookeryException]. [open] describes the three ways to log in.
   static Future<void> run(
     RookeryConfig config,
     MessageHandler handler, {
     TokenSource? tokenSource,
     TokenSource? issuerToken,
+    TokenSource? credentials,
     Cancellation? cancellation,
   }) async {
     final session = await _start(
-      _settings(config, tokenSource, issuerToken),
-      tokenSource ?? issuerToken,
+      _settings(config, tokenSource, issuerToken, credentials),
+      tokenSource ?? issuerToken ?? credentials,
     );
     await RookeryClient._(session).runBot(handler, cancellation: cancellation);
   }
@@ -93,10 +97,12 @@ interface class RookeryClient extends RookeryCalls {
     RookeryConfig config,
     TokenSource? tokenSource,
     TokenSource? issuerToken,
+    TokenSource? credentials,
   ) => {
     ...config.toJson(),
     'tokenSource': tokenSource != null,
     'issuerToken': issuerToken != null,
+    'credentials': credentials != null,
   };
 
   static Future<Session> _start(

@@ -30,6 +30,7 @@ class Calls(ABC):
         encrypt: bool = False,
         token_source: v.TokenSource | None = None,
         issuer_token: v.TokenSource | None = None,
+        credentials: v.TokenSource | None = None,
         device_name: str = "",
         client_name: str = "",
         backlog: bool = False,
@@ -52,6 +53,7 @@ class Calls(ABC):
             encrypt: Encrypts end to end wherever the other side has keys. It needs a store.
             token_source: The application supplies the tokens of a device that is already linked.
             issuer_token: The application supplies an identity provider's token in place of the password.
+            credentials: The application supplies its backend's answer to linking a device, as JSON text, if the store has no device.
             client_name: The program's name and version, in at most 64 bytes.
             backlog: Is ignored.
             replace_oldest: At the limit of devices, unlinks the one that was seen least recently.
@@ -68,6 +70,7 @@ class Calls(ABC):
             "encrypt": encrypt or None,
             "tokenSource": token_source or None,
             "issuerToken": issuer_token or None,
+            "credentials": credentials or None,
             "deviceName": device_name or None,
             "clientName": client_name or None,
             "backlog": backlog or None,
@@ -1109,6 +1112,7 @@ class AsyncCalls(ABC):
         encrypt: bool = False,
         token_source: v.AsyncTokenSource | None = None,
         issuer_token: v.AsyncTokenSource | None = None,
+        credentials: v.AsyncTokenSource | None = None,
         device_name: str = "",
         client_name: str = "",
         backlog: bool = False,
@@ -1131,6 +1135,7 @@ class AsyncCalls(ABC):
             encrypt: Encrypts end to end wherever the other side has keys. It needs a store.
             token_source: The application supplies the tokens of a device that is already linked.
             issuer_token: The application supplies an identity provider's token in place of the password.
+            credentials: The application supplies its backend's answer to linking a device, as JSON text, if the store has no device.
             client_name: The program's name and version, in at most 64 bytes.
             backlog: Is ignored.
             replace_oldest: At the limit of devices, unlinks the one that was seen least recently.
@@ -1147,6 +1152,7 @@ class AsyncCalls(ABC):
             "encrypt": encrypt or None,
             "tokenSource": token_source or None,
             "issuerToken": issuer_token or None,
+            "credentials": credentials or None,
             "deviceName": device_name or None,
             "clientName": client_name or None,
             "backlog": backlog or None,

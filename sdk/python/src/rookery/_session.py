@@ -33,10 +33,10 @@ class Session:
     _handle = 0
 
     def __init__(self, config: dict[str, Any]) -> None:
-        self.token_source: Any = config["tokenSource"] or config["issuerToken"]
+        self.token_source: Any = config["tokenSource"] or config["issuerToken"] or config["credentials"]
         if self.token_source and not callable(self.token_source):
-            raise error("invalid_argument", "token_source and issuer_token must be functions")
-        config |= {key: bool(config[key]) for key in ("tokenSource", "issuerToken")}
+            raise error("invalid_argument", "token_source, issuer_token and credentials must be functions")
+        config |= {key: bool(config[key]) for key in ("tokenSource", "issuerToken", "credentials")}
         self._library = library = _library.load()
         self._handle = library.result(library.open(_library.encode("options", config)))
         self._fetched: deque[Any] = deque()
