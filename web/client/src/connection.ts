@@ -1,7 +1,7 @@
 import { ServerClock } from "./clock.js";
 import { hasCode, problem, problemOf, type Problem } from "./errors.js";
 import type { GoAway, ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
-import { loggedOut, type Login } from "./login.js";
+import { accountDeleted, loggedOut, type Login } from "./login.js";
 import { Socket, type Session } from "./socket.js";
 import { backoff, jitter, Timer } from "./timer.js";
 import type { ConnectionState, Rule } from "./types.js";
@@ -182,7 +182,7 @@ export class Connection {
     } else if (code === closeCode.displaced) {
       return this.#listener.failed(problem("displaced", "another program has connected as this device"));
     } else if (code === closeCode.unlinked) {
-      return this.#listener.failed(problemOf(loggedOut()));
+      return this.#listener.failed(problemOf(why.includes(accountDeleted) ? loggedOut(accountDeleted) : loggedOut()));
     } else if (code === closeCode.unauthenticated) {
       this.#refusedToken = this.#token;
       const firstWait = welcomed ? jitter() : 0; // the attempt of a refused hello has had its jitter

@@ -5,7 +5,7 @@ import { decodeContent, present } from "./content.js";
 import { problem, type Problem } from "./errors.js";
 import * as wire from "./gen/rookery/client/v1/client_pb.js";
 import { isGroup } from "./ids.js";
-import type { Conversation, Device, GroupChange, GroupEvent, GroupSettings, IncomingEvent, Member, ReceiptEvent, Role, Stamp, StoredEvent } from "./types.js";
+import type { Conversation, Data, Device, GroupChange, GroupEvent, GroupSettings, IncomingEvent, Member, ReceiptEvent, Role, Stamp, StoredEvent } from "./types.js";
 
 export function wireConversation(id: Conversation): MessageInitShape<typeof wire.ConversationSchema> {
   return { peer: isGroup(id) ? { case: "group", value: id } : { case: "user", value: id } };
@@ -58,7 +58,8 @@ export function devicesOf(e: wire.DeviceEvent): StoredEvent {
 }
 
 export function groupEventOf(e: wire.GroupEvent): GroupEvent {
-  return { type: "group", group: e.group, channel: e.channel, order: Number(e.order), ...stampOf(e.time), by: e.by, change: changeOf(e.change) };
+  const event = { type: "group", group: e.group, channel: e.channel, order: Number(e.order), ...stampOf(e.time), by: e.by } as const;
+  return e.closed ? { ...event, closed: true, change: { type: "deleted", closed: true } } : { ...event, change: changeOf(e.change) };
 }
 
 function changeOf(change: wire.GroupEvent["change"]): GroupChange {
@@ -87,5 +88,6 @@ function memberOf(m: { user: string; role: wire.Role | undefined }): Member {
 
 function settingsOf(s: wire.GroupEvent_Created | wire.GroupEvent_Updated): GroupSettings {
   const who = (w: wire.Who): GroupSettings["whoMayAdd"] => (w === wire.Who.ADMINS ? "ADMINS" : "EVERYONE");
-  return { name: s.name, description: s.description, icon: s.icon, whoMaySend: who(s.whoMaySend), whoMayAdd: who(s.whoMayAdd), ...(s.pastVisible && { pastVisible: true }) };
+  const optional = { ...(s.pastVisible && { pastVisible: true }), ...(s.dataJson && { data: JSON.parse(s.dataJson) as Data }) };
+  return { name: s.name, description: s.description, icon: s.icon, whoMaySend: who(s.whoMaySend), whoMayAdd: who(s.whoMayAdd), ...optional };
 }

@@ -151,7 +151,7 @@ export interface GroupSettings {
   whoMayAdd: Who;
   /** New members may read the earlier history. */
   pastVisible?: boolean;
-  /** Up to 4 KiB. Events do not have it. */
+  /** Up to 4 KiB. */
   data?: Data;
 }
 
@@ -168,6 +168,8 @@ export interface Group extends GroupSettings {
   role: Role;
   /** True once the members encrypt their messages. It never returns to false. */
   encrypted?: boolean;
+  /** The backend has closed the group. Nobody can write, and it is in no list, but its last members can read its history. */
+  closed?: boolean;
   /** The latest changes of the disappearing timer, oldest first. They are the server's word: use them only when the group is new to the device. */
   timers?: GroupTimer[];
 }
@@ -185,7 +187,8 @@ export type GroupChange =
   | { type: "removed"; users: string[] }
   | { type: "roleChanged"; members: Member[] }
   | { type: "updated"; settings: GroupSettings }
-  | { type: "deleted" }
+  /** With `closed`, the group's history can still be read. */
+  | { type: "deleted"; closed?: true }
   /** A change that a newer server made. */
   | { type: "unknown" };
 
@@ -195,9 +198,11 @@ export interface GroupEvent extends Stamp {
   channel: boolean;
   /** 0 for a channel's change that concerns only this user. */
   order: number;
-  /** Empty if the server made the change. */
+  /** Empty if the server or the application's backend made the change. */
   by: string;
   change: GroupChange;
+  /** This is the last event of a closed group. */
+  closed?: true;
 }
 
 /** A message from another device, or a post in a subscribed channel. Posts include this device's own. */

@@ -10,7 +10,7 @@ import { host, site } from "../site";
 import { chatOf, refreshGroup } from "../state/chats";
 import { closeChat } from "../state/navigation";
 import { send, sendChange } from "../state/sending";
-import { client, connection, forgetAccount, logout, mayBeLifted, me, storageFull, store } from "../state/session";
+import { client, connection, describeLogout, forgetAccount, logout, mayBeLifted, me, storageFull, store } from "../state/session";
 import { describeUnsent } from "../state/unsent";
 import { describeError } from "../text/errors";
 import { t } from "../text/language";
@@ -127,6 +127,7 @@ function followConnection(owner: Host, device: "stored" | "new"): void {
     if (error.code !== "unauthenticated" || mayBeLifted(error)) return stop(owner, error);
     if (replace) return owner.restart();
     closeDialogs();
+    loggedOut.stopped = describeLogout(error);
     screen.value = loggedOut;
     // The page may remove the element when it hears of this.
     client().close().then(eraseIfUnlinked).then(() => owner.report(error), owner.report);

@@ -23,7 +23,7 @@ const ids = signal<string[]>([]);
 
 /** The conversations of the list, newest first. Those that have only a draft come before all. */
 export const chatList = computed(() => {
-  const drafted = everyChat().filter((chat) => !isOnList(chat) && !chat.stranger && draftOf(chat.id).text.trim());
+  const drafted = everyChat().filter((chat) => !isOnList(chat) && !chat.stranger && !chat.ended && draftOf(chat.id).text.trim());
   return [...drafted, ...listed.value.flatMap(({ id }) => chatOf(id) ?? [])];
 });
 
@@ -80,6 +80,7 @@ export function summaryOf(message: Message, count = 1): string {
 export function whyReadOnly(id: string): string | undefined {
   if (!isGroup(id)) return undefined;
   const chat = chatOf(id);
+  if (sdk.isClosed(chat)) return t("This group is closed.");
   if (!chat || chat.left) return isChannel(id) ? t("You are not a member of this channel.") : t("You are not a member of this group.");
   if (maySend(chat)) return undefined;
   return isChannel(id) ? t("Only admins post in this channel.") : t("Only admins can send messages to this group.");

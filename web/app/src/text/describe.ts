@@ -130,6 +130,7 @@ function describeChange(change: GroupChange, by: string, names: Names): string {
     case "roleChanged":
       return change.members.map(({ user, role }) => describeRole(user, role, names)).join(". ");
     case "deleted":
+      if (change.closed) return t("{name} closed the group", { name });
       if (names.channel) return own ? t("You deleted the channel") : t("{name} deleted the channel", { name });
       return own ? t("You deleted the group") : t("{name} deleted the group", { name });
     case "updated":

@@ -23,8 +23,10 @@ export interface Live<T> {
 
 /** The chats of one client. They stop changing when it closes. */
 export interface Chats {
-  /** Newest first. */
-  readonly list: Live<readonly ChatSummary[]>;
+  /** Newest first, without the groups that the backend has closed or deleted. */
+  readonly list: Live<readonly ChatSummary[] & ListState> & ListState;
+  /** One chat, also if it is not on the list. A new device knows a closed group once its timeline has loaded. */
+  summary(conversation: Conversation): Live<ChatSummary | undefined>;
   /** Returns the same timeline for one id, while the program holds or watches it. The conversation need not exist yet. */
   timeline(conversation: Conversation): Timeline;
   /** The name and picture of a user or a group, as this device last saw them. An unknown user's are fetched. */
@@ -35,6 +37,14 @@ export interface Chats {
   recover(key: string): Promise<RecoveredChats>;
   /** Closes the client, and deletes its chats from this device. The device stays linked. A logout needs no such call. */
   erase(): Promise<void>;
+}
+
+/** The list has these fields, and so has each of its snapshots. */
+export interface ListState {
+  /** The device's first list from the server is still to come, so an empty list does not mean "no chats". */
+  readonly loading: boolean;
+  /** The sum of the chats' `unread`. */
+  readonly unreadTotal: number;
 }
 
 export interface ChatProfile {
@@ -64,10 +74,10 @@ export interface ChatSummary {
   readonly mutedUntil?: number;
   /** A stranger has begun this chat. Nothing is marked as read until the user accepts it or writes in it. */
   readonly request: boolean;
-  /** False in a group that the user has left or in which only others may write, and in an encrypted chat if the client has no encryption. */
+  /** False in a group that is closed, that the user has left or in which only others may write, and in an encrypted chat if the client has no encryption. */
   readonly canSend: boolean;
   /** Why `canSend` is false. The message is in English. Later releases may add reasons. */
-  readonly cannotSend?: { readonly reason: "left" | "admins_only" | "encrypted"; readonly message: string };
+  readonly cannotSend?: { readonly reason: "left" | "closed" | "admins_only" | "encrypted"; readonly message: string };
   /** New messages disappear after this many seconds, unless it is 0. */
   readonly timerSeconds: number;
   readonly group?: Group;

@@ -17,6 +17,8 @@ export class Model implements Author {
   readonly written = new Listeners<Written>();
   /** Reports the rows that have changed in `chats`. */
   readonly loaded = new Listeners<Chat[]>();
+  /** Reports that `chats` has the server's list. */
+  readonly listed = new Listeners<undefined>();
 
   readonly #tabs: ReturnType<Storage["join"]>;
   readonly #stale = new Set<string>();

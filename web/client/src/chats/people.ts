@@ -1,6 +1,6 @@
 // The profiles of other users. No event reports a change, so the device keeps copies, and renews a few at a time.
 import { hasCode } from "../errors.js";
-import type { InboxItem } from "../types.js";
+import type { ClientEvent, InboxItem } from "../types.js";
 import type { ChatProfile, Live } from "./api.js";
 import type { Model } from "./model.js";
 import { isUserId } from "./rules/kinds.js";
@@ -15,6 +15,8 @@ const staleAfterMs = 15 * 60_000;
 const staleAtOnce = 4;
 const stalePauseMs = 60_000;
 const retryMs = 2000;
+/** A purge begins just before its account is deleted, and may send many notices. */
+const afterPurgeMs = 1000;
 
 /** This is also the stored form. */
 export interface Person {
@@ -62,6 +64,13 @@ function inNotes(notes: Notes): PeopleStore {
   };
 }
 
+/** No event reports a deleted account. This returns the user whose messages are purged, or who has left a group. */
+function possiblyDeleted(event: ClientEvent): string | undefined {
+  if (event.type === "message" && event.message.removedBy === "*") return event.message.from.user;
+  const leaves = event.type === "group" && event.change.type === "removed" && event.change.users.includes(event.by);
+  return leaves ? event.by : undefined;
+}
+
 function isHidden(): boolean {
   return typeof document !== "undefined" && document.hidden;
 }
@@ -88,6 +97,7 @@ class People {
     this.#model = model;
     this.store = inNotes(model.notes);
     model.client.on("message", ({ message }) => this.#noteWriter(message.conversation, message.from.user));
+    for (const type of ["message", "group"] as const) model.client.on(type, (event) => this.#checkAccount(event));
     model.client.on("state", () => model.online && void this.fetchWanted());
   }
 
@@ -153,7 +163,7 @@ class People {
         return known ?? { user };
       }
       if (!hasCode(error, "not_found", "invalid_argument")) throw error;
-      person = { user, name: known?.name, missing: true };
+      person = { user, missing: true };
     }
     this.#refused.delete(user);
     await this.#keep(person);
@@ -183,6 +193,14 @@ class People {
     if (isUserId(chat) || chat === this.#openChat) void this.#refreshWriters();
     // The name may have been registered since.
     if (this.#refused.delete(user) || known?.missing) this.#fetchAgain([user]);
+  }
+
+  #checkAccount(event: ClientEvent): void {
+    const user = possiblyDeleted(event);
+    const known = user && this.store.get(user);
+    if (!known || known.missing) return;
+    if (known.fetchedAt !== 0) this.#model.attempt(this.#outdate(known));
+    this.#model.later(`profile ${user}`, afterPurgeMs, () => this.#fetchAgain([user]));
   }
 
   async #outdate(person: Person): Promise<void> {

@@ -50,7 +50,7 @@ export class FakeClient {
   firstDevice = async () => 1;
   readonly groups = {
     list: async () => this.server.groups,
-    get: async () => this.server.groups[0],
+    get: async (group: string) => this.server.groups[0] ?? { group, type: "GROUP", name: "" },
     history: async () => ({ events: this.server.entries, end: true }),
   };
   readonly conversations = {

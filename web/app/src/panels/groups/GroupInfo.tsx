@@ -27,7 +27,7 @@ export function GroupInfo({ id }: { id: string }) {
   if (!chat?.left) return <Details id={id} />;
   return (
     <Panel title={isChannel(id) ? t("Channel info") : t("Group info")}>
-      <Empty icon="group" title={t("You are no longer a member")}>{t("Its messages stay on this device until you delete the chat.")}</Empty>
+      {chat.ended === "closed" ? <Empty icon="group" title={t("This group is closed.")} /> : <Empty icon="group" title={t("You are no longer a member")}>{t("Its messages stay on this device until you delete the chat.")}</Empty>}
     </Panel>
   );
 }

@@ -7,6 +7,7 @@ import { clockOf, localPosition, positionAt } from "./positions.js";
 import type { Chat, Message, Records, Source } from "./rows.js";
 import { oweTimer, oweTimerOnJoining } from "./timers.js";
 import { noteOrder } from "./undone.js";
+import { markSeen } from "./unread.js";
 
 /**
  * Only a live event changes the group, because one from the past may be out of date. The notice of such an event is
@@ -61,9 +62,17 @@ async function applyEvent(records: Records, chat: Chat, event: GroupEvent): Prom
       if (change.users.includes(records.me)) chat.left = true;
       break;
     case "deleted":
-      chat.left = true;
+      if (event.by) chat.left = true;
+      else end(chat, change.closed ? "closed" : "deleted");
   }
   oweTimer(chat, event.clock);
+}
+
+/** Takes a group off the list and out of the counts, as the server has. The messages stay, because they may have no other copy. */
+function end(chat: Chat, how: Chat["ended"]): void {
+  chat.left = true;
+  chat.ended = how;
+  markSeen(chat, chat.received);
 }
 
 /** The server may have messages and timers from the time when the user was no member. */
@@ -75,7 +84,7 @@ async function join(records: Records, chat: Chat, event: GroupEvent): Promise<vo
   await decideRequest(records, chat, event);
 }
 
-/** A group is a request if a stranger has added the user. `by` is empty if the operator's backend has. */
+/** A group is a request if a stranger has added the user. `by` is empty if the application's backend has. */
 async function decideRequest(records: Records, chat: Chat, { by, time }: GroupEvent): Promise<void> {
   if (by && by !== records.me && (await records.chat(by)).stranger) beginRequest(chat, by, time);
   else endRequest(chat);
@@ -90,13 +99,14 @@ function takeSettings(chat: Chat, { channel, order }: GroupEvent, settings: Grou
     order,
     role: "MEMBER",
   } as const;
-  setGroup(chat, { ...assumed, ...chat.group, ...settings, pastVisible: settings.pastVisible });
+  setGroup(chat, { ...assumed, ...chat.group, ...settings, pastVisible: settings.pastVisible, data: settings.data });
 }
 
 /** Takes the server's description. Posts bypass the encryption, so an encrypted group must not become a channel. */
 export function adoptGroup(chat: Chat, group: Group): void {
   setGroup(chat, chat.encrypted ? { ...group, type: "GROUP" } : group);
   if (group.encrypted) noteEncryptedSince(chat, localPosition(chat.time));
+  if (group.closed) return end(chat, "closed");
   chat.left = false;
   chat.hidden = false;
 }

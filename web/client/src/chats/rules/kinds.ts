@@ -12,8 +12,20 @@ export function isChannel(chat: Listing | undefined): boolean {
   return chat?.group?.type === "CHANNEL";
 }
 
+/** Reports whether the backend has closed or deleted this group. */
+export function hasEnded(chat: Listing): boolean {
+  return chat.left === true && chat.ended !== undefined;
+}
+
+/** Nobody can write in a closed group, and its last members can still read it. */
+export function isClosed(chat: Listing | undefined): boolean {
+  return chat?.left === true && chat.ended === "closed";
+}
+
 /** A row also exists for a user who has only been named, as by a receipt or a mark. */
 export function isOnList(chat: Listing): boolean {
+  // The user must learn of a message that came too late.
+  if (hasEnded(chat) && chat.failedAt === undefined) return false;
   return !chat.hidden && (chat.time > 0 || chat.group !== undefined);
 }
 
@@ -24,6 +36,7 @@ export function isNotice(body: Body): boolean {
 
 /** A quiet notice does not become a conversation's preview, and does not move it up the list. */
 export function isQuiet(body: Body): boolean {
+  if (body.type === "event") return body.change.type === "updated";
   return body.type === "readers" && body.source !== "unannounced";
 }
 

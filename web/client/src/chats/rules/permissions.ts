@@ -1,7 +1,7 @@
 // What the user may do.
 import { encryptedProblem } from "../../errors.js";
 import type { ChatSummary } from "../api.js";
-import { isFile, isNotice, isOnlyHere } from "./kinds.js";
+import { isClosed, isFile, isNotice, isOnlyHere } from "./kinds.js";
 import { lacksKeys, refusesPlaintext, type Author } from "./plaintext.js";
 import { pollOf } from "./polls.js";
 import type { Chat, Listing, Message } from "./rows.js";
@@ -12,6 +12,7 @@ export function maySend({ left, group }: Listing): boolean {
 }
 
 export function whyCannotSend(chat: Chat, author: Author): ChatSummary["cannotSend"] {
+  if (isClosed(chat)) return { reason: "closed", message: "this group is closed" };
   if (chat.left) return { reason: "left", message: "you are not a member of this group" };
   if (!maySend(chat)) return { reason: "admins_only", message: "only admins can write here" };
   if (refusesPlaintext(chat, author)) return { reason: "encrypted", message: encryptedProblem.message };

@@ -70,8 +70,6 @@ export interface Chat
   extends Listing, Reading, Ticks, Orders, Reports, Timers, Trust, Past, Deletions, Marks, Absence, AppData {
   /** The other user's id, or the group's. */
   id: string;
-  /** When one of the chat's messages last failed, by the device's clock. */
-  failedAt?: number;
 }
 
 /** What the list shows. */
@@ -84,6 +82,10 @@ export interface Listing {
   group?: Group;
   /** The user is no longer a member. */
   left?: boolean;
+  /** What the backend has done to the group. It counts only with `left`, because a restore of the server may undo it. */
+  ended?: "closed" | "deleted";
+  /** When one of the chat's messages last failed, by the device's clock. */
+  failedAt?: number;
   /** Off the list, until the next message. */
   hidden?: boolean;
   /** The user has not accepted this chat yet. For a group, it follows the mark `request`. */

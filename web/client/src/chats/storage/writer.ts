@@ -1,6 +1,6 @@
 // One transaction, as the rules see it.
 import { forgetContent } from "../rules/changes.js";
-import { isQuiet } from "../rules/kinds.js";
+import { hasEnded, isQuiet } from "../rules/kinds.js";
 import { chatStart, timeOf } from "../rules/positions.js";
 import { newChat, type Chat, type Message, type Records } from "../rules/rows.js";
 import { isMissed } from "../rules/ticks.js";
@@ -95,5 +95,9 @@ export async function saveChat(tables: Tables, chat: Chat): Promise<void> {
     newest = await tables.findLast(chat.id, ({ body }) => body.type !== "trust" && !isQuiet(body));
   }
   chat.missed = newest && isMissed(newest, chat) ? newest : undefined;
+
+  if (hasEnded(chat) && chat.failedAt && !(await tables.findLast(chat.id, ({ state }) => state === "failed"))) {
+    chat.failedAt = undefined;
+  }
   tables.putChat(chat);
 }

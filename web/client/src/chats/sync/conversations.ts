@@ -1,4 +1,5 @@
 // Takes from the server's list what a new device has missed: the names, the ticks and, with history, the chats themselves.
+import { isGroup } from "../../ids.js";
 import type { ConversationSummary, GroupTimer, InboxItem } from "../../types.js";
 import type { Model } from "../model.js";
 import { peopleOf } from "../people.js";
@@ -8,7 +9,7 @@ import { chatStart } from "../rules/positions.js";
 import { recordReceipt } from "../rules/receipts.js";
 import type { Chat, Records } from "../rules/rows.js";
 import { addTimer, applyTimers, hasTimer, oweTimer } from "../rules/timers.js";
-import { adoptUnread, estimateUnread, hasEstimates } from "../rules/unread.js";
+import { adoptUnread, estimateUnread, hasEstimates, restoreUnread } from "../rules/unread.js";
 import { patiently } from "../tasks.js";
 import { fetchPage } from "./past.js";
 
@@ -16,18 +17,37 @@ import { fetchPage } from "./past.js";
 export async function adoptConversations(model: Model): Promise<void> {
   const { client, notes } = model;
   const needsChats = client.state.history && !notes.get("listed");
-  if (!needsChats && notes.get("ticksListed")) return;
+  if (!needsChats && notes.get("ticksListed")) return noteListed(model);
 
   const { conversations } = await client.conversations.inbox();
   await peopleOf(model).adopt(conversations).catch(model.onError);
   await model.write((writer) => adoptTicks(writer, conversations));
-  notes.set("ticksListed", "yes");
-  if (!needsChats) return;
+  if (!client.state.history) await model.write((writer) => adoptCountsOfLogs(writer, conversations));
+  if (!needsChats) return noteListed(model);
 
   const incomplete = await model.write((writer) => adoptList(writer, conversations));
-  await model.refresh();
+  await noteListed(model);
   await completeAll(model, incomplete);
   notes.set("listed", "yes");
+}
+
+/** Ends the list's `loading`, once this tab shows what any tab has stored. */
+async function noteListed(model: Model): Promise<void> {
+  await model.refresh();
+  model.notes.set("ticksListed", "yes");
+  model.listed.emit(undefined);
+}
+
+/** Without history, a group's messages have come from its log, which does not say what is unread. */
+async function adoptCountsOfLogs(records: Records, summaries: ConversationSummary[]): Promise<void> {
+  for (const summary of summaries.filter(({ conversation, unread }) => isGroup(conversation) && unread > 0)) {
+    const chat = await records.chat(summary.conversation);
+    // This device must not report as read what it cannot show.
+    if (!chat.group || chat.group.encrypted || chat.encrypted) continue;
+    restoreUnread(chat, summary, await records.since(chat.id, chatStart), records.me);
+    // The server also counts what has expired from the log.
+    chat.received = Math.max(chat.received, Math.min(summary.order, chat.group.order));
+  }
 }
 
 async function adoptTicks(records: Records, items: InboxItem[]): Promise<void> {

@@ -1,12 +1,15 @@
 // Fetches pages of the server's history.
 import { hasCode } from "../../errors.js";
+import { isGroup } from "../../ids.js";
 import type { MessagePage } from "../../pages.js";
 import type { Model } from "../model.js";
-import { isChannel } from "../rules/kinds.js";
+import { isChannel, isClosed } from "../rules/kinds.js";
 import { recordPage, type Beside, type Side } from "../rules/pages.js";
 import { chatEnd, chatStart } from "../rules/positions.js";
 import type { Chat } from "../rules/rows.js";
 import { spanAt } from "../rules/spans.js";
+import { isGone } from "../tasks.js";
+import { refreshGroup } from "./groups.js";
 
 const pageSize = 100;
 /** Bounds one step, because any number of pages may have nothing to show. */
@@ -15,7 +18,7 @@ const pageTimeoutMs = 15_000;
 
 /** A channel's past comes through its subscription. */
 export function hasPast(model: Model, chat: Chat | undefined): boolean {
-  return model.serverHistory && !chat?.left && !isChannel(chat);
+  return model.serverHistory && (!chat?.left || isClosed(chat)) && !isChannel(chat);
 }
 
 /** Reports whether the server may have messages before a position that this device lacks. */
@@ -55,6 +58,8 @@ export async function fetchAround(model: Model, chat: string, id: string): Promi
 
 /** A change that overtakes the page with its target is dropped, so the page is then fetched again. */
 export async function fetchPage(model: Model, id: string, beside?: Beside, around?: string): Promise<void> {
+  // A closed group is in no list. Its messages must not be stored without its timers, nor put it on the list.
+  if (isGroup(id) && !(await model.storedChat(id)).group) await refreshGroup(model, id);
   for (let tries = 0; tries < pagesAtOnce; tries++) {
     const { missedChanges } = await model.storedChat(id);
     const page = await requestPage(model, id, beside, around);
@@ -73,6 +78,8 @@ async function requestPage(model: Model, id: string, beside?: Beside, around?: s
   try {
     return await model.client.history.page(id, { ...place, limit: pageSize, signal });
   } catch (error) {
+    // No event reports that a closed group's history has ended.
+    if (isGone(error) && isClosed(model.chats.get(id))) return { events: [] };
     noteHistoryOff(model, error);
     // A cursor may not outlast a restore of the server.
     if (beside && hasCode(error, "invalid_argument")) await model.update(id, (chat) => (chat.spans = undefined));

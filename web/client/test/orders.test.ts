@@ -1,0 +1,152 @@
+// The model of a chat, for the groups that a backend makes for its orders.
+import assert from "node:assert/strict";
+import { after, before, test, type TestContext } from "node:test";
+import { createApiKey, startNode, until } from "../../test/node.js";
+import { openChats, type Timeline } from "../src/chats/index.js";
+import { Client, memoryStore } from "../src/index.js";
+import { ServerClient } from "../src/server/index.js";
+
+async function startShop(...args: string[]) {
+  const node = await startNode({ args: ["--shards", "2", ...args] });
+  return { node, server: new ServerClient({ url: node.url, key: await createApiKey(node) }) };
+}
+
+type Shop = Awaited<ReturnType<typeof startShop>>;
+let plain: Shop;
+let keeping: Shop;
+
+before(async () => ([plain, keeping] = [await startShop(), await startShop("--history", "24h")]));
+after(() => Promise.all([plain.node.stop(), keeping.node.stop()]));
+
+let orders = 0;
+
+/** Makes a group of two new users, which the customer owns. */
+async function placeOrder({ server }: Shop) {
+  const [customer, courier] = [`customer${++orders}`, `courier${orders}`];
+  for (const user of [customer, courier]) await server.putUser(user, { name: `Name of ${user}` });
+  const settings = { owner: customer, members: [courier], data: { status: "placed" } };
+  const { group } = await server.putGroupKey(`order-${orders}`, settings);
+  const say = (content: string) => server.send({ from: customer, to: { group }, content });
+  return { customer, courier, group, say };
+}
+
+async function logIn(t: TestContext, { node, server }: Shop, user: string, store = memoryStore()) {
+  const client = await Client.open({ url: node.url, store, logger: false, credentials: () => server.linkDevice(user) });
+  t.after(() => client.close());
+  const chats = await openChats(client, { onError: assert.ifError });
+  const firstList = chats.list.getSnapshot();
+  await until("the list", () => !chats.list.loading && client.state.synced);
+  return { ...chats, client, store, firstList, first: () => chats.list.getSnapshot()[0] };
+}
+
+const textsOf = (timeline: Timeline) => timeline.getSnapshot().messages.flatMap(({ text }) => text || []);
+const unreadOnServer = async (client: Client) => (await client.conversations.list())[0]?.unread;
+
+test("an order's group is no request, and a change of its data leaves the preview", async (t) => {
+  const { courier, group, say } = await placeOrder(keeping);
+  await say("ring twice");
+  const phone = await logIn(t, keeping, courier);
+  assert.deepEqual([phone.firstList.loading, phone.list.getSnapshot().loading], [true, false]);
+  assert.deepEqual([phone.first()?.request, phone.list.unreadTotal], [false, 1]);
+  await phone.timeline(group).markRead();
+  assert.equal(phone.list.getSnapshot().unreadTotal, 0);
+
+  await keeping.server.updateGroup(group, { data: { status: "on its way" } });
+  await until("the new data", () => phone.first()?.group?.data?.["status"] === "on its way");
+  assert.equal(phone.first()?.last?.text, "ring twice");
+});
+
+test("an empty list stops loading", async (t) => {
+  await plain.server.putUser("newcomer");
+  const { firstList, list } = await logIn(t, plain, "newcomer");
+  assert.deepEqual([firstList, firstList.loading, list.getSnapshot(), list.loading], [[], true, [], false]);
+});
+
+test("a courier who is removed while offline has the last data", async (t) => {
+  const { courier, group } = await placeOrder(plain);
+  const phone = await logIn(t, plain, courier);
+  await phone.client.close();
+  await plain.server.updateGroup(group, { data: { status: "delivered" } });
+  await plain.server.removeMember(group, courier);
+
+  const back = await logIn(t, plain, courier, phone.store);
+  await until("the removal", () => back.first()?.cannotSend?.reason === "left");
+  assert.deepEqual(back.first()?.group?.data, { status: "delivered" });
+});
+
+test("without history, a new device shows and clears a group's unread count", async (t) => {
+  const { courier, group, say } = await placeOrder(plain);
+  const phone = await logIn(t, plain, courier);
+  await say("read");
+  await until("the first message", () => phone.list.unreadTotal === 1);
+  await phone.timeline(group).markRead();
+  await say("unread");
+  const { order } = await say("unread too");
+  await until("the acks", async () => (await plain.server.groupReceipts(group, { order })).delivered.length > 0);
+
+  const tablet = await logIn(t, plain, courier);
+  assert.equal(tablet.list.unreadTotal, 2);
+  await tablet.timeline(group).markRead();
+  await until("the end of the count", async () => (await unreadOnServer(tablet.client)) === 0 && !phone.first()?.unread);
+});
+
+test("a group that the backend has deleted leaves the list, and one that its owner has deleted stays", async (t) => {
+  const { customer, courier, group, say } = await placeOrder(keeping);
+  const [owner, phone] = [await logIn(t, keeping, customer), await logIn(t, keeping, courier)];
+  await say("cancel it");
+  await until("the message", () => phone.list.unreadTotal === 1);
+  await keeping.server.deleteGroup(group);
+  await until("an empty list", () => !phone.first());
+  assert.equal(phone.summary(group).getSnapshot()?.unread, 0);
+
+  await owner.client.groups.delete((await owner.client.groups.create({ members: [courier] })).group);
+  await until("the other group", () => phone.first()?.cannotSend?.reason === "left");
+});
+
+test("a closed group leaves the list, and a new device reads it with its timer", async (t) => {
+  const { customer, courier, group, say } = await placeOrder(keeping);
+  const phone = await logIn(t, keeping, courier);
+  await say("stays");
+  await keeping.server.send({ from: customer, to: { group }, content: { type: "timer", seconds: 3600 } });
+  await say("the door code");
+  await until("the messages", () => phone.list.unreadTotal === 2);
+  await keeping.server.closeGroup(group);
+  await until("an empty list", () => !phone.first());
+
+  const tablet = await logIn(t, keeping, courier);
+  tablet.list.subscribe(() => assert.deepEqual(tablet.list.getSnapshot(), []));
+  for (const device of [phone, tablet]) {
+    const timeline = device.timeline(group);
+    await until("the history", () => !timeline.getSnapshot().loading);
+    assert.deepEqual(textsOf(timeline), ["stays", "the door code"]);
+    assert.deepEqual(timeline.getSnapshot().messages.at(-1)?.content, { type: "event", change: { type: "deleted", closed: true } });
+    const { cannotSend, timerSeconds, unread } = device.summary(group).getSnapshot() ?? {};
+    assert.deepEqual([cannotSend?.reason, timerSeconds, unread, device.first()], ["closed", 3600, 0, undefined]);
+  }
+
+  // A message that comes too late must not fail unseen.
+  const late = await phone.timeline(group).send("too late");
+  await until("the refusal", () => phone.first()?.last?.error?.reason === "group_closed");
+  await phone.timeline(group).delete(late);
+  assert.equal(phone.first(), undefined);
+});
+
+test("an erased user is told so, and other devices drop the name and the messages", async (t) => {
+  const { customer, courier, group, say } = await placeOrder(keeping);
+  const [erased, away] = [await logIn(t, keeping, customer), await logIn(t, keeping, customer)];
+  const phone = await logIn(t, keeping, courier);
+  await away.client.close();
+  await say("my address");
+  await keeping.server.closeGroup(group);
+  const [timeline, profile] = [phone.timeline(group), phone.profile(customer)];
+  await until("the name", () => textsOf(timeline).length === 1 && profile.getSnapshot().name !== customer);
+
+  await keeping.server.deleteUser(customer, { purge: true });
+  await until("the erasure", () => textsOf(timeline).length === 0 && profile.getSnapshot().name === customer);
+  assert.equal(phone.first(), undefined);
+  const back = await Client.open({ url: keeping.node.url, store: away.store, logger: false });
+  for (const client of [erased.client, back]) {
+    const { reason, message } = await until("the end", () => client.state.status === "closed" ? client.state.error : undefined);
+    assert.deepEqual([reason, message], ["device_unlinked", "the account is deleted"]);
+  }
+});
