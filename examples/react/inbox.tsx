@@ -1,26 +1,36 @@
-import type { ChatMessage, Chats, ChatSummary, Timeline } from "@rookery/client/chats";
+import type { ChatMessage, Chats, Live, Timeline } from "@rookery/client/chats";
 import { useEffect, useState, useSyncExternalStore } from "react";
+import { api } from "./api";
+import type { Order } from "./backend";
 
-export function Inbox({ chats }: { chats: Chats }) {
-  const list = useSyncExternalStore(chats.list.subscribe, chats.list.getSnapshot);
-  const [open, setOpen] = useState<{ id: string; timeline: Timeline }>();
+function useLive<T>(live: Live<T>): T {
+  return useSyncExternalStore(live.subscribe, live.getSnapshot);
+}
 
-  // A mistyped name makes `timeline` throw, so it is not called while rendering.
-  const openChat = async (id: string) => setOpen({ id, timeline: chats.timeline(id) });
+export function Inbox({ chats, isCourier }: { chats: Chats; isCourier: boolean }) {
+  const list = useLive(chats.list);
+  const [open, setOpen] = useState<string>();
+  const [orders, setOrders] = useState<Order[]>([]);
 
   return (
     <>
       <nav>
-        <form action={(form) => openChat(String(form.get("to")).trim()).catch(alert)}>
-          <input name="to" placeholder="Write to" required />
-        </form>
+        <h1>{list.loading ? "Loading" : `${list.length} open, ${list.unreadTotal} unread`}</h1>
         {list.map(({ id, group, unread, last }) => (
-          <button key={id} onClick={() => openChat(id)}>
-            {group?.name ?? id} {unread > 0 && `(${unread})`} <small>{last?.text}</small>
+          <button key={id} onClick={() => setOpen(id)}>
+            {group?.name} {unread > 0 && `(${unread})`} <small>{last?.text}</small>
           </button>
         ))}
+        {!isCourier && <button onClick={() => api("order").catch(alert)}>Place an order</button>}
+        <button onClick={() => api<Order[]>("orders").then(setOrders, alert)}>All orders</button>
+        {orders.map(({ id, group }) => (
+          <div key={id}>
+            <button onClick={() => setOpen(group)}>Show {id}</button>
+            {isCourier && <button onClick={() => api(`delivered/${id}`).catch(alert)}>Delivered</button>}
+          </div>
+        ))}
       </nav>
-      {open && <Chat key={open.id} timeline={open.timeline} summary={list.find(({ id }) => id === open.id)} />}
+      {open && <Chat key={open} chats={chats} id={open} />}
     </>
   );
 }
@@ -30,21 +40,22 @@ function onVisibility(changed: () => void): () => void {
   return () => document.removeEventListener("visibilitychange", changed);
 }
 
-function Chat({ timeline, summary }: { timeline: Timeline; summary?: ChatSummary }) {
-  const { request, cannotSend } = summary ?? {};
-  const { messages, hasOlder } = useSyncExternalStore(timeline.subscribe, timeline.getSnapshot);
+function Chat({ chats, id }: { chats: Chats; id: string }) {
+  const timeline = chats.timeline(id);
+  const { messages, hasOlder } = useLive(timeline);
+  const { group, cannotSend } = useLive(chats.summary(id)) ?? {};
   const isVisible = useSyncExternalStore(onVisibility, () => !document.hidden);
   useEffect(() => {
     if (isVisible) timeline.markRead().catch(console.error);
-  }, [timeline, messages, request, isVisible]);
+  }, [timeline, messages, isVisible]);
 
   return (
     <main>
+      <h2>{group && `${group.name}: ${String(group.data?.status)}`}</h2>
       {hasOlder && <button onClick={() => timeline.loadOlder().catch(alert)}>Older</button>}
-      {messages.map((message) => (
+      {messages.filter(({ content }) => content.type !== "event").map((message) => (
         <Message key={message.id} message={message} timeline={timeline} />
       ))}
-      {request && <button onClick={() => timeline.accept().catch(alert)}>Accept</button>}
       <form action={(form) => void timeline.send(String(form.get("text"))).catch(alert)}>
         <input name="text" placeholder="Message" required disabled={Boolean(cannotSend)} />
         <small>{cannotSend?.message}</small>

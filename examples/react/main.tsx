@@ -1,27 +1,31 @@
-// Logging in, resuming and logging out. inbox.tsx shows the chats.
-import { Client, indexedDBStore, RookeryError } from "@rookery/client";
+// Logging in and out. inbox.tsx shows the orders and their chats.
+import { Client, indexedDBStore, type Credentials } from "@rookery/client";
 import { openChats, type Chats } from "@rookery/client/chats";
 import { useCallback, useSyncExternalStore } from "react";
 import { createRoot } from "react-dom/client";
+import { api } from "./api";
 import { Inbox } from "./inbox";
 
 const url = import.meta.env.VITE_ROOKERY_URL ?? "http://127.0.0.1:8080";
 const root = createRoot(document.getElementById("app") as HTMLElement);
 
-// One store for the browser, so that the page finds the device without asking for a name.
-const store = indexedDBStore("rookery");
+/** A cookie stands for your own session. */
+function setSession(user: string) {
+  document.cookie = `user=${user}; SameSite=Strict`;
+  location.reload();
+}
 
-async function open(login?: { user: string; password: string }) {
-  const client = await Client.open({ url, store, ...login });
-  root.render(<Account client={client} chats={await openChats(client)} />);
+async function open(user: string) {
+  const store = indexedDBStore(`rookery-${user}`);
+  const client = await Client.open({ url, store, user, credentials: () => api<Credentials>("device") });
+  const chats = await openChats(client);
+  root.render(<Account client={client} chats={chats} />);
 }
 
 function LoginForm() {
-  const logIn = (form: FormData) => open({ user: String(form.get("user")).trim(), password: String(form.get("password")) });
   return (
-    <form action={(form) => logIn(form).catch(alert)}>
-      <input name="user" placeholder="User" required />
-      <input name="password" placeholder="Password" type="password" required />
+    <form action={(form) => setSession(String(form.get("user")))}>
+      <input name="user" placeholder="Your name, or courier" pattern="[a-z]+" title="Letters from a to z" required />
       <button>Log in</button>
     </form>
   );
@@ -35,20 +39,20 @@ function Account({ client, chats }: { client: Client; chats: Chats }) {
       if (!confirm(`${String(error)}\nErase the chats anyway?`)) throw error;
       return client.logout({ force: true }); // drops what is unsent, and needs no server
     });
-    location.reload();
+    setSession("");
   }
+  if (status === "closed") return <button onClick={() => setSession("")}>Log in again: {error?.message}</button>;
   return (
     <>
-      {status === "closed" ? <a href="">Reload: {error?.message}</a> : <Inbox chats={chats} />}
+      <Inbox chats={chats} isCourier={client.user === "courier"} />
       <aside>
         <button onClick={() => logOut().catch(alert)}>Log out {client.user}</button>
+        <button onClick={() => api("erase").catch(alert)}>Erase my account</button>
       </aside>
     </>
   );
 }
 
-// Without a password, Client.open opens the store's device, also offline.
-open().catch((error: unknown) => {
-  const loggedOut = error instanceof RookeryError && error.reason === "no_device";
-  root.render(loggedOut ? <LoginForm /> : <p role="alert">{String(error)}</p>);
-});
+const user = /(?:^|; )user=([a-z]+)/.exec(document.cookie)?.[1];
+if (user) open(user).catch((error: unknown) => root.render(<p role="alert">{String(error)}</p>));
+else root.render(<LoginForm />);

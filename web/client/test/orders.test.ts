@@ -51,7 +51,7 @@ test("an order's group is no request, and a change of its data leaves the previe
   await phone.timeline(group).markRead();
   assert.equal(phone.list.getSnapshot().unreadTotal, 0);
 
-  await keeping.server.updateGroup(group, { data: { status: "on its way" } });
+  await keeping.server.patchGroup(group, { data: { status: "on its way" } });
   await until("the new data", () => phone.first()?.group?.data?.["status"] === "on its way");
   assert.equal(phone.first()?.last?.text, "ring twice");
 });
@@ -66,7 +66,7 @@ test("a courier who is removed while offline has the last data", async (t) => {
   const { courier, group } = await placeOrder(plain);
   const phone = await logIn(t, plain, courier);
   await phone.client.close();
-  await plain.server.updateGroup(group, { data: { status: "delivered" } });
+  await plain.server.patchGroup(group, { data: { status: "delivered" } });
   await plain.server.removeMember(group, courier);
 
   const back = await logIn(t, plain, courier, phone.store);

@@ -10,7 +10,7 @@ import { after, before, test, type TestContext } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import type { Page } from "playwright-core";
-import { build, preview } from "vite";
+import { build } from "vite";
 import { startBrowser } from "../../test/browser.js";
 import { example as elementExample, startSite } from "../../test/element-site.js";
 import { createApiKey, freeAddress, startCluster, startNode, until } from "../../test/node.js";
@@ -260,12 +260,22 @@ async function everythingStored(page: Page): Promise<string> {
   return JSON.stringify(await page.context().storageState({ indexedDB: true }));
 }
 
-test("the React example shows an inbox, changes and ticks, also in a new browser, and resumes until its user logs out", async (t) => {
+test("the guide to orders is short, and quotes its example", async () => {
+  const guide = await readFile(join(source, "../../docs/developers/orders.md"), "utf8");
+  assert.ok(guide.split(/\s+/).length < 1000);
+  const files = await Promise.all(["backend.ts", "main.tsx", "inbox.tsx"].map((name) => readFile(join(source, "../../examples/react", name), "utf8")));
+  const unindented = (text: string) => text.replace(/^ +/gm, "");
+  const quotes = [...guide.matchAll(/```ts\n(.*?)\n```/gs)].map(([, code]) => unindented(code));
+  assert.deepEqual([quotes.length > 0, quotes.filter((code) => !unindented(files.join()).includes(code))], [true, []]);
+});
+
+test("the delivery service logs two tabs in, chats about an order, closes it, and erases a customer", async (t) => {
   const site = new URL(`http://${await freeAddress()}`);
-  const [node, browser] = await Promise.all([startNode({ args: [...args, "--history", "forever", "--cors-origin", site.origin] }), startBrowser()]);
+  const guide = await readFile(join(source, "../../docs/developers/orders.md"), "utf8");
+  const flags = /rookery serve (.*?) &/s.exec(guide)?.[1].replace("http://127.0.0.1:8000", site.origin).split(/[\s\\]+/) ?? [];
+  const [node, browser] = await Promise.all([startNode({ args: [...args, ...flags] }), startBrowser()]);
   t.after(() => Promise.all([browser.close(), node.stop()]));
   const root = await installReactExample();
-  assert.ok((await readFile(join(root, "inbox.tsx"), "utf8")).split("\n").length < 100);
 
   // One run of the compiler also checks the element's guide.
   await writeFile(join(root, "guide.tsx"), `${elementExample("tsx")}
@@ -275,78 +285,69 @@ test("the React example shows an inbox, changes and ticks, also in a new browser
   await run(process.execPath, ["../node_modules/typescript/bin/tsc"], { cwd: root }).catch(({ stdout }) => assert.fail(stdout));
   await writeFile(join(root, ".env"), `VITE_ROOKERY_URL=${node.url}`);
   await build({ root, logLevel: "error" });
-  const server = await preview({ root, preview: { host: site.hostname, port: Number(site.port) } });
-  t.after(() => server.close());
+  await writeFile(join(root, "api.key"), await createApiKey(node));
+  const backend = spawn(process.execPath, ["--import", "tsx", "backend.ts"], { cwd: root, env: { VITE_ROOKERY_URL: node.url, PORT: site.port }, stdio: "inherit" });
+  t.after(() => backend.kill("SIGKILL"));
+  await until("the backend", () => fetch(site).then(({ ok }) => ok, () => false));
 
   const enter = async (page: Page, field: string, text: string): Promise<void> => {
     await page.getByPlaceholder(field).fill(text);
     await page.getByPlaceholder(field).press("Enter");
   };
-  const submitLogin = async (page: Page, user: string, password = "correct horse"): Promise<void> => {
-    await page.getByPlaceholder("User").fill(user);
-    await enter(page, "Password", password);
-  };
   const logIn = async (user: string): Promise<Page> => {
     const page = await (await browser.newContext()).newPage();
     await page.goto(site.href);
-    await submitLogin(page, user);
+    await enter(page, "Your name", user);
     return page;
   };
-  const click = (page: Page, name: string) => page.getByRole("button", { name }).click();
+  const click = (page: Page, name: string | RegExp) => page.getByRole("button", { name }).click();
   const shows = (page: Page, hasText: RegExp) => page.getByRole("paragraph").filter({ hasText }).waitFor();
-  for (const user of ["alice", "bob"]) await sdk.register({ url: node.url, user, password: "correct horse" });
-  const [alice, bob] = [await logIn("alice"), await logIn("bob")];
+  const heading = (page: Page, name: string | RegExp) => page.getByRole("heading", { name }).waitFor();
 
-  const mistyped = alice.waitForEvent("dialog").then(async (dialog) => (await dialog.dismiss(), dialog.message()));
-  await enter(alice, "Write to", "bob smith");
-  assert.match(await mistyped, /conversation: must be/);
-  await enter(alice, "Write to", "bob ");
+  // Two tabs at a first visit link one device.
+  const context = await browser.newContext();
+  await context.addCookies([{ name: "user", value: "alice", url: site.href }]);
+  let links = 0;
+  context.on("request", (request) => request.url().endsWith("/api/device") && links++);
+  const [alice, secondTab] = [await context.newPage(), await context.newPage()];
+  await Promise.all([alice, secondTab].map((tab) => tab.goto(site.href).then(() => heading(tab, "0 open, 0 unread"))));
+  assert.equal(links, 1);
+
+  const courier = await logIn("courier");
+  await click(alice, "Place an order");
+  await heading(courier, "1 open, 1 unread");
+  await click(alice, /\(1\) Thanks for your order/);
+  await enter(alice, "Message", "@dispatch where is it?");
+  await shows(alice, /Your order is placed/);
   await enter(alice, "Message", "at seven");
-  await shows(alice, /at seven.*delivered/);
-  await click(bob, "alice (1) at seven");
-  await click(bob, "Accept");
-  await shows(alice, /at seven.*read/);
-
-  await click(bob, "Like");
+  await click(courier, /\(4\) at seven/);
+  await heading(courier, "1 open, 0 unread");
+  await courier.getByRole("button", { name: "Like" }).last().click();
   alice.once("dialog", (dialog) => dialog.accept("at eight"));
-  await click(alice, "Edit");
-  for (const page of [alice, bob]) await shows(page, /at eight.*edited.*👍 1/);
-  assert.equal(await bob.getByRole("button", { name: "Edit" }).count(), 0);
+  await alice.getByRole("button", { name: "Edit" }).last().click();
+  for (const page of [alice, courier]) await shows(page, /at eight.*edited.*👍 1/);
 
+  await click(courier, "All orders");
+  await click(courier, "Delivered");
   const laptop = await logIn("alice");
-  await click(laptop, "bob");
-  await shows(laptop, /at eight.*edited.*👍 1.*read/);
-  await click(laptop, "Delete");
-  await shows(bob, /alice: deleted/);
-
-  await laptop.close();
-  const setHidden = (hidden: boolean) => alice.evaluate(`Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true }); document.dispatchEvent(new Event("visibilitychange"))`);
-  await setHidden(true);
-  for (const text of ["listen", "a secret"]) {
-    await enter(bob, "Message", text);
-    await shows(bob, new RegExp(`${text}.*delivered`));
+  await heading(alice, "0 open, 0 unread");
+  await click(laptop, "All orders");
+  await click(laptop, "Show");
+  for (const page of [alice, courier, laptop]) {
+    await heading(page, /Order .*: delivered/);
+    await shows(page, /at eight.*edited.*👍 1/);
+    await heading(page, "0 open, 0 unread");
+    assert.ok(await page.getByPlaceholder("Message").isDisabled());
   }
-  await alice.getByRole("button", { name: "bob (2) a secret" }).waitFor();
-  await setHidden(false);
-  await shows(bob, /a secret.*read/);
 
-  // A stored device opens with any password, so a page that has one must not ask for a password.
-  await alice.reload();
-  await alice.locator("input").first().waitFor();
-  assert.equal(await alice.getByPlaceholder("Password").count(), 0);
-  const secondTab = await alice.context().newPage();
-  await secondTab.goto(site.href);
-  await click(secondTab, "a secret");
-  assert.match(await everythingStored(alice), /a secret/);
-
-  // The next person at this browser finds nothing, and needs the password.
+  // The next person at this browser finds nothing.
+  assert.match(await everythingStored(alice), /at eight/);
   await click(alice, "Log out");
-  await alice.getByPlaceholder("Password").waitFor();
+  await alice.getByPlaceholder("Your name").waitFor();
   await secondTab.getByRole("navigation").waitFor({ state: "detached" });
-  assert.doesNotMatch(await everythingStored(alice), /a secret|refreshToken/);
-  const refusal = alice.waitForEvent("dialog").then(async (dialog) => (await dialog.dismiss(), dialog.message()));
-  await submitLogin(alice, "alice", "wrong password");
-  assert.match(await refusal, /password/);
-  await submitLogin(alice, "bob");
-  await alice.getByRole("button", { name: "Log out bob" }).waitFor();
+  assert.doesNotMatch(await everythingStored(alice), /at eight|refreshToken/);
+
+  await click(laptop, "Erase my account");
+  await laptop.getByText("the account is deleted").waitFor();
+  await courier.getByText("at eight").waitFor({ state: "detached" });
 });
