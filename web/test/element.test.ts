@@ -301,6 +301,20 @@ scenario("a message is refused if its group becomes encrypted between the check 
   assert.deepEqual(await stored("bob", group), ["plain"]);
 });
 
+scenario("a new device reads a closed group, and its user learns of an erasure", "otto", async (page, chat) => {
+  const { group } = await api("PUT", "/group-keys/delivered", { name: "Order", owner: "bob", members: ["otto"] });
+  await api("POST", "/messages", { from: "bob", to: { group }, id: randomUUID(), payload: btoa("at the door") });
+  await api("POST", `/groups/${group}/close`);
+  await open(page, { user: "otto", conversation: group });
+  await shows(chat, "at the door");
+  await shows(chat, "The server closed the group");
+  await chat.getByText("This group is closed.").waitFor();
+  assert.equal(await composer(chat).count(), 0);
+
+  await api("DELETE", "/users/otto?purge=true");
+  await chat.getByText("This account was deleted.").waitFor();
+});
+
 scenario("with keys it encrypts for the web app, and without them it refuses that chat", "hana", async (page, chat) => {
   const ivan = await AppPage.open(browser, site.node.url, { serviceWorkers: "block" });
   await ivan.register("ivan", "Ivan");
