@@ -256,6 +256,9 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 	default:
 		return e, false
 	}
+	if c.machine.Congested(in) {
+		return nil, true
+	}
 	in.Frame, _ = proto.Marshal(&frame) // it was decoded, so it can be encoded
 	if c.machine.Receive(in) {
 		return nil, false

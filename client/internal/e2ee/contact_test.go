@@ -51,3 +51,26 @@ func TestOnlyFirstMessageOfNewContactIsDecryptedEarly(t *testing.T) {
 	}
 	bob.expect(want...)
 }
+
+// Entries that wait for the directory are acked, so giving one up would lose it.
+func TestLongBacklogOfNewContactOutlastsSlowDirectory(t *testing.T) {
+	for name, c := range map[string]struct{ messages, size int }{
+		"many":  {waitingCount + 5, 0},
+		"large": {waitingBytes/60_000 + 5, 60_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bob := withBacklog(t, 2, false)
+			// Behind the first message none is decrypted, so copies can stand for the others.
+			later := bob.mailbox[1]
+			later.Payload = append(slices.Clone(later.Payload), make([]byte, c.size)...)
+			entries := append(bob.mailbox, slices.Repeat([]Incoming{later}, c.messages)...)
+			bob.mailbox = nil
+
+			taken := bob.ReceiveAll(entries)
+			bob.inbox.release()
+			if item := bob.Next(); item != nil || taken == len(entries) {
+				t.Fatalf("took %d of %d entries, and gave one up: %t", taken, len(entries), item != nil)
+			}
+		})
+	}
+}

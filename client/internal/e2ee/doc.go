@@ -30,6 +30,7 @@
 // The SDK passes each message and group event of the mailbox to Receive, once and in order. If
 // Receive takes it, the entry is done with as soon as the Writes are stored, and comes out of Next
 // when it is ready. The application gets all Items of Next before the next mailbox entry.
+// While the machine is Congested, the SDK keeps the entry back.
 //
 // A message that cannot be decrypted waits, with what follows it in its conversation, while the
 // machine tells the sender and asks for it again. After 2 seconds in a group, or 30 at most, it comes

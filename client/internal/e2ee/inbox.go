@@ -109,10 +109,7 @@ func (ib *inbox) load() {
 
 // release moves the entries whose turn has come to Next, and returns when it must run again.
 func (ib *inbox) release() (wake time.Time) {
-	count, size := len(ib.waiting), 0
-	for _, e := range ib.waiting {
-		size += len(e.In.Payload)
-	}
+	count, size := len(ib.waiting), ib.waitingSize()
 	if count > waitingCount || size > waitingBytes {
 		ib.repairer.sendReports() // before any entry is given up
 	}
@@ -152,6 +149,13 @@ func (ib *inbox) release() (wake time.Time) {
 		return false
 	})
 	return wake
+}
+
+func (ib *inbox) waitingSize() (size int) {
+	for _, e := range ib.waiting {
+		size += len(e.In.Payload)
+	}
+	return size
 }
 
 // holdIsOver reports whether an unreadable entry must stop holding up its conversation.

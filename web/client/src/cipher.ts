@@ -71,7 +71,7 @@ export class Cipher {
    * Runs a request, and again after each answer or timer while the machine says to wait. What it
    * changed is durable when it resolves, and `changes` are part of that write.
    */
-  async run<O extends Op>(request: Request<O>, { changes, signal }: { changes?: () => Changes; signal?: AbortSignal } = {}): Promise<Result<O>> {
+  async run<O extends Op>(request: Request<O>, { changes, signal }: { changes?: (result: Result<O>) => Changes; signal?: AbortSignal } = {}): Promise<Result<O>> {
     for (;;) {
       let answered: Promise<void> | undefined;
       const { refusal, result } = await this.#inTurn(async () => {
@@ -140,7 +140,7 @@ export class Cipher {
     });
   }
 
-  async #step(request: Request, more?: () => Changes): Promise<Response> {
+  async #step<O extends Op>(request: Request<O>, more?: (result: Result<O>) => Changes): Promise<Response> {
     const { signal } = this.#stopping;
     signal.throwIfAborted();
     const response = (await this.#machine?.run({ ...request, serverAhead: this.#host.serverAhead() }).catch((e: unknown): Response => ({ error: problemOf(e).message }))) ?? {};
@@ -151,7 +151,7 @@ export class Cipher {
     signal.throwIfAborted();
 
     const sends = (response.sends ?? []).map((send) => this.#outboxRecord(send));
-    const changes: Changes = { ...more?.(), ...Object.fromEntries(sends) };
+    const changes: Changes = { ...more?.(response.result as Result<O>), ...Object.fromEntries(sends) };
     for (const [key, value] of Object.entries(response.writes ?? {})) changes[this.#keys.machine + key] = value ?? undefined;
     if (Object.keys(changes).length > 0 && !(await this.#host.write(changes, true))) this.stop();
     signal.throwIfAborted();

@@ -249,7 +249,7 @@ export class Inbox {
     const entries = this.#leading(decryptedAtOnce, (item) => item.incoming).flatMap((item) => item.incoming?.() ?? []);
     const era = this.#era;
     let taken: Changes = {};
-    await cipher.run({ op: "receive", entries }, { changes: () => (taken = this.#take(entries.length)) });
+    await cipher.run({ op: "receive", entries }, { changes: (count) => (taken = this.#take(count)) });
     if (era === this.#era) this.cursor = Number(taken[keys.cursor] ?? this.cursor);
     this.#ackSoon();
     return true;

@@ -135,7 +135,7 @@ interface Operations extends VaultOperations {
   joined: [{ conversation: Peer; code: string }, undefined];
   promoted: [{ conversation: Peer; user: string }, undefined];
   prepare: [{ conversation: Peer }, Sealed];
-  receive: [{ entries: Incoming[] }, undefined];
+  receive: [{ entries: Incoming[] }, number]; // how many it has taken
   peek: [{ count: number }, Ready[]];
   take: [{ count: number }, undefined];
   encryptSignal: [{ user: string; payload: string }, Sealed];

@@ -177,7 +177,8 @@ func run(m *e2ee.Machine, r request) response {
 		return sealed(m.Prepare(r.Conversation))
 
 	case "receive":
-		m.ReceiveAll(r.Entries)
+		taken := m.ReceiveAll(r.Entries)
+		return response{Wait: taken == 0 && len(r.Entries) > 0, Result: taken}
 	case "peek":
 		return response{Result: m.Peek(r.Count)}
 	case "take":
