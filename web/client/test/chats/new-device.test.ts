@@ -71,3 +71,24 @@ for (const encrypted of [false, true]) {
     await until("the message to disappear", () => !isShown(), 10_000);
   });
 }
+
+test("without history, the logs of several groups are fetched at once", async (t) => {
+  const client = new FakeClient();
+  t.after(() => client.close());
+  const settings = { name: "", description: "", icon: "", whoMaySend: "EVERYONE", whoMayAdd: "EVERYONE" } as const;
+  const group = { ...settings, type: "GROUP", memberCount: 2, order: 2, role: "MEMBER" } as const;
+  client.server.groups = Array.from({ length: 20 }, (_, i) => ({ ...group, group: `g_${i}` }));
+  const answers: (() => void)[] = [];
+  const history = () => new Promise((resolve) => answers.push(() => resolve({ events: [], end: true })));
+  Object.assign(client.groups, { history });
+
+  await client.open();
+  await client.setState({ synced: true, history: false });
+  const rounds: number[] = [];
+  while (answers.length > 0) {
+    rounds.push(answers.length);
+    for (const answer of answers.splice(0)) answer();
+    await settled();
+  }
+  assert.deepEqual(rounds, [8, 8, 4]);
+});

@@ -6,12 +6,13 @@ import { adoptGroup } from "../rules/groups.js";
 import { isChannel } from "../rules/kinds.js";
 import { record } from "../rules/record.js";
 import type { Chat } from "../rules/rows.js";
-import { isGone } from "../tasks.js";
+import { isGone, patiently } from "../tasks.js";
 
 type Entries = HistoryPage["events"];
 
 /** How many entries of each group's log a new device fetches. */
 const backfillEntries = 500;
+const groupsAtOnce = 8;
 
 export async function storeGroups(model: Model, groups: Group[]): Promise<void> {
   await model.write(async (writer) => {
@@ -34,14 +35,15 @@ export async function refreshGroup(model: Model, id: string): Promise<void> {
 /** On a server without history, a group's log is all of its past that a new device can get. */
 export async function backfillOnce(model: Model, groups: Group[]): Promise<void> {
   if (model.notes.get("backfilled")) return;
-  for (const group of groups) if (group.type === "GROUP" && !model.serverHistory) await backfill(model, group);
+  const waiting = groups.filter(({ type }) => type === "GROUP" && !model.serverHistory);
+  while (waiting.length > 0) await Promise.all(waiting.splice(0, groupsAtOnce).map((group) => backfill(model, group)));
   model.notes.set("backfilled", "yes");
 }
 
 async function backfill(model: Model, { group, order, timers }: Group): Promise<void> {
   let encrypted = false;
   for (let after = Math.max(0, order - backfillEntries); after < order;) {
-    const { events, end, next } = await model.client.groups.history(group, after, 256);
+    const { events, end, next } = await patiently(() => model.client.groups.history(group, after, 256));
     encrypted = warnOfPlaintext(events, encrypted);
     await model.update(group, (chat, writer) => {
       if (timers && !chat.encrypted) oweTimerFromFirst(chat, events);
