@@ -24,6 +24,25 @@ function exactly(text: string): { hasText: RegExp } {
   return { hasText: new RegExp(`^${text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}$`) };
 }
 
+/** Stores a chat of alice's with this many texts, a minute apart. The app shows it after a reload. */
+export function storeChat(page: Page, id: string, count: number): Promise<void> {
+  return page.evaluate(async ({ id, count }) => {
+    const opening = indexedDB.open("rookery-history");
+    await new Promise((resolve) => opening.addEventListener("success", resolve));
+    const tx = opening.result.transaction(["chats", "messages"], "readwrite");
+    let last;
+    for (let order = 1; order <= count; order++) {
+      const time = Date.now() - (count - order) * 60_000;
+      const body = { type: "text", text: `Message ${order} with ${id}, about as long as most messages are.` };
+      last = { chat: id, id: String(order).padStart(36, "0"), from: order % 2 ? id : "alice", order, time, position: `${time.toString(16).padStart(12, "0")}0000`, body, revision: 1 };
+      tx.objectStore("messages").put(last);
+    }
+    tx.objectStore("chats").put({ id, time: last?.time, last, unread: [], received: count, seen: count, delivered: count, read: count, undelivered: [], timers: [] });
+    await new Promise((resolve) => tx.addEventListener("complete", resolve));
+    opening.result.close();
+  }, { id, count });
+}
+
 /** The app in a browser context of its own, which makes it one device. */
 export class AppPage {
   private constructor(

@@ -7,35 +7,23 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { chromium, type Page } from "playwright-core";
-import { password } from "./app-page.js";
+import { password, storeChat } from "./app-page.js";
 import { launchOptions } from "./browser.js";
 import { binary, startNode } from "./node.js";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { against: { type: "string" }, rounds: { type: "string", default: "5" } } });
 const chats = 500;
 const messages = Number(positionals[0] ?? 100_000);
-const cases = [{ name: "list", chat: "", most: 1000 }, { name: "long chat", chat: "long", most: 200 }, { name: "short chat", chat: "user250", most: 200 }];
+const cases: { name: string; time: (page: Page) => Promise<number>; most: number }[] = [
+  { name: "list", time: (page) => timePaint(page), most: 1000 },
+  { name: "long chat", time: (page) => timePaint(page, "long"), most: 200 },
+  { name: "short chat", time: (page) => timePaint(page, "user250"), most: 200 },
+  { name: "first search", time: (page) => timeSearch(page, "about"), most: 3000 },
+  { name: "next search", time: (page) => timeSearch(page, "user250"), most: 300 },
+];
 /** Against another binary, the target is this many times its median. */
 const mostRatio = 1.2;
 const cleanUps: (() => Promise<void>)[] = [];
-
-function storeChat(page: Page, id: string, count: number): Promise<void> {
-  return page.evaluate(async ({ id, count }) => {
-    const opening = indexedDB.open("rookery-history");
-    await new Promise((resolve) => opening.addEventListener("success", resolve));
-    const tx = opening.result.transaction(["chats", "messages"], "readwrite");
-    let last;
-    for (let order = 1; order <= count; order++) {
-      const time = Date.now() - (count - order) * 60_000;
-      const body = { type: "text", text: `Message ${order} with ${id}, about as long as most messages are.` };
-      last = { chat: id, id: String(order).padStart(36, "0"), from: order % 2 ? id : "alice", order, time, position: `${time.toString(16).padStart(12, "0")}0000`, body, revision: 1 };
-      tx.objectStore("messages").put(last);
-    }
-    tx.objectStore("chats").put({ id, time: last?.time, last, unread: [], received: count, seen: count, delivered: count, read: count, undelivered: [], timers: [] });
-    await new Promise((resolve) => tx.addEventListener("complete", resolve));
-    opening.result.close();
-  }, { id, count });
-}
 
 /** The milliseconds until the list is painted after a navigation, or a chat after it is opened. */
 function timePaint(page: Page, chat = ""): Promise<number> {
@@ -46,6 +34,15 @@ function timePaint(page: Page, chat = ""): Promise<number> {
     await new Promise((resolve) => setTimeout(resolve));
     return Math.round(performance.now() - start);
   }, chat);
+}
+
+/** The milliseconds until a word's matches are shown. The app waits for further keys during 150 of them. */
+async function timeSearch(page: Page, word: string): Promise<number> {
+  const start = performance.now();
+  await page.getByRole("searchbox").fill(word);
+  // The former matches stay until then. They are from many chats, so few of them have the next word.
+  await page.locator("mark", { hasText: word }).nth(20).waitFor();
+  return Math.round(performance.now() - start);
 }
 
 /** Starts a node, and fills the history of a browser that is logged in there. */
@@ -81,8 +78,8 @@ try {
   for (let round = 0; round < Number(values.rounds); round++) {
     for (const { url, page, times } of other ? [own, other] : [own]) {
       await page.goto(url, { waitUntil: "commit" });
-      for (const [i, { chat }] of cases.entries()) {
-        times[i].push(await timePaint(page, chat));
+      for (const [i, { time }] of cases.entries()) {
+        times[i].push(await time(page));
         await page.waitForTimeout(1000); // the user chooses a chat
       }
       await page.goto("about:blank");

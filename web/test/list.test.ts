@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import type { Browser } from "playwright-core";
-import { AppPage, viewports } from "./app-page.js";
+import { AppPage, storeChat, viewports } from "./app-page.js";
 import { accessibilityFaults, startBrowser } from "./browser.js";
 import { startNode, until, type TestNode } from "./node.js";
 
@@ -148,6 +148,44 @@ test("a browser without space says so, and gets the message later", async () => 
     await bob.button("Delete").click();
     await bob.message(`no room for ${store}`).waitFor();
   }
+});
+
+test("a long list draws its rows when they are needed, and a search reads the messages once", async () => {
+  const carol = await AppPage.open(browser, node.url, { serviceWorkers: "block" });
+  await carol.register("carol", "Carol");
+  const { page } = carol;
+  for (let i = 0; i < 70; i++) await storeChat(page, i === 5 ? "carol" : `user${i}`, 1);
+  await carol.enter();
+  const rows = page.locator(".chat-row");
+  await rows.first().focus();
+  assert.equal(await rows.count(), 31);
+  await page.keyboard.press("End");
+  await until("all rows", async () => (await rows.count()) === 70);
+  assert.equal(await page.locator(".chat-row:focus .row-title").textContent(), "user0");
+
+  await page.evaluate(() => (location.hash = "/chat/carol"));
+  await page.reload();
+  await page.locator(".chat-row[aria-current=true]").waitFor({ state: "attached" });
+
+  await page.evaluate(`{
+    const { getAll } = IDBObjectStore.prototype;
+    IDBObjectStore.prototype.getAll = function (range, count) {
+      if (this.name === "messages" && !range) globalThis.scans = (globalThis.scans ?? 0) + 1;
+      return getAll.call(this, range, count);
+    };
+  } 0`);
+  const matches = page.getByRole("list", { name: "Matching messages" }).getByRole("listitem");
+  const finds = async (query: string, count: number) => {
+    await page.getByRole("searchbox").fill(query);
+    await until(`${count} matches of ${query}`, async () => (await matches.count()) === count);
+  };
+  await finds("about", 70);
+  await finds("about user6", 11);
+  await carol.say("about user6 again");
+  await finds("about user6", 12);
+  assert.equal(await page.evaluate("scans"), 1);
+  assert.deepEqual(carol.problems, []);
+  await carol.close();
 });
 
 test("the history outlasts localStorage, and a browser that clears everything stops the app", async () => {

@@ -1,5 +1,5 @@
 // What the views ask of the stored messages.
-import { canBeUnread, chatEnd, isMentioned, isWorthKeeping, readMessage, resultOf, within, type Chat, type Message, type StoredMessage } from "../../../client/src/internal";
+import { canBeUnread, chatEnd, isMentioned, isWorthKeeping, readMessage, resultOf, type Chat, type Message, type StoredMessage } from "../../../client/src/internal";
 import { request, storage } from "./database";
 
 export const storedChats = () => storage.read((tables) => tables.chats());
@@ -49,22 +49,6 @@ export async function unreadMentions(chat: Chat, me: string): Promise<string[]> 
   const unread = new Set(chat.unread);
   const messages = await messagesFrom(chat.id, first.position);
   return messages.filter(({ from, order, mentions }) => from !== me && unread.has(order) && isMentioned(me, mentions)).map(({ id }) => id);
-}
-
-/** The newest messages that pass the test, in one conversation or in all. */
-export async function searchMessages(test: (message: Message) => boolean, chat: string | undefined, limit: number, signal: AbortSignal): Promise<Message[]> {
-  const page = 1000;
-  let found: Message[] = [];
-  let range = chat ? within(chat) : undefined;
-  while (!signal.aborted) {
-    const messages = await findMessages((store) => store.getAll(range, page));
-    const hits = messages.filter(test);
-    found = [...found, ...hits].sort((a, b) => b.time - a.time).slice(0, limit);
-    const last = messages[page - 1];
-    if (!last) break;
-    range = IDBKeyRange.bound([last.chat, last.id], [chat ?? "\uffff", "\uffff"], true);
-  }
-  return found;
 }
 
 export function hasMessagesWorthKeeping(): Promise<boolean> {

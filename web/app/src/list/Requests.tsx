@@ -1,20 +1,15 @@
-import type { Chat } from "../../../client/src/internal";
 import { openPanel } from "../state/navigation";
 import { requests } from "../state/requests";
 import { t } from "../text/language";
 import { Icon } from "../ui/Icon";
 import { Panel } from "../ui/Panel";
-import { ChatRow } from "./ChatRow";
+import { ChatRows } from "./ChatRows";
 
 /** A flood of requests must not push the chats out of sight. */
 const newest = 3;
 
-function Rows({ chats }: { chats: Chat[] }) {
-  return <ul class="rows" aria-label={t("Requests")}>{chats.map((chat) => <ChatRow key={chat.id} chat={chat} />)}</ul>;
-}
-
 function AllRequests() {
-  return <Panel title={t("Requests")}><Rows chats={requests.value} /></Panel>;
+  return <Panel title={t("Requests")}><ChatRows chats={requests.value} label={t("Requests")} /></Panel>;
 }
 
 /** The newest requests, above the chats. */
@@ -27,7 +22,7 @@ export function Requests() {
         {requests.value.length > newest && <span class="badge quiet">{requests.value.length}</span>}
         <Icon name="next" size={16} />
       </button>
-      <Rows chats={requests.value.slice(0, newest)} />
+      <ChatRows chats={requests.value.slice(0, newest)} label={t("Requests")} />
     </div>
   );
 }

@@ -1,13 +1,13 @@
 import { RookeryError, type Message as Accepted } from "@rookery/client";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { isSuspect, isUserId, type Message } from "../../../client/src/internal";
 import { onChange } from "../history/database";
-import { searchMessages } from "../history/queries";
+import { SearchIndex } from "../history/searchIndex";
 import { searchText } from "../text/searchText";
 import { chatList, chatSearchText, chatTitle } from "../state/chats";
 import { closePanel, openChat } from "../state/navigation";
 import { noteHistoryOff, patiently, unknownHits } from "../state/past";
-import { knownName, mentionedUser, mentionName, nameOf } from "../state/people";
+import { mentionName, nameOf } from "../state/people";
 import { client, me, online, serverHistory } from "../state/session";
 import { describeWarning } from "../text/describe";
 import { formatWhen } from "../text/format";
@@ -19,7 +19,7 @@ import { moveFocus } from "../ui/Menu";
 import { Empty, Panel } from "../ui/Panel";
 import { SearchBox } from "../ui/SearchBox";
 import { attempt } from "../ui/toast";
-import { ChatRow } from "./ChatRow";
+import { ChatRows } from "./ChatRows";
 
 const maxResults = 100;
 const searching = t("Searching the server…");
@@ -65,22 +65,17 @@ function useServerSearch(query: string, conversation?: string): ServerSearch {
   return state;
 }
 
-/** A mention matches by its username, and by its name if that is known without a request. */
-function hasWords({ body, mentions }: Message, words: string[]): boolean {
-  const text = searchText(body);
-  const named = nameMentions(text, mentions, (typed) => knownName(mentionedUser(typed)) || typed);
-  return matches(named === text ? text : `${text} ${named}`, words);
-}
-
 /** The matching messages of this device and of the server, which are undefined during the first search. */
 function useSearch(query: string, chat?: string): { messages?: Message[]; note?: string } {
   const [found, setFound] = useState<{ messages: Message[]; hits: Accepted[] }>();
   const { hits, note } = useServerSearch(query, chat);
+  const index = useMemo(() => new SearchIndex(chat), [chat]);
+  useEffect(() => index.follow(), [index]);
   useEffect(() => {
     const stop = new AbortController();
     const words = searchWords(query);
     const search = async () => {
-      const all = [...(await searchMessages((message) => hasWords(message, words), chat, maxResults, stop.signal)), ...(await unknownHits(hits))];
+      const all = [...(await index.find(words, maxResults)), ...(await unknownHits(hits))];
       const messages = all.sort((a, b) => b.time - a.time).slice(0, maxResults);
       timer = undefined;
       if (!stop.signal.aborted) setFound({ messages, hits });
@@ -109,11 +104,7 @@ export function SearchResults({ query, onOpenChat }: { query: string; onOpenChat
   return (
     <>
       {chats.length > 0 && <h2 class="section-title">{t("Chats")}</h2>}
-      <ul class="rows">
-        {chats.map((chat) => (
-          <ChatRow key={chat.id} chat={chat} onOpen={onOpenChat} />
-        ))}
-      </ul>
+      <ChatRows chats={chats} onOpen={onOpenChat} />
       {messages && messages.length > 0 && <h2 class="section-title">{t("Messages")}</h2>}
       <Hits messages={messages ?? []} query={query} note={note} />
       {chats.length === 0 && note !== searching && messages?.length === 0 && (

@@ -14,7 +14,7 @@ import { MenuButton, moveFocus, type MenuItem } from "../ui/Menu";
 import { Empty, lazy } from "../ui/Panel";
 import { SearchBox } from "../ui/SearchBox";
 import { filter, shownChats } from "./arrange";
-import { ChatRow } from "./ChatRow";
+import { ChatRows } from "./ChatRows";
 import { ErasureWarning } from "./ErasureWarning";
 import { Filters } from "./Filters";
 import { NotificationOffer } from "./NotificationOffer";
@@ -59,7 +59,7 @@ function ChatList() {
       <>
         {filter.value !== "archived" && <Requests />}
         {chats.length === 0 && <Empty icon="chat" title={emptyTitles[filter.value]} />}
-        <ul class="rows">{chats.map((chat) => !isStranger(chat.id) && <ChatRow key={chat.id} chat={chat} />)}</ul>
+        <ChatRows chats={chats.filter(({ id }) => !isStranger(id))} />
       </>
     );
   }

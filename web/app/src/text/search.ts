@@ -15,7 +15,7 @@ const katakana = /[ァ-ヶヽ]/g;
 const term = /["„«»「『](.*?)(?:["«»」』](?:[^\p{L}\p{N}]|$)|$)|['‚‹›](.+?)['‹›](?:[^\p{L}\p{N}]|$)|\S+/gu;
 
 /** Removes case and accents, so that "cafe" finds "Café". It must find all that the server's package `words` does. */
-function fold(text: string): string {
+export function fold(text: string): string {
   const letters = plainDigits(text.normalize("NFKD")).replace(optional, "").toLowerCase().replace(variants, (variant) => plain[variant] ?? variant);
   return letters.replace(katakana, (kana) => String.fromCharCode(kana.charCodeAt(0) - 0x60)).replace(/\s+/g, " ");
 }
