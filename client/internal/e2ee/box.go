@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -20,6 +21,8 @@ import (
 const (
 	maxBox             = 128 << 10 // bytes, once decompressed
 	statusKeyRetention = 25 * time.Hour
+	// A new device gets at most this many keys of status posts, from its approver or from the vault.
+	statusKeysPassed = 200
 )
 
 // boxKey opens one box. Its hash keeps another reader from making a different box with that key.
@@ -187,10 +190,36 @@ func statusKey(user string, hash []byte) string {
 	return fmt.Sprintf("%s%s/%x", prefixStatus, user, hash)
 }
 
+// passedStatusKey is the key of a user's post on its way to another device of the reader.
+type passedStatusKey struct {
+	User string `json:"user"`
+	statusRecord
+}
+
 func (sk *senderKeys) addStatusKey(user string, key boxKey) {
-	if len(key.Hash) == sha256.Size && len(key.Key) == 32 {
-		sk.env.store.put(statusKey(user, key.Hash), statusRecord{key, sk.env.now().Add(statusKeyRetention)})
+	sk.takeStatusKey(passedStatusKey{user, statusRecord{key, sk.env.now().Add(statusKeyRetention)}})
+}
+
+func (sk *senderKeys) takeStatusKey(k passedStatusKey) {
+	if len(k.Hash) == sha256.Size && len(k.Key) == 32 && k.Expires.After(sk.env.now()) {
+		sk.env.store.put(statusKey(k.User, k.Hash), k.statusRecord)
+		sk.env.secrets++
 	}
+}
+
+// statusKeys returns the newest keys that have not expired, of those in known and those of this device.
+func (sk *senderKeys) statusKeys(known []passedStatusKey) []passedStatusKey {
+	given := len(known)
+	for _, name := range sk.env.store.keys(prefixStatus) {
+		k := passedStatusKey{User: name[len(prefixStatus):strings.LastIndexByte(name, '/')]}
+		isKnown := func(other passedStatusKey) bool { return other.User == k.User && bytes.Equal(other.Hash, k.Hash) }
+		if sk.env.store.get(name, &k.statusRecord) && !slices.ContainsFunc(known[:given], isKnown) {
+			known = append(known, k)
+		}
+	}
+	known = slices.DeleteFunc(known, func(k passedStatusKey) bool { return !k.Expires.After(sk.env.now()) })
+	slices.SortStableFunc(known, func(a, b passedStatusKey) int { return b.Expires.Compare(a.Expires) })
+	return known[:min(len(known), statusKeysPassed)]
 }
 
 // EncryptStatus returns the Kind and Payload of a status post, and sends its key to the audience. The

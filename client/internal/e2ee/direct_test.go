@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -255,7 +256,26 @@ func TestSignalsAndStatusPostsAreEncrypted(t *testing.T) {
 			t.Errorf("%s opened the post as %+v", d.env.self, opened)
 		}
 	}
+
+	// A later device gets the key from its approver, or from the vault.
+	restored := w.link("bob")
+	if err := restored.Restore(laptop.Secrets(nil)); err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range []*device{restored, w.approved(alice)} {
+		if opened = d.DecryptStatus("alice", sealed.Kind, sealed.Payload); string(opened.Payload) != "secret post" {
+			t.Errorf("the new device %s opened the post as %+v", d.env.self, opened)
+		}
+	}
+	stored := bob.Secrets(nil)
+	if again := restored.Secrets(stored); !bytes.Equal(again, stored) {
+		t.Error("a second device would write the vault again for the same key")
+	}
+
 	w.pass(statusKeyRetention + time.Hour)
+	if bytes.Contains(bob.Secrets(stored), []byte("statusKeys")) {
+		t.Error("the vault would keep the key of an expired post")
+	}
 	if opened = bob.DecryptStatus("alice", sealed.Kind, sealed.Payload); opened.Protection != Unreadable {
 		t.Errorf("the key of an expired post is still there: %+v", opened)
 	}

@@ -100,6 +100,7 @@ type control struct {
 	// These count only from an approved device of the same user.
 	WantAccountKey bool                `json:"wantAccountKey,omitempty"`
 	Forwarded      []forwardedKey      `json:"forwarded,omitempty"`
+	StatusKeys     []passedStatusKey   `json:"statusKeys,omitempty"`
 	Excluded       *exclusion          `json:"excluded,omitempty"`
 	Contacts       map[string]bool     `json:"contacts,omitempty"` // added or removed
 	Shared         []byte              `json:"shared,omitempty"`

@@ -11,7 +11,7 @@ import (
 // directly or through the vault.
 
 // An approval sends the pinned keys, encrypted groups and contacts in messages of this many.
-const pinsPerMessage = 200
+const pinsPerMessage, statusKeysPerMessage = 200, 50
 
 func added(users []string) map[string]bool {
 	changes := map[string]bool{}
@@ -66,6 +66,9 @@ func (sb *siblings) handOver(device uint32) {
 	for users := range slices.Chunk(sb.rosters.acceptedContacts(), pinsPerMessage) {
 		send(control{Contacts: added(users)})
 	}
+	for keys := range slices.Chunk(sb.senderKeys.statusKeys(nil), statusKeysPerMessage) {
+		send(control{StatusKeys: keys})
+	}
 	last := control{AccountKey: sb.account.Seed}
 	sb.env.store.get(keyShared, &last.Shared)
 	send(last)
@@ -97,6 +100,9 @@ func (sb *siblings) fromOwnDevice(device uint32, c control) {
 	}
 	for _, k := range c.Forwarded {
 		sb.senderKeys.addForwarded(k)
+	}
+	for _, k := range c.StatusKeys {
+		sb.senderKeys.takeStatusKey(k)
 	}
 	if x := c.Excluded; x != nil {
 		sb.resender.excluded(*x)
@@ -132,6 +138,7 @@ type secrets struct {
 	Groups     []string            `json:"groups,omitempty"`
 	Admins     map[string][]string `json:"admins,omitempty"`
 	Contacts   []string            `json:"contacts,omitempty"`
+	StatusKeys []passedStatusKey   `json:"statusKeys,omitempty"`
 }
 
 // Secrets returns what the vault must keep, or nil if this device is not approved. It keeps the pins
@@ -146,6 +153,7 @@ func (m *Machine) Secrets(stored []byte) []byte {
 	maps.Copy(s.Admins, m.admins.pins(m.groups.encrypted()))
 	s.AccountKey, s.Contacts = m.account.Seed, m.rosters.acceptedContacts()
 	s.Groups = slices.Compact(slices.Sorted(slices.Values(append(s.Groups, m.groups.encrypted()...))))
+	s.StatusKeys = m.senderKeys.statusKeys(s.StatusKeys)
 	return toJSON(s)
 }
 
@@ -161,7 +169,7 @@ func (m *Machine) Restore(stored []byte) error {
 	}
 	m.directory.restoreEarlier(s.Pins)
 	maps.DeleteFunc(s.Pins, func(user string, p pin) bool { return !m.directory.takesVaultsPin(user, p) })
-	m.siblings.fromOwnDevice(m.env.self.Device, control{Pins: s.Pins, Groups: s.Groups, Admins: s.Admins, Contacts: added(s.Contacts)})
+	m.siblings.fromOwnDevice(m.env.self.Device, control{Pins: s.Pins, Groups: s.Groups, Admins: s.Admins, Contacts: added(s.Contacts), StatusKeys: s.StatusKeys})
 
 	if m.account.takesVaultsKey(s.AccountKey) {
 		m.account.adopt(s.AccountKey)
