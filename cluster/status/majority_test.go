@@ -87,7 +87,7 @@ func TestGrowingGroupIsNotYetRedundant(t *testing.T) {
 	reports["a"].Leads = []*controlpb.RaftGroup{led(0, 1, "abc"), growing}
 
 	s := Of(v, reports)
-	if s.FullyReplicated || !s.Groups[0].Redundant() || s.Groups[1].Redundant() || !strings.HasPrefix(s.Members[0].Loss, "1 group would stop") {
+	if s.FullyReplicated || !s.Groups[0].Redundant() || s.Groups[1].Redundant() || !strings.HasPrefix(s.Members[0].Loss, "1 Raft group would stop") {
 		t.Errorf("got %+v", s)
 	}
 }

@@ -230,9 +230,9 @@ func describeLoss(held, lost, stopped, unknown int) string {
 
 func count(groups int) string {
 	if groups == 1 {
-		return "1 group"
+		return "1 Raft group"
 	}
-	return strconv.Itoa(groups) + " groups"
+	return strconv.Itoa(groups) + " Raft groups"
 }
 
 // RemovalWarning describes the redundancy that is lost by removing a member. It is

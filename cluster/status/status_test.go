@@ -43,15 +43,15 @@ func TestStatus(t *testing.T) {
 	}{{
 		name: "alone", view: viewOf("a", []uint16{1}, []uint16{1}),
 		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "a"), led(1, 1, "a")}}},
-		loss:    map[string]string{"a": "2 groups would be lost"},
+		loss:    map[string]string{"a": "2 Raft groups would be lost"},
 	}, {
 		name: "three", view: viewOf("abc", three, three), full: true,
 		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc")}}, "b": {Leads: []*controlpb.RaftGroup{led(1, 3, "bac")}}},
-		loss:    map[string]string{"a": "nothing: other nodes have complete copies of its 2 groups", "c": "nothing: other nodes"},
+		loss:    map[string]string{"a": "nothing: other nodes have complete copies of its 2 Raft groups", "c": "nothing: other nodes"},
 	}, {
 		name: "one is silent", view: viewOf("abc", three, three),
 		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abC"), led(1, 1, "abC")}}},
-		loss:    map[string]string{"a": "2 groups would stop", "b": "2 groups would stop", "c": "nothing"},
+		loss:    map[string]string{"a": "2 Raft groups would stop", "b": "2 Raft groups would stop", "c": "nothing"},
 	}, {
 		name: "an old leader speaks as well", view: viewOf("abc", three, three), full: true,
 		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc"), led(1, 1, "aBC")}}, "b": {Leads: []*controlpb.RaftGroup{led(1, 2, "bac")}}},
@@ -67,7 +67,7 @@ func TestStatus(t *testing.T) {
 	}, {
 		name: "two replicas", view: viewOf("ab", []uint16{1, 2}, []uint16{1, 2}),
 		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "ab"), led(1, 1, "ab")}}},
-		loss:    map[string]string{"a": "2 groups would stop"},
+		loss:    map[string]string{"a": "2 Raft groups would stop"},
 	}} {
 		t.Run(c.name, func(t *testing.T) {
 			for _, m := range c.view.Members {

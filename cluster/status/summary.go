@@ -32,9 +32,10 @@ func (s Cluster) OtherProblems() []string {
 func (s Cluster) Summary() string {
 	var leaderless, underReplicated, dataNodes int
 	var unreachable []string
+	var lastUnreachable uint16
 	for _, m := range s.Members {
 		if !m.Answers && !s.behindBrokenLink(m.Number) {
-			unreachable = append(unreachable, cmp.Or(m.Peer, m.Node))
+			unreachable, lastUnreachable = append(unreachable, cmp.Or(m.Peer, m.Node)), m.Number
 		}
 		if slices.Contains(m.Roles, control.RoleData) {
 			dataNodes++
@@ -71,7 +72,7 @@ func (s Cluster) Summary() string {
 			if lost, successor := s.replaced(); lost != 0 {
 				return fmt.Sprintf("%s is unreachable (node %d), and node %d has its address now. Run `rookery ctl node remove %[2]d`.", down, lost, successor)
 			}
-			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it. If it runs, ask it for its own status.", down, unreachable[0])
+			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it with `rookery ctl node remove %d`. If it runs, ask it for its own status.", down, unreachable[0], lastUnreachable)
 		}
 		start := fmt.Sprintf("%s are unreachable (%s). Start at least one of them. If one runs, ask it for its own status.", down, strings.Join(unreachable, ", "))
 		if s.lacksMajority(MajorityUnreachable) {

@@ -184,7 +184,8 @@ test("another site cannot frame the page", async (t) => {
 
 test("the page reports lost nodes, its own included, and recovers", async () => {
   await nodes[2]?.kill();
-  await shows(health(), /DEGRADED.*1 of 3 nodes is unreachable/);
+  await shows(health(), /DEGRADED.*1 of 3 nodes is unreachable.*rookery ctl node remove 3/);
+  await shows(card("Nodes"), /\d Raft groups would stop/);
   await shows(card("Sessions"), /2 of 3 nodes/);
   await mapRow(/Node 3: 6 unreachable/);
   await checkAppearance("degraded");
