@@ -2,6 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { get, post, type Report, type ReportPage } from "./api";
 import { formatDate, sentence } from "./format";
 import { Card, Tag } from "./parts";
+import { Reported } from "./Reported";
 
 /** The open reports. They are not polled, because each read is an entry in the audit log. */
 export function Reports() {
@@ -58,7 +59,7 @@ function Details({ report }: { report: Report }) {
       {report.messages.map((m, i) => (
         <blockquote key={i}>
           <p class="hint">{m.kind} · {m.id} · <Verdict matches={m.matches} /></p>
-          <p class="quoted" dir="auto">{new TextDecoder().decode(Uint8Array.from(atob(m.payload ?? ""), (c) => c.charCodeAt(0)))}</p>
+          <Reported kind={m.kind} payload={m.payload ?? ""} />
         </blockquote>
       ))}
     </>

@@ -139,16 +139,31 @@ const timeoutMs = 7000;
 export const get = <T>(path: string) => call<T>("GET", path);
 export const post = <T = object>(path: string) => call<T>("POST", path);
 
+function request(method: string, path: string, signal?: AbortSignal): Promise<Response> {
+  const headers = token.value ? { Authorization: `Bearer ${token.value}` } : undefined;
+  return fetch(path, { method, cache: "no-store", headers, signal });
+}
+
+async function errorOf(response: Response): Promise<string> {
+  return ((await response.json()) as { error?: string }).error ?? `this node answered with status ${response.status}`;
+}
+
 async function call<T>(method: string, path: string): Promise<Result<T>> {
   try {
     const sent = token.value;
-    const headers = sent ? { Authorization: `Bearer ${sent}` } : undefined;
-    const response = await fetch(path, { method, cache: "no-store", headers, signal: AbortSignal.timeout(timeoutMs) });
+    const response = await request(method, path, AbortSignal.timeout(timeoutMs));
     // A proxy in front of the node may want a login of its own.
     refused.value = response.status === 401 && response.headers.get("WWW-Authenticate")?.startsWith("Bearer") ? sent : undefined;
-    const body = (response.status === 204 ? {} : await response.json()) as T & { error?: string };
-    return response.ok ? { value: body } : { error: body.error ?? `this node answered with status ${response.status}` };
+    if (!response.ok) return { error: await errorOf(response) };
+    return { value: (response.status === 204 ? {} : await response.json()) as T };
   } catch {
     return { error: "this node does not answer" };
   }
+}
+
+/** Returns a file as the server stores it. A large one may take long, so this has no timeout. */
+export async function download(id: string): Promise<Uint8Array<ArrayBuffer>> {
+  const response = await request("GET", `v1/media/${id}`);
+  if (!response.ok) throw new Error(await errorOf(response));
+  return new Uint8Array(await response.arrayBuffer());
 }
